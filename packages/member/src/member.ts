@@ -346,7 +346,6 @@ export class Member {
     this.#router.run(
       { isSelf: this.isLeader, other: this.#context.remoteLeader() },
       this.#driver.isPersisting,
-      this.#reads.count,
     );
     this.#driver.drain();
     // What a follower has written it acknowledges first: the leader and its clients wait for that.

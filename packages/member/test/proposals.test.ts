@@ -3,7 +3,7 @@ import { FrameKind } from "@quorate/member";
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
-import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SeededRandom } from "@quorate/platform/sim";
 import { testDataDirectory } from "@quorate/platform/testing";
 import { RaftNode, toConfiguration, toLogIndex, toMemberId, toTerm } from "@quorate/raft";
 import type { MemberId } from "@quorate/raft";
@@ -157,13 +157,8 @@ function createPump(voters: readonly MemberId[] = [self, other, third]) {
   const { limits } = options;
   // All entries are applied at once, so that none has to wait for the one before it.
   const state = { appliedIndex: Number.POSITIVE_INFINITY };
-  const scheduler = new SimScheduler();
-  const time = { clock: new SimClock(scheduler), timers: new SimTimers(scheduler) };
-  const schedule = (): void => pump.run(leads, false, 0);
-  const pump = new ProposalRouter(
-    { raft, transport, limits, state, ...time, random, schedule },
-    queue,
-  );
+  const clock = { wallMillis: () => 0, monotonicMillis: () => 0 };
+  const pump = new ProposalRouter({ raft, transport, limits, state, clock, random }, queue);
   const { forwards } = pump;
   const add = (size: number): void => {
     const request = { kind: "cluster-version", message: { version: "3.7.0" } } as const;
@@ -175,7 +170,7 @@ function createPump(voters: readonly MemberId[] = [self, other, third]) {
   /** Numbers of the batches that were forwarded since the last call. */
   const sentIds = (): (number | undefined)[] =>
     sent.splice(0).map(({ payload }) => decodeForward(payload)?.forwardId);
-  return { pump, queue, forwards, raft, state, scheduler, sent, add, sentIds };
+  return { pump, queue, forwards, raft, state, sent, add, sentIds };
 }
 
 /** Receives a heartbeat from the leader of a term. */
@@ -209,10 +204,10 @@ test("EntryPacing lets requests share an entry, unless the members are far apart
   /** An entry is proposed, written, and applied after so long. */
   const applyAfter = (millis: number): boolean => {
     proposed += 1;
-    pacing.handleProposed(toLogIndex(proposed), now, 0);
-    const hasWaited = pacing.waitMillis(proposed - 1, now, 0) > 0;
+    pacing.handleProposed(toLogIndex(proposed));
+    const hasWaited = pacing.mustWait(proposed - 1, now);
     now += millis;
-    assert.equal(pacing.waitMillis(proposed, now, 0), 0, "an applied entry holds nobody up");
+    assert.equal(pacing.mustWait(proposed, now), false, "an applied entry holds nobody up");
     return hasWaited;
   };
   assert.equal(applyAfter(0.3), true);
@@ -230,36 +225,20 @@ test("EntryPacing lets requests share an entry, unless the members are far apart
   assert.equal(applyAfter(0.3), true);
 });
 
-test("EntryPacing leaves a leader time for reads, if many arrive", () => {
-  /** How long the next entry waits after one that took so long, while so many reads arrived. */
-  const restAfter = (millis: number, reads: number): number => {
-    const pacing = new EntryPacing();
-    pacing.handleProposed(toLogIndex(1), 100, 1_000);
-    assert.equal(pacing.waitMillis(0, 100, 1_000), Infinity);
-    const end = 100 + millis;
-    const rest = pacing.waitMillis(1, end, 1_000 + reads);
-    assert.equal(pacing.waitMillis(1, end + rest, 9_000), 0, "it ends, whatever arrives meanwhile");
-    return rest;
-  };
-  assert.equal(restAfter(3, 15), 0);
-  assert.equal(restAfter(3, 16), 6);
-  assert.equal(restAfter(100, 16), 10);
-});
-
 test("ProposalRouter does not wait for an entry that was lost with the leadership", () => {
   const { pump, queue, forwards, raft, state, add } = createPump([self]);
   settle(raft);
   state.appliedIndex = 0;
   for (const isWaiting of [false, true]) {
     add(10);
-    pump.run(leads, false, 0);
+    pump.run(leads, false);
     assert.equal(queue.hasWaiting, isWaiting);
   }
   forwards.handleForward(other, forwardFrame(raft.term, 1), raft.term);
-  pump.run(leads, false, 0);
+  pump.run(leads, false);
   assert.equal(pump.hasWaiting, true, "or nobody would come back to it once the entry is applied");
   pump.handleLeader();
-  pump.run(leads, false, 0);
+  pump.run(leads, false);
   assert.equal(queue.hasWaiting, false);
 });
 
@@ -273,52 +252,33 @@ test("ProposalRouter has a follower told of a commit at once, unless more reques
   settle(raft);
   const proposeForwarded = (forwardId: number): void => {
     forwards.handleForward(other, forwardFrame(raft.term, forwardId), raft.term);
-    pump.run(leads, false, 0);
+    pump.run(leads, false);
   };
   const { lastIndex } = raft.status().log;
   proposeForwarded(1);
-  pump.run(leads, true, 0);
+  pump.run(leads, true);
   assert.deepEqual(told, [lastIndex + 1]);
   proposeForwarded(2);
   add(10);
-  pump.run(leads, true, 0);
+  pump.run(leads, true);
   assert.deepEqual(told, [lastIndex + 1], "the next entry will tell it");
-  pump.run(leads, false, 0);
-  pump.run(leads, false, 0);
+  pump.run(leads, false);
+  pump.run(leads, false);
   assert.deepEqual(told, [lastIndex + 1, lastIndex + 2]);
-});
-
-test("ProposalRouter comes back to what waits while a leader serves reads", () => {
-  const { pump, queue, forwards, raft, state, scheduler, add } = createPump([self]);
-  settle(raft);
-  state.appliedIndex = 0;
-  forwards.handleForward(other, forwardFrame(raft.term, 1), raft.term);
-  pump.run(leads, false, 0);
-  const told: number[] = [];
-  raft.expectCommit = (_, index) => told.push(index);
-  add(10);
-  scheduler.advance(3);
-  state.appliedIndex = raft.status().log.lastIndex;
-  pump.run(leads, false, 1_000);
-  assert.deepEqual(told, [state.appliedIndex], "no entry follows soon that could tell it");
-  scheduler.advance(5);
-  assert.equal(queue.hasWaiting, true);
-  scheduler.advance(1);
-  assert.equal(queue.hasWaiting, false);
 });
 
 test("ProposalRouter forwards a refused batch again, but not before the next tick", () => {
   const { pump, queue, sent, add } = createPump();
   add(10);
-  pump.run(follows, false, 0);
+  pump.run(follows, false);
   const forward = decodeForward(sent[0]?.payload ?? assert.fail()) ?? assert.fail();
   pump.handleRefusal(encodeForwardRefusal({ ...forward, session: session + 1, isCertain: true }));
   assert.equal(queue.hasWaiting, false, "a refusal of an earlier life of the process counts not");
   pump.handleRefusal(encodeForwardRefusal({ ...forward, isCertain: true }));
-  pump.run(follows, false, 0);
+  pump.run(follows, false);
   assert.equal(sent.length, 1, "refused frames are not sent back and forth at wire speed");
   pump.tick();
-  pump.run(follows, false, 0);
+  pump.run(follows, false);
   assert.equal(sent.length, 2);
 });
 
@@ -326,32 +286,32 @@ test("ProposalRouter resends on a new connection what the old one may have lost"
   const { pump, queue, add, sentIds } = createPump();
   for (let count = 0; count < 3; count += 1) {
     add(700);
-    pump.run(follows, false, 0);
+    pump.run(follows, false);
   }
   assert.deepEqual(sentIds(), [1, 2, 3]);
   pump.handleConnected(third);
-  pump.run(follows, false, 0);
+  pump.run(follows, false);
   assert.deepEqual(sentIds(), [], "another member's connection has lost nothing of it");
   queue.giveBack(2);
   pump.handleConnected(other);
   // Also when another member reconnects, and there was no leader for a moment.
   pump.handleConnected(third);
-  pump.run({ isSelf: false, other: undefined }, false, 0);
+  pump.run({ isSelf: false, other: undefined }, false);
   assert.deepEqual(sentIds(), [], "who does not lead is told nothing");
-  pump.run(follows, false, 0);
+  pump.run(follows, false);
   assert.deepEqual(sentIds(), [1, 3, 4], "under their numbers, before newer ones");
-  pump.run(follows, false, 0);
+  pump.run(follows, false);
   assert.deepEqual(sentIds(), [], "once a connection");
 });
 
 test("ProposalRouter ignores an uncertain refusal of a batch that it has sent twice", () => {
   const { pump, queue, sent, add } = createPump();
   add(700);
-  pump.run(follows, false, 0);
+  pump.run(follows, false);
   pump.handleConnected(other);
-  pump.run(follows, false, 0);
+  pump.run(follows, false);
   add(700);
-  pump.run(follows, false, 0);
+  pump.run(follows, false);
   const [first, again, second] = sent.map(({ payload }) => decodeForward(payload));
   assert.ok(first && again && second);
   assert.equal(first.forwardId, again.forwardId);
@@ -373,12 +333,12 @@ test("a batch that a leader had no room for is proposed again, although it was s
   follow(follower.raft, term);
   for (let count = 0; count < 1_500; count += 1) {
     follower.add(700);
-    follower.pump.run(follows, false, 0);
+    follower.pump.run(follows, false);
   }
   // The connection broke before anything of it arrived; the next one brings it all at once.
   follower.sent.length = 0;
   follower.pump.handleConnected(other);
-  follower.pump.run(follows, false, 0);
+  follower.pump.run(follows, false);
   assert.equal(follower.sent.length, 1_500);
   let entered = 0;
   for (let round = 0; round < 3; round += 1) {
@@ -387,11 +347,11 @@ test("a batch that a leader had no room for is proposed again, although it was s
     }
     for (const { payload } of leader.sent.splice(0)) follower.pump.handleRefusal(payload);
     while (leader.forwards.hasWaiting) {
-      leader.pump.run(leads, false, 0);
+      leader.pump.run(leads, false);
       entered += settle(leader.raft);
     }
     follower.pump.tick();
-    follower.pump.run(follows, false, 0);
+    follower.pump.run(follows, false);
   }
   assert.equal(entered, 1_500, "each of them once");
 });
@@ -401,15 +361,15 @@ test("ProposalRouter keeps an entry that a full backlog does not accept", () => 
   settle(raft);
   for (let count = 0; count < 3; count += 1) {
     add(700);
-    pump.run(leads, false, 0);
+    pump.run(leads, false);
   }
   forwards.handleForward(other, forwardFrame(raft.term, 1), raft.term);
-  pump.run(leads, false, 0);
+  pump.run(leads, false);
   assert.deepEqual(sent, [], "nothing is refused while this member leads");
   let entries = 0;
   for (let turn = 0; turn < 5; turn += 1) {
     entries += settle(raft);
-    pump.run(leads, false, 0);
+    pump.run(leads, false);
   }
   assert.equal(entries, 3, "two of the own batches, then the third one with the forwarded one");
   assert.equal(forwards.hasWaiting || queue.hasWaiting, false);

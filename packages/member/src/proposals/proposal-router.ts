@@ -6,7 +6,7 @@
  * under their old numbers before anything newer. A drops those it has seen and takes the others. A
  * broken connection therefore costs a reconnect, not a timeout.
  */
-import type { Clock, Random, Timer, Timers } from "@quorate/platform";
+import type { Clock, Random } from "@quorate/platform";
 import type { LogIndex, MemberId, RaftNode } from "@quorate/raft";
 import type { RequestOutcome, StateMachine } from "@quorate/state-machine";
 import { FrameKind } from "../frame-kind.ts";
@@ -22,11 +22,10 @@ import type { ProposalBatch, ProposalQueue } from "./proposal-queue.ts";
 /** What the router works with. */
 export interface ProposalRouterDependencies extends Pick<
   MemberContext,
-  "raft" | "transport" | "limits" | "clock" | "schedule"
+  "raft" | "transport" | "limits" | "clock"
 > {
   readonly state: Pick<StateMachine, "appliedIndex">;
   readonly random: Pick<Random, "nextInt">;
-  readonly timers: Pick<Timers, "setTimer">;
 }
 
 /** Who leads, as this member sees it. */
@@ -53,11 +52,7 @@ export class ProposalRouter implements MemberPart {
   readonly #queue: ProposalQueue<MemberProposal, RequestOutcome>;
   readonly #state: Pick<StateMachine, "appliedIndex">;
   readonly #clock: Clock;
-  readonly #timers: Pick<Timers, "setTimer">;
-  readonly #schedule: () => void;
   #pacing = new EntryPacing();
-  /** Ends the time that {@link EntryPacing} asks for. */
-  #timer: Timer | undefined;
   /** Names the life of this process. */
   readonly #session: number;
   #stuck: StuckEntry | undefined;
@@ -73,18 +68,15 @@ export class ProposalRouter implements MemberPart {
   #repeatedThrough = 0;
 
   constructor(
-    dependencies: ProposalRouterDependencies,
+    { raft, transport, limits, state, clock, random }: ProposalRouterDependencies,
     queue: ProposalQueue<MemberProposal, RequestOutcome>,
   ) {
-    const { raft, transport, limits, state, clock, timers, random, schedule } = dependencies;
     this.forwards = new ForwardedBatches(transport, limits);
     this.#raft = raft;
     this.#transport = transport;
     this.#queue = queue;
     this.#state = state;
     this.#clock = clock;
-    this.#timers = timers;
-    this.#schedule = schedule;
     this.#session = random.nextInt(2 ** 32);
   }
 
@@ -98,18 +90,13 @@ export class ProposalRouter implements MemberPart {
    *
    * @param isLogBusy - Whether this member's disk is writing. Meanwhile the next entry keeps
    *   filling, and often for longer, see {@link EntryPacing}.
-   * @param readCount - How many reads have arrived at this member so far.
    */
-  run(leader: LeaderView, isLogBusy: boolean, readCount: number): void {
+  run(leader: LeaderView, isLogBusy: boolean): void {
     if (leader.isSelf) {
-      const isIdle = !this.#queue.hasWaiting && !this.hasWaiting;
-      if (isIdle) this.#expectCommits();
+      if (!this.#queue.hasWaiting && !this.hasWaiting) this.#expectCommits();
       if (isLogBusy) return;
-      const now = this.#clock.monotonicMillis();
-      const waitMillis = this.#pacing.waitMillis(this.#state.appliedIndex, now, readCount);
-      if (isIdle) return;
-      if (waitMillis === 0) this.#propose(now, readCount);
-      else if (waitMillis < Infinity) this.#rest(waitMillis);
+      const { appliedIndex } = this.#state;
+      if (!this.#pacing.mustWait(appliedIndex, this.#clock.monotonicMillis())) this.#propose();
       return;
     }
     this.#unstick();
@@ -149,27 +136,14 @@ export class ProposalRouter implements MemberPart {
     this.#clientsWait.clear();
   }
 
-  close(): void {
-    this.#timer?.cancel();
-  }
-
-  /** Nothing is proposed for a while, so followers do not learn of the last commit from an entry. */
-  #rest(millis: number): void {
-    this.#expectCommits();
-    this.#timer ??= this.#timers.setTimer(millis, () => {
-      this.#timer = undefined;
-      this.#schedule();
-    });
-  }
-
-  #propose(nowMillis: number, readCount: number): void {
+  #propose(): void {
     if (this.#stuck?.term !== this.#raft.term) this.#unstick();
     const entry = this.#stuck ?? this.#nextEntry();
     if (entry === undefined) return;
     const result = this.#raft.propose(entry.data);
     if (result.kind === "accepted") {
       this.#stuck = undefined;
-      this.#pacing.handleProposed(result.index, nowMillis, readCount);
+      this.#pacing.handleProposed(result.index);
       this.forwards.clear((from) => this.#clientsWait.set(from, result.index));
     } else {
       this.#stuck = entry;
@@ -177,8 +151,8 @@ export class ProposalRouter implements MemberPart {
   }
 
   /**
-   * Has followers told of a commit as soon as there is one. Not called when the next entry follows at
-   * once, as that tells them as well.
+   * Has followers told of a commit as soon as there is one. Not called while more requests wait: the
+   * next entry follows at once, and tells them as well.
    */
   #expectCommits(): void {
     for (const [member, index] of this.#clientsWait) this.#raft.expectCommit(member, index);

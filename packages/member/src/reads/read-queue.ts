@@ -103,7 +103,6 @@ export class ReadQueue implements MemberPart {
   #confirmed: ConfirmedRound[] = [];
   #nextRequestId = 1;
   #size = 0;
-  #count = 0;
   /** Long serializable reads that found no time. */
   readonly #serializable: QueuedRead[] = [];
   /** Time that serializable reads have taken since the last continuation. */
@@ -124,11 +123,6 @@ export class ReadQueue implements MemberPart {
     return this.#size;
   }
 
-  /** Linearizable reads that have arrived so far. */
-  get count(): number {
-    return this.#count;
-  }
-
   /** Adds a linearizable read. */
   add(nowMillis: number, read: QueuedRead): void {
     const { limits, timing } = this.#dependencies;
@@ -137,7 +131,6 @@ export class ReadQueue implements MemberPart {
       return;
     }
     this.#size += 1;
-    this.#count += 1;
     read.deadlineMillis = nowMillis + timing.requestTimeoutMillis;
     this.#waiting.push(read);
   }
