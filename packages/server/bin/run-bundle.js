@@ -9,7 +9,6 @@ const {
   writeFileSync,
 } = require("node:fs");
 const { join } = require("node:path");
-const { setFlagsFromString } = require("node:v8");
 const vm = require("node:vm");
 
 // What V8 has compiled goes by the name that the script had then, wherever it is installed.
@@ -28,14 +27,11 @@ exports.runBundle = (path) => {
   const cachedData = readIfThere(cache);
   const script = new vm.Script(text, { filename, ...(cachedData && { cachedData }) });
   nameSources(join(path, "..", name));
-  script.runInThisContext()(require, findLmdb());
+  const { withV8Defaults } = script.runInThisContext()(require, findLmdb(), {});
   return {
     isCompiledAnew: script.cachedDataRejected !== false,
     keepCompiled: () => {
-      // The next start begins with V8's own setting, and this member goes on with that of src/main.ts.
-      setFlagsFromString("--max-inlined-bytecode-size-cumulative=920");
-      const compiled = script.createCachedData();
-      setFlagsFromString("--max-inlined-bytecode-size-cumulative=2000");
+      const compiled = withV8Defaults(() => script.createCachedData());
       const made = `${cache}.${process.pid}`;
       writeFileSync(made, compiled);
       renameSync(made, cache);

@@ -1,14 +1,17 @@
 #!/usr/bin/env node
 /** The command `quorate`: reads the settings, runs one member, and shuts it down cleanly. */
 import { isatty } from "node:tty";
-import { setFlagsFromString } from "node:v8";
 import type { JsonLogger } from "@quorate/platform";
 import { helpText } from "./config/flags.ts";
 import { loadOptions, type LoadedOptions } from "./config/load.ts";
 import { settingsByOrigin } from "./config/settings-log.ts";
 import { openLogger } from "./node/open-logger.ts";
+import { tuneV8 } from "./node/v8-settings.ts";
 import type { RunningServer } from "./server.ts";
 import { protocolVersion, softwareVersion } from "./version.ts";
+
+// For bin/run-bundle.js, which stores what V8 has compiled.
+export { withV8Defaults } from "./node/v8-settings.ts";
 
 void main();
 
@@ -108,18 +111,7 @@ async function run({ options, settings, warnings }: Start): Promise<void> {
   // The member may have been removed while it was starting.
   if (removal.isKnown) handleRemoval();
   await server.ready;
-  // A request passes many small functions: V8 may merge twice as much of them into one. Not
-  // earlier, because it refuses what was compiled under other settings.
-  setFlagsFromString("--max-inlined-bytecode-size-cumulative=2000");
-  // Under load V8 enlarges its space for new objects up to a limit, by doubling it now and then. With
-  // larger steps a busy member soon collects garbage less often.
-  setFlagsFromString("--semi-space-growth-factor=8");
-  // The members of a busy cluster make little garbage each, so V8 lets their heaps hardly grow and
-  // collects all of it once or twice a second. With three times what is in use, it is seldom due.
-  setFlagsFromString("--heap-growing-percent=200");
-  // Objects that live for one request, such as readers, are often all gone when V8 collects garbage.
-  // It would then forget their shape, and with it the optimized code of all functions that use them.
-  setFlagsFromString("--retain-maps-for-n-gc=1000000");
+  tuneV8();
   for (const address of server.clientUrls) {
     logger.info("ready to serve client requests", { address });
     if (address.startsWith("https:")) {

@@ -1,0 +1,44 @@
+/**
+ * How a member that serves tunes V8.
+ *
+ * V8 refuses stored code that was compiled under other settings. Node's own modules come with such
+ * code, so a member starts with the defaults, and stores its own code under the defaults, too.
+ */
+import { setFlagsFromString } from "node:v8";
+
+const settings = [
+  // A request passes many small functions: V8 may merge twice as much of them into one.
+  { flag: "max-inlined-bytecode-size-cumulative", default: 920, tuned: 2_000 },
+  // Under load V8 enlarges its space for new objects up to a limit, by doubling it now and then.
+  // With larger steps a busy member soon collects garbage less often.
+  { flag: "semi-space-growth-factor", default: 2, tuned: 8 },
+  // The members of a busy cluster make little garbage each, so V8 lets their heaps hardly grow and
+  // collects all of it once or twice a second. With three times what is in use, it is seldom due.
+  { flag: "heap-growing-percent", default: 0, tuned: 200 },
+  // Objects that live for one request, such as readers, are often all gone when V8 collects garbage.
+  // It would then forget their shape, and with it the optimized code of all functions that use them.
+  { flag: "retain-maps-for-n-gc", default: 2, tuned: 1_000_000 },
+] as const;
+
+let isTuned = false;
+
+/** Tunes V8 for serving. Call it once the member has loaded its code. */
+export function tuneV8(): void {
+  isTuned = true;
+  apply("tuned");
+}
+
+/** Runs `work` under the settings that a process starts with. */
+export function withV8Defaults<Result>(work: () => Result): Result {
+  if (!isTuned) return work();
+  apply("default");
+  try {
+    return work();
+  } finally {
+    apply("tuned");
+  }
+}
+
+function apply(values: "default" | "tuned"): void {
+  for (const setting of settings) setFlagsFromString(`--${setting.flag}=${setting[values]}`);
+}
