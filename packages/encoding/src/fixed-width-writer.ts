@@ -65,7 +65,10 @@ export class FixedWidthWriter {
 
   /** Everything written, in order. */
   finish(): readonly Uint8Array[] {
-    if (this.#length > 0) this.#chunks.push(this.#buffer.subarray(0, this.#length));
+    const buffer = this.#buffer;
+    // For a view of a short array, V8 first has to move that array out of its heap.
+    const written = this.#length === buffer.length ? buffer : buffer.subarray(0, this.#length);
+    if (written.length > 0) this.#chunks.push(written);
     return this.#chunks;
   }
 
