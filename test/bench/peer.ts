@@ -110,8 +110,14 @@ export class Peer {
     const certificate = isTls ? await readFile(certFile) : undefined;
     const peer = new Peer(kind, cluster, access, certificate, { probe, profile: profileFolder });
     await peer.untilReady();
-    if (access === "auth") peer.#prefix = `${await enableUsers(peer.#endpoints[0] ?? "")}@`;
+    await peer.setUpAccess();
     return peer;
+  }
+
+  /** Enables users on members without data, if the row is measured with them. */
+  async setUpAccess(): Promise<void> {
+    if (this.access !== "auth") return;
+    this.#prefix = `${await enableUsers(this.cluster.endpoints[0] ?? "")}@`;
   }
 
   /**
