@@ -28,10 +28,16 @@ scenario("Random requests go on as if nothing had happened", async (s) => {
 });
 
 scenario("History, its compaction and leases that run out are still there", async (s) => {
-  const lease = await s.grant(2);
-  for (const value of ["1", "2", "3"]) await s.put("a", value, { lease });
+  for (const value of ["1", "2"]) await s.put("a", value);
   await s.call(services.kv.compact, { revision: s.at(2), physical: true });
+  await s.put("a", "3", { lease: await s.grant(3) });
   await restart(s);
+  // Every answer has the store's revision, so none is compared while the lease may be running out.
+  await s.quietly(async () => {
+    await until(120_000, "the lease to run out", async () => {
+      return (await s.range("a")).response?.count === 0 ? true : undefined;
+    });
+  });
   await s.range("a", { revision: s.at(1) });
   const watch = s.watch();
   await watch.created("a", { startRevision: s.at(2), prevKv: true });
