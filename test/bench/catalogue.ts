@@ -26,7 +26,6 @@ export const questions: readonly Question[] = [
     name: "watch-1000",
     group: "table",
     watchers: (scale) => scale.watchers,
-    putsInFlight: 16,
   }),
   keepAliveQuestion({
     name: "keep-alive-20000",
@@ -41,7 +40,6 @@ export const questions: readonly Question[] = [
     name: "watchers-10000",
     group: "scale",
     watchers: (scale) => scale.manyWatchers,
-    putsInFlight: 4,
   }),
   keepAliveQuestion({
     name: "leases-100000",

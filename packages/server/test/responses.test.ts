@@ -233,30 +233,23 @@ test("WatchMessages encodes the same as composeWatchResponse, in any order of ca
     fc.property(fc.tuple(batch, batch, batch), fc.array(step), (made, steps) => {
       const batches = made.map(([revision, each]) => batchOf(revision, each));
       const messages = new WatchMessages(headers);
-      const parts = steps.map(([index, raftTerm, id]) => {
+      for (const [index, raftTerm, id] of steps) {
         const chosen = batches[index] ?? assert.fail();
-        const framed = messages.framed(chosen, raftTerm, id, encodeIdField(id));
-        const message = Buffer.concat(composeWatchResponse(headers, { ...chosen, id, raftTerm }));
-        const head = Buffer.alloc(5);
-        head.writeUInt32BE(message.length, 1);
-        assertSame(framed, Buffer.concat([head, message]));
-        return framed;
-      });
-      if (parts.length > 0) assertSame(messages.join([...parts]), Buffer.concat(parts));
+        assertSame(
+          Buffer.concat(messages.compose(chosen, raftTerm, encodeIdField(id))),
+          Buffer.concat(composeWatchResponse(headers, { ...chosen, id, raftTerm })),
+        );
+      }
     }),
     { seed },
   );
 });
 
-test("WatchMessages encodes and joins messages once for all streams", () => {
+test("WatchMessages encodes events once for all watchers", () => {
   const messages = new WatchMessages(headers);
   const batch = batchOf(5, [Buffer.alloc(100, "e")]);
-  const partsOf = (): Uint8Array[] =>
-    [0n, 1n, 2n].map((id) => messages.framed(batch, 1, id, encodeIdField(id)));
-  const [first, second] = [partsOf(), partsOf()];
-  for (const [index, part] of first.entries()) assert.equal(second[index], part);
-  assert.equal(messages.join(first), messages.join(second));
-  assert.notEqual(messages.join(first.slice(0, 2)), messages.join(first));
+  const [first, second] = [0n, 1n].map((id) => messages.compose(batch, 1, encodeIdField(id)));
+  assert.equal(first?.at(-1), second?.at(-1));
 });
 
 /** The id in a request, or the error. */

@@ -6,15 +6,15 @@ export interface WatchVariant {
   readonly name: string;
   readonly group: QuestionGroup;
   readonly watchers: (scale: Scale) => number;
-  /** How many Puts the writer may be ahead of the watchers. */
-  readonly putsInFlight: number;
 }
 
 const connections = 100;
+/** How many Puts the writer may be ahead of the watchers. */
+const putsInFlight = 16;
 
 /** One writer, and many watchers of its key, dealt out to the streams of a hundred clients. */
 export function watchQuestion(variant: WatchVariant): Question {
-  const { name, group, putsInFlight } = variant;
+  const { name, group } = variant;
   return {
     name,
     title: `One writer, ${putsInFlight} Puts ahead at most; watchers of its key on 100 streams`,

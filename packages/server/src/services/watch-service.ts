@@ -23,10 +23,10 @@ import { composeWatchResponse, splitEvents, type WatchResponseFields } from "./w
 import { WatchIds } from "./watch-ids.ts";
 import { encodeIdField, WatchMessages } from "./watch-messages.ts";
 
-/** Larger batches are sent without being copied for each watcher. */
-const maxCopiedBytes = 16 * 1024;
-/** Joined messages are sent when they reach this size, so that they are not held for long. */
-const maxJoinedBytes = 64 * 1024;
+/** The events of larger batches are not joined, and may be sent in fragments. */
+const maxJoinedBytes = 16 * 1024;
+/** Collected messages are sent when they reach this size, to learn whether the client keeps up. */
+const maxCollectedBytes = 64 * 1024;
 const filterNoPut = 0;
 const filterNoDelete = 1;
 
@@ -99,11 +99,11 @@ class WatchConnection {
   readonly #stream: BidiStream;
   readonly #hub: WatchStream;
   readonly #watchers = new Map<number, Watcher>();
-  /** The framed messages of this turn of the event loop, and their size. */
-  #framed: Uint8Array[] = [];
-  #framedBytes = 0;
-  /** The number of events in them. */
-  #framedEvents = 0;
+  /** The messages of this turn of the event loop. */
+  #collected: (readonly Uint8Array[])[] = [];
+  /** The events in them: their size and their number. */
+  #collectedBytes = 0;
+  #collectedEvents = 0;
   /** Whether the buffer of the transport is full. It calls back when it has drained. */
   #isBlocked = false;
   readonly #ids = new WatchIds();
@@ -270,20 +270,19 @@ class WatchConnection {
     const watcher = this.#watchers.get(watchId);
     if (watcher === undefined || this.#isClosed) return true;
     watcher.hasNews = true;
-    if (batch.sizeBytes > maxCopiedBytes) {
+    if (batch.sizeBytes > maxJoinedBytes) {
       this.#sendLong(watcher, batch);
     } else {
       const { term } = this.#context.member;
-      const framed = this.#messages.framed(batch, term, watcher.id, watcher.idField);
-      this.#framed.push(framed);
-      this.#framedBytes += framed.length;
-      this.#framedEvents += batch.events.length;
-      if (this.#framedBytes > maxJoinedBytes) this.#flush();
+      this.#collected.push(this.#messages.compose(batch, term, watcher.idField));
+      this.#collectedBytes += batch.sizeBytes;
+      this.#collectedEvents += batch.events.length;
+      if (this.#collectedBytes > maxCollectedBytes) this.#flush();
     }
     // Do not pause watchers unless the transport is blocked: it would never call back to resume
     // them.
     const { watchBufferBytes } = this.#context.options;
-    return !this.#isBlocked || this.#framedBytes + this.#stream.bufferedBytes < watchBufferBytes;
+    return !this.#isBlocked || this.#collectedBytes + this.#stream.bufferedBytes < watchBufferBytes;
   }
 
   #sendLong({ id, isFragmented }: Watcher, { revision, events, sizeBytes }: WatchBatch): void {
@@ -300,16 +299,16 @@ class WatchConnection {
 
   /** Sends the messages of this turn. */
   #flush(): void {
-    const framed = this.#framed;
-    if (framed.length === 0) return;
-    const events = this.#framedEvents;
-    this.#framed = [];
-    this.#framedBytes = 0;
-    this.#framedEvents = 0;
+    const messages = this.#collected;
+    if (messages.length === 0) return;
+    const events = this.#collectedEvents;
+    this.#collected = [];
+    this.#collectedBytes = 0;
+    this.#collectedEvents = 0;
     if (this.#isClosed) return;
     const { clock, meter } = this.#context;
     const beganMillis = clock.monotonicMillis();
-    if (!this.#stream.writeFramed(this.#messages.join(framed), framed.length)) this.#block();
+    for (const message of messages) if (!this.#stream.write(message)) this.#block();
     if (meter === undefined) return;
     const seconds = (clock.monotonicMillis() - beganMillis) / 1000;
     meter.watchEventsSeconds.observe(seconds);
