@@ -25,8 +25,13 @@ export interface FileSystem {
   makeDirectory(path: string): Promise<void>;
   /** Atomically replaces `to`; durable after {@link FileSystem.syncDirectory} of the parent. */
   rename(from: string, to: string): Promise<void>;
-  /** Removes a file; a missing one is fine. */
-  remove(path: string): Promise<void>;
+  /**
+   * Removes a file; a missing one is fine.
+   *
+   * @param isGradual - Frees its space in steps, so that syncs of other files do not wait for long.
+   *   Nobody may still be reading it.
+   */
+  remove(path: string, isGradual?: boolean): Promise<void>;
   /** Removes a directory and all that is in it; a missing one is fine. */
   removeDirectory(path: string): Promise<void>;
   /** Makes creations, renames and removals inside the directory durable (P4, B2). */

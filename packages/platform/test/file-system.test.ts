@@ -1,7 +1,15 @@
 import assert from "node:assert/strict";
 import { spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  linkSync,
+  mkdtempSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -33,6 +41,19 @@ test("NodeFileSystem.makeDirectory gives up where none can be made", async () =>
   await assert.rejects(files.makeDirectory(join(file, "a/b")), { errno: "ENOTDIR" });
   if (process.platform !== "linux") return;
   await assert.rejects(files.makeDirectory("/proc/none/a"), { errno: "ENOENT" });
+});
+
+test("NodeFileSystem.remove shrinks a file only once it has no name left", async () => {
+  const files = new NodeFileSystem();
+  const [segment, backup] = [join(root, "segment"), join(root, "backup")];
+  writeFileSync(segment, "");
+  truncateSync(segment, 20_000_000);
+  linkSync(segment, backup);
+  await files.remove(segment, true);
+  assert.deepEqual([existsSync(segment), statSync(backup).size], [false, 20_000_000]);
+  await files.remove(backup, true);
+  assert.equal(existsSync(backup), false);
+  await files.remove(backup, true);
 });
 
 /** Starts a process that locks the path, tells whether it could, and stays. */

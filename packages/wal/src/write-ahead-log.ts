@@ -569,7 +569,7 @@ export class WriteAheadLog {
       if (this.#refusal() !== undefined) return;
       this.#segments.shift();
       try {
-        await files.remove(oldest.path);
+        await files.remove(oldest.path, true);
         // Sync after each one, so that a crash never leaves a gap in the sequence.
         await files.syncDirectory(this.#directory);
       } catch (error) {

@@ -65,9 +65,9 @@ export class NodeFileSystem implements FileSystem {
     return attempt("rename", from, () => rename(from, to));
   }
 
-  async remove(path: string): Promise<void> {
+  async remove(path: string, isGradual = false): Promise<void> {
     try {
-      await unlink(path);
+      await (isGradual ? this.#removeGradually(path) : unlink(path));
     } catch (error) {
       const failure = toFileSystemError("remove", path, error);
       if (failure.errno !== "ENOENT") throw failure;
@@ -89,6 +89,36 @@ export class NodeFileSystem implements FileSystem {
 
   lock(path: string): Promise<FileLock | undefined> {
     return attempt("lock", path, () => lockFile(path));
+  }
+
+  /**
+   * While ext4 frees 64 MiB at once, syncs of other files take three times as long as their slowest
+   * otherwise. An open file keeps its blocks without a name, so they can be freed in steps.
+   */
+  async #removeGradually(path: string): Promise<void> {
+    const handle = await open(path, openFlags.write).catch(() => undefined);
+    try {
+      await unlink(path);
+      if (handle === undefined) return;
+      // A crash must not bring the name back with a part of the content.
+      await this.syncDirectory(dirname(path));
+      // If this fails, closing frees the rest.
+      await shrinkUnnamed(handle).catch(() => undefined);
+    } finally {
+      await handle?.close();
+    }
+  }
+}
+
+const shrinkStepBytes = 8 * 1024 * 1024;
+
+async function shrinkUnnamed(handle: NodeHandle): Promise<void> {
+  const { size, nlink } = await handle.stat();
+  // Somebody may have made a backup with hard links.
+  if (nlink > 0) return;
+  for (let left = size - shrinkStepBytes; left > 0; left -= shrinkStepBytes) {
+    await handle.truncate(left);
+    await handle.datasync();
   }
 }
 
