@@ -36,7 +36,7 @@ export interface PeerAddress {
 /** The sending side. */
 export interface PeerTransport {
   /**
-   * Queues a frame to a connected peer. All frames of a turn leave in one write.
+   * Queues a frame to a connected peer.
    *
    * @returns false when it was dropped: the peer is unknown, not connected, or its queue is full.
    */

@@ -216,6 +216,8 @@ test("a learner that is far behind receives the state, and is promoted once it h
   assert.equal(await change(cluster, follower, { kind: "promote", id }), "changed");
   assert.equal(leader.status().configuration.voters.length, 4);
   assert.equal(node.member?.isLearner, false);
+  // Followers learn of the last commit a moment later.
+  await cluster.advance(100);
   cluster.check();
 });
 

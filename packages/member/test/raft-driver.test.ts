@@ -197,6 +197,22 @@ test("RaftDriver sends commits soon to a follower whose window is full while oth
   assert.deepEqual(told, ["3: 3"], "once: it can use no more than it has");
 });
 
+test("a leader looks for lost appends once after each heartbeat, not after each read round", () => {
+  const bench = new Bench([one, two, three]);
+  bench.lead();
+  bench.propose();
+  const appendsAfterEcho = (): number => {
+    const { term } = bench.raft;
+    bench.sent.length = 0;
+    bench.raft.step({ kind: "heartbeat-response", from: two, to: one, term, readRound: 0 });
+    bench.driver.drain();
+    return bench.sent.filter(({ kind }) => kind === "append").length;
+  };
+  assert.deepEqual([appendsAfterEcho(), appendsAfterEcho()], [1, 0]);
+  bench.driver.tick();
+  assert.equal(appendsAfterEcho(), 1);
+});
+
 test("RaftDriver sends missing entries in frames of moderate size", () => {
   const entryBytes = 100_000;
   const bench = new Bench([one, two, three], { maxAppendBytes: entryBytes });

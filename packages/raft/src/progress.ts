@@ -45,6 +45,8 @@ export class Progress {
   expectedCommit = 0;
   /** An empty append must be sent, to find out whether earlier ones have arrived. */
   isEmptyAppendDue = false;
+  /** The follower has responded to a heartbeat since the last periodic one. */
+  hasEchoed = false;
   /**
    * The follower has rejected an index that it had acknowledged. Its disk has gone back in time, or
    * an old response came late.

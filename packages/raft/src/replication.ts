@@ -178,13 +178,18 @@ export class Replication {
     this.#isDue = true;
   }
 
-  /** Handles a heartbeat response: the follower is alive, but may have lost earlier appends. */
+  /**
+   * Handles a heartbeat response: the follower is alive, but may have lost earlier appends. That is
+   * checked once in a heartbeat interval, however many read rounds there are.
+   */
   handleHeartbeatResponse(from: MemberId): void {
     const progress = this.#progress.get(from);
     if (progress === undefined) return;
     progress.isRecentlyActive = true;
     progress.isPaused = false;
-    if (progress.state === "replicate" && progress.match >= this.#context.log.lastIndex) return;
+    const isChecked = progress.hasEchoed || progress.match >= this.#context.log.lastIndex;
+    progress.hasEchoed = true;
+    if (progress.state === "replicate" && isChecked) return;
     progress.isEmptyAppendDue = true;
     this.#isDue = true;
   }
@@ -204,12 +209,13 @@ export class Replication {
     progress.isPaused = true;
   }
 
-  /** Sends a heartbeat to every follower, or to voters only. */
+  /** Sends the periodic heartbeat to every follower, or that of a read round to voters only. */
   sendHeartbeats(readRound: number, isForVotersOnly: boolean): void {
     const { log, options, outbox, term } = this.#context;
     const { voters, votersOutgoing } = log.configuration;
     for (const [member, progress] of this.#progress) {
       if (isForVotersOnly && !voters.includes(member) && !votersOutgoing.includes(member)) continue;
+      if (!isForVotersOnly) progress.hasEchoed = false;
       const commit = toLogIndex(Math.min(progress.match, log.commitIndex));
       progress.sentCommit = Math.max(progress.sentCommit, commit);
       outbox.send({ kind: "heartbeat", from: options.id, to: member, term, commit, readRound });
