@@ -87,8 +87,8 @@ export const storageMutants: readonly Mutant[] = [
     row: "C9",
     fault: "cuts the log up to what the store has not on its disk",
     file: "packages/member/src/log/log-compactor.ts",
-    find: "Math.min(applied - kept, this.#storage.state.durableIndex)",
-    replace: "applied - kept",
+    find: "this.#marks.findLast(({ index }) => index <= durableIndex)",
+    replace: "this.#marks.at(-1)",
   },
   {
     name: "snapshot-before-durable",
@@ -125,7 +125,7 @@ export const storageMutants: readonly Mutant[] = [
     row: "B14",
     fault: "keeps its whole log in memory",
     file: "packages/member/src/log/log-compactor.ts",
-    find: "if (!isLong && log.bytes <= logBytesMax * usualShare) return;",
+    find: "if (!isLong && log.bytes <= logBytesMax * share) return;",
     replace: "if (applied >= 0) return;",
   },
   {

@@ -1,10 +1,14 @@
 /**
  * Keeps the log short, and sends the state to members that need entries that are gone.
  *
- * The log may be compacted only up to `durableIndex`, what the store has on disk. Say entry 100 is
- * applied, but the store's file contains entries up to 80 only, as it is written in large batches.
- * If the log dropped entry 90 and the power failed, the entry would be lost here. With the log
- * intact, entries 81 to 100 are applied again at the next start.
+ * The log on disk may be compacted only up to `durableIndex`, what the store has on disk. Say entry
+ * 100 is applied, but the store's file contains entries up to 80 only, as it is written in large
+ * batches. If the log dropped entry 90 and the power failed, the entry would be lost here. With the
+ * log intact, entries 81 to 100 are applied again at the next start.
+ *
+ * In memory a leader drops entries sooner, once they are applied and all followers have them. Kept
+ * until the store has them, they would outlive V8's cheap collections of young objects. A follower
+ * does not know what the others lack, and keeps more in case it becomes the leader.
  *
  * Say C was away for an hour and needs entry 50, but the leader A has compacted its log up to 80. A
  * streams a copy of its state to C, and C continues with the entries after it.
@@ -25,7 +29,7 @@ const sendsMax = 2;
 /** Applied entries after which the size of the log is checked; each may have a MiB. */
 const checkEvery = 32;
 /** What part of its largest size a log may have while no follower needs more. */
-const usualShare = 1 / 16;
+const usualShare = { leader: 1 / 64, follower: 1 / 16 };
 /**
  * Pause after a failed snapshot; doubles up to the maximum, as each attempt copies the whole state.
  */
@@ -59,6 +63,8 @@ export class LogCompactor implements MemberPart {
   #isClosed = false;
   #incoming: SnapshotReceiver | undefined;
   #lastCheck: number;
+  /** Where the log was compacted in memory but not yet on disk, ascending. */
+  #marks: SnapshotMark[] = [];
 
   constructor(dependencies: Dependencies) {
     this.#dependencies = dependencies;
@@ -74,21 +80,8 @@ export class LogCompactor implements MemberPart {
     const applied = this.#storage.state.appliedIndex;
     if (applied - this.#lastCheck < Math.min(checkEvery, timing.snapshotCount)) return;
     this.#lastCheck = applied;
-    const { log, leadership } = this.#raft.status();
-    const { snapshotCount, catchupEntries, logBytesMax } = timing;
-    const length = applied - log.compactedIndex;
-    const isLong = length >= snapshotCount + catchupEntries;
-    const isLarge = log.bytes > logBytesMax;
-    if (!isLong && log.bytes <= logBytesMax * usualShare) return;
-    // A log of few large entries keeps half of them, whatever their number.
-    const kept = isLong && !isLarge ? catchupEntries : length >> 1;
-    const wanted = Math.min(applied - kept, this.#storage.state.durableIndex);
-    const needed = (leadership?.followers ?? []).map(({ matchIndex, pendingSnapshot }) => {
-      // A follower that was away continues with the log, unless that has become too long.
-      return pendingSnapshot ?? (isLong || isLarge ? Infinity : matchIndex);
-    });
-    const index = Math.min(wanted, ...needed);
-    if (index > log.compactedIndex) this.#compact(index);
+    this.#compactInMemory(applied);
+    this.#compactOnDisk();
   }
 
   /** Streams the state to a follower whose next entry is gone, and reports the end to consensus. */
@@ -195,10 +188,39 @@ export class LogCompactor implements MemberPart {
     }
   }
 
-  #compact(index: number): void {
-    const { logger } = this.#dependencies;
+  #compactInMemory(applied: number): void {
+    const { log, leadership } = this.#raft.status();
+    const { snapshotCount, catchupEntries, logBytesMax } = this.#dependencies.timing;
+    const length = applied - log.compactedIndex;
+    const isLong = length >= snapshotCount + catchupEntries;
+    const isLarge = log.bytes > logBytesMax;
+    const share = leadership === undefined ? usualShare.follower : usualShare.leader;
+    if (!isLong && log.bytes <= logBytesMax * share) return;
+    // A log of few large entries keeps half of them, whatever their number.
+    const kept = isLong && !isLarge ? catchupEntries : length >> 1;
+    // A follower that was away continues with the log, unless that has become too long.
+    const isServingAll = leadership !== undefined && !isLong && !isLarge;
+    const wanted = isServingAll
+      ? applied
+      : Math.min(applied - kept, this.#storage.state.durableIndex);
+    const needed = (leadership?.followers ?? []).map(
+      ({ matchIndex, pendingSnapshot }) =>
+        pendingSnapshot ?? (isServingAll ? matchIndex : Infinity),
+    );
+    const index = Math.min(wanted, ...needed);
+    if (index <= log.compactedIndex) return;
     const mark = this.#raft.markAt(toLogIndex(index));
     this.#raft.compact(mark.index);
+    this.#marks.push(mark);
+  }
+
+  #compactOnDisk(): void {
+    const { logger } = this.#dependencies;
+    const { durableIndex } = this.#storage.state;
+    const mark = this.#marks.findLast(({ index }) => index <= durableIndex);
+    if (mark === undefined) return;
+    const { index } = mark;
+    this.#marks = this.#marks.filter((later) => later.index > index);
     const { wal } = this.#storage;
     wal.markSnapshot(mark, (failure) => {
       if (failure !== undefined) return; // The log's next append reports the failure.
