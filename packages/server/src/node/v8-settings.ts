@@ -6,6 +6,9 @@
  */
 import { setFlagsFromString } from "node:v8";
 
+/** V8 complains of settings that it does not know. */
+const isSinceNode26 = Number.parseInt(process.versions.node) >= 26;
+
 const settings = [
   // A request passes many small functions: V8 may merge twice as much of them into one.
   { flag: "max-inlined-bytecode-size-cumulative", default: 920, tuned: 2_000 },
@@ -18,6 +21,9 @@ const settings = [
   // Objects that live for one request, such as readers, are often all gone when V8 collects garbage.
   // It would then forget their shape, and with it the optimized code of all functions that use them.
   { flag: "retain-maps-for-n-gc", default: 2, tuned: 1_000_000 },
+  // When V8 finds a process idle, it gives memory back and forgets those shapes all the same. It may
+  // look once a minute, so that a member whose load comes in bursts keeps its optimized code.
+  ...(isSinceNode26 ? [{ flag: "memory-reducer-delay-ms", default: 8_000, tuned: 60_000 }] : []),
 ] as const;
 
 let isTuned = false;
