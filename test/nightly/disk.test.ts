@@ -79,7 +79,11 @@ for (const size of [1, 3]) {
       const member = cluster.member(at % size);
       await member.stop();
       const paths = [await pathOf(member, file)];
-      member.launch({ wrapper: straceWrapper({ call, paths, when, what: `error=${error}` }) });
+      member.launch({
+        wrapper: straceWrapper({ call, paths, when, what: `error=${error}` }),
+        // A small segment may be full before the call that is to fail, and then none would.
+        flags: file === "log" ? ["--wal-segment-bytes=67108864"] : [],
+      });
       await endsWith(member, errorTexts[error]);
       const others = cluster.members.filter((each) => each !== member);
       await assertServes(others, servingMaxMillis);
