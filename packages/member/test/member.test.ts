@@ -238,6 +238,16 @@ test("the log keeps what a follower that is away still needs, and little once it
   cluster.check();
 });
 
+test("a leader drops entries from memory before its store has them, but not from disk", async () => {
+  const timing = { snapshotCount: 1_000, catchupEntries: 1_000, logBytesMax: 64 * 1024 };
+  const cluster = await SimCluster.started(6, timing);
+  const { leader, leaderNode } = cluster.roles();
+  await write(cluster, leaderNode, 40);
+  const { durableIndex } = leader.state;
+  assert.ok(leader.status().log.compactedIndex > durableIndex);
+  assert.ok((leaderNode.wal?.status().snapshotIndex ?? Infinity) <= durableIndex);
+});
+
 test("a member has joined once it has its cluster's state; after a restart, from the beginning", async () => {
   const cluster = await SimCluster.started(5);
   const { leader, leaderNode } = cluster.roles();

@@ -87,8 +87,8 @@ export const storageMutants: readonly Mutant[] = [
     row: "C9",
     fault: "cuts the log up to what the store has not on its disk",
     file: "packages/member/src/log/log-compactor.ts",
-    find: "this.#marks.findLast(({ index }) => index <= durableIndex)",
-    replace: "this.#marks.at(-1)",
+    find: "const { durableIndex } = this.#storage.state;",
+    replace: "const durableIndex = applied;",
   },
   {
     name: "snapshot-before-durable",

@@ -80,8 +80,9 @@ export class LogCompactor implements MemberPart {
     const applied = this.#storage.state.appliedIndex;
     if (applied - this.#lastCheck < Math.min(checkEvery, timing.snapshotCount)) return;
     this.#lastCheck = applied;
-    this.#compactInMemory(applied);
-    this.#compactOnDisk();
+    const { durableIndex } = this.#storage.state;
+    this.#compactInMemory(applied, durableIndex);
+    this.#compactOnDisk(durableIndex);
   }
 
   /** Streams the state to a follower whose next entry is gone, and reports the end to consensus. */
@@ -188,7 +189,7 @@ export class LogCompactor implements MemberPart {
     }
   }
 
-  #compactInMemory(applied: number): void {
+  #compactInMemory(applied: number, durableIndex: number): void {
     const { log, leadership } = this.#raft.status();
     const { snapshotCount, catchupEntries, logBytesMax } = this.#dependencies.timing;
     const length = applied - log.compactedIndex;
@@ -200,9 +201,7 @@ export class LogCompactor implements MemberPart {
     const kept = isLong && !isLarge ? catchupEntries : length >> 1;
     // A follower that was away continues with the log, unless that has become too long.
     const isServingAll = leadership !== undefined && !isLong && !isLarge;
-    const wanted = isServingAll
-      ? applied
-      : Math.min(applied - kept, this.#storage.state.durableIndex);
+    const wanted = isServingAll ? applied : Math.min(applied - kept, durableIndex);
     const needed = (leadership?.followers ?? []).map(
       ({ matchIndex, pendingSnapshot }) =>
         pendingSnapshot ?? (isServingAll ? matchIndex : Infinity),
@@ -214,9 +213,8 @@ export class LogCompactor implements MemberPart {
     this.#marks.push(mark);
   }
 
-  #compactOnDisk(): void {
+  #compactOnDisk(durableIndex: number): void {
     const { logger } = this.#dependencies;
-    const { durableIndex } = this.#storage.state;
     const mark = this.#marks.findLast(({ index }) => index <= durableIndex);
     if (mark === undefined) return;
     const { index } = mark;

@@ -82,6 +82,10 @@ export class SimNode {
     return this.#life?.member;
   }
 
+  get wal(): OpenedStorage["wal"] | undefined {
+    return this.#life?.storage.wal;
+  }
+
   /**
    * Starts a process on the disk as it is.
    *
