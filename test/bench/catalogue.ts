@@ -18,7 +18,7 @@ export const questions: readonly Question[] = [
   putQuestion("put-100x1", { connections: 100, callsPerConnection: 1 }),
   putQuestion("put-100x100", { connections: 100, callsPerConnection: 100 }),
   openLoopQuestion,
-  rangeQuestion,
+  rangeQuestion("range-100x10", "table"),
   listQuestion,
   txnQuestion,
   mixQuestion,
@@ -36,6 +36,7 @@ export const questions: readonly Question[] = [
   }),
   startQuestion,
   manyKeysQuestion,
+  rangeQuestion("range-100000-keys", "scale"),
   watchQuestion({
     name: "watchers-10000",
     group: "scale",

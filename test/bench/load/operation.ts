@@ -30,7 +30,7 @@ export interface RequestSource {
 }
 
 /** Different requests kept ready; with more keys than this, only so many of them are asked for. */
-const preparedMax = 10_000;
+const preparedMax = 100_000;
 
 /** Longer than any measurement. */
 const leaseTtlSeconds = 3_600;

@@ -1,29 +1,32 @@
 import type { Peer } from "../peer.ts";
-import type { Question, Workbench } from "../question.ts";
+import type { Question, QuestionGroup, Workbench } from "../question.ts";
 import { valueBytes } from "./put.ts";
 
-/** Linearizable reads of one key each. */
-export const rangeQuestion: Question = {
-  name: "range-100x10",
-  title: "Range of one key, linearizable, 100 connections x 10 callers",
-  group: "table",
-  members: [1, 3],
-  prepare: (workbench, peer) => fill(workbench, peer, "range/", workbench.scale.keys),
-  measure: async (workbench, peer) =>
-    await workbench.measureWithBoth(peer, "range-100x10", "get", {
-      kind: "closed",
-      endpoints: await peer.endpoints(),
-      connections: 100,
-      callers: 1_000,
-      operation: {
-        kind: "range",
-        keyPrefix: "range/",
-        keyCount: workbench.scale.keys,
-        isSerializable: false,
-      },
-      bound: workbench.bound,
-    }),
-};
+/** Linearizable reads of one key each. The group "scale" has ten times the keys, and reads all. */
+export function rangeQuestion(name: string, group: QuestionGroup): Question {
+  const keysOf = ({ scale }: Workbench): number => scale.keys * (group === "scale" ? 10 : 1);
+  return {
+    name,
+    title: "Range of one key, linearizable, 100 connections x 10 callers",
+    group,
+    members: group === "table" ? [1, 3] : [1],
+    prepare: (workbench, peer) => fill(workbench, peer, "range/", keysOf(workbench)),
+    measure: async (workbench, peer) =>
+      await workbench.measureWithBoth(peer, name, "get", {
+        kind: "closed",
+        endpoints: await peer.endpoints(),
+        connections: 100,
+        callers: 1_000,
+        operation: {
+          kind: "range",
+          keyPrefix: "range/",
+          keyCount: keysOf(workbench),
+          isSerializable: false,
+        },
+        bound: workbench.bound,
+      }),
+  };
+}
 
 /**
  * Writes `keyCount` keys, a hundred in a transaction.

@@ -1,5 +1,5 @@
-/** Most rows that the cache can hold. A power of two. */
-const slots = 65_536;
+/** Most rows that the cache can hold: 32 MiB of rows of 256 bytes. A power of two. */
+const slots = 131_072;
 const pageBytes = 64 * 1024;
 /** Rows above this size are not worth their place. */
 const maxRowBytes = pageBytes / 8;
