@@ -1,6 +1,7 @@
 import { assert } from "@quorate/encoding";
 import type { Backend } from "./backend/backend.ts";
 import { FutureRevisionError } from "./errors.ts";
+import type { KeyCache } from "./key-cache.ts";
 import type { KeyIndex } from "./key-index/key-index.ts";
 import { keyValueSize, tombstoneSize, writeKeyValue, writeTombstone } from "./key-value.ts";
 import { rangeEndNone, type Key } from "./key.ts";
@@ -15,6 +16,7 @@ import type { WriteTxn } from "./write-txn.ts";
 export interface TxnHost {
   readonly backend: Backend;
   readonly index: KeyIndex;
+  readonly keyCache: KeyCache;
   readonly reader: RangeReader;
   readonly currentRevision: Revision;
   readonly compactRevision: number;
@@ -115,11 +117,12 @@ export class StoreTxn implements WriteTxn {
 
   put(key: Key, value: Uint8Array, lease: bigint): void {
     assert(!this.#isEnded, "a transaction is not written to after its end");
-    const { backend, counters, hasListeners, index } = this.#host;
+    const { backend, counters, hasListeners, index, keyCache } = this.#host;
     const main = this.revision;
     const sub = this.#changes++;
     this.#operations++;
     const { create, version } = index.put(key, main, sub);
+    keyCache.forget(key);
     const size = keyValueSize(key, create, main, version, value, lease);
     const space = backend.stageVersion(main, sub, false, size);
     const { begin } = space;
@@ -154,9 +157,10 @@ export class StoreTxn implements WriteTxn {
   }
 
   #delete(key: Key): boolean {
-    const { backend, hasListeners, index } = this.#host;
+    const { backend, hasListeners, index, keyCache } = this.#host;
     const main = this.revision;
     if (!index.delete(key, main, this.#changes)) return false;
+    keyCache.forget(key);
     const size = tombstoneSize(key);
     const space = backend.stageVersion(main, this.#changes++, true, size);
     const { begin } = space;

@@ -5,6 +5,7 @@ import { metaKeys, type Backend } from "./backend/backend.ts";
 import { Compactor } from "./compactor.ts";
 import { CompactedError, FutureRevisionError } from "./errors.ts";
 import { hashVersions, type HashBounds, type HashSource } from "./hash-kv.ts";
+import { KeyCache } from "./key-cache.ts";
 import type { KeyIndex } from "./key-index/key-index.ts";
 import { rangeEndNone, type Key } from "./key.ts";
 import { KeyOrderCursor } from "./key-order-cursor.ts";
@@ -64,6 +65,8 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
     txnTotal: 0,
     putSizeBytes: 0,
   };
+  /** @internal */
+  keyCache: KeyCache = new KeyCache();
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #instruments: StoreInstruments;
@@ -161,6 +164,21 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
     this.counters.rangeTotal++;
     const history = this.#index.findLive(key);
     return history === undefined ? undefined : this.#reader.row(history.main, history.sub);
+  }
+
+  /**
+   * As {@link MvccStore.get}, and faster for keys that are read again. A result of up to 8 KiB is
+   * valid only until the next `peek`.
+   */
+  peek(key: Key): Uint8Array | undefined {
+    const cached = this.keyCache.get(key);
+    if (cached !== undefined) {
+      this.counters.rangeTotal++;
+      return cached;
+    }
+    const row = this.get(key);
+    if (row !== undefined) this.keyCache.add(key, row);
+    return row;
   }
 
   /**
@@ -318,6 +336,7 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
     const state = await rebuild(this.backend, this.timers);
     this.#index = state.index;
     this.#reader = new RangeReader(state.index, this.backend);
+    this.keyCache = new KeyCache();
     this.#currentRevision = toRevision(state.currentRevision);
     this.#compactRevision = state.compactRevision;
     this.#leases = state.leases;

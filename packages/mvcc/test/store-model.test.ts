@@ -11,7 +11,8 @@ type Step =
   | { readonly kind: "compact"; readonly behind: number }
   | { readonly kind: "reopen" };
 
-const key = fc.stringMatching(/^[ab]{1,2}$/);
+const allKeys = ["a", "aa", "ab", "b", "ba", "bb"];
+const key = fc.constantFrom(...allKeys);
 const rangeEnd = fc.oneof(fc.constantFrom("", "\0"), key);
 const change: fc.Arbitrary<SlowChange> = fc.oneof(
   {
@@ -82,6 +83,9 @@ async function run(steps: readonly Step[]): Promise<void> {
       write(store, current.changes);
       slow.write(current.changes);
       assert.equal(store.currentRevision, slow.revision, where);
+      for (const one of allKeys) {
+        assert.deepEqual([...(store.peek(one) ?? [])], [...(store.get(one) ?? [])], where);
+      }
     } else if (current.kind === "range") {
       const answer = outcome(() => rangeText(store.range(current.query)));
       assert.equal(answer, slow.range(current.query), where);

@@ -1,14 +1,24 @@
 import assert from "node:assert/strict";
+import { join } from "node:path";
 import { test } from "node:test";
 import { crc32c } from "@quorate/encoding";
-import { NodeClock, NodeTimers } from "@quorate/platform";
+import { NodeClock, NodeFileSystem, NodeTimers } from "@quorate/platform";
 import { RecordingCounter, RecordingHistogram } from "@quorate/platform/testing";
 import { MemoryBackend, metaKeys, MvccStore, toRevision, type HashKvResult } from "@quorate/mvcc";
 import { completeBackendOptions } from "../src/backend/backend-options.ts";
 import { encodeKeyValue, encodeTombstone } from "../src/key-value.ts";
 import { revisionKey } from "../src/revision-key.ts";
 import { completeStoreOptions } from "../src/store-options.ts";
-import { bytes, describe, openSimStore, openStore, put, remove, settle } from "./support.ts";
+import {
+  bytes,
+  describe,
+  openSimStore,
+  openStore,
+  put,
+  remove,
+  settle,
+  temporaryDirectory,
+} from "./support.ts";
 
 test("options still work under their former names", () => {
   const store = completeStoreOptions({
@@ -341,4 +351,18 @@ test("C27 the revision is not below the compact revision even if no row is left"
   const store = await openStore(backend);
   assert.equal(store.currentRevision, 7);
   assert.equal(put(store, "a", "1"), 8);
+});
+
+test("peek sees the value of an installed snapshot, not the one read before", async (t) => {
+  const directory = await temporaryDirectory();
+  t.after(directory.dispose);
+  const leader = await openStore(new MemoryBackend({ fileSystem: new NodeFileSystem() }));
+  const follower = await openStore(new MemoryBackend({ fileSystem: new NodeFileSystem() }));
+  for (const store of [leader, follower]) put(store, "a", "1");
+  follower.peek("a");
+  put(leader, "a", "2");
+  const path = join(directory.path, "snapshot");
+  await leader.backend.snapshotTo(path);
+  await follower.restoreFrom(path);
+  assert.deepEqual([...(follower.peek("a") ?? [])], [...(leader.get("a") ?? [0])]);
 });

@@ -256,10 +256,16 @@ export class StateMachine {
    *
    * @returns The pair as stored, which is its wire form; undefined when the key is not live.
    */
-  // Hot: test/bench/questions/range.ts.
   get(key: Key): Uint8Array | undefined {
     this.#checkUsable();
     return this.#store.get(key);
+  }
+
+  /** The same for a caller that copies a short pair at once; see {@link MvccStore.peek}. */
+  // Hot: test/bench/questions/range.ts.
+  peek(key: Key): Uint8Array | undefined {
+    this.#checkUsable();
+    return this.#store.peek(key);
   }
 
   /**

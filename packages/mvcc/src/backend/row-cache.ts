@@ -96,8 +96,8 @@ class Page {
   used = 0;
 }
 
-/** Distance of the slots of two sub revisions of one revision, odd. */
-const subStride = 40_503;
+/** Distance of the slots of two sub revisions of one revision: the golden section of all, odd. */
+const subStride = 81_007;
 
 function slotOf(main: number, sub: number): number {
   return ((main >>> 0) + Math.imul(sub, subStride)) & (slots - 1);

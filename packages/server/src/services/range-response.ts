@@ -23,6 +23,7 @@ const longBytes = 64 * 1024;
  * Encodes a `RangeResponse` with one pair or none.
  *
  * @param header - Field 1, as {@link HeaderEncoder.field} returns it.
+ * @param row - A short one is copied at once, so it may be what `peek` of the store returns.
  */
 // Hot: test/bench/questions/range.ts. One array, written once.
 export function composePointResponse(

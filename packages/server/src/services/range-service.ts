@@ -80,7 +80,7 @@ class PointRead implements QueuedRead {
       const { headers, member, access } = this.#context;
       if (access.isEnabled) access.checkRange(call, this.#key, rangeEndNone);
       const { state } = member;
-      const row = state.get(this.#key);
+      const row = state.peek(this.#key);
       const header = headers.field(state.store.currentRevision, member.term);
       call.respond(composePointResponse(header, row));
       this.#durations.end(true);

@@ -1,0 +1,36 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { KeyCache } from "../src/key-cache.ts";
+import { keyValueSize, writeKeyValue } from "../src/key-value.ts";
+
+function rowOf(key: string, version: number, valueBytes: number): Buffer {
+  const value = Buffer.alloc(valueBytes, version);
+  const row = Buffer.alloc(keyValueSize(key, 2, 2, version, value, 0n));
+  writeKeyValue(row, 0, key, 2, 2, version, value, 0n);
+  return row;
+}
+
+test("KeyCache has the newest row of a key or none, while it grows and starts over", () => {
+  const cache = new KeyCache();
+  // Enough keys for many with the same bits of hash in one place. Some need two bytes of length.
+  const keys = Array.from({ length: 20_000 }, (_, index) => `\xff${index}`.padEnd(index % 200));
+  let hits = 0;
+  // A round writes a third of the keys; together they fill the largest cache, too.
+  for (let round = 0; round < 12; round++) {
+    for (const [index, key] of keys.entries()) {
+      if ((round + index) % 3 === 0) cache.forget(key);
+      const row = rowOf(key, 1 + Math.floor((round + (index % 3)) / 3), index % 1_500);
+      const cached = cache.get(key);
+      if (cached === undefined) cache.add(key, row);
+      else assert.ok(row.equals(cached), `${key} in round ${round}`);
+      if (cached !== undefined) hits++;
+    }
+  }
+  assert.ok(hits > keys.length * 4, `${hits} hits`);
+});
+
+test("KeyCache keeps no row above 8 KiB, so that callers need not copy those", () => {
+  const cache = new KeyCache();
+  cache.add("a", rowOf("a", 1, 8 * 1024));
+  assert.equal(cache.get("a"), undefined);
+});
