@@ -45,7 +45,7 @@ export function xxh32(view: DataView, begin: number, end: number, seed: number):
     }
     hash = (rotate(a, 1) + rotate(b, 7) + rotate(c, 12) + rotate(d, 18)) | 0;
   }
-  hash = (hash + end - begin) | 0;
+  hash = (hash + (end - begin)) | 0;
   for (; at + 4 <= end; at += 4) hash = stepWord(hash, view.getInt32(at, true));
   for (; at < end; at++) hash = stepByte(hash, view.getUint8(at));
   hash = Math.imul(hash ^ (hash >>> 15), prime2);
