@@ -13,7 +13,8 @@ import type { WalEvent } from "./events.ts";
 export interface WalOptions {
   /**
    * Size of a segment: a record that would not fit goes to the next one. Larger segments mean fewer
-   * files and fewer syncs of the directory, but disk space is freed later.
+   * files and fewer syncs of the directory, but disk space is freed later. The first segments of a
+   * log are shorter: 1 MiB, 2 MiB and so on.
    *
    * @default 64 MiB; 4 KiB at least
    */

@@ -142,7 +142,7 @@ export class WriteAheadLog {
     options: Partial<WalOptions>,
     dependencies: WalDependencies,
   ): Promise<WriteAheadLog> {
-    validateWalOptions(options);
+    const { segmentBytes } = validateWalOptions(options);
     const { files, random } = dependencies;
     const existing = await files.stat(directory);
     if (existing !== undefined) {
@@ -167,8 +167,10 @@ export class WriteAheadLog {
     const payload = encodeSegmentHead(head);
     const context = { salt: 0, previousCrc: 0, syncedBytes: 0, offset: 0 };
     writeRecordHeader(header, "segment-head", [payload], context);
-    const padding = new Uint8Array(paddingBytes(payload.length));
-    handle.writeSync([new Uint8Array(header.buffer), payload, padding], 0);
+    // Filled at once, as later segments are while they are prepared.
+    const zerosBytes = Math.min(firstBytes, segmentBytes) - recordHeaderBytes - payload.length;
+    const zeros = new Uint8Array(Math.max(zerosBytes, paddingBytes(payload.length)));
+    handle.writeSync([new Uint8Array(header.buffer), payload, zeros], 0);
     await handle.datasync();
     await handle.close();
     await files.syncDirectory(temporary);
@@ -374,7 +376,6 @@ export class WriteAheadLog {
   ): { readonly offset: number; readonly crc: number } {
     const { position: offset, syncedBytes, lastCrc: previousCrc, handle } = segment;
     assert(offset + bytes < 2 ** 32, "offsets fit in 32 bits");
-    this.#grow(segment, offset + bytes);
     const salt = type === "segment-head" ? 0 : segment.salt;
     const context = { salt, previousCrc, syncedBytes, offset };
     const crc = writeRecordHeader(this.#header, type, payload, context);
@@ -396,15 +397,9 @@ export class WriteAheadLog {
     return { offset, crc };
   }
 
-  /**
-   * Makes the file longer than it has to be: a sync takes longer when the size has changed. But not
-   * at once as long as a segment may be, because reading all the zeros would delay each start.
-   */
-  #grow(segment: OpenSegment, end: number): void {
-    const { segmentBytes } = this.#options;
-    if (end <= segment.sizeBytes || segment.sizeBytes >= segmentBytes) return;
-    segment.sizeBytes = Math.min(segmentBytes, Math.max(firstBytes, 2 * end));
-    segment.handle.writeSync([zero], segment.sizeBytes - 1);
+  /** Where the active segment ends, if the next one is prepared by then. */
+  get #endBytes(): number {
+    return Math.min(this.#active.sizeBytes, this.#options.segmentBytes);
   }
 
   /** Switches to the prepared segment when the record does not fit into the active one. */
@@ -412,7 +407,7 @@ export class WriteAheadLog {
     const previous = this.#active;
     const prepared = this.#prepared;
     if (prepared === undefined) return;
-    if (previous.position + bytes <= this.#options.segmentBytes) return;
+    if (previous.position + bytes <= this.#endBytes) return;
     const filled = prepared.take();
     this.#prepared = undefined;
     const sequence = previous.sequence + 1;
@@ -435,7 +430,7 @@ export class WriteAheadLog {
       path,
       handle,
       salt,
-      sizeBytes: this.#options.segmentBytes,
+      sizeBytes: prepared.sizeBytes,
       position: 0,
       syncedBytes: 0,
       lastCrc,
@@ -521,14 +516,14 @@ export class WriteAheadLog {
    */
   #writeSyncMark(): void {
     const { position } = this.#active;
-    const fits = position + recordHeaderBytes <= this.#options.segmentBytes;
+    const fits = position + recordHeaderBytes <= this.#endBytes;
     if (fits && this.#failure === undefined) this.#write("sync-mark", []);
   }
 
   #startPreparing(): void {
     const { position, sequence } = this.#active;
     // Not earlier: a log that stays small should take one segment of disk space, not two.
-    if (position <= this.#options.segmentBytes / 2) return;
+    if (position <= this.#endBytes / 2) return;
     if (this.#prepared !== undefined || this.#preparing !== undefined) return;
     if (this.#closed !== undefined || position < this.#prepareAgainAt) return;
     const path = `${this.#directory}/${preparedName(sequence + 1)}`;
@@ -539,9 +534,12 @@ export class WriteAheadLog {
 
   async #prepare(path: string): Promise<void> {
     const { files, onEvent } = this.#dependencies;
+    // A small log stays small, on the disk and for a start, which reads the zeros as well.
+    const doubled = Math.max(firstBytes, 2 * this.#active.sizeBytes);
+    const sizeBytes = Math.min(doubled, this.#options.segmentBytes);
     let prepared: PreparedSegment | undefined;
     try {
-      prepared = await PreparedSegment.create(files, path, this.#options.segmentBytes);
+      prepared = await PreparedSegment.create(files, path, sizeBytes);
       this.#prepared = prepared;
       await prepared.fill();
     } catch (error) {
@@ -553,7 +551,7 @@ export class WriteAheadLog {
       }
       // The disk is full, but that is not fatal yet: the active segment can still be written to.
       this.#prepared = undefined;
-      this.#prepareAgainAt = this.#active.position + this.#options.segmentBytes / 8;
+      this.#prepareAgainAt = this.#active.position + sizeBytes / 8;
       onEvent?.({ kind: "prepare-failed", path, errno });
       await prepared?.discard(files).catch((cause: unknown) => {
         this.#fail(cause);
@@ -624,6 +622,5 @@ interface SegmentCut {
 const scratchBytes = 64 * 1024;
 /** A sync of so few bytes takes hardly longer than one of a single append. */
 const shortSyncBytes = 16 * 1024;
-/** The length of a new log. */
+/** The length of the first segment. */
 const firstBytes = 1024 * 1024;
-const zero = new Uint8Array(1);

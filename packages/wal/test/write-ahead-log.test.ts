@@ -271,9 +271,9 @@ suite("WriteAheadLog after a failed sync", () => {
     const dependencies = createDependencies(files);
     const { wal } = await openOrCreate(dependencies, 1 << 20);
     await append(wal, { entries: [entry(1, 1, "kept")] });
-    files.setCapacity(40 * 1024);
+    files.setCapacity((1 << 20) + 40 * 1024);
     await assert.rejects(
-      append(wal, { entries: [entry(2, 1, new Uint8Array(200_000).fill(1))] }),
+      append(wal, { entries: [entry(2, 1, new Uint8Array(2 << 20).fill(1))] }),
       /ENOSPC/,
     );
     assert.equal(dependencies.failures.length, 1);
@@ -310,18 +310,18 @@ suite("WriteAheadLog.create and open", () => {
     assert.equal(recovered.entries[0]?.index, 11);
   });
 
-  test("the first segment grows in few steps, up to its full length", async () => {
+  test("segments begin at 1 MiB and double up to their full length, across restarts", async () => {
     const files = new SimFileSystem();
-    const { wal } = await openOrCreate(createDependencies(files), 5 << 20);
-    const [path = ""] = await segmentPaths(files);
-    const sizes = new Set<number | undefined>();
-    for (let i = 1; i <= 50; i++) {
-      await append(wal, { entries: [entry(i, 1, "x".repeat(100_000))] });
-      sizes.add((await files.stat(path))?.sizeBytes);
+    for (let i = 1; i <= 135; i += 45) {
+      const { wal } = await openOrCreate(createDependencies(files), 5 << 20);
+      for (let index = i; index < i + 45; index++) {
+        await append(wal, { entries: [entry(index, 1, "x".repeat(100_000))] });
+      }
+      await wal.close();
     }
-    assert.deepEqual([[...sizes][0], [...sizes].at(-1)], [1 << 20, 5 << 20]);
-    assert.ok(sizes.size <= 4);
-    await wal.close();
+    const paths = await segmentPaths(files);
+    const sizes = await Promise.all(paths.map(async (path) => (await files.stat(path))?.sizeBytes));
+    assert.deepEqual(sizes, [1 << 20, 2 << 20, 4 << 20, 5 << 20, 5 << 20]);
   });
 
   test("open rejects a missing log and one of another cluster or member", async () => {

@@ -264,7 +264,7 @@ export const flags: readonly Flag[] = [
     "wal-segment-bytes",
     "bytes",
     "0",
-    "Size at which the log starts a new file; 0 is 64 MiB.",
+    "Size up to which the files of the log grow; 0 is 64 MiB.",
   ),
   flag(
     "Storage",
