@@ -33,8 +33,11 @@ export async function bundleServer() {
     // lmdb reads files, too, whose native part stays where it is installed: it is told its place.
     alias: { lmdb: join(root, "node_modules/lmdb/dist/index.cjs") },
     define: { __filename: "lmdbPath" },
-    banner: { js: "(function (require, lmdbPath, module) {" },
-    footer: { js: "return module.exports; })" },
+    // Node has getters for these three globals, which would be called at every use.
+    banner: {
+      js: "(({ Buffer, performance, process }) => (function (require, lmdbPath, module) {",
+    },
+    footer: { js: "return module.exports; }))(globalThis)" },
     logLevel: "warning",
   });
   const [map = "", code = ""] = outputFiles.map(({ text }) => text);
