@@ -47,6 +47,8 @@ export class Reader {
   offset: number;
   /** Behind the last byte of the message being read. */
   end: number;
+  /** Of `bytes`; V8 calls into C++ each time that it is asked for. */
+  #buffer: ArrayBufferLike | undefined;
   #depth = 1;
   /** The last 64-bit varint: bits 0-27, 28-55, 56-63. */
   #low = 0;
@@ -149,7 +151,7 @@ export class Reader {
     this.offset = begin + length;
     const bytes = this.bytes;
     // The constructor, not subarray: half the cost, and never a Buffer where the input is one.
-    return new Uint8Array(bytes.buffer, bytes.byteOffset + begin, length);
+    return new Uint8Array((this.#buffer ??= bytes.buffer), bytes.byteOffset + begin, length);
   }
 
   /** Reads a length and as many bytes of UTF-8. */

@@ -221,7 +221,7 @@ export class RaftLog {
     const conflict = entries.findIndex((entry) => this.termAt(entry.index) !== entry.term);
     if (conflict >= 0) {
       const index = previous.index + 1 + conflict;
-      assert(index > this.#commitIndex, `entry ${index} conflicts with a committed entry`);
+      assert(index > this.#commitIndex, "an entry conflicts with a committed entry");
       if (index <= this.lastIndex) this.#truncateFrom(index);
       this.#appendToWindow(entries.slice(conflict));
     }
@@ -244,7 +244,7 @@ export class RaftLog {
   /** Raises the commit index to `index`; a lower one changes nothing. */
   commitTo(index: number): boolean {
     if (index <= this.#commitIndex) return false;
-    assert(index <= this.lastIndex, `commit ${index} is beyond the log: entries were lost`);
+    assert(index <= this.lastIndex, "a commit is beyond the log: entries were lost");
     this.#commitIndex = toLogIndex(index);
     return true;
   }

@@ -737,7 +737,8 @@ export class RaftNode {
     }
     this.#log.commitTo(message.commit);
     const readRound = this.#recovery?.isRecovering === true ? 0 : message.readRound;
-    this.#outbox.send({ kind: "heartbeat-response", ...this.#headTo(message.from), readRound });
+    const { from, to, term } = this.#headTo(message.from);
+    this.#outbox.send({ kind: "heartbeat-response", from, to, term, readRound });
   }
 
   /**

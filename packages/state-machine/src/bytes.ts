@@ -71,7 +71,9 @@ export class ByteWriter {
 
   /** What was written: a view, valid until the next write. */
   finish(): Uint8Array {
-    return this.#bytes.subarray(0, this.#length);
+    // A view of a small array would make V8 move it out of its heap, which is slower than a copy.
+    const bytes = this.#bytes;
+    return bytes.length <= 64 ? bytes.slice(0, this.#length) : bytes.subarray(0, this.#length);
   }
 
   #reserve(count: number): void {

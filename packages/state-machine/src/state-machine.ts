@@ -223,8 +223,8 @@ export class StateMachine {
     this.#checkUsable();
     if (entry.index <= this.#appliedIndex) return nothingApplied;
     try {
-      assert(entry.index === this.#appliedIndex + 1, `entry follows ${this.#appliedIndex}`);
-      assert(entry.term >= this.#appliedTerm, `term is at least ${this.#appliedTerm}`);
+      assert(entry.index === this.#appliedIndex + 1, "entry follows the last one applied");
+      assert(entry.term >= this.#appliedTerm, "term does not go back");
       const applied =
         entry.kind === "normal" ? this.#applyNormal(entry, held) : this.#applyConfiguration(entry);
       this.#appliedIndex = entry.index;

@@ -90,8 +90,7 @@ export class FrameReader {
     let offset = 0;
     this.#neededBytes = headBytes;
     while (bytes.length - offset >= headBytes) {
-      const head = Buffer.from(bytes.buffer, bytes.byteOffset + offset, headBytes);
-      const length = head.readUInt32LE(0);
+      const length = wordAt(bytes, offset);
       if (length === 0 || length > this.#maxFrameBytes) {
         throw new FrameError(
           `Cannot read peer frame: length is ${length}, at most ${this.#maxFrameBytes}`,
@@ -104,16 +103,20 @@ export class FrameReader {
       }
       const body = bytes.subarray(offset + 8, end);
       const crc = crc32(body, crc32(bytes.subarray(offset, offset + 4)));
-      if (crc !== head.readUInt32LE(4)) {
-        throw new FrameError(
-          `Cannot read peer frame: crc is ${crc}, expected ${head.readUInt32LE(4)}`,
-        );
+      const expected = wordAt(bytes, offset + 4);
+      if (crc !== expected) {
+        throw new FrameError(`Cannot read peer frame: crc is ${crc}, expected ${expected}`);
       }
       offset = end;
       this.#onFrame(body[0] ?? 0, body.subarray(1));
     }
-    const rest = bytes.subarray(offset);
-    this.#chunks = rest.length === 0 ? [] : [rest];
-    this.#bufferedBytes = rest.length;
+    this.#bufferedBytes = bytes.length - offset;
+    this.#chunks = this.#bufferedBytes === 0 ? [] : [bytes.subarray(offset)];
   }
+}
+
+/** Unsigned 32 bits, little endian. */
+function wordAt(bytes: Uint8Array, at: number): number {
+  const low = (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8);
+  return (low | ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24)) >>> 0;
 }

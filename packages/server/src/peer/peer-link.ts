@@ -121,12 +121,13 @@ export class PeerLink {
     if (socket.writableLength > this.#options.maxQueuedBytes) return false;
     let bytes = 0;
     // Written at once: the peer can work on it while this member applies what is committed.
-    socket.cork();
-    for (const chunk of encodeFrame(kind, chunks)) {
+    const frame = encodeFrame(kind, chunks);
+    if (frame.length > 1) socket.cork();
+    for (const chunk of frame) {
       bytes += chunk.length;
       socket.write(chunk);
     }
-    socket.uncork();
+    if (frame.length > 1) socket.uncork();
     this.#events.onSent(bytes);
     return true;
   }
