@@ -23,7 +23,7 @@ import {
   type Role,
   type User,
 } from "@quorate/api";
-import { keyFromBytes, type Backend, type Key } from "@quorate/mvcc";
+import { keyFromBytes, rangeEndNone, type Backend, type Key } from "@quorate/mvcc";
 import type { AuthChange } from "./auth-request.ts";
 import { RequestError, type RequestErrorCode } from "./errors.ts";
 import { intervalOf, KeyIntervals, type KeyInterval } from "./key-interval.ts";
@@ -123,6 +123,8 @@ export class AuthTable {
       };
       this.#permitted.set(user, permitted);
     }
+    // Hot: the interval of one key would need a string for its end.
+    if (rangeEnd === rangeEndNone) return permitted[access].has(key);
     return permitted[access].covers(intervalOf(key, rangeEnd));
   }
 

@@ -90,7 +90,9 @@ export class Access implements AuthListener {
   /** Who makes a call. @throws ServiceError if nobody is signed in, or not any more. */
   identify(call: RpcCall): Identity {
     const { revision } = this.#member.state.auth;
-    const token = (call.header("token") ?? call.header("authorization"))?.replace(/^Bearer /i, "");
+    const given = call.header("token") ?? call.header("authorization");
+    // Hot: few tokens come with a scheme.
+    const token = given?.[6] === " " ? given.replace(/^Bearer /i, "") : given;
     if (token) {
       const user = this.#options.jwt === undefined ? this.#tokens.userOf(token) : undefined;
       const identity =
