@@ -34,3 +34,19 @@ test("KeyCache keeps no row above 8 KiB, so that callers need not copy those", (
   cache.add("a", rowOf("a", 1, 8 * 1024));
   assert.equal(cache.get("a"), undefined);
 });
+
+test("KeyCache never returns the row of another key with a similar hash", () => {
+  const cache = new KeyCache();
+  const keyAt = (index: number): string => String(index).padStart(6, "0");
+  for (let index = 0; index < 500; index++) cache.add(keyAt(index), rowOf(keyAt(index), 1, 1));
+  // Of these, about one in 260 has the place and the bits of hash of a cached key.
+  for (let index = 500; index < 20_000; index++) assert.equal(cache.get(keyAt(index)), undefined);
+});
+
+test("KeyCache forgets all rows before it uses their memory again", () => {
+  const cache = new KeyCache();
+  // It reaches its full size after some 4,200 of these, and is full after as many more.
+  for (let index = 0; index < 9_000; index++) cache.add(`${index}`, rowOf(`${index}`, 1, 8_000));
+  assert.equal(cache.get("8000"), undefined);
+  assert.notEqual(cache.get("8999"), undefined);
+});

@@ -321,3 +321,11 @@ test("composeRenewals encodes and frames all responses in order, as the codec do
     { seed, numRuns: 500 },
   );
 });
+
+test("a point response copies a row that the store may have only lent", () => {
+  const row = new Uint8Array(8 * 1024).fill(1);
+  const chunks = composePointResponse(new Uint8Array(0), row);
+  const before = Buffer.concat(chunks);
+  row.fill(2);
+  assert.ok(before.equals(Buffer.concat(chunks)));
+});

@@ -69,7 +69,7 @@ export class ByteWriter {
     for (const text of texts) this.text(text);
   }
 
-  /** What was written: a view, valid until the next write. */
+  /** What was written: perhaps a view, valid until the next write. */
   finish(): Uint8Array {
     // A view of a small array would make V8 move it out of its heap, which is slower than a copy.
     const bytes = this.#bytes;

@@ -11,6 +11,7 @@
  */
 import { crc32 } from "node:zlib";
 import type { FrameKind } from "@quorate/member";
+import { asBuffer } from "@quorate/mvcc";
 
 /** The longest accepted frame. A batch of the largest requests is far smaller. */
 const maxFrameBytes: number = 256 * 1024 * 1024;
@@ -86,11 +87,11 @@ export class FrameReader {
     this.#chunks.push(chunk);
     this.#bufferedBytes += chunk.length;
     if (this.#bufferedBytes < this.#neededBytes) return;
-    const bytes = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
+    const bytes = this.#chunks.length === 1 ? asBuffer(chunk) : Buffer.concat(this.#chunks);
     let offset = 0;
     this.#neededBytes = headBytes;
     while (bytes.length - offset >= headBytes) {
-      const length = wordAt(bytes, offset);
+      const length = bytes.readUInt32LE(offset);
       if (length === 0 || length > this.#maxFrameBytes) {
         throw new FrameError(
           `Cannot read peer frame: length is ${length}, at most ${this.#maxFrameBytes}`,
@@ -103,7 +104,7 @@ export class FrameReader {
       }
       const body = bytes.subarray(offset + 8, end);
       const crc = crc32(body, crc32(bytes.subarray(offset, offset + 4)));
-      const expected = wordAt(bytes, offset + 4);
+      const expected = bytes.readUInt32LE(offset + 4);
       if (crc !== expected) {
         throw new FrameError(`Cannot read peer frame: crc is ${crc}, expected ${expected}`);
       }
@@ -113,10 +114,4 @@ export class FrameReader {
     this.#bufferedBytes = bytes.length - offset;
     this.#chunks = this.#bufferedBytes === 0 ? [] : [bytes.subarray(offset)];
   }
-}
-
-/** Unsigned 32 bits, little endian. */
-function wordAt(bytes: Uint8Array, at: number): number {
-  const low = (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8);
-  return (low | ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24)) >>> 0;
 }
