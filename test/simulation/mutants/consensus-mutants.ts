@@ -247,10 +247,8 @@ export const consensusMutants: readonly Mutant[] = [
     row: "P6",
     fault: "proposes again what a snapshot may already hold",
     file: "packages/member/src/proposals/proposal-queue.ts",
-    find:
-      "this.#byFirst.clear();\n" +
-      '    this.#fail(requests, { reason: "timeout", isUnknown: true });',
-    replace: "this.#byFirst.clear();\n    this.#waitAgain(requests);",
+    find: 'this.#fail(requests, { reason: "timeout", isUnknown: true });',
+    replace: "this.#waitAgain(requests);",
   },
   {
     name: "reads-served-unapplied",

@@ -80,9 +80,11 @@ export class ProposalQueue<P extends Proposal<Outcome>, Outcome> implements Memb
   readonly #options: ProposalQueueOptions;
   /** Ascending by sequence. */
   #waiting: P[] = [];
-  readonly #inFlight = new Map<number, ProposalBatch<P>>();
-  /** The same batches by the number of their first request. */
-  readonly #byFirst = new Map<number, ProposalBatch<P>>();
+  /**
+   * Oldest first, which is how they are applied. Not a `Map`: V8 leaves entries in the tables that
+   * it discards, so that all requests would stay in memory until it collects all garbage.
+   */
+  #inFlight: ProposalBatch<P>[] = [];
   readonly #arrivals = new ArrivalTimes(arrivalStepMillis);
   #size = 0;
   #pendingBytes = 0;
@@ -168,15 +170,14 @@ export class ProposalQueue<P extends Proposal<Outcome>, Outcome> implements Memb
       requests,
       data: encodeBatch(memberId, requests),
     };
-    this.#inFlight.set(batch.batchId, batch);
-    this.#byFirst.set(batch.firstSequence, batch);
+    this.#inFlight.push(batch);
     meter.batchRequests.observe(requests.length);
     return batch;
   }
 
   /** A batch was refused and is in no log: its requests wait again, before newer ones. */
   giveBack(batchId: number): void {
-    const batch = this.#inFlight.get(batchId);
+    const batch = this.#inFlight.find((sent) => sent.batchId === batchId);
     if (batch === undefined) return;
     this.#forget(batch);
     this.#waitAgain(pendingOf([batch]));
@@ -184,13 +185,13 @@ export class ProposalQueue<P extends Proposal<Outcome>, Outcome> implements Memb
 
   /** Batches without an outcome that were sent to the leader of `term`, oldest first. */
   inFlight(term: number): readonly ProposalBatch<P>[] {
-    return [...this.#inFlight.values()].filter((batch) => batch.term === term);
+    return this.#inFlight.filter((batch) => batch.term === term);
   }
 
   /** Requests that leaders of earlier terms took and lost wait again; see the head of the file. */
   beginTerm(term: number): void {
-    const lost = [...this.#inFlight.values()].filter((batch) => batch.term < term);
-    for (const batch of lost) this.#forget(batch);
+    const lost = this.#inFlight.filter((batch) => batch.term < term);
+    this.#inFlight = this.#inFlight.filter((batch) => batch.term >= term);
     if (lost.length > 0) this.#waitAgain(pendingOf(lost));
   }
 
@@ -208,7 +209,7 @@ export class ProposalQueue<P extends Proposal<Outcome>, Outcome> implements Memb
   find(position: BatchPosition, data: Uint8Array): ProposalBatch<P> | undefined {
     const { member, firstSequence, batchBegin, batchEnd } = position;
     if (member !== this.#options.memberId) return undefined;
-    const batch = this.#byFirst.get(firstSequence);
+    const batch = this.#inFlight.find((sent) => sent.firstSequence === firstSequence);
     if (batch === undefined || batch.data.length !== batchEnd - batchBegin) return undefined;
     // The same array, and of the same length: the batch is the whole entry.
     if (data === batch.data) return batch;
@@ -241,9 +242,7 @@ export class ProposalQueue<P extends Proposal<Outcome>, Outcome> implements Memb
     this.#nextAtTick = this.#nextSequence;
     const bound = this.#arrivals.forget(nowMillis - this.#options.timing.requestTimeoutMillis);
     if (bound !== undefined) this.#expire(bound, hasLeader ? "timeout" : "no-leader");
-    for (const batch of this.#inFlight.values()) {
-      if (!batch.requests.some(isPending)) this.#forget(batch);
-    }
+    this.#inFlight = this.#inFlight.filter((batch) => batch.requests.some(isPending));
   }
 
   /**
@@ -251,16 +250,12 @@ export class ProposalQueue<P extends Proposal<Outcome>, Outcome> implements Memb
    * them again could apply them twice. So they end with an unknown outcome.
    */
   handleRestored(): void {
-    const requests = pendingOf(this.#inFlight.values());
-    this.#inFlight.clear();
-    this.#byFirst.clear();
+    const requests = pendingOf(this.#inFlight.splice(0));
     this.#fail(requests, { reason: "timeout", isUnknown: true });
   }
 
   close(): void {
-    const inFlight = pendingOf(this.#inFlight.values());
-    this.#inFlight.clear();
-    this.#byFirst.clear();
+    const inFlight = pendingOf(this.#inFlight.splice(0));
     this.#fail(inFlight, { reason: "stopped", isUnknown: true });
     const waiting = this.#waiting;
     this.#waiting = [];
@@ -270,10 +265,8 @@ export class ProposalQueue<P extends Proposal<Outcome>, Outcome> implements Memb
   /** About the lowest number in the queue. O(1). */
   #oldest(): number | undefined {
     const waiting = this.#waiting[0]?.sequence;
-    for (const { firstSequence } of this.#inFlight.values()) {
-      return Math.min(firstSequence, waiting ?? firstSequence);
-    }
-    return waiting;
+    const sent = this.#inFlight[0]?.firstSequence;
+    return sent === undefined ? waiting : Math.min(sent, waiting ?? sent);
   }
 
   #takeRequests(): P[] {
@@ -302,7 +295,7 @@ export class ProposalQueue<P extends Proposal<Outcome>, Outcome> implements Memb
 
   #expire(bound: number, reason: "timeout" | "no-leader"): void {
     // Nearly always empty: requests that arrived so long ago have their outcome.
-    const old = [...this.#inFlight.values()].filter((batch) => batch.firstSequence < bound);
+    const old = this.#inFlight.filter((batch) => batch.firstSequence < bound);
     const inFlight = pendingOf(old).filter(({ sequence }) => sequence < bound);
     const next = this.#waiting.findIndex(({ sequence }) => sequence >= bound);
     const waiting = this.#waiting.splice(0, next < 0 ? this.#waiting.length : next);
@@ -320,8 +313,9 @@ export class ProposalQueue<P extends Proposal<Outcome>, Outcome> implements Memb
   }
 
   #forget(batch: ProposalBatch<P>): void {
-    this.#inFlight.delete(batch.batchId);
-    this.#byFirst.delete(batch.firstSequence);
+    const at = this.#inFlight.indexOf(batch);
+    if (at === 0) this.#inFlight.shift();
+    else if (at > 0) this.#inFlight.splice(at, 1);
   }
 
   #remove(request: P): void {
@@ -337,7 +331,7 @@ function isPending({ sequence }: { readonly sequence: number }): boolean {
 
 /** Requests of batches that have no outcome yet, in order of arrival. */
 function pendingOf<P extends { readonly sequence: number }>(
-  batches: Iterable<ProposalBatch<P>>,
+  batches: readonly ProposalBatch<P>[],
 ): P[] {
   const requests: P[] = [];
   for (const batch of batches) {
