@@ -18,6 +18,9 @@ const settings = [
   // The members of a busy cluster make little garbage each, so V8 lets their heaps hardly grow and
   // collects all of it once or twice a second. With three times what is in use, it is seldom due.
   { flag: "heap-growing-percent", default: 0, tuned: 200 },
+  // Once most objects from one place in the code have survived a collection, V8 makes all later ones
+  // as old objects. Log entries would then keep their bytes until it collects all garbage.
+  { flag: "allocation-site-pretenuring", default: true, tuned: false },
   // Objects that live for one request, such as readers, are often all gone when V8 collects garbage.
   // It would then forget their shape, and with it the optimized code of all functions that use them.
   { flag: "retain-maps-for-n-gc", default: 2, tuned: 1_000_000 },
@@ -46,5 +49,8 @@ export function withV8Defaults<Result>(work: () => Result): Result {
 }
 
 function apply(values: "default" | "tuned"): void {
-  for (const setting of settings) setFlagsFromString(`--${setting.flag}=${setting[values]}`);
+  for (const { flag, [values]: value } of settings) {
+    if (typeof value === "number") setFlagsFromString(`--${flag}=${value}`);
+    else setFlagsFromString(value ? `--${flag}` : `--no-${flag}`);
+  }
 }
