@@ -82,6 +82,27 @@ test("nobody who has not signed in gets further than to a few methods", async ()
   }
 });
 
+test("a new token is good at a follower that has not heard of it yet", async () => {
+  const setting = await startWithUsers();
+  const { cluster } = setting;
+  const follower = new ServiceSetting(cluster, cluster.roles().follower);
+  await cluster.advance(100);
+  await change(setting, {
+    method: "authenticate",
+    request: { name: "ann", password: hashOfToken("new") },
+  });
+  const range = kv.range.encodeRequest({ key: Buffer.from("a") });
+  const read = follower.call(kv.range, range, { token: "new" });
+  const forged = follower.call(kv.range, range, { token: "forged" });
+  const stream = follower.open(watch.watch, { token: "new" });
+  stream.receive(watchOf("a"));
+  await cluster.advance(100);
+  assert.equal(read.status, "ok");
+  assert.deepEqual(forged.status, wireErrors["invalid-auth-token"]);
+  const { created, canceled } = decoded(watch.watch, stream.messages[0]);
+  assert.deepEqual({ created, canceled }, { created: true, canceled: false });
+});
+
 test("a watch ends when its user may no longer read what it watches", async () => {
   const setting = await startWithUsers();
   const stream = setting.open(watch.watch, { token: "ann" });

@@ -4,6 +4,7 @@ import type {
   BidiStreamHandler,
   RpcCall,
   RpcMethod,
+  RpcStatus,
   ServerStreamHandler,
   UnaryHandler,
 } from "@quorate/grpc";
@@ -52,34 +53,57 @@ export function guard(access: Access, methods: readonly RpcMethod[]): readonly R
 
 function guardMethod(access: Access, method: RpcMethod): RpcMethod {
   const rule = rules.get(method.path);
-  if (rule === "anyone" || rule === "own") return method;
-  const isAdmitted = (call: RpcCall): boolean => {
+  if (rule === "anyone") return method;
+  const refusalOf = (call: RpcCall): RpcStatus | undefined => {
+    if (!access.isEnabled) return undefined;
     try {
       if (rule === undefined) throw new ServiceError("permission-denied");
       if (rule === "root") access.checkRoot(call);
       else access.identify(call);
-      return true;
+      return undefined;
     } catch (error) {
-      call.fail(toStatus(error));
-      return false;
+      return toStatus(error);
     }
+  };
+  // The caller may have signed in at another member a moment ago, and this one not know of it yet.
+  const checkAgain = (call: RpcCall, serve: () => void): void => {
+    access.catchUp(() => {
+      if (call.isCancelled) return;
+      const refusal = rule === "own" ? undefined : refusalOf(call);
+      try {
+        if (refusal === undefined) serve();
+        else call.fail(refusal);
+      } catch (error) {
+        call.fail(toStatus(error));
+      }
+    });
   };
   switch (method.kind) {
     case "unary": {
       const handle: UnaryHandler = (bytes, call) => {
-        if (!access.isEnabled || isAdmitted(call)) method.handle(bytes, call);
+        if (refusalOf(call) === undefined) method.handle(bytes, call);
+        else checkAgain(call, method.handle.bind(method, bytes, call));
       };
       return { ...method, handle };
     }
     case "server-stream": {
       const handle: ServerStreamHandler = (bytes, stream) => {
-        if (!access.isEnabled || isAdmitted(stream)) method.handle(bytes, stream);
+        if (refusalOf(stream) === undefined) method.handle(bytes, stream);
+        else checkAgain(stream, method.handle.bind(method, bytes, stream));
       };
       return { ...method, handle };
     }
     case "bidi-stream": {
       const handle: BidiStreamHandler = (stream) => {
-        if (!access.isEnabled || isAdmitted(stream)) method.handle(stream);
+        if (refusalOf(stream) === undefined) {
+          method.handle(stream);
+          return;
+        }
+        stream.pause();
+        checkAgain(stream, () => {
+          method.handle(stream);
+          stream.resume();
+        });
       };
       return { ...method, handle };
     }

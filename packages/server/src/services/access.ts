@@ -87,6 +87,15 @@ export class Access implements AuthListener {
     this.#onChange.push(listener);
   }
 
+  /**
+   * Calls back when this member knows all sign-ins and changes of users so far, or cannot find out:
+   * at once without a leader, else after a linearizable read.
+   */
+  catchUp(listener: () => void): void {
+    if (this.#member.leader === undefined) listener();
+    else this.#member.readIndex(listener);
+  }
+
   /** Who makes a call. @throws ServiceError if nobody is signed in, or not any more. */
   identify(call: RpcCall): Identity {
     const { revision } = this.#member.state.auth;

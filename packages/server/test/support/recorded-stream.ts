@@ -12,6 +12,7 @@ export class RecordedStream implements BidiStream, UnaryCall {
   readonly #headers: Readonly<Record<string, string>>;
   status: RpcStatus | "ok" | undefined;
   isPaused = false;
+  readonly #unread: Uint8Array[] = [];
   /** Whether writes are taken. */
   hasRoom = true;
   #onMessage: (message: Uint8Array) => void = () => undefined;
@@ -86,11 +87,13 @@ export class RecordedStream implements BidiStream, UnaryCall {
 
   resume(): void {
     this.isPaused = false;
+    for (const message of this.#unread.splice(0)) this.receive(message);
   }
 
   /** The client sends a message. */
   receive(message: Uint8Array): void {
-    this.#onMessage(message);
+    if (this.isPaused) this.#unread.push(message);
+    else this.#onMessage(message);
   }
 
   /** The client has read everything. */
