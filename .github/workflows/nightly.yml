@@ -1,5 +1,5 @@
 name: nightly
-# What takes hours or measures time: faults on real processes, planted bugs, two hours of fresh seeds.
+# What takes hours or measures time: faults on real processes, planted bugs, fresh seeds, long fuzzing.
 on:
   schedule:
     - cron: "17 1 * * *"
@@ -13,7 +13,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [npm run test:nightly, npm run mutants, npm run sim -- --seconds 7200]
+        command:
+          - npm run test:nightly
+          - npm run mutants
+          - npm run sim -- --seconds 7200
+          - env QUORATE_FUZZ_SECONDS=60 npm test -- fuzz
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
