@@ -28,7 +28,8 @@ export const defaultGatewayOptions: GatewayOptions = {
 /** What a gateway needs. */
 export interface GatewayDependencies {
   readonly health: MemberHealth;
-  versions(): MemberVersions;
+  /** The versions of `/version`. Without it there is no such path. */
+  versions?(): MemberVersions;
   /** The variables of `/debug/vars`. Without it there is no such path. */
   variables?(): Readonly<Record<string, unknown>>;
   /** Serves `/metrics`. */
@@ -79,10 +80,10 @@ export function createGateway(
   const settings = { ...defaultGatewayOptions, ...options };
   const routes = new Map<string, AsyncListener>([
     ["/health", getOnly(serveHealth(settings, dependencies))],
-    ["/version", getOnly(serveVersion(dependencies))],
     ["/metrics", dependencies.metrics],
   ]);
-  const { variables } = dependencies;
+  const { versions, variables } = dependencies;
+  if (versions !== undefined) routes.set("/version", getOnly(serveVersion(versions)));
   if (variables !== undefined) routes.set("/debug/vars", serveVariables(variables));
   for (const [type, names] of [
     ["livez", livenessChecks],
@@ -176,9 +177,9 @@ function countCheck(
     .add();
 }
 
-function serveVersion(dependencies: GatewayDependencies): AsyncListener {
+function serveVersion(read: () => MemberVersions): AsyncListener {
   return (_request, response) => {
-    const { server, cluster, storage } = dependencies.versions();
+    const { server, cluster, storage } = read();
     const text = JSON.stringify({
       etcdserver: server,
       etcdcluster: cluster ?? "not_decided",

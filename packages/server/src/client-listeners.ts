@@ -25,8 +25,9 @@ type ClientServer = Http2RpcServer | GrpcJsServer;
 const drainMillis = 5_000;
 
 /**
- * Serves gRPC and HTTP on the client ports, and HTTP on the metrics ports. HTTP is available from
- * the start, so that health checks work; gRPC waits until the member has joined its cluster.
+ * Serves gRPC and HTTP on the client ports, and metrics and health on the metrics ports. HTTP is
+ * available from the start, so that health checks work; gRPC waits until the member has joined its
+ * cluster.
  */
 export class ClientListeners {
   readonly clientUrls: readonly string[];
@@ -104,10 +105,11 @@ export class ClientListeners {
     try {
       const { listenClientUrls, listenClientHttpUrls = [], listenMetricsUrls } = options.member;
       const isShared = listenClientHttpUrls.length === 0;
-      const { server } = http;
+      const { server, metricsServer } = http;
       const shared = isShared ? { rpc: held, http: server } : { rpc: held };
       clientUrls = await listen(listenClientUrls, shared);
-      await listen([...listenClientHttpUrls, ...listenMetricsUrls], { http: server });
+      await listen(listenClientHttpUrls, { http: server });
+      await listen(listenMetricsUrls, { http: metricsServer });
     } catch (error) {
       await Promise.all(ports.map((port) => port.close()));
       throw error;
@@ -124,6 +126,7 @@ export class ClientListeners {
     this.#streams.close();
     await this.#rpc.close(drainMillis);
     this.#http.server.closeAllConnections();
+    this.#http.metricsServer.closeAllConnections();
     await Promise.all(this.#ports.map((port) => port.close()));
   }
 }

@@ -30,6 +30,8 @@ export interface HttpOptions {
 /** The server, and the WebSockets that its clients have opened. */
 export interface HttpServer {
   readonly server: Server;
+  /** Metrics and health only: its ports are often open to those who have no certificate. */
+  readonly metricsServer: Server;
   readonly sockets: JsonSockets | undefined;
 }
 
@@ -48,40 +50,42 @@ export function createHttpServer(
   const { registry, instruments } = metrics;
   const access = { allowedHosts: hostAllowList, corsOrigins };
   const jsonGateway = createJsonGateway({ client, maxRequestBytes });
-  const gateway = createGateway(
-    {
-      ...access,
-      healthTimeoutMillis: 5_000 + 2 * options.electionTimeoutMillis,
-    },
-    {
-      health: healthOf(member),
-      versions: () => ({
-        server: protocolVersion,
-        cluster: member.state.clusterVersion,
-        storage: member.state.clusterVersion,
-      }),
-      variables: () => debugVariables(member),
-      metrics: createMetricsHandler(registry, {
-        scrapes: instruments.promhttp_metric_handler_requests_total,
-        inFlight: instruments.promhttp_metric_handler_requests_in_flight,
-        sliceSeconds: instruments.quorate_scrape_duration_seconds,
-      }),
-      instruments,
-      logger,
-      mounts: hasJsonGateway
-        ? [
-            { prefix: "/v3/", handle: jsonGateway },
-            { prefix: "/v2/", handle: createDirectoryGateway({ client, maxRequestBytes }) },
-          ]
-        : [],
-    },
-  );
+  const settings = { ...access, healthTimeoutMillis: 5_000 + 2 * options.electionTimeoutMillis };
+  const monitoring = {
+    health: healthOf(member),
+    metrics: createMetricsHandler(registry, {
+      scrapes: instruments.promhttp_metric_handler_requests_total,
+      inFlight: instruments.promhttp_metric_handler_requests_in_flight,
+      sliceSeconds: instruments.quorate_scrape_duration_seconds,
+    }),
+    instruments,
+    logger,
+  };
+  const gateway = createGateway(settings, {
+    ...monitoring,
+    versions: () => ({
+      server: protocolVersion,
+      cluster: member.state.clusterVersion,
+      storage: member.state.clusterVersion,
+    }),
+    variables: () => debugVariables(member),
+    mounts: hasJsonGateway
+      ? [
+          { prefix: "/v3/", handle: jsonGateway },
+          { prefix: "/v2/", handle: createDirectoryGateway({ client, maxRequestBytes }) },
+        ]
+      : [],
+  });
   // The body of a watch may stay open for as long as its client likes.
   const server = createServer({ headersTimeout: 10_000, requestTimeout: 0 }, gateway);
   const sockets = hasJsonGateway
     ? new JsonSockets(server, { ...access, client, maxRequestBytes, logger })
     : undefined;
-  return { server, sockets };
+  const metricsServer = createServer(
+    { headersTimeout: 10_000 },
+    createGateway(settings, monitoring),
+  );
+  return { server, metricsServer, sockets };
 }
 
 function healthOf(member: Member): MemberHealth {

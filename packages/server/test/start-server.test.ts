@@ -19,6 +19,7 @@ test("a member serves peers on a unix socket, and HTTP on separate listeners", a
       ...[`--data-dir=${scratch}/data`, `--listen-peer-urls=${url}`],
       ...[`--listen-client-urls=unix://${scratch}/clients`],
       `--listen-client-http-urls=unix://${scratch}/http`,
+      `--listen-metrics-urls=unix://${scratch}/metrics`,
     ],
     {},
   );
@@ -36,6 +37,12 @@ test("a member serves peers on a unix socket, and HTTP on separate listeners", a
   );
   assert.equal(await statusOf(join(scratch, "http")), 200);
   assert.equal(await statusOf(join(scratch, "clients")), undefined);
+  for (const path of ["/health", "/metrics", "/livez", "/readyz"])
+    assert.equal(await statusOf(join(scratch, "metrics"), path), 200, path);
+  for (const path of ["/version", "/debug/vars", "/v2/keys/", "/v3/kv/range"]) {
+    assert.notEqual(await statusOf(join(scratch, "http"), path), 404, path);
+    assert.equal(await statusOf(join(scratch, "metrics"), path), 404, path);
+  }
   await server.close();
 });
 
@@ -72,9 +79,9 @@ test("the database is defragmented at the start if that frees enough space", asy
 });
 
 /** @returns Undefined if there is no HTTP/1.1 server. */
-function statusOf(socketPath: string): Promise<number | undefined> {
+function statusOf(socketPath: string, path = "/health"): Promise<number | undefined> {
   return new Promise((resolve) => {
-    const asked = get({ socketPath, path: "/health" }, (response) => {
+    const asked = get({ socketPath, path }, (response) => {
       response.resume();
       resolve(response.statusCode);
     });

@@ -104,7 +104,7 @@ export const flags: readonly Flag[] = [
     "listen-metrics-urls",
     "url-list",
     "",
-    "Additional URLs for metrics and health checks.",
+    "URLs that serve only metrics and health checks.",
   ),
   flag(
     "Member",
