@@ -1,24 +1,38 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { pipeline } from "node:stream/promises";
-import type { Client } from "@quorate/client";
+import { type Client, EtcdError } from "@quorate/client";
 import { createMetricsHandler, type Instruments, MetricRegistry } from "@quorate/exporter";
+import {
+  anyone,
+  type Call,
+  createRouter,
+  guardOf,
+  HttpError,
+  HttpListener,
+  respondWithText,
+  type Route,
+  route,
+  type RouteTable,
+} from "@quorate/http";
 import type { FileSystem, Logger } from "@quorate/platform";
-import { Matcher, ruleApi, RuleStore } from "@quorate/rule-store";
+import { Matcher, ruleRoutes, RuleStore } from "@quorate/rule-store";
 import { formatDuration } from "@quorate/rules";
+import type { PassedState } from "./aggregate/saved-state.ts";
 import { aggregatorCatalogue } from "./aggregator-metrics.ts";
 import { answerFailure, answerTaken, type HttpAnswer } from "./input/http-answer.ts";
 import { readHttpBody } from "./input/http-body.ts";
 import type { SkipReason } from "./input/input-counts.ts";
-import { httpInput, inputProtocol } from "./input/http-input.ts";
+import { httpInput, inputPaths } from "./input/http-input.ts";
 import { NotReadyError } from "./aggregator.ts";
 import type { ProgramOptions } from "./options.ts";
 import { SenderLimit } from "./input/sender-limit.ts";
 import { StatsdListener } from "./input/statsd-listener.ts";
 import { latestContentType, renderLatest } from "./output/render-latest.ts";
 import { RemoteWriter } from "./output/remote-writer.ts";
-import { PlacementStore } from "./placement/placement-store.ts";
-import { placementApi } from "./placement/http/placement-api.ts";
+import { PlacementStore, shardSetPrefix } from "./placement/placement-store.ts";
+import { placementRoutes } from "./placement/http/placement-api.ts";
+import { createTicket, shardSetWriter } from "./placement/ticket.ts";
 import { Replica } from "./replica/replica.ts";
 import type { ResultReceiver } from "./replica/shard-set.ts";
 import {
@@ -41,6 +55,10 @@ export interface ProcessDependencies {
 /** For those who scrape the last results: nothing is kept for them. */
 const nobody: ResultReceiver = { name: "nobody", send: () => Promise.resolve() };
 
+const notFound =
+  "There is nothing here, expected /status, /results, /metrics, /health, /ready, POST /resign, " +
+  "samples at /api/v1/write, or rules at /r2/v1/namespaces";
+
 /** What metrics call them. */
 const skipCauses = {
   "invalid-labels": "invalid_labels",
@@ -53,9 +71,11 @@ const skipCauses = {
 
 /** One instance with its HTTP server, as `quorate-aggregator` runs it. */
 export class AggregatorProcess {
+  /** All that it serves. */
+  readonly routes: readonly Route[];
   readonly #options: ProgramOptions;
   readonly #dependencies: ProcessDependencies;
-  readonly #server: Server;
+  readonly #listener: HttpListener;
   readonly #registry = new MetricRegistry();
   readonly #instruments: Instruments<typeof aggregatorCatalogue>;
   readonly #writers: readonly RemoteWriter[];
@@ -83,28 +103,21 @@ export class AggregatorProcess {
     );
     this.#matcher = new Matcher(client, { onChange: () => this.#replica.onRules() });
     this.#replica = new Replica(options, {
-      ...{ ...dependencies, matcher: this.#matcher, fetchState },
+      ...dependencies,
+      matcher: this.#matcher,
+      fetchState: (url, signal) => this.#fetchState(url, signal),
       receivers: this.#writers.length === 0 ? [nobody] : this.#writers,
     });
     this.#instruments = this.#registry.add(aggregatorCatalogue);
     this.#registry.onCollect(() => this.#collect());
-    const serveMetrics = createMetricsHandler(this.#registry);
-    const serveRules = ruleApi(new RuleStore(client));
-    const servePlacement = placementApi(new PlacementStore(client, { prefix: options.prefix }));
-    this.#server = createServer((request, response) => {
-      if (request.url === "/metrics") {
-        serveMetrics(request, response);
-        return;
-      }
-      serveRules(request, response, () =>
-        servePlacement(request, response, () => {
-          this.#serve(request, response).catch((error: unknown) => {
-            logger.warn("Cannot answer", { url: request.url ?? "", reason: String(error) });
-            response.destroy();
-          });
-        }),
-      );
-    });
+    const tables = [
+      this.#ownRoutes(),
+      ruleRoutes(new RuleStore(client)),
+      placementRoutes(new PlacementStore(client, { prefix: options.prefix })),
+    ];
+    const router = createRouter(tables, { guard: guardOf(options), logger, notFound });
+    this.routes = router.routes;
+    this.#listener = new HttpListener(router, logger);
   }
 
   /**
@@ -115,10 +128,8 @@ export class AggregatorProcess {
    */
   async start(): Promise<string> {
     const { listenHost, listenPort, advertiseUrl, endpoints } = this.#options;
-    await new Promise<void>((resolve, reject) => {
-      this.#server.once("error", reject).listen(listenPort, listenHost, resolve);
-    });
-    const url = advertiseUrl ?? urlOf(this.#server.address());
+    const address = await this.#listener.listen(listenHost, listenPort);
+    const url = advertiseUrl ?? urlOf(address);
     // It may take long if the store is away.
     this.#dependencies.logger.info("Reading the rules in the store", { endpoints });
     await this.#replica.start(url);
@@ -131,57 +142,89 @@ export class AggregatorProcess {
     await this.#statsd?.close();
     await this.#replica.close();
     this.#matcher.close();
-    await new Promise<void>((resolve) => {
-      this.#server.close(() => resolve());
-      this.#server.closeAllConnections();
-    });
+    await this.#listener.close();
   }
 
-  async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const path = (request.url ?? "/").replace(/\?.*$/s, "");
-    if (inputProtocol(path) !== undefined) {
-      const { tracer } = this.#dependencies.client.runtime;
-      const take = (): Promise<HttpAnswer> => this.#take(request, path);
-      answer(
-        response,
-        await inTraceOf(request.headers, () => inSpan(tracer, `POST ${path}`, {}, take)),
-      );
-      return;
-    }
-    const route = `${request.method} ${path}`;
-    switch (route) {
-      case "GET /status":
-        return answerJson(response, 200, await this.#status());
-      case "GET /health":
-        return answerJson(response, 200, { state: "OK" });
-      case "GET /ready": {
+  #ownRoutes(): RouteTable {
+    const { client } = this.#dependencies;
+    const serveMetrics = createMetricsHandler(this.#registry);
+    const writer = shardSetWriter(client, () => this.#shardSetPrefix());
+    const get = (path: string, handle: (response: ServerResponse) => Promise<void> | void): Route =>
+      route({ methods: ["GET"], path, access: anyone, handle: ({ response }) => handle(response) });
+    const routes = [
+      // The protocols report a wrong method in their own ways.
+      ...inputPaths.map((path) =>
+        route({ methods: "any", path, access: anyone, handle: (call) => this.#serveInput(call) }),
+      ),
+      route({
+        methods: "any",
+        path: "/metrics",
+        access: anyone,
+        handle: ({ request, response }) => serveMetrics(request, response),
+      }),
+      get("/status", async (response) => answerJson(response, 200, await this.#status())),
+      get("/health", (response) => answerJson(response, 200, { state: "OK" })),
+      get("/ready", (response) => {
         const { isReady } = this.#replica;
-        return answerJson(response, isReady ? 200 : 503, { ready: isReady });
-      }
-      case "POST /resign":
-        await this.#replica.shardSet?.resign();
-        return answerJson(response, 200, { state: "OK" });
-      case "GET /results": {
-        const { timers } = this.#dependencies.client.runtime;
+        answerJson(response, isReady ? 200 : 503, { ready: isReady });
+      }),
+      get("/results", (response) => {
         response.writeHead(200, { "content-type": latestContentType });
-        return pipeline(renderLatest(this.#replica.aggregator?.latest ?? [], timers), response);
-      }
-      case `GET ${statePath}`: {
-        const { aggregator } = this.#replica;
-        if (aggregator?.isReady !== true) {
-          return answerJson(response, 503, { error: "this instance is starting" });
-        }
-        // Inputs wait for whoever reads it.
-        response.setTimeout(transferSilenceMillis, () => response.destroy());
-        response.writeHead(200, { "content-type": "application/octet-stream" });
-        return pipeline(encodeTransfer(aggregator.state()), response);
-      }
-      default: {
-        const expected =
-          "/status, /results, /metrics, /health, /ready, POST /resign, or samples at /api/v1/write";
-        answerJson(response, 404, { error: `nothing at ${route}, expected ${expected}` });
-      }
-    }
+        const latest = this.#replica.aggregator?.latest ?? [];
+        return pipeline(renderLatest(latest, client.runtime.timers), response);
+      }),
+      route({
+        methods: ["POST"],
+        path: "/resign",
+        access: writer,
+        handle: async ({ response }) => {
+          await this.#replica.shardSet?.resign();
+          answerJson(response, 200, { state: "OK" });
+        },
+      }),
+      route({
+        methods: ["GET"],
+        path: statePath,
+        access: writer,
+        handle: ({ response }) => this.#serveState(response),
+      }),
+    ];
+    return {
+      routes,
+      describe: (error) =>
+        error instanceof EtcdError
+          ? new HttpError(503, `The store does not answer as it should: ${error.code}`)
+          : undefined,
+      respondWithError: (response, { status, message }) =>
+        answerJson(response, status, { error: message }),
+    };
+  }
+
+  #shardSetPrefix(): string {
+    return shardSetPrefix(this.#options.prefix, this.#replica.shardSetNumber ?? 0);
+  }
+
+  async #serveState(response: ServerResponse): Promise<void> {
+    const { aggregator } = this.#replica;
+    if (aggregator?.isReady !== true) throw new HttpError(503, "this instance is starting");
+    // Inputs wait for whoever reads it.
+    response.setTimeout(transferSilenceMillis, () => response.destroy());
+    response.writeHead(200, { "content-type": "application/octet-stream" });
+    await pipeline(encodeTransfer(aggregator.state()), response);
+  }
+
+  async *#fetchState(url: string, signal: AbortSignal): AsyncGenerator<PassedState> {
+    const { client } = this.#dependencies;
+    yield* fetchState(url, signal, await createTicket(client, this.#shardSetPrefix(), { signal }));
+  }
+
+  async #serveInput({ request, response, path }: Call): Promise<void> {
+    const { tracer } = this.#dependencies.client.runtime;
+    const take = (): Promise<HttpAnswer> => this.#take(request, path);
+    const { status, headers, body } = await inTraceOf(request.headers, () =>
+      inSpan(tracer, `POST ${path}`, {}, take),
+    );
+    response.writeHead(status, headers).end(body);
   }
 
   async #take(request: IncomingMessage, path: string): Promise<HttpAnswer> {
@@ -312,19 +355,13 @@ export class AggregatorProcess {
   }
 }
 
-function urlOf(address: AddressInfo | string | null): string {
-  if (address === null || typeof address === "string") return "";
+function urlOf(address: AddressInfo): string {
   const host = address.family === "IPv6" ? `[${address.address}]` : address.address;
   return `http://${host}:${address.port}`;
 }
 
-function answer(response: ServerResponse, { status, headers, body }: HttpAnswer): void {
-  response.writeHead(status, headers).end(body);
-}
-
 function answerJson(response: ServerResponse, status: number, value: unknown): void {
-  const headers = { "content-type": "application/json" };
-  answer(response, { status, headers, body: `${JSON.stringify(value, null, 2)}\n` });
+  respondWithText(response, status, `${JSON.stringify(value, null, 2)}\n`, "application/json");
 }
 
 function durationOf(millis: number): string {

@@ -2,18 +2,19 @@ import { hostname } from "node:os";
 import {
   describeFlags,
   type Flag,
+  guardFlags,
   type ParsedCommand,
   parseProgram,
   type ProgramSettings,
   type StoreConnection,
   storeFlags,
 } from "@quorate/exporter";
+import type { GuardSettings } from "@quorate/http";
 import type { LogLevel } from "@quorate/platform";
 
 /** Settings of the program `quorate-aggregator`. */
-export interface ProgramOptions extends StoreConnection {
+export interface ProgramOptions extends StoreConnection, GuardSettings {
   readonly id: string;
-  readonly listenHost: string;
   readonly listenPort: number;
   /** Where other instances reach this one; undefined: where it listens. */
   readonly advertiseUrl: string | undefined;
@@ -106,6 +107,7 @@ const flags = {
     value: "DURATION",
     help: "how long the others wait for a leader that is silent",
   },
+  ...guardFlags,
   ...storeFlags,
   "log-level": { fallback: "info", value: "LEVEL", help: "debug, info, warn or error" },
 } as const satisfies Record<string, Flag>;
@@ -155,7 +157,8 @@ function toOptions(settings: ProgramSettings<keyof typeof flags>): ProgramOption
     );
   }
   const { hostname: listenHost, port } = urlOf("listen-url", settings);
-  if (settings.text("advertise-url") !== "") urlOf("advertise-url", settings);
+  const advertisedHost =
+    settings.optional("advertise-url") && urlOf("advertise-url", settings).hostname;
   const prefix = settings.text("prefix").replace(/\/+$/, "");
   if (prefix === "") problems.push("--prefix is empty");
   const maxSeries = Number(settings.text("max-series"));
@@ -178,6 +181,9 @@ function toOptions(settings: ProgramSettings<keyof typeof flags>): ProgramOption
     endpoints,
     listenHost: listenHost.replace(/^\[|\]$/g, ""),
     listenPort: Number(port || 80),
+    advertisedHost,
+    hostAllowList: settings.list("host-whitelist"),
+    corsOrigins: settings.list("cors"),
     advertiseUrl: settings.optional("advertise-url"),
     remoteWriteUrls: remoteWriteUrls[0] === "none" ? [] : remoteWriteUrls,
     dataDirectory: settings.optional("data-dir") ?? `${id}.aggregator`,

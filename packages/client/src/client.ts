@@ -39,6 +39,7 @@ interface Core {
   readonly hub: WatchHub;
   readonly keeper: LeaseKeeper;
   readonly calls: ServiceClients;
+  readonly options: ClientOptions;
 }
 
 /**
@@ -120,6 +121,11 @@ export class Client implements AsyncDisposable {
   /** The endpoints in use: those given, or those found by the last synchronisation. */
   get endpoints(): readonly string[] {
     return this.#core.transport.endpoints.names;
+  }
+
+  /** Whether it presents a certificate, which a server may take for its user. */
+  get hasCertificate(): boolean {
+    return this.#core.options.tls?.cert !== undefined;
   }
 
   /** Aborts when the client is closed. */
@@ -297,6 +303,22 @@ export class Client implements AsyncDisposable {
     return new Client({ endpoints: this.endpoints, namespace }, this.#core);
   }
 
+  /**
+   * A new client with the same endpoints, certificates and namespace, for acting on behalf of
+   * somebody else. It never signs in as this client's user. Close it after use.
+   *
+   * @param token - From `auth.authenticate`; undefined for calls without one.
+   */
+  withToken(token: string | undefined): Client {
+    const { auth: _auth, token: _token, endpointSyncMillis: _sync, ...kept } = this.#core.options;
+    return new Client({
+      ...kept,
+      endpoints: this.endpoints,
+      namespace: this.#namespace,
+      ...(token !== undefined && { token }),
+    });
+  }
+
   /** Replaces the endpoints with those that the members advertise, and returns them. */
   syncEndpoints(): Promise<readonly string[]> {
     return syncEndpoints(this.#core.transport);
@@ -327,12 +349,7 @@ function openCore(options: ClientOptions): Core {
     logger: options.logger,
     tracer: options.tracer,
   };
-  const { auth } = resolved;
-  const transport = new Transport(
-    resolved,
-    runtime,
-    auth === undefined ? undefined : (own) => fetchToken(own, auth.user, auth.password),
-  );
+  const transport = new Transport(resolved, runtime, tokenFetcherOf(options));
   if (resolved.endpointSyncMillis > 0) {
     void keepEndpointsInSync(transport, resolved.endpointSyncMillis);
   }
@@ -341,7 +358,16 @@ function openCore(options: ClientOptions): Core {
     hub: new WatchHub(transport),
     keeper: new LeaseKeeper(transport),
     calls: serviceClients(transport),
+    options,
   };
+}
+
+function tokenFetcherOf({
+  auth,
+  token,
+}: ClientOptions): ((transport: Transport) => Promise<string | undefined>) | undefined {
+  if (token !== undefined) return () => Promise.resolve(token);
+  return auth && ((transport) => fetchToken(transport, auth.user, auth.password));
 }
 
 /** Gets a token for the user; undefined if authentication is disabled on the server. */

@@ -31,6 +31,8 @@ export interface ClientOptions {
   readonly tls?: TlsOptions;
   /** Credentials. Ignored by a server with authentication disabled. @default none */
   readonly auth?: AuthOptions;
+  /** A token of the store, instead of `auth`. Calls fail when it has expired. @default none */
+  readonly token?: string;
   /**
    * Deadline of calls that set none, retries included. Without this option, a client that has never
    * reached an endpoint reports that after 1,000. @default 10000
@@ -116,6 +118,7 @@ export function resolveOptions(options: ClientOptions): ResolvedOptions {
     endpoints: toList(options.endpoints),
     tls: options.tls,
     auth: options.auth,
+    token: options.token,
     defaultDeadlineMillis: options.defaultDeadlineMillis ?? 10_000,
     firstContactMillis: options.defaultDeadlineMillis ?? 1_000,
     readAttemptMillis: options.readAttemptMillis ?? 3_000,
@@ -164,6 +167,9 @@ function endpointProblems(options: ResolvedOptions): string[] {
     (options.tls.cert === undefined) !== (options.tls.key === undefined)
   ) {
     problems.push("tls: expected both cert and key, or neither");
+  }
+  if (options.token === "" || (options.token !== undefined && options.auth !== undefined)) {
+    problems.push("token: expected a token that is not empty, and no auth beside it");
   }
   if (options.auth !== undefined && options.auth.user === "") {
     problems.push("auth.user: expected a name");

@@ -5,6 +5,7 @@ export interface ResolvedOptions {
   readonly endpoints: readonly string[];
   readonly tls: TlsOptions | undefined;
   readonly auth: AuthOptions | undefined;
+  readonly token: string | undefined;
   readonly defaultDeadlineMillis: number;
   /** The default deadline until an endpoint has been reached for the first time. */
   readonly firstContactMillis: number;

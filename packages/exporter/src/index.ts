@@ -33,3 +33,4 @@ export {
   type Service,
 } from "./standalone/run-program.ts";
 export { connectToStore, type StoreConnection, storeFlags } from "./standalone/store-connection.ts";
+export { guardFlags } from "./standalone/guard-flags.ts";

@@ -10,6 +10,8 @@ describe("parseCommand", () => {
         endpoints: ["127.0.0.1:2379"],
         listenHost: "127.0.0.1",
         listenPort: 9379,
+        hostAllowList: [],
+        corsOrigins: [],
         registryPrefix: "/quorate/registry/",
         elections: [],
         pollMillis: 5_000,

@@ -1,7 +1,17 @@
-import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
+import type { RequestListener } from "node:http";
 import type { MemberInstruments } from "@quorate/exporter";
+import {
+  type Access,
+  anyone,
+  type Call,
+  createRouter,
+  type GuardOptions,
+  respondWithText,
+  type Route,
+  route,
+  type Router,
+} from "@quorate/http";
 import type { Logger } from "@quorate/platform";
-import { type AccessOptions, admitRequest, respondWithText } from "./access.ts";
 import {
   type CheckName,
   type CheckResult,
@@ -12,8 +22,11 @@ import {
 } from "./health-checks.ts";
 import type { MemberHealth, MemberVersions } from "./member-health.ts";
 
+/** @deprecated Use `GuardOptions` of `@quorate/http`. */
+export type AccessOptions = GuardOptions;
+
 /** Settings of a gateway. */
-export interface GatewayOptions extends AccessOptions {
+export interface GatewayOptions extends GuardOptions {
   /** Time limit of a health check. etcd: 5 s + two election timeouts. @default 7000 */
   readonly healthTimeoutMillis: number;
 }
@@ -76,47 +89,45 @@ type CheckType = "livez" | "readyz";
 export function createGateway(
   options: Partial<GatewayOptions>,
   dependencies: GatewayDependencies,
-): RequestListener {
+): Router {
   const settings = { ...defaultGatewayOptions, ...options };
-  const routes = new Map<string, AsyncListener>([
-    ["/health", getOnly(serveHealth(settings, dependencies))],
-    ["/metrics", dependencies.metrics],
-  ]);
-  const { versions, variables } = dependencies;
-  if (versions !== undefined) routes.set("/version", getOnly(serveVersion(versions)));
-  if (variables !== undefined) routes.set("/debug/vars", serveVariables(variables));
+  const { metrics, versions, variables, mounts = [], logger } = dependencies;
+  const routes = [
+    get("/health", serveHealth(settings, dependencies)),
+    mounted("/metrics", anyone, metrics),
+  ];
+  if (versions !== undefined) routes.push(get("/version", serveVersion(versions)));
+  if (variables !== undefined)
+    routes.push(mounted("/debug/vars", anyone, serveVariables(variables)));
   for (const [type, names] of [
     ["livez", livenessChecks],
     ["readyz", readinessChecks],
   ] as const) {
-    const serve = (checks: readonly CheckName[]): AsyncListener =>
-      getOnly(serveChecks(type, checks, settings, dependencies));
-    routes.set(`/${type}`, serve(names));
-    for (const name of names) routes.set(`/${type}/${name}`, serve([name]));
+    routes.push(get(`/${type}`, serveChecks(type, names, settings, dependencies)));
+    for (const name of names)
+      routes.push(get(`/${type}/${name}`, serveChecks(type, [name], settings, dependencies)));
   }
-  const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
-    if (!admitRequest(settings, request, response)) return;
-    const path = pathOf(request);
-    const mount = dependencies.mounts?.find(({ prefix }) => path.startsWith(prefix));
-    const route: AsyncListener = routes.get(path) ?? mount?.handle ?? respondNotFound;
-    await route(request, response);
-  };
-  return (request, response) => {
-    serve(request, response).catch((error: unknown) => {
-      // The text of an unexpected error goes to the log, never to the client.
-      dependencies.logger?.error("request failed", {
-        path: pathOf(request),
-        error: String(error),
-      });
-      if (response.headersSent) response.destroy();
-      else respondWithText(response, 500, "Internal Server Error\n");
-    });
-  };
+  for (const { prefix, handle } of mounts) routes.push(mounted(`${prefix}*`, byRpc, handle));
+  return createRouter([{ routes, isStrict: true }], { guard: settings, logger });
 }
 
-function serveHealth(settings: GatewayOptions, dependencies: GatewayDependencies): AsyncListener {
-  return async (request, response) => {
-    const query = queryOf(request);
+/** The handler makes RPCs with the caller's credentials, and each of those is checked. */
+const byRpc: Access<undefined> = { ...anyone, name: "as its RPCs" };
+
+type Handler = (call: Call) => Promise<void> | void;
+
+/** Refuses other methods, HEAD included, as etcd does. */
+function get(path: string, handle: Handler): Route {
+  return route({ methods: ["GET"], path, access: anyone, handle });
+}
+
+function mounted(path: string, access: Access<undefined>, listener: RequestListener): Route {
+  const handle: Handler = ({ request, response }) => listener(request, response);
+  return route({ methods: "any", path, access, handle });
+}
+
+function serveHealth(settings: GatewayOptions, dependencies: GatewayDependencies): Handler {
+  return async ({ query, response }) => {
     const result = await overallHealth(
       dependencies.health,
       {
@@ -142,9 +153,8 @@ function serveChecks(
   names: readonly CheckName[],
   settings: GatewayOptions,
   dependencies: GatewayDependencies,
-): AsyncListener {
-  return async (request, response) => {
-    const query = queryOf(request);
+): Handler {
+  return async ({ query, response }) => {
     const excluded = query.getAll("exclude");
     const wanted = names.filter((name) => !excluded.includes(name));
     const results = await runChecks(dependencies.health, wanted, settings.healthTimeoutMillis);
@@ -177,8 +187,8 @@ function countCheck(
     .add();
 }
 
-function serveVersion(read: () => MemberVersions): AsyncListener {
-  return (_request, response) => {
+function serveVersion(read: () => MemberVersions): Handler {
+  return ({ response }) => {
     const { server, cluster, storage } = read();
     const text = JSON.stringify({
       etcdserver: server,
@@ -190,7 +200,7 @@ function serveVersion(read: () => MemberVersions): AsyncListener {
 }
 
 /** Writes one variable per line, as Go's `expvar` does. */
-function serveVariables(read: () => Readonly<Record<string, unknown>>): AsyncListener {
+function serveVariables(read: () => Readonly<Record<string, unknown>>): RequestListener {
   return (_request, response) => {
     const lines = Object.entries(read()).map(
       ([name, value]) => `${JSON.stringify(name)}: ${JSON.stringify(value)}`,
@@ -202,29 +212,4 @@ function serveVariables(read: () => Readonly<Record<string, unknown>>): AsyncLis
       "application/json; charset=utf-8",
     );
   };
-}
-
-type AsyncListener = (request: IncomingMessage, response: ServerResponse) => Promise<void> | void;
-
-/** Refuses other methods, HEAD included, as etcd does. */
-function getOnly(serve: AsyncListener): AsyncListener {
-  return (request, response) => {
-    if (request.method === "GET") return serve(request, response);
-    response.setHeader("Allow", "GET");
-    respondWithText(response, 405, "Method Not Allowed\n");
-  };
-}
-
-function respondNotFound(_request: IncomingMessage, response: ServerResponse): void {
-  respondWithText(response, 404, "404 page not found\n");
-}
-
-/** The path of a request. Proxies may send a whole URL. */
-function pathOf({ url = "" }: IncomingMessage): string {
-  return /^(?:https?:\/\/[^/?]*)?([^?]*)/i.exec(url)?.[1] ?? "";
-}
-
-function queryOf({ url = "" }: IncomingMessage): URLSearchParams {
-  const mark = url.indexOf("?");
-  return new URLSearchParams(mark === -1 ? "" : url.slice(mark + 1));
 }

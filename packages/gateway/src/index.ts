@@ -1,4 +1,5 @@
 export {
+  type AccessOptions,
   createGateway,
   defaultGatewayOptions,
   type GatewayDependencies,
@@ -14,5 +15,4 @@ export {
   type DirectoryGatewayOptions,
 } from "./directories/directory-gateway.ts";
 export type { HttpCaller } from "./json/http-caller.ts";
-export type { AccessOptions } from "./access.ts";
 export type { AlarmName, MemberHealth, MemberVersions } from "./member-health.ts";

@@ -16,11 +16,15 @@ export {
 export { Matcher, type LateChange, type MatcherOptions, type MatcherStatus } from "./matcher.ts";
 export type { RuleCount } from "./rule-counts.ts";
 export type { MirroredRuleSet, RuleView, UnreadableKey } from "./rule-mirror.ts";
-export { ruleApi, type RequestHandler, type RuleApiOptions } from "./http/rule-api.ts";
+export { ruleApi, ruleRoutes, type RequestHandler, type RuleApiOptions } from "./http/rule-api.ts";
 export type { SimpleAuth } from "./http/authorize.ts";
-// For other packages: to check a change without making it, to wait and watch, and to answer requests.
+// For other packages: to check a change without making it, and to wait and watch.
 export { checkRules } from "./check-rules.ts";
 export { pause } from "./pause.ts";
 export { WatchAge } from "./watch-age.ts";
-export { HttpError } from "./http/http-error.ts";
-export { readBody } from "./http/read-body.ts";
+export {
+  /** @deprecated Import it from `@quorate/http`. */
+  HttpError,
+  /** @deprecated Import it from `@quorate/http`. */
+  readBody,
+} from "@quorate/http";

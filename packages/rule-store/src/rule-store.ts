@@ -114,6 +114,7 @@ export class RuleStore {
   readonly #settings: CommitSettings;
   readonly #maxRuleSetBytes: number;
   readonly #maxAttempts: number;
+  readonly #options: RuleStoreOptions;
 
   constructor(client: Client, options: RuleStoreOptions = {}) {
     this.client = client;
@@ -128,6 +129,12 @@ export class RuleStore {
     };
     this.#maxRuleSetBytes = options.maxRuleSetBytes ?? 1_048_576;
     this.#maxAttempts = options.maxAttempts ?? 20;
+    this.#options = options;
+  }
+
+  /** The same rules through another client, such as one of another user. */
+  withClient(client: Client): RuleStore {
+    return new RuleStore(client, this.#options);
   }
 
   /** Reads the list of namespaces, deleted ones included. @throws {@link UnreadableRulesError} */

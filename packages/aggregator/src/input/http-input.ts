@@ -29,6 +29,9 @@ const protocols: Readonly<Record<string, InputProtocol>> = {
   "/api/v1/json/write": "m3",
 };
 
+/** The paths that take samples. */
+export const inputPaths: readonly string[] = Object.keys(protocols);
+
 /** Which protocol a path belongs to; undefined if it takes no samples. */
 export function inputProtocol(path: string): InputProtocol | undefined {
   const bare = path.replace(/\?.*$/s, "").replace(/(?<=.)\/$/, "");
@@ -44,7 +47,7 @@ export function httpInput(request: HttpRequest): Input {
   const { method, path, body, source, receivedMillis } = request;
   const protocol = inputProtocol(path);
   if (protocol === undefined) {
-    const paths = Object.keys(protocols).join(", ");
+    const paths = inputPaths.join(", ");
     throw new InputError("samples", `"${path}" takes none, expected ${paths}`, { status: 404 });
   }
   if (method !== "POST" && method !== "PUT") {

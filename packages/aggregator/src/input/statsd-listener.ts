@@ -70,9 +70,15 @@ export class StatsdListener {
   /** Reads a connection, no faster than its lines are taken. */
   async #receive(socket: Socket): Promise<void> {
     let rest: Buffer = Buffer.alloc(0);
+    let isFirstLine = true;
     for await (const chunk of socket) {
       const bytes = Buffer.concat([rest, chunk]);
       const end = bytes.lastIndexOf("\n");
+      // Any web page can post lines to this port.
+      if (isFirstLine && /^(POST|GET) \//.test(bytes.toString("latin1", 0, 6))) {
+        throw new Error("The client speaks HTTP");
+      }
+      isFirstLine &&= end < 0;
       rest = bytes.subarray(end + 1);
       await this.#batches.room();
       if (end > 0) this.#batches.add(bytes.subarray(0, end));

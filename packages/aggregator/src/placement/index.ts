@@ -37,5 +37,6 @@ export {
   UnreadablePlacementError,
 } from "./errors.ts";
 export { placementApi, type PlacementApiOptions } from "./http/placement-api.ts";
-// For other packages: to show shards.
+// For other packages: to show shards, and to prove a permission to an instance.
+export { createTicket } from "./ticket.ts";
 export { groupShards, type ShardGroup } from "./group-shards.ts";

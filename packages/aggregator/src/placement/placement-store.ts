@@ -111,6 +111,11 @@ export class PlacementStore {
     this.#times = times;
   }
 
+  /** The same placement through another client, such as one of another user. */
+  withClient(client: Client): PlacementStore {
+    return new PlacementStore(client, { ...this.#times, prefix: this.prefix });
+  }
+
   /**
    * Reads the placement.
    *

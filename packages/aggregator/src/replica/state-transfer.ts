@@ -30,10 +30,15 @@ export async function* encodeTransfer(state: AsyncIterable<PassedState>): AsyncG
  * Fetches the state of another instance.
  *
  * @param url - Where it listens.
+ * @param authorization - Proves that this one is a replica.
  * @throws Error if it does not answer, or not with all of it.
  */
-export async function* fetchState(url: string, signal: AbortSignal): AsyncGenerator<PassedState> {
-  const chunks = await open(new URL(statePath, url), signal);
+export async function* fetchState(
+  url: string,
+  signal: AbortSignal,
+  authorization?: string,
+): AsyncGenerator<PassedState> {
+  const chunks = await open(new URL(statePath, url), signal, authorization);
   let buffered = Buffer.alloc(0);
   for await (const chunk of chunks) {
     buffered = Buffer.concat([buffered, chunk]);
@@ -45,14 +50,19 @@ export async function* fetchState(url: string, signal: AbortSignal): AsyncGenera
       buffered = buffered.subarray(4 + length);
     }
   }
-  throw new Error(`Cannot take over the state of ${url}: the response was cut`);
+  throw new Error(`Cannot take over the state of ${new URL(url).origin}: the response was cut`);
 }
 
-function open(url: URL, signal: AbortSignal): Promise<AsyncIterable<Buffer>> {
+function open(
+  url: URL,
+  signal: AbortSignal,
+  authorization?: string,
+): Promise<AsyncIterable<Buffer>> {
   return new Promise((resolve, reject) => {
     const fail = (reason: string): Error =>
       new Error(`Cannot take over the state of ${url.origin}: ${reason}`);
-    const request = get(url, { signal, timeout: transferSilenceMillis }, (response) => {
+    const headers = authorization === undefined ? {} : { authorization };
+    const request = get(url, { signal, headers, timeout: transferSilenceMillis }, (response) => {
       if (response.statusCode === 200) resolve(response);
       else {
         response.resume();

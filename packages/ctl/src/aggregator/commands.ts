@@ -50,7 +50,7 @@ export const aggregatorCommands: Group = {
       summary: "let another replica lead, such as before a restart",
       details: "Returns when another one leads.",
       examples: [["aggregator resign --url http://10.0.0.7:7206", "before it is stopped"]],
-      flags: { url: text({ placeholder: "URL", help: "where the instance listens" }) },
+      flags: { url: text({ placeholder: "URL", help: "where the instance listens" }), prefix },
       load: async () => (await import("./resign.ts")).resign,
     }),
     {

@@ -42,11 +42,13 @@ export async function askInstance(
   url: string,
   method: "GET" | "POST",
   path: string,
+  authorization?: string,
 ): Promise<{ readonly status: number; readonly body: string }> {
   const limit = AbortSignal.timeout(globals["command-timeout"] ?? defaultTimeoutMillis);
   return await request({
     url: new URL(path, url.replace(/\/*$/, "/")),
     method,
+    headers: authorization === undefined ? {} : { authorization },
     signal: AbortSignal.any([signal, limit]),
   });
 }

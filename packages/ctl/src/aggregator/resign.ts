@@ -3,16 +3,18 @@ import { CommandLineError } from "../program/command.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { askInstance, checkUrls, defaultTimeoutMillis, readStatus } from "./instance-status.ts";
+import { openPlacement } from "./placement-access.ts";
 
 /** Flags of `quoratectl aggregator resign`. */
 export interface ResignFlags {
   readonly url: string | undefined;
+  readonly prefix: string | undefined;
 }
 
 const pauseMillis = 100;
 
 /** Makes an instance give up the leadership, and waits until the store has another leader. */
-export async function resign(context: Context, { url }: ResignFlags): Promise<void> {
+export async function resign(context: Context, { url, prefix }: ResignFlags): Promise<void> {
   if (url === undefined) {
     throw new CommandLineError(["--url is missing: expected that of an instance"]);
   }
@@ -23,7 +25,12 @@ export async function resign(context: Context, { url }: ResignFlags): Promise<vo
     output.note(`"${id}" does not lead${leader === null ? "" : `: "${leader.id}" does`}.`);
     return;
   }
-  const { status, body } = await askInstance(context, url, "POST", "resign");
+  const authorization = await authorizationOf(context, prefix, shardSet ?? 0);
+  const { status, body } = await askInstance(context, url, "POST", "resign", authorization);
+  if (status === 401 || status === 403) {
+    const needed = "--user, or --cert and --key, of a user who may write the aggregator's keys";
+    throw new Failure("error", `"${id}" refuses to resign (${status}): expected ${needed}`);
+  }
   if (status !== 200) {
     throw new Failure("serverError", `"${id}" cannot resign: it answers ${status}: ${body}`);
   }
@@ -41,4 +48,23 @@ export async function resign(context: Context, { url }: ResignFlags): Promise<vo
     await pause(pauseMillis, undefined, { signal });
   }
   throw new Failure("error", `Nobody leads shard set ${shardSet} yet: look at the store`);
+}
+
+/**
+ * Instances speak plain HTTP. Where the store has TLS, they get a ticket, so that no password goes
+ * unencrypted and a certificate counts as well.
+ */
+async function authorizationOf(
+  context: Context,
+  prefix: string | undefined,
+  shardSet: number,
+): Promise<string | undefined> {
+  const { cacert, cert, endpoints = "" } = context.globals;
+  if (cacert !== undefined || cert !== undefined || endpoints.includes("https:")) {
+    const { createTicket, shardSetPrefix } = await import("@quorate/aggregator/placement");
+    const store = await openPlacement(context, { prefix });
+    return await createTicket(store.client, shardSetPrefix(store.prefix, shardSet));
+  }
+  const auth = await context.credentials();
+  return auth && `Basic ${Buffer.from(`${auth.user}:${auth.password}`).toString("base64")}`;
 }

@@ -26,7 +26,8 @@ export async function connectTo(globals: GlobalValues, host: Host): Promise<Clie
   }
 }
 
-async function credentialsOf(
+/** The user that the flags name, with the password. */
+export async function credentialsOf(
   globals: GlobalValues,
   host: Host,
 ): Promise<ClientOptions["auth"] | undefined> {

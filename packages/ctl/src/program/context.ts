@@ -1,4 +1,4 @@
-import type { Client } from "@quorate/client";
+import type { Client, ClientOptions } from "@quorate/client";
 import type { Environment, GlobalValues } from "./global-flags.ts";
 import type { Output, TextSink } from "./output.ts";
 
@@ -13,6 +13,8 @@ export interface Context {
   readonly now: () => number;
   /** Connects to the store on first use. The program closes the client. */
   readonly client: () => Promise<Client>;
+  /** The user of the store, if flags name one. It may ask for the password. */
+  readonly credentials: () => Promise<ClientOptions["auth"]>;
   /** Who changes something, unless a flag names somebody else. */
   readonly userName: string;
 }

@@ -1,4 +1,4 @@
-import type { Server } from "node:http";
+import type { HttpListener } from "@quorate/http";
 import { Failure } from "./failure.ts";
 import { reasonOf } from "./text-file.ts";
 
@@ -10,16 +10,14 @@ import { reasonOf } from "./text-file.ts";
  * @returns The address, such as `http://127.0.0.1:9000`.
  * @throws {@link Failure} if the address cannot be had.
  */
-export async function listenOn(server: Server, host: string, port: number): Promise<string> {
+export async function listenOn(
+  listener: HttpListener,
+  host: string,
+  port: number,
+): Promise<string> {
   try {
-    await new Promise<void>((resolve, reject) => {
-      server.once("error", reject);
-      server.listen(port, host.replace(/^\[|\]$/g, ""), resolve);
-    });
+    return `http://${host}:${(await listener.listen(host, port)).port}`;
   } catch (error) {
     throw new Failure("io", `Cannot listen on ${host}:${port}: ${reasonOf(error)}`, error);
   }
-  const address = server.address();
-  const actual = typeof address === "object" && address !== null ? address.port : port;
-  return `http://${host}:${actual}`;
 }

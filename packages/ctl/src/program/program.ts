@@ -1,7 +1,7 @@
 import type { Client } from "@quorate/client";
 import { CommandLineError, toValues, type Command, type Group, type Node } from "./command.ts";
 import { parseCommandLine, pathText } from "./command-line.ts";
-import { connectTo } from "./connection.ts";
+import { connectTo, credentialsOf } from "./connection.ts";
 import type { Host } from "./context.ts";
 import { describeError } from "./describe-error.ts";
 import { exitCodes } from "./failure.ts";
@@ -64,6 +64,7 @@ async function runCommand(
         globals,
         now: host.now,
         client: () => (client ??= connectTo(globals, host)),
+        credentials: () => credentialsOf(globals, host),
         userName: globals.user?.split(":")[0] || host.userName(),
       },
       given,

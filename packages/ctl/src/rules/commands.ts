@@ -274,6 +274,7 @@ export const rulesCommands: Group = {
     command({
       name: "serve",
       summary: "serve the HTTP API of M3's rule service (R2)",
+      details: "If the store has users, each request needs the credentials of one of them.",
       examples: [["rules serve --listen 127.0.0.1:9000", "for m3ctl and other clients of M3"]],
       flags: {
         listen: text({
@@ -282,8 +283,13 @@ export const rulesCommands: Group = {
         }),
         "user-header": text({
           placeholder: "NAME",
-          help: "header in which a proxy names the user; without it, everybody may change rules",
+          help: "header in which a proxy names the author of a change; requests must have it",
         }),
+        "host-whitelist": text({
+          placeholder: "LIST",
+          help: "host names accepted in requests, besides IP addresses and its own names; * for all",
+        }),
+        cors: text({ placeholder: "LIST", help: "origins whose web pages may use it; * for all" }),
         environment,
       },
       load: async () => (await import("./serve.ts")).serve,

@@ -1,4 +1,4 @@
-import { createServer } from "node:http";
+import { guardOf, HttpListener } from "@quorate/http";
 import { ruleApi } from "@quorate/rule-store";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
@@ -9,6 +9,8 @@ import { openRules } from "./rule-access.ts";
 export interface ServeFlags {
   readonly listen: string | undefined;
   readonly "user-header": string | undefined;
+  readonly "host-whitelist": string | undefined;
+  readonly cors: string | undefined;
   readonly environment: string | undefined;
 }
 
@@ -21,7 +23,12 @@ export async function serve(context: Context, flags: ServeFlags): Promise<void> 
   }
   const auth =
     header === undefined ? {} : { auth: { userIdHeader: header, originatorIdHeader: header } };
-  const server = createServer(ruleApi(await openRules(context, flags), auth));
+  const guard = guardOf({
+    listenHost: host,
+    hostAllowList: flags["host-whitelist"]?.split(","),
+    corsOrigins: flags.cors?.split(","),
+  });
+  const server = new HttpListener(ruleApi(await openRules(context, flags), { ...auth, guard }));
   const address = await listenOn(server, host, Number(port));
   context.output.note(`Serving ${address}/r2/v1. Ctrl-C ends it.`);
   const { signal } = context;
@@ -29,6 +36,5 @@ export async function serve(context: Context, flags: ServeFlags): Promise<void> 
     if (signal.aborted) resolve();
     signal.addEventListener("abort", () => resolve(), { once: true });
   });
-  server.close();
-  server.closeAllConnections();
+  await server.close();
 }

@@ -1,4 +1,4 @@
-import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import {
   answerFailure,
   answerTaken,
@@ -9,6 +9,7 @@ import {
   readHttpBody,
   readInput,
 } from "@quorate/aggregator/input";
+import { anyone, createRouter, guardOf, HttpListener, route } from "@quorate/http";
 import { prometheusMetric } from "@quorate/rules";
 import { Failure } from "../program/failure.ts";
 import { listenOn } from "../program/listen.ts";
@@ -36,14 +37,17 @@ export async function receiveRemoteWrite(
     throw new Failure("badArguments", `--listen-remote-write is "${url}": expected ${example}`);
   }
   const { promise: isOver, resolve: finish } = withResolvers();
-  const server = createServer((request, response) => {
-    receive(request, response, series).then(
-      () => {
-        if (series.isFull) finish();
-      },
-      () => response.destroy(),
-    );
+  const anyPath = route({
+    methods: "any",
+    path: "*",
+    access: anyone,
+    handle: async ({ request, response }) => {
+      await receive(request, response, series);
+      if (series.isFull) finish();
+    },
   });
+  const guard = guardOf({ listenHost: hostname });
+  const server = new HttpListener(createRouter([{ routes: [anyPath] }], { guard }));
   const timer = setTimeout(finish, listenMillis);
   signal.addEventListener("abort", finish, { once: true });
   try {
@@ -52,8 +56,7 @@ export async function receiveRemoteWrite(
   } finally {
     clearTimeout(timer);
     signal.removeEventListener("abort", finish);
-    server.close();
-    server.closeAllConnections();
+    await server.close();
   }
 }
 

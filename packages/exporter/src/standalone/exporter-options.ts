@@ -1,11 +1,12 @@
+import type { GuardSettings } from "@quorate/http";
 import type { LogLevel } from "@quorate/platform";
+import { guardFlags } from "./guard-flags.ts";
 import { describeFlags, type Flag, type ProgramSettings } from "./program-settings.ts";
 import { type ParsedCommand, parseProgram } from "./run-program.ts";
 import { storeFlags, type StoreConnection } from "./store-connection.ts";
 
 /** Settings of the standalone exporter. */
-export interface ExporterOptions extends StoreConnection {
-  readonly listenHost: string;
+export interface ExporterOptions extends StoreConnection, GuardSettings {
   readonly listenPort: number;
   /** Where services are registered; ends with a slash. */
   readonly registryPrefix: string;
@@ -55,6 +56,7 @@ const flags = {
     value: "LEVEL",
     help: "debug, info, warn or error",
   },
+  ...guardFlags,
   ...storeFlags,
 } as const satisfies Record<string, Flag>;
 
@@ -101,6 +103,8 @@ function toOptions(settings: ProgramSettings<keyof typeof flags>): ExporterOptio
     endpoints,
     listenHost: host,
     listenPort: port,
+    hostAllowList: settings.list("host-whitelist"),
+    corsOrigins: settings.list("cors"),
     registryPrefix: `${registryPrefix}/`,
     elections: settings.list("election-prefix").map(withoutSlash),
     pollMillis: settings.durationMillis("poll-interval", 100),

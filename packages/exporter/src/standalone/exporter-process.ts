@@ -1,9 +1,17 @@
 import { createHash } from "node:crypto";
-import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { parseInstance, type Client, type Instance } from "@quorate/client";
+import {
+  anyone,
+  type Call,
+  guardOf,
+  HttpListener,
+  respondWithText,
+  type Route,
+  route,
+} from "@quorate/http";
+import { createApp } from "@quorate/http/express";
 import type { Clock, Logger } from "@quorate/platform";
-import express, { type Request, type Response } from "express";
 import { type Instruments, MetricRegistry } from "../metric-registry.ts";
 import { createMetricsHandler } from "../metrics-handler.ts";
 import { ClusterPoller } from "./cluster-poller.ts";
@@ -33,18 +41,18 @@ export interface ExporterDependencies {
  * ```
  */
 export class ExporterProcess {
+  /** All that it serves. */
+  readonly routes: readonly Route[];
   readonly #options: ExporterOptions;
   readonly #registry = new MetricRegistry();
   readonly #instruments: Instruments<typeof exporterCatalogue>;
   readonly #services: PrefixMirror<Instance | undefined>;
   readonly #elections: ReadonlyMap<string, PrefixMirror<Candidate>>;
   readonly #poller: ClusterPoller;
-  readonly #server: Server;
-  readonly #logger: Logger;
+  readonly #listener: HttpListener;
 
   constructor(options: ExporterOptions, dependencies: ExporterDependencies) {
     this.#options = options;
-    this.#logger = dependencies.logger;
     this.#instruments = this.#registry.add(exporterCatalogue);
     const { registryPrefix, pollMillis } = options;
     this.#services = new PrefixMirror(
@@ -72,7 +80,10 @@ export class ExporterProcess {
       instruments: this.#instruments,
     });
     this.#registry.onCollect(() => this.#collect());
-    this.#server = createServer(this.#createApp());
+    const { logger } = dependencies;
+    this.routes = this.#createRoutes();
+    const app = createApp({ routes: this.routes }, { guard: guardOf(options), logger });
+    this.#listener = new HttpListener(app, logger);
   }
 
   /**
@@ -83,52 +94,38 @@ export class ExporterProcess {
    */
   async start(): Promise<AddressInfo> {
     const { listenHost, listenPort } = this.#options;
-    await new Promise<void>((resolve, reject) => {
-      this.#server.once("error", reject);
-      this.#server.listen(
-        { port: listenPort, ...(listenHost !== "" && { host: listenHost }) },
-        resolve,
-      );
-    });
-    // For example, there is no memory for another connection. Existing ones are unaffected.
-    this.#server.on("error", (error) => {
-      this.#logger.warn("cannot accept a connection", { error: error.message });
-    });
+    const address = await this.#listener.listen(listenHost, listenPort);
     this.#services.start();
     for (const election of this.#elections.values()) election.start();
     this.#poller.start();
-    const address = this.#server.address();
-    if (address === null || typeof address === "string") throw new Error("not listening on a port");
     return address;
   }
 
   /** Stops listening and watching. Idempotent. */
   async close(): Promise<void> {
-    this.#server.close();
-    this.#server.closeAllConnections();
+    await this.#listener.close();
     const mirrors = [this.#services, ...this.#elections.values()];
     await Promise.all([this.#poller.close(), ...mirrors.map((mirror) => mirror.close())]);
   }
 
-  #createApp(): express.Express {
-    const app = express();
-    app.disable("x-powered-by");
-    app.disable("etag");
-    app.use((_request, response, next) => {
-      response.set("X-Content-Type-Options", "nosniff");
-      next();
-    });
+  #createRoutes(): readonly Route[] {
     const metrics = createMetricsHandler(this.#registry);
-    app.all("/metrics", (request, response) => metrics(request, response));
-    app.get("/sd", (request, response) => this.#serveTargets(request, response));
-    app.get("/livez", (_request, response) => respond(response, 200, "ok\n"));
-    app.get("/readyz", (_request, response) => {
-      const problem = this.#registryProblem();
-      if (problem === undefined) respond(response, 200, "ok\n");
-      else respond(response, 503, `${problem}\n`);
-    });
-    app.use((_request, response) => respond(response, 404, "404 page not found\n"));
-    return app;
+    const get = (path: string, handle: (call: Call) => void): Route =>
+      route({ methods: ["GET"], path, access: anyone, handle });
+    return [
+      route({
+        methods: "any",
+        path: "/metrics",
+        access: anyone,
+        handle: ({ request, response }) => metrics(request, response),
+      }),
+      get("/sd", (call) => this.#serveTargets(call)),
+      get("/livez", ({ response }) => respondWithText(response, 200, "ok\n")),
+      get("/readyz", ({ response }) => {
+        const problem = this.#registryProblem();
+        respondWithText(response, problem === undefined ? 200 : 503, `${problem ?? "ok"}\n`);
+      }),
+    ];
   }
 
   /** Why targets cannot be served now; undefined if they can. */
@@ -143,33 +140,33 @@ export class ExporterProcess {
    * Serves scrape targets. Prometheus keeps its targets if the response is an error, but drops them
    * if the list is empty. So the list may only be empty if the registry is known to be empty.
    */
-  #serveTargets(request: Request, response: Response): void {
+  #serveTargets({ request, response, query }: Call): void {
     const count = (code: "200" | "304" | "400" | "503"): void => {
       this.#instruments.quorate_exporter_sd_requests_total.with({ code }).add();
     };
-    const parsed = parseTargetQuery(new URL(request.originalUrl, "http://exporter").searchParams);
+    const parsed = parseTargetQuery(query);
     if (parsed.kind === "invalid") {
       count("400");
-      respond(response, 400, `${parsed.problem}\n`);
+      respondWithText(response, 400, `${parsed.problem}\n`);
       return;
     }
     const problem = this.#registryProblem();
     if (problem !== undefined) {
       count("503");
-      respond(response, 503, `${problem}\n`);
+      respondWithText(response, 503, `${problem}\n`);
       return;
     }
     const records = [...this.#services.rows.values()].filter((row) => row !== undefined);
     const body = JSON.stringify(targetGroups(records, parsed.query));
     const tag = `"${createHash("sha256").update(body).digest("base64url")}"`;
-    response.set({ ETag: tag, "Cache-Control": "no-cache" });
+    response.setHeader("ETag", tag).setHeader("Cache-Control", "no-cache");
     if (request.headers["if-none-match"] === tag) {
       count("304");
-      response.status(304).end();
+      response.writeHead(304).end();
       return;
     }
     count("200");
-    response.set("Content-Type", "application/json; charset=utf-8").send(body);
+    respondWithText(response, 200, body, "application/json; charset=utf-8");
   }
 
   #collect(): void {
@@ -199,8 +196,4 @@ export class ExporterProcess {
       }
     }
   }
-}
-
-function respond(response: Response, status: number, text: string): void {
-  response.status(status).type("text/plain; charset=utf-8").send(text);
 }

@@ -9,7 +9,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import { posix } from "node:path";
 import { services } from "@quorate/api";
-import { respondWithText } from "../access.ts";
+import { respondWithText } from "@quorate/http";
 import { HttpCaller } from "../json/http-caller.ts";
 import type { RpcClient } from "../json/json-call.ts";
 import { answerAuth } from "./directory-auth.ts";

@@ -11,9 +11,9 @@
  */
 import { type IncomingMessage, type Server, ServerResponse } from "node:http";
 import { toWireError } from "@quorate/api";
+import { type GuardOptions, admitRequest } from "@quorate/http";
 import type { Logger } from "@quorate/platform";
 import type { WebSocket, WebSocketServer } from "ws";
-import { type AccessOptions, admitRequest } from "../access.ts";
 import { HttpCaller } from "./http-caller.ts";
 import {
   findMethod,
@@ -25,7 +25,7 @@ import {
 } from "./json-call.ts";
 
 /** Settings of {@link JsonSockets}. */
-export interface JsonSocketsOptions extends JsonGatewayOptions, AccessOptions {
+export interface JsonSocketsOptions extends JsonGatewayOptions, GuardOptions {
   readonly logger?: Logger;
 }
 

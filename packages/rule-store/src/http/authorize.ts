@@ -1,10 +1,11 @@
 import type { IncomingMessage } from "node:http";
 
-import { HttpError } from "./http-error.ts";
+import { credentialsOf, HttpError } from "@quorate/http";
 
 /**
  * M3's simple authentication: a proxy in front has checked who the user is and says so in headers.
- * The headers are believed, so nobody may reach the API without passing the proxy.
+ * The headers are believed, so nobody may reach the API without passing the proxy. They do not
+ * stand in for the credentials that a store with users asks for.
  */
 export interface SimpleAuth {
   /** Header with the user that the lists below allow or not. */
@@ -24,11 +25,15 @@ export interface SimpleAuth {
  * @throws {@link HttpError} 401 if the headers are missing, 403 if the user may not do that.
  */
 export function authorize(
-  { headers }: IncomingMessage,
+  request: IncomingMessage,
   access: "read" | "write",
   auth: SimpleAuth | undefined,
 ): string {
-  if (auth === undefined) return "anonymous";
+  if (auth === undefined) {
+    const credentials = credentialsOf(request);
+    return credentials?.kind === "password" ? credentials.user : "anonymous";
+  }
+  const { headers } = request;
   const user = textOf(headers[auth.userIdHeader.toLowerCase()]);
   const originator = textOf(headers[auth.originatorIdHeader.toLowerCase()]) || user;
   if (originator === "") {

@@ -1,4 +1,5 @@
 /** What each path of M3's rule API does. */
+import { HttpError } from "@quorate/http";
 import {
   parseR2Update,
   parseRules,
@@ -13,7 +14,6 @@ import type { ChangeOptions } from "../change-options.ts";
 import { InvalidRulesError } from "../errors.ts";
 import type { RuleStore } from "../rule-store.ts";
 import type { StoredRuleSet } from "../stored-rules.ts";
-import { HttpError } from "./http-error.ts";
 import { parseRule, readRule, type ReadRule } from "./rule-access.ts";
 
 /** A request to be answered. */
@@ -25,6 +25,8 @@ export interface ApiCall {
   readonly ruleId: string;
   readonly options: ChangeOptions;
   readonly body: () => Promise<Uint8Array>;
+  /** The body, where it is a small object in JSON. */
+  readonly json: () => Promise<unknown>;
 }
 
 /** What is sent as JSON. A text becomes M3's `{"code": …, "message": …}`. */
@@ -87,8 +89,8 @@ async function listNamespaces({ store, options }: ApiCall): Promise<ApiAnswer> {
   return toR2Namespaces(stored, stored.version);
 }
 
-async function createNamespace({ store, options, body }: ApiCall): Promise<ApiAnswer> {
-  const name = readId(await body());
+async function createNamespace({ store, options, json }: ApiCall): Promise<ApiAnswer> {
+  const name = readId(await json());
   await store.createNamespace(name, options);
   const { namespaces } = toR2Namespaces(await store.namespaces(options), 0);
   const created = Array.isArray(namespaces) ? namespaces : [];
@@ -160,22 +162,10 @@ function checkNamespace(path: string, body: string | undefined): void {
   throw new HttpError(400, `The path names namespace "${path}", the body "${body}"`);
 }
 
-function readId(body: Uint8Array): string {
-  const parsed = parseJson(body);
+function readId(parsed: unknown): string {
   const id = isObject(parsed) ? parsed["id"] : undefined;
   if (typeof id === "string" && id.trim() !== "" && id.length <= 200) return id;
   throw new HttpError(400, 'Expected {"id": "…"} with the name of the namespace');
-}
-
-function parseJson(body: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(body));
-  } catch (error) {
-    throw new HttpError(
-      400,
-      `The body is not JSON: ${error instanceof Error ? error.message : ""}`,
-    );
-  }
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -1,7 +1,17 @@
-import type { IncomingMessage, ServerResponse } from "node:http";
-
 import { EtcdError } from "@quorate/client";
-import { HttpError, readBody, type RequestHandler } from "@quorate/rule-store";
+import {
+  type Call,
+  createRouter,
+  type GuardOptions,
+  HttpError,
+  type Method,
+  readJson,
+  respondWithJson,
+  route,
+  type Router,
+  type RouteTable,
+  storeUser,
+} from "@quorate/http";
 
 import { addInstances, removeInstances, replaceInstances } from "../change-placement.ts";
 import { placementProblems } from "../check-placement.ts";
@@ -27,6 +37,8 @@ export interface PlacementApiOptions {
   readonly environment?: string;
   /** Largest body that is accepted. @default 8388608 */
   readonly maxBodyBytes?: number;
+  /** Which hosts and origins are accepted. @default all hosts, and no pages of other origins */
+  readonly guard?: GuardOptions;
 }
 
 /** A request to be answered. */
@@ -42,52 +54,77 @@ interface ApiCall {
 
 type Answer = (call: ApiCall) => Promise<object>;
 
-const routes: Readonly<Record<string, Answer>> = {
-  "GET ": async ({ store, query, zone }) => {
-    const version = query.get("version");
-    if (version === null) return toAnswer((await store.get()) ?? notFound(), zone);
-    if (!/^\d{1,15}$/.test(version)) {
-      throw new HttpError(400, `The version is "${version}", expected a whole number`);
-    }
-    return toAnswer(await store.getVersion(Number(version)), zone);
-  },
-  "POST /init": async ({ store, isDryRun, zone, body }) => {
-    const fields = await body();
-    const created = await store.create(fields.objects("instances").map(readM3Instance), {
-      shards: fields.number("numShards"),
-      replicas: fields.number("replicationFactor"),
-      isDryRun,
-    });
-    return toAnswer(created, zone);
-  },
-  "POST ": async ({ store, isDryRun, zone, body }) => {
-    const instances = (await body()).objects("instances").map(readM3Instance);
-    return toAnswer(
-      await store.change((present, times) => addInstances(present, instances, times), { isDryRun }),
-      zone,
-    );
-  },
-  "POST /remove": async (call) => remove(call, (await call.body()).texts("instanceIds")),
-  "POST /replace": async ({ store, isDryRun, zone, body }) => {
-    const fields = await body();
-    const leaving = fields.texts("leavingInstanceIDs");
-    const candidates = fields.objects("candidates").map(readM3Instance);
-    const replaced = await store.change(
-      (present, times) => replaceInstances(present, leaving, candidates, times),
-      { isDryRun },
-    );
-    return toAnswer(replaced, zone);
-  },
-  "POST /set": set,
-  "DELETE ": async ({ store }) => {
-    await store.delete();
-    return { deleted: true };
-  },
-  "DELETE /:id": (call) => remove(call, [call.id]),
-};
+const routes: readonly (readonly [Method, string, Answer])[] = [
+  [
+    "GET",
+    "",
+    async ({ store, query, zone }) => {
+      const version = query.get("version");
+      if (version === null) return toAnswer((await store.get()) ?? notFound(), zone);
+      if (!/^\d{1,15}$/.test(version)) {
+        throw new HttpError(400, `The version is "${version}", expected a whole number`);
+      }
+      return toAnswer(await store.getVersion(Number(version)), zone);
+    },
+  ],
+  [
+    "POST",
+    "/init",
+    async ({ store, isDryRun, zone, body }) => {
+      const fields = await body();
+      const created = await store.create(fields.objects("instances").map(readM3Instance), {
+        shards: fields.number("numShards"),
+        replicas: fields.number("replicationFactor"),
+        isDryRun,
+      });
+      return toAnswer(created, zone);
+    },
+  ],
+  [
+    "POST",
+    "",
+    async ({ store, isDryRun, zone, body }) => {
+      const instances = (await body()).objects("instances").map(readM3Instance);
+      return toAnswer(
+        await store.change((present, times) => addInstances(present, instances, times), {
+          isDryRun,
+        }),
+        zone,
+      );
+    },
+  ],
+  ["POST", "/remove", async (call) => remove(call, (await call.body()).texts("instanceIds"))],
+  [
+    "POST",
+    "/replace",
+    async ({ store, isDryRun, zone, body }) => {
+      const fields = await body();
+      const leaving = fields.texts("leavingInstanceIDs");
+      const candidates = fields.objects("candidates").map(readM3Instance);
+      const replaced = await store.change(
+        (present, times) => replaceInstances(present, leaving, candidates, times),
+        { isDryRun },
+      );
+      return toAnswer(replaced, zone);
+    },
+  ],
+  ["POST", "/set", set],
+  [
+    "DELETE",
+    "",
+    async ({ store }) => {
+      await store.delete();
+      return { deleted: true };
+    },
+  ],
+  ["DELETE", "/:id", (call) => remove(call, [call.id])],
+];
 
 /**
  * The HTTP API of M3's coordinator for placements of aggregators, for tools that are made for it.
+ *
+ * A request acts with the credentials in its `Authorization` header, not with those of the store's
+ * client.
  *
  * Nobody has to wait until all shards are available, so `force` has no effect. What M3 would do in
  * silence is refused: instances that no shard set can take, and placements that are invalid.
@@ -108,65 +145,66 @@ const routes: Readonly<Record<string, Answer>> = {
  * server.close();
  * ```
  */
-export function placementApi(
+export function placementApi(store: PlacementStore, options: PlacementApiOptions = {}): Router {
+  const { guard = { allowedHosts: ["*"], corsOrigins: [] } } = options;
+  const table = placementRoutes(store, options);
+  return createRouter([table], {
+    guard,
+    logger: store.client.runtime.logger,
+    notFound: `There is nothing here; the placement is at ${table.root}`,
+  });
+}
+
+/** The routes of {@link placementApi}, for a program that has a router of its own. */
+export function placementRoutes(
   store: PlacementStore,
-  options: PlacementApiOptions = {},
-): RequestHandler {
+  options: Omit<PlacementApiOptions, "guard"> = {},
+): RouteTable {
   const { root = "/api/v1/services/m3aggregator/placement" } = options;
-  return (request, response, next) => {
-    const { url = "/" } = request;
-    const base = "http://localhost";
-    const { pathname, searchParams } = new URL(URL.canParse(url, base) ? url : "/", base);
-    const path = pathname.replace(/\/$/, "");
-    if (path !== root && !path.startsWith(`${root}/`)) {
-      if (next !== undefined) next();
-      else send(response, 404, toFailure(`There is nothing here; the placement is at ${root}`));
-      return;
-    }
-    answer(store, request, path.slice(root.length), searchParams, options).then(
-      (body) => send(response, 200, body),
-      (error: unknown) => {
-        const status = statusOf(error);
-        if (status === 500) {
-          const { logger } = store.client.runtime;
-          logger?.error("Request to the placement API failed", { error: String(error) });
-        }
-        // What was not read of a body would be taken for the next request.
-        if (!request.complete) response.setHeader("connection", "close");
-        send(response, status, toFailure(messageOf(error)));
-      },
-    );
+  const access = storeUser(store.client, (client) =>
+    client.get(`${store.prefix}placement`, { keysOnly: true }),
+  );
+  return {
+    root,
+    routes: routes.map(([method, path, answer]) =>
+      route({
+        methods: [method],
+        path,
+        access,
+        handle: async (call, client) => {
+          const body = await answer(toApiCall(store.withClient(client), call, options));
+          respondWithJson(call.response, 200, body);
+        },
+      }),
+    ),
+    describe,
+    respondWithError: (response, { status, message }) =>
+      respondWithJson(response, status, { status: "error", error: message }),
   };
 }
 
-async function answer(
+/** A body of the largest size, all shards as M3 writes them, has some 400,000 values. */
+const jsonLimits = { maxDepth: 64, maxValues: 500_000 };
+
+function toApiCall(
   store: PlacementStore,
-  request: IncomingMessage,
-  path: string,
-  query: URLSearchParams,
-  { environment = "default_env", maxBodyBytes = 8 * 1024 * 1024 }: PlacementApiOptions,
-): Promise<object> {
-  const { method = "", headers } = request;
-  const route = routes[`${method} ${path}`] ?? (/^\/[^/]+$/.test(path) && routes[`${method} /:id`]);
-  if (!route) {
-    const known = Object.keys(routes).filter((each) => each.endsWith(` ${path}`));
-    const methods = known.map((each) => each.split(" ")[0]).join(", ");
-    if (methods === "") throw new HttpError(404, `There is no path "${path}"`);
-    throw new HttpError(405, `Cannot ${method} "${path}": expected ${methods}`);
-  }
+  { request, query, parameters }: Call,
+  { environment = "default_env", maxBodyBytes: maxBytes = 8 * 1024 * 1024 }: PlacementApiOptions,
+): ApiCall {
+  const { headers } = request;
   const wanted = headers["cluster-environment-name"] ?? environment;
   if (wanted !== environment) {
     const problem = `There is no environment "${wanted}": expected "${environment}"`;
     throw new HttpError(404, problem);
   }
-  return await route({
+  return {
     store,
     query,
-    id: decode(path.slice(1)),
+    id: parameters["id"] ?? "",
     zone: String(headers["cluster-zone-name"] ?? "embedded"),
     isDryRun: headers["dry-run"] === "true",
-    body: async () => new JsonFields(parse(await readBody(request, maxBodyBytes))),
-  });
+    body: async () => new JsonFields(await readJson(request, { ...jsonLimits, maxBytes })),
+  };
 }
 
 async function remove({ store, isDryRun, zone }: ApiCall, ids: readonly string[]): Promise<object> {
@@ -202,27 +240,7 @@ function notFound(): never {
   throw new PlacementNotFoundError();
 }
 
-function parse(body: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(body));
-  } catch (error) {
-    throw new HttpError(
-      400,
-      `The body is not JSON: ${error instanceof Error ? error.message : ""}`,
-    );
-  }
-}
-
-function decode(part: string): string {
-  try {
-    return decodeURIComponent(part);
-  } catch {
-    throw new HttpError(400, `Cannot read "${part}" in the path: it is not URL-encoded`);
-  }
-}
-
-function statusOf(error: unknown): number {
-  if (error instanceof HttpError) return error.status;
+function statusOf(error: PlacementError): number {
   if (error instanceof InvalidPlacementError) return 400;
   if (error instanceof PlacementExistsError || error instanceof PlacementConflictError) return 409;
   const isMissing =
@@ -232,17 +250,11 @@ function statusOf(error: unknown): number {
   return isMissing ? 404 : 500;
 }
 
-function messageOf(error: unknown): string {
-  if (error instanceof EtcdError) return `The store does not answer as it should: ${error.code}`;
-  const isOurs = error instanceof HttpError || error instanceof PlacementError;
-  return isOurs ? error.message : "Something unexpected went wrong";
-}
-
-function toFailure(error: string): object {
-  return { status: "error", error };
-}
-
-function send(response: ServerResponse, status: number, body: object): void {
-  response.writeHead(status, { "content-type": "application/json" });
-  response.end(JSON.stringify(body));
+function describe(error: unknown): HttpError | undefined {
+  if (error instanceof EtcdError) {
+    return new HttpError(500, `The store does not answer as it should: ${error.code}`);
+  }
+  return error instanceof PlacementError
+    ? new HttpError(statusOf(error), error.message)
+    : undefined;
 }

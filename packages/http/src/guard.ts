@@ -1,11 +1,14 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { isIP } from "node:net";
+import { hostname } from "node:os";
 import { TLSSocket } from "node:tls";
+import { respondWithText } from "./respond.ts";
 
-/** Restricts who may use the HTTP API. */
-export interface AccessOptions {
+/** Keeps web pages of other sites away from a server. */
+export interface GuardOptions {
   /**
    * Host names accepted without TLS; `*` allows all. This protects against DNS rebinding: a web
-   * page can make its own host name resolve to this member, but the `Host` header still contains
+   * page can make its own host name resolve to this server, but the `Host` header still contains
    * that name.
    *
    * @default ["*"], as in etcd
@@ -17,6 +20,40 @@ export interface AccessOptions {
    * @default []
    */
   readonly corsOrigins: readonly string[];
+  /**
+   * Names of this server, which are accepted besides `allowedHosts`, as IP addresses are then. With
+   * them, `*` in `allowedHosts` does not extend to requests of pages.
+   * @default none
+   */
+  readonly ownHosts?: readonly string[];
+}
+
+/** What a user has said about the guard of a program. */
+export interface GuardSettings {
+  /** The host that the program listens on. */
+  readonly listenHost: string;
+  /** The host under which it tells others to reach it. */
+  readonly advertisedHost?: string | undefined;
+  /** Further names of the program; `*` allows all. */
+  readonly hostAllowList?: readonly string[] | undefined;
+  readonly corsOrigins?: readonly string[] | undefined;
+}
+
+/**
+ * The guard of a program other than a member. It accepts IP addresses, the program's own names and
+ * those listed. Without a list, a program that listens on a network cannot know all its names, such
+ * as those of a load balancer: it accepts any, except from web pages.
+ */
+export function guardOf(settings: GuardSettings): GuardOptions {
+  const { listenHost, advertisedHost = listenHost } = settings;
+  const { hostAllowList = [], corsOrigins = [] } = settings;
+  if (hostAllowList.includes("*")) return { allowedHosts: hostAllowList, corsOrigins };
+  const isLoopback = /^(localhost|127\.[\d.]+|\[?::1\]?)$/i.test(listenHost);
+  return {
+    allowedHosts: isLoopback || hostAllowList.length > 0 ? hostAllowList : ["*"],
+    corsOrigins,
+    ownHosts: ["localhost", hostname(), listenHost, advertisedHost],
+  };
 }
 
 /** Headers of every response. They forbid browsers to treat it as a page. */
@@ -33,18 +70,18 @@ const securityHeaders: Readonly<Record<string, string>> = {
  * @returns Whether the request still needs a response.
  */
 export function admitRequest(
-  options: AccessOptions,
+  options: GuardOptions,
   request: IncomingMessage,
   response: ServerResponse,
 ): boolean {
   for (const [name, value] of Object.entries(securityHeaders)) response.setHeader(name, value);
   const host = hostOf(request);
-  if (!(request.socket instanceof TLSSocket) && !isListed(options.allowedHosts, host)) {
+  if (!(request.socket instanceof TLSSocket) && !isHostAllowed(options, host, request)) {
     respondWithText(
       response,
       421,
-      `The Host header, ${JSON.stringify(host)}, is not one of this member's names.\n` +
-        "Use TLS, or add the name to the host whitelist.\n",
+      `The Host header, ${JSON.stringify(host)}, is not one of this server's names.\n` +
+        "Add the name to the flag --host-whitelist.\n",
     );
     return false;
   }
@@ -64,7 +101,7 @@ export function admitRequest(
     respondWithText(
       response,
       403,
-      `Pages of ${origin} may not use this member: name the origin in the flag --cors.\n`,
+      `Pages of ${origin} may not use this server: name the origin in the flag --cors.\n`,
     );
     return false;
   }
@@ -75,22 +112,11 @@ export function admitRequest(
  * Whether a page of another site sent the request. Any page that somebody opens can send requests
  * to addresses that only this person reaches; the browser says where the page is from.
  */
-function isForeignPage({ corsOrigins }: AccessOptions, { headers }: IncomingMessage): boolean {
+function isForeignPage({ corsOrigins }: GuardOptions, { headers }: IncomingMessage): boolean {
   const { origin, host } = headers;
   if (origin === undefined || corsOrigins.includes("*") || corsOrigins.includes(origin))
     return false;
   return !URL.canParse(origin) || new URL(origin).host !== host?.toLowerCase();
-}
-
-/** Ends a response with plain text, or with text of another type. */
-export function respondWithText(
-  response: ServerResponse,
-  status: number,
-  text: string,
-  type: string = "text/plain; charset=utf-8",
-): void {
-  response.writeHead(status, { "Content-Type": type, "Content-Length": Buffer.byteLength(text) });
-  response.end(text);
 }
 
 function allowOrigin(response: ServerResponse, origin: string): void {
@@ -99,8 +125,13 @@ function allowOrigin(response: ServerResponse, origin: string): void {
   response.setHeader("Access-Control-Allow-Headers", "accept, content-type, authorization");
 }
 
-function isListed(allowed: readonly string[], host: string): boolean {
-  return allowed.includes("*") || allowed.some((each) => each.toLowerCase() === host);
+function isHostAllowed(options: GuardOptions, host: string, { headers }: IncomingMessage): boolean {
+  const { allowedHosts, ownHosts } = options;
+  const isHost = (each: string): boolean => each.toLowerCase() === host;
+  const isPageChecked = ownHosts !== undefined && headers.origin !== undefined;
+  if ((allowedHosts.includes("*") && !isPageChecked) || allowedHosts.some(isHost)) return true;
+  // Browsers always send a name, and nobody can rebind an address.
+  return ownHosts !== undefined && (host === "" || isIP(host) !== 0 || ownHosts.some(isHost));
 }
 
 /** The name in the Host header, without port and brackets, in lower case. */

@@ -1,0 +1,39 @@
+import type { IncomingMessage } from "node:http";
+import { HttpError } from "./http-error.ts";
+import { type JsonLimits, jsonLimitProblem } from "./json-limits.ts";
+
+/** Reads the body of a request. @throws {@link HttpError} 413 if it has more bytes than allowed. */
+export async function readBody(request: IncomingMessage, maxBytes: number): Promise<Uint8Array> {
+  const tooLarge = (): Error => new HttpError(413, `The body is larger than ${maxBytes} bytes`);
+  if (Number(request.headers["content-length"] ?? 0) > maxBytes) throw tooLarge();
+  const chunks: Uint8Array[] = [];
+  let sizeBytes = 0;
+  // The connection must stay open for the response.
+  for await (const chunk of request.iterator({ destroyOnReturn: false })) {
+    const bytes: Uint8Array = typeof chunk === "string" ? Buffer.from(chunk) : chunk;
+    sizeBytes += bytes.length;
+    if (sizeBytes > maxBytes) throw tooLarge();
+    chunks.push(bytes);
+  }
+  return Buffer.concat(chunks);
+}
+
+/**
+ * Reads a body in JSON.
+ *
+ * @throws {@link HttpError} 413 past a limit, 400 if it is not JSON.
+ */
+export async function readJson(
+  request: IncomingMessage,
+  limits: JsonLimits & { readonly maxBytes: number },
+): Promise<unknown> {
+  const body = await readBody(request, limits.maxBytes);
+  const problem = jsonLimitProblem(body, limits);
+  if (problem !== undefined) throw new HttpError(413, `The body has ${problem}`);
+  try {
+    return JSON.parse(new TextDecoder().decode(body));
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new HttpError(400, `The body is not JSON: ${reason}`);
+  }
+}

@@ -1,0 +1,19 @@
+export { readBody, readJson } from "./body.ts";
+export { type Credentials, credentialsOf } from "./credentials.ts";
+export { admitRequest, type GuardOptions, type GuardSettings, guardOf } from "./guard.ts";
+export { HttpError } from "./http-error.ts";
+export { type JsonLimits, jsonLimitProblem } from "./json-limits.ts";
+export { HttpListener } from "./listener.ts";
+export { respondWithJson, respondWithText } from "./respond.ts";
+export {
+  type Access,
+  anyone,
+  type Call,
+  type Method,
+  type Route,
+  route,
+  type RouteDefinition,
+  type RouteTable,
+} from "./route.ts";
+export { createRouter, type Router, type RouterOptions } from "./router.ts";
+export { type StoreClient, storeUser } from "./store-user.ts";

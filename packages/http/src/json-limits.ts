@@ -1,0 +1,40 @@
+/** Limits of a JSON text besides its size. A few bytes can make an object of a hundred. */
+export interface JsonLimits {
+  /** Objects and arrays within each other. */
+  readonly maxDepth: number;
+  /** Array elements and object members, in the whole text. */
+  readonly maxValues: number;
+}
+
+/**
+ * Checks a JSON text before it is parsed, in one pass and without allocating. It does not check the
+ * syntax.
+ *
+ * @returns The limit that is exceeded, such as `more than 64 levels of nesting`.
+ */
+export function jsonLimitProblem(bytes: Uint8Array, limits: JsonLimits): string | undefined {
+  const { maxDepth, maxValues } = limits;
+  let depth = 0;
+  let values = 0;
+  for (let at = 0; at < bytes.length; at++) {
+    switch (bytes[at] ?? 0) {
+      case 0x22: // "
+        for (at++; at < bytes.length && bytes[at] !== 0x22; at++) if (bytes[at] === 0x5c) at++;
+        continue;
+      case 0x5d: // ]
+      case 0x7d: // }
+        depth--;
+        continue;
+      case 0x5b: // [
+      case 0x7b: // {
+        if (++depth > maxDepth) return `more than ${maxDepth} levels of nesting`;
+        break;
+      case 0x2c: // ,
+        break;
+      default:
+        continue;
+    }
+    if (++values > maxValues) return `more than ${maxValues} JSON values`;
+  }
+  return undefined;
+}

@@ -1,0 +1,17 @@
+import type { ServerResponse } from "node:http";
+
+/** Ends a response with plain text, or with text of another type. */
+export function respondWithText(
+  response: ServerResponse,
+  status: number,
+  text: string,
+  type: string = "text/plain; charset=utf-8",
+): void {
+  response.writeHead(status, { "Content-Type": type, "Content-Length": Buffer.byteLength(text) });
+  response.end(text);
+}
+
+/** Ends a response with a value in JSON. */
+export function respondWithJson(response: ServerResponse, status: number, value: unknown): void {
+  respondWithText(response, status, JSON.stringify(value), "application/json");
+}

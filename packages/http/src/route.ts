@@ -1,0 +1,108 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Logger } from "@quorate/platform";
+import { HttpError } from "./http-error.ts";
+import { respondWithText } from "./respond.ts";
+
+/** A method of HTTP. */
+export type Method = "GET" | "HEAD" | "POST" | "PUT" | "DELETE";
+
+/** A request that a route serves. */
+export interface Call {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  readonly path: string;
+  readonly query: URLSearchParams;
+  /** The decoded parts of the path that the route has as `:name`. */
+  readonly parameters: Readonly<Record<string, string>>;
+}
+
+/** A rule of access: who may use a route, and what its handler gets to know about the caller. */
+export interface Access<Caller> {
+  /** Whom it admits, such as `anyone`. */
+  readonly name: string;
+  /** Calls `serve` if the caller is admitted. @throws {@link HttpError} 401 or 403 otherwise. */
+  admit(
+    request: IncomingMessage,
+    serve: (caller: Caller) => Promise<void> | void,
+  ): Promise<void> | void;
+}
+
+/** Admits everybody who reaches the port and passes the guard. */
+export const anyone: Access<undefined> = {
+  name: "anyone",
+  admit: (_request, serve) => serve(undefined),
+};
+
+/** The argument of {@link route}. */
+export interface RouteDefinition<Caller> {
+  /** `any` leaves the choice to the handler. */
+  readonly methods: readonly Method[] | "any";
+  /** Below the root of its table. `:name` stands for one part, and a final `*` for any rest. */
+  readonly path: string;
+  readonly access: Access<Caller>;
+  /** What it throws or rejects with ends this request, and nothing else. */
+  readonly handle: (call: Call, caller: Caller) => Promise<void> | void;
+}
+
+/** A handler behind its rule of access. */
+export interface Route extends Pick<RouteDefinition<unknown>, "methods" | "path"> {
+  /** The name of the rule. */
+  readonly access: string;
+  readonly serve: (call: Call) => Promise<void> | void;
+}
+
+/** Puts a handler behind a rule of access. */
+export function route<Caller>({ methods, path, access, handle }: RouteDefinition<Caller>): Route {
+  return {
+    methods,
+    path,
+    access: access.name,
+    serve: (call) => access.admit(call.request, (caller) => handle(call, caller)),
+  };
+}
+
+/** The routes of one API, and how it reports errors. */
+export interface RouteTable {
+  /** Begins all paths, without a final slash. @default none */
+  readonly root?: string;
+  readonly routes: readonly Route[];
+  /** Whether `/a/` differs from `/a`. @default false */
+  readonly isStrict?: boolean;
+  /** The status and message for an error of a handler; undefined for an unexpected one. */
+  readonly describe?: (error: unknown) => HttpError | undefined;
+  /** Sends an error. @default its message as a line of text */
+  readonly respondWithError?: (response: ServerResponse, error: HttpError) => void;
+}
+
+/** Ends a request with an error. The text of an unexpected one goes to the log, never to the caller. */
+export function fail(
+  { describe, respondWithError = respondWithLine }: Omit<RouteTable, "routes">,
+  { request, response, path }: Pick<Call, "request" | "response" | "path">,
+  error: unknown,
+  logger: Logger | undefined,
+): void {
+  const known = error instanceof HttpError ? error : describe?.(error);
+  const told = known ?? new HttpError(500, "Internal Server Error");
+  const hasCallerLeft = response.destroyed;
+  if (told.status === 500 && !hasCallerLeft) {
+    logger?.error("request failed", { path, error: String(error) });
+  }
+  if (response.headersSent) {
+    response.destroy();
+    return;
+  }
+  if (told.status === 401) response.setHeader("WWW-Authenticate", 'Basic realm="quorate"');
+  respondWithError(response, told);
+  // A caller who is still sending reads the response only when it has sent everything.
+  request.resume();
+}
+
+function respondWithLine(response: ServerResponse, { status, message }: HttpError): void {
+  respondWithText(response, status, `${message}\n`);
+}
+
+/** The path and the query of a request. Proxies may send a whole URL. */
+export function targetOf({ url = "" }: IncomingMessage): Pick<Call, "path" | "query"> {
+  const [, path = "", query] = /^(?:https?:\/\/[^/?]*)?([^?]*)(\?.*)?/is.exec(url) ?? [];
+  return { path, query: new URLSearchParams(query) };
+}
