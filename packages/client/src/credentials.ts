@@ -1,6 +1,6 @@
 /** Certificates of a TLS connection, in PEM format. */
 export interface TlsOptions {
-  /** Trusted authorities. @default those of Node */
+  /** Trusted CAs, roots or intermediates. @default those of Node */
   readonly ca?: string | Uint8Array;
   /** The client's certificate chain, for servers that require one. Needs `key`. @default none */
   readonly cert?: string | Uint8Array;

@@ -1,8 +1,10 @@
 /** {@link Channel} on `@grpc/grpc-js`; the only file that knows it. */
 import { isIP } from "node:net";
+import { createSecureContext } from "node:tls";
 import * as grpc from "@grpc/grpc-js";
 import { services } from "@quorate/api";
 import type { Clock } from "@quorate/platform";
+import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
 
 import {
   CallError,
@@ -169,6 +171,11 @@ const reasons: readonly (readonly [RegExp, string])[] = [
   [/Name resolution failed|ENOTFOUND|EAI_AGAIN/, "host not found"],
   [/ENOENT/, "no such socket"],
   [/wrong version number/, "there is no TLS, http:// may be right"],
+  [/alert unknown ca/, "it refused this client's certificate: not from a CA that it trusts"],
+  [/alert certificate required/, "it requires a client certificate"],
+  [/alert certificate expired/, "it refused this client's certificate: expired or not valid yet"],
+  [/alert certificate revoked/, "it refused this client's certificate: revoked"],
+  [/alert bad certificate/, "it refused this client's certificate, its log says why"],
   [/Protocol error/, "no gRPC there, expected a client URL of a member"],
   [
     /Failed to connect|Socket closed|ECONNRESET/,
@@ -267,13 +274,21 @@ function stateChange(
 }
 
 function tlsCredentials(options: ResolvedOptions): grpc.ChannelCredentials {
-  const buffer = (value: string | Uint8Array | undefined): Buffer | null =>
-    value === undefined ? null : Buffer.from(value);
-  const { ca, cert, key } = options.tls ?? {};
-  const credentials = grpc.credentials.createSsl(buffer(ca), buffer(key), buffer(cert));
+  const given = options.tls ?? {};
+  const [ca, cert, key] = [given.ca, given.cert, given.key].map((value) =>
+    value === undefined ? undefined : Buffer.from(value),
+  );
+  const verification = { checkServerIdentity };
+  const credentials =
+    ca === undefined
+      ? grpc.credentials.createSsl(null, key, cert, verification)
+      : grpc.credentials.createFromSecureContext(
+          createSecureContext({ ...trustOptions(ca), cert, key }),
+          verification,
+        );
   const createConnector = credentials._createSecureConnector.bind(credentials);
-  credentials._createSecureConnector = (...given) => {
-    const connector = createConnector(...given);
+  credentials._createSecureConnector = (...args) => {
+    const connector = createConnector(...args);
     dropAddressAsName(Reflect.get(connector, "connectionOptions"));
     return connector;
   };

@@ -2,17 +2,14 @@ import { existsSync } from "node:fs";
 import { createServer as createPlainServer, type Server, type Socket } from "node:net";
 import type { Server as HttpServer } from "node:http";
 import { dirname } from "node:path";
-import {
-  createServer as createTlsServer,
-  type PeerCertificate,
-  type Server as TlsServer,
-  type TlsOptions,
-} from "node:tls";
+import type { DetailedPeerCertificate, PeerCertificate, TlsOptions } from "node:tls";
+import { Alert, TlsAcceptor, type TlsRefusal } from "@quorate/platform/tls";
 import { removeAbandonedSocket } from "./abandoned-socket.ts";
 import { ListenError } from "./errors.ts";
 import { firstSpeaker } from "./first-bytes.ts";
 import { HandshakeQueue } from "./handshake-queue.ts";
 import type { RpcServer } from "./rpc-server.ts";
+import { peerOf } from "./socket-peer.ts";
 
 /** Where a {@link PortServer} listens. */
 export type ListenAddress =
@@ -43,6 +40,8 @@ export interface PortServerOptions {
   readonly tls?: TlsOptions;
   /** Whether a client may stay whose certificate was verified. @default all */
   readonly isClientAllowed?: (certificate: PeerCertificate) => boolean;
+  /** The same with a reason, which the client and `onRefused` are told. @default all may stay */
+  readonly checkClient?: (certificate: DetailedPeerCertificate) => TlsRefusal | undefined;
   /** Whether connections without TLS are served. @default true without `tls`, false with it */
   readonly allowPlain?: boolean;
 }
@@ -56,8 +55,12 @@ export interface PortServerDependencies {
    * time-outs for headers and requests still work.
    */
   readonly http?: HttpServer;
-  /** A connection was refused or lost before it was passed on. For logs and metrics. */
-  onRefused?(reason: RefusedReason, peer: string): void;
+  /**
+   * A connection was refused or lost before it was passed on. For logs and metrics.
+   *
+   * @param tlsProblem - What was wrong with the client's TLS, unless it just hung up.
+   */
+  onRefused?(reason: RefusedReason, peer: string, tlsProblem?: string): void;
 }
 
 /** See {@link PortServerDependencies.onRefused}. */
@@ -84,9 +87,9 @@ export class PortServer {
   readonly #dependencies: PortServerDependencies;
   readonly #allowPlain: boolean;
   readonly #server: Server;
-  readonly #tlsServer: TlsServer | undefined;
+  readonly #tlsServer: TlsAcceptor | undefined;
   readonly #handshakes = new HandshakeQueue((socket) => {
-    this.#tlsServer?.emit("connection", socket); // Has its own time-out for the handshake.
+    this.#tlsServer?.server.emit("connection", socket); // Has its own time-out for the handshake.
   });
   readonly #sockets = new Set<Socket>();
   /** Created at the start, because listening for the event later could miss it. */
@@ -214,37 +217,32 @@ export class PortServer {
       if (speaker === "tls" && this.#tlsServer !== undefined) {
         this.#handshakes.add(socket);
       } else if (this.#allowPlain) this.#handOver(socket, speaker === "http2", peer);
-      else this.#refuseProtocol(socket, peer);
+      else this.#refuseProtocol(socket, peer, "it does not use TLS, expected an https URL");
     };
     socket.on("data", onData);
   }
 
-  #createTlsServer(tls: TlsOptions): TlsServer {
+  #createTlsServer(tls: TlsOptions): TlsAcceptor {
     const { rpc, http } = this.#dependencies;
     const wanted = [
       ...(http === undefined ? [] : ["http/1.1"]),
       ...(rpc === undefined ? [] : ["h2"]),
     ];
-    const server = createTlsServer({
-      ...tls,
-      ALPNCallback: ({ protocols }) => wanted.find((name) => protocols.includes(name)),
-      handshakeTimeout: this.#options.firstBytesTimeoutMillis ?? defaultFirstBytesTimeoutMillis,
-    });
-    server.on("secureConnection", (socket) => {
-      const peer = `${socket.remoteAddress ?? "unknown"}:${socket.remotePort ?? 0}`;
-      socket.on("error", () => undefined); // The close that follows is what counts.
-      if (this.#options.isClientAllowed?.(socket.getPeerCertificate()) === false) {
-        this.#refuse("tls-error", peer);
-        socket.destroy();
-        return;
-      }
-      this.#handOver(socket, socket.alpnProtocol === "h2", peer);
-    });
-    server.on("tlsClientError", (_error, socket) => {
-      this.#refuse("tls-error", `${socket.remoteAddress ?? "unknown"}:${socket.remotePort ?? 0}`);
-      socket.destroy();
-    });
-    return server;
+    const { isClientAllowed, checkClient, firstBytesTimeoutMillis } = this.#options;
+    return new TlsAcceptor(
+      {
+        ...tls,
+        ALPNCallback: ({ protocols }) => wanted.find((name) => protocols.includes(name)),
+        handshakeTimeout: firstBytesTimeoutMillis ?? defaultFirstBytesTimeoutMillis,
+      },
+      {
+        check: (certificate) =>
+          isClientAllowed?.(certificate) === false ? notAllowed : checkClient?.(certificate),
+        onAccepted: (socket) =>
+          this.#handOver(socket, socket.alpnProtocol === "h2", peerOf(socket)),
+        onRefused: (caller, problem) => this.#refuse("tls-error", peerOf(caller), problem),
+      },
+    );
   }
 
   #handOver(socket: Socket, isHttp2: boolean, peer: string): void {
@@ -261,15 +259,20 @@ export class PortServer {
     }
   }
 
-  #refuseProtocol(socket: Socket, peer: string): void {
-    this.#refuse("protocol", peer);
+  #refuseProtocol(socket: Socket, peer: string, tlsProblem?: string): void {
+    this.#refuse("protocol", peer, tlsProblem);
     socket.destroy();
   }
 
-  #refuse(reason: RefusedReason, peer: string): void {
-    this.#dependencies.onRefused?.(reason, peer);
+  #refuse(reason: RefusedReason, peer: string, tlsProblem?: string): void {
+    this.#dependencies.onRefused?.(reason, peer, tlsProblem);
   }
 }
+
+const notAllowed: TlsRefusal = {
+  alert: Alert.badCertificate,
+  reason: "its certificate is not allowed",
+};
 
 /** Node also reports EACCES if the folder of a socket does not exist. */
 function reasonOf(error: NodeJS.ErrnoException, address: ListenAddress): string {

@@ -1,8 +1,9 @@
 import type { Duplex } from "node:stream";
 import { TLSSocket } from "node:tls";
+import { commonName, type Caller } from "@quorate/platform/tls";
 
 /** Remote address of a socket as `host:port`; `unknown` if it has none. */
-export function peerOf(socket: Duplex): string {
+export function peerOf(socket: Duplex | Caller): string {
   const address: unknown = Reflect.get(socket, "remoteAddress");
   const port: unknown = Reflect.get(socket, "remotePort");
   if (typeof address !== "string" || typeof port !== "number") return "unknown";
@@ -12,9 +13,5 @@ export function peerOf(socket: Duplex): string {
 /** Common name of the client certificate that TLS verified; undefined if there is none. */
 export function commonNameOf(socket: Duplex): string | undefined {
   if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
-  // The object is empty if there is no certificate, although its type says otherwise.
-  const subject: unknown = Reflect.get(socket.getPeerCertificate(), "subject");
-  const name: unknown =
-    typeof subject === "object" && subject !== null && Reflect.get(subject, "CN");
-  return typeof name === "string" ? name : undefined;
+  return commonName(socket.getPeerCertificate());
 }

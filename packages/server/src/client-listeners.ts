@@ -8,6 +8,7 @@ import {
   type RpcMethod,
 } from "@quorate/grpc";
 import type { GrpcJsServer } from "@quorate/grpc/grpc-js";
+import { RefusalLog } from "@quorate/platform/tls";
 import type { ServerOptions } from "./config/options.ts";
 import { HeldConnections } from "./held-connections.ts";
 import { createHttpServer, type HttpServer } from "./http.ts";
@@ -89,7 +90,7 @@ export class ClientListeners {
             allowPlain: isPlain,
             ...(tls === undefined
               ? {}
-              : { tls: tls.server, isClientAllowed: (certificate) => tls.isAllowed(certificate) }),
+              : { tls: tls.server, checkClient: (certificate) => tls.check(certificate) }),
           },
           { ...handlers, onRefused },
         );
@@ -131,16 +132,18 @@ export class ClientListeners {
   }
 }
 
-/** Counts refused connections. Logs those beyond the limit, at most once a minute. */
+/** Counts refused connections. Logs TLS problems and reaching the limit, at a bounded rate. */
 function createRefusalListener({
   clock,
   logger,
   metrics: { instruments },
   maxConnections,
-}: NodeRuntime): (reason: RefusedReason) => void {
+}: NodeRuntime): (reason: RefusedReason, peer: string, tlsProblem?: string) => void {
+  const refusals = new RefusalLog({ clock, logger });
   let silentUntilMillis = 0;
-  return (reason) => {
+  return (reason, peer, tlsProblem) => {
     instruments.quorate_connections_refused_total.with({ reason }).add();
+    if (tlsProblem !== undefined) refusals.add(peer, tlsProblem);
     const now = clock.monotonicMillis();
     if (reason !== "connection-cap" || now < silentUntilMillis) return;
     silentUntilMillis = now + 60_000;

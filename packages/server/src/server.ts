@@ -29,7 +29,7 @@ import { compactThroughLog } from "./services/compaction.ts";
 import { createHeaderEncoder, type ServiceContext } from "./services/service-context.ts";
 import { ScheduledBackups } from "./snapshot/scheduled-backups.ts";
 import { SliceScheduler } from "./services/slice-scheduler.ts";
-import { Certificates } from "./tls/certificates.ts";
+import { openCertificates, reportCertificates } from "./tls/member-certificates.ts";
 import { protocolVersion } from "./version.ts";
 
 /** A running server. */
@@ -67,11 +67,11 @@ export async function startServer(
   const { listenPeerUrls, listenClientUrls, listenClientHttpUrls = [] } = options.member;
   const httpUrls = [...listenClientHttpUrls, ...options.member.listenMetricsUrls];
   const { clientTls, peerTls } = options.member;
-  const certificates = clientTls && new Certificates(clientTls, logger);
-  const peerCertificates = peerTls && new Certificates(peerTls, logger);
+  const certificates = clientTls && openCertificates(clientTls, logger);
+  const peerCertificates = peerTls && openCertificates(peerTls, logger);
   const runtime: NodeRuntime = {
     certificates,
-    peerSockets: new PeerSockets(peerCertificates),
+    peerSockets: new PeerSockets(peerCertificates, peerTls?.isAddressChecked),
     clock: new NodeClock(),
     timers: new NodeTimers(),
     random: new NodeRandom(),
@@ -79,6 +79,7 @@ export async function startServer(
     metrics: createNodeMetrics(allMethodNames(), options.member.hasExtensiveMetrics),
     maxConnections: maxConnectionsOf(listenClientUrls.length + httpUrls.length),
   };
+  reportCertificates(runtime.metrics, { client: certificates, peer: peerCertificates });
   countLostLines(runtime.metrics, () => logger.status?.().droppedLines ?? 0);
   const storage = await openNodeStorage(
     options.member,

@@ -41,7 +41,7 @@ test("three members and their clients speak TLS, and refuse whom they do not kno
         ]),
         `--peer-client-cert-file=${file("client.pem")}`,
         `--peer-client-key-file=${file("client-key.pem")}`,
-        "--peer-cert-allowed-cn=alice",
+        "--peer-cert-allowed-cn=alice,localhost",
       ]),
     ),
   );

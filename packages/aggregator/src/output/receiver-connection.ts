@@ -3,6 +3,7 @@ import * as http from "node:http";
 import * as https from "node:https";
 import { onAbort } from "@quorate/client";
 import type { Clock, Timers } from "@quorate/platform";
+import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
 import type { Receiver } from "./receiver.ts";
 
 /** What a receiver has answered. */
@@ -94,7 +95,8 @@ export class ReceiverConnection {
       maxSockets: parallelRequests,
       timeout: idleMillis,
       rejectUnauthorized: tls.skipVerify !== true,
-      ...(ca === undefined ? {} : { ca }),
+      checkServerIdentity,
+      ...trustOptions(ca),
       ...(cert === undefined ? {} : { cert }),
       ...(key === undefined ? {} : { key }),
       ...(tls.serverName === undefined ? {} : { servername: tls.serverName }),

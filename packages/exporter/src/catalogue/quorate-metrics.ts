@@ -81,6 +81,16 @@ export const quorateMetrics = {
       reason: ["connection-cap", "first-bytes-timeout", "tls-error", "protocol", "socket-error"],
     },
   },
+  quorate_certificate_expiry_timestamp_seconds: {
+    type: "gauge",
+    help: "When the first certificate of a file in use expires, in seconds since 1970.",
+    labels: { listener: ["client", "peer"], usage: ["server", "client", "ca"] },
+  },
+  quorate_certificate_reload_failed: {
+    type: "gauge",
+    help: "1 if the certificate files have changed and cannot be used, otherwise 0.",
+    labels: { listener: ["client", "peer"] },
+  },
   quorate_log_lines_dropped_total: {
     type: "counter",
     help: "Log lines dropped because the log output was too slow.",

@@ -335,6 +335,13 @@ export const flags: readonly Flag[] = [
   flag("Security", "peer-cert-allowed-hostname", "list", "", "Hosts that members may be."),
   flag(
     "Security",
+    "peer-skip-client-san-verification",
+    "boolean",
+    "false",
+    "Accept a member's certificate from any address, as behind NAT or a proxy.",
+  ),
+  flag(
+    "Security",
     "auth-token",
     "text",
     "simple",

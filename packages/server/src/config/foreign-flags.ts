@@ -62,7 +62,7 @@ export const foreignFlags: ReadonlyMap<string, ForeignFlag> = new Map<string, Fo
   ...all({ kind: "boolean", handling: "warned" }, [
     ...["socket-reuse-port", "socket-reuse-address", "enable-pprof"],
     ...["enable-log-rotation", "enable-distributed-tracing", "unsafe-no-fsync"],
-    ...["peer-skip-client-san-verification", "discovery-insecure-transport"],
+    ...["discovery-insecure-transport"],
     ...["discovery-insecure-skip-tls-verify"],
     // From etcd 3.4 to 3.6: features that have a gate today, and flags that were removed.
     ...["initial-corrupt-check", "compact-hash-check-enabled", "enable-lease-checkpoint"],

@@ -1,6 +1,6 @@
 import type { Clock, Logger, Random, Timers } from "@quorate/platform";
+import type { Certificates } from "@quorate/platform/tls";
 import type { PeerSockets } from "../peer/peer-sockets.ts";
-import type { Certificates } from "../tls/certificates.ts";
 import type { NodeMetrics } from "./node-metrics.ts";
 
 /** What the parts of a server process share. */

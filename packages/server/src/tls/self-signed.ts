@@ -12,6 +12,7 @@ import {
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { dirname } from "node:path";
+import { encodeDer, encodeObjectId } from "@quorate/platform/tls";
 
 /** What the certificate is for, and where it is kept. */
 export interface SelfSigned {
@@ -27,26 +28,27 @@ export function makeSelfSigned({ certFile, keyFile, hosts, validMillis }: SelfSi
   if (isUsable(certFile, keyFile, hosts)) return;
   const { publicKey, privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const now = Date.now();
-  const name = sequence(set(sequence(oid("2.5.4.10"), text("Quorate"))));
-  const usages = sequence(oid("1.3.6.1.5.5.7.3.1"), oid("1.3.6.1.5.5.7.3.2"));
+  const name = sequence(set(sequence(encodeObjectId("2.5.4.10"), text("Quorate"))));
+  const usages = sequence(encodeObjectId("1.3.6.1.5.5.7.3.1"), encodeObjectId("1.3.6.1.5.5.7.3.2"));
   const names = sequence(...hosts.map(subjectName));
-  const extension = (id: string, value: Buffer): Buffer => sequence(oid(id), tagged(0x04, value));
+  const extension = (id: string, value: Buffer): Buffer =>
+    sequence(encodeObjectId(id), encodeDer(0x04, value));
   const content = sequence(
     // Version 3.
-    tagged(0xa0, tagged(0x02, Buffer.of(2))),
-    tagged(0x02, Buffer.concat([Buffer.of(1), randomBytes(15)])),
+    encodeDer(0xa0, encodeDer(0x02, Buffer.of(2))),
+    encodeDer(0x02, Buffer.concat([Buffer.of(1), randomBytes(15)])),
     ecdsaWithSha256,
     name,
     sequence(time(now - 3_600_000), time(now + validMillis)),
     name,
     publicKey.export({ type: "spki", format: "der" }),
-    tagged(0xa3, sequence(extension("2.5.29.37", usages), extension("2.5.29.17", names))),
+    encodeDer(0xa3, sequence(extension("2.5.29.37", usages), extension("2.5.29.17", names))),
   );
   const signature = sign("sha256", content, privateKey);
   const certificate = sequence(
     content,
     ecdsaWithSha256,
-    tagged(0x03, Buffer.concat([Buffer.of(0), signature])),
+    encodeDer(0x03, Buffer.concat([Buffer.of(0), signature])),
   );
   mkdirSync(dirname(certFile), { recursive: true, mode: 0o700 });
   writeFileSync(keyFile, privateKey.export({ type: "pkcs8", format: "pem" }), { mode: 0o600 });
@@ -65,49 +67,30 @@ function isUsable(certFile: string, keyFile: string, hosts: readonly string[]): 
   );
 }
 
-// The parts of a certificate in DER: a tag, the length, and the content.
-
-function tagged(tag: number, ...parts: readonly Buffer[]): Buffer {
-  const content = Buffer.concat(parts);
-  const { length } = content;
-  const size =
-    length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff];
-  return Buffer.concat([Buffer.of(tag, ...size), content]);
-}
-
 function sequence(...parts: readonly Buffer[]): Buffer {
-  return tagged(0x30, ...parts);
+  return encodeDer(0x30, ...parts);
 }
 
 function set(part: Buffer): Buffer {
-  return tagged(0x31, part);
+  return encodeDer(0x31, part);
 }
 
 function text(value: string): Buffer {
-  return tagged(0x0c, Buffer.from(value));
-}
-
-function oid(id: string): Buffer {
-  const [first = 0, second = 0, ...others] = id.split(".").map(Number);
-  const bytes = others.flatMap((part) =>
-    part < 0x80 ? [part] : part < 0x4000 ? [0x80 | (part >> 7), part & 0x7f] : large(part),
-  );
-  return tagged(0x06, Buffer.of(40 * first + second, ...bytes));
-}
-
-function large(part: number): readonly number[] {
-  return [0x80 | (part >> 14), 0x80 | ((part >> 7) & 0x7f), part & 0x7f];
+  return encodeDer(0x0c, Buffer.from(value));
 }
 
 function time(millis: number): Buffer {
   const digits = new Date(millis).toISOString().replace(/\D/g, "").slice(0, 14);
-  return tagged(0x18, Buffer.from(`${digits}Z`));
+  return encodeDer(0x18, Buffer.from(`${digits}Z`));
 }
 
 /** An address or a name that the certificate is for. */
 function subjectName(host: string): Buffer {
-  if (isIP(host) === 0) return tagged(0x82, Buffer.from(host));
-  return tagged(0x87, isIP(host) === 4 ? Buffer.from(host.split(".").map(Number)) : toIpv6(host));
+  if (isIP(host) === 0) return encodeDer(0x82, Buffer.from(host));
+  return encodeDer(
+    0x87,
+    isIP(host) === 4 ? Buffer.from(host.split(".").map(Number)) : toIpv6(host),
+  );
 }
 
 function toIpv6(address: string): Buffer {
@@ -122,4 +105,4 @@ function toIpv6(address: string): Buffer {
   return bytes;
 }
 
-const ecdsaWithSha256: Buffer = sequence(oid("1.2.840.10045.4.3.2"));
+const ecdsaWithSha256: Buffer = sequence(encodeObjectId("1.2.840.10045.4.3.2"));

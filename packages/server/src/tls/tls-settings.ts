@@ -21,6 +21,8 @@ export interface TlsSettings {
   readonly allowedCommonNames: readonly string[];
   /** The certificate of the other side must be valid for one of these; none: any. */
   readonly allowedHosts: readonly string[];
+  /** Whether a peer's certificate must be valid for the address it calls from. @default true */
+  readonly isAddressChecked?: boolean;
   readonly minVersion: "TLSv1.2" | "TLSv1.3";
   readonly maxVersion: "TLSv1.2" | "TLSv1.3";
   /** As OpenSSL names them; undefined: Node's choice. */
@@ -78,6 +80,9 @@ export function readTls(
     isCertificateRequired: isCertificateRequired || trustedCaFile !== "",
     allowedCommonNames: side === "" ? [] : reader.list("peer-cert-allowed-cn"),
     allowedHosts: reader.list(hostsFlag),
+    ...(side === "peer-" && {
+      isAddressChecked: !reader.boolean("peer-skip-client-san-verification"),
+    }),
     minVersion: toNodeVersion(minVersion),
     maxVersion: toNodeVersion(maxVersion),
     ciphers: suites.length === 0 ? undefined : ciphers,
