@@ -6,6 +6,7 @@ export type { MemberDependencies, MemberObserver } from "./member-dependencies.t
 export { type AutoCompaction, AutoCompactor } from "./auto-compactor.ts";
 export { FrameKind } from "./frame-kind.ts";
 export { LeaseRenewal, type RenewalOwner } from "./leases/lease-renewal.ts";
+export { appendRestoreEntry } from "./log/log-start.ts";
 export type { MemberMeter, SnapshotMeter } from "./member-meter.ts";
 export { defaultMemberLimits, type MemberLimits, type MemberTiming } from "./member-timing.ts";
 export { forceNewCluster } from "./membership/force-new-cluster.ts";
@@ -36,6 +37,7 @@ export {
   DirectoryInUseError,
   type OpenedStorage,
   openStorage,
+  restoringName,
   type StorageDependencies,
   StorageError,
   type StorageOptions,

@@ -6,6 +6,7 @@
  * <data-dir>/member/wal/…         the log: what the member has promised
  * <data-dir>/member/snap/db       the state: LMDB, follows the log
  * <data-dir>/member/snap/*.snap.db  a received state that the log has recorded, not yet in place
+ * <data-dir>/restoring/…          where a restore builds `member`; gone when it has finished
  * ```
  */
 import { dirname } from "node:path";
@@ -31,6 +32,7 @@ import {
   type WalMetadata,
   type WriteAheadLog,
 } from "@quorate/wal";
+import { compactLogStart } from "./log/log-start.ts";
 import { prepareReceived } from "./log/snapshot-transfer.ts";
 
 /** A member's disk, open. */
@@ -116,6 +118,7 @@ export async function openStorage(
 ): Promise<OpenedStorage> {
   const { fileSystem } = dependencies;
   const memberDirectory = `${options.dataDirectory}/member`;
+  await checkNoRestore(options.dataDirectory, fileSystem);
   await fileSystem.makeDirectory(`${memberDirectory}/snap`);
   const lock = await fileSystem.lock(`${memberDirectory}/lock`);
   if (lock === undefined) throw new DirectoryInUseError("data-dir", options.dataDirectory);
@@ -125,6 +128,19 @@ export async function openStorage(
     await lock.release();
     throw error;
   }
+}
+
+/** The directory, inside a data directory, in which a restore builds the member. */
+export const restoringName = "restoring";
+
+/** A member that started on what a restore has left would begin an empty cluster. */
+async function checkNoRestore(dataDirectory: string, fileSystem: FileSystem): Promise<void> {
+  if ((await fileSystem.stat(`${dataDirectory}/${restoringName}`)) === undefined) return;
+  if ((await fileSystem.stat(`${dataDirectory}/member`)) !== undefined) return;
+  throw new StorageError(
+    `Cannot start from "${dataDirectory}": a restore into it has not finished; wait for it, or ` +
+      'run "quoratectl snapshot restore" again',
+  );
 }
 
 async function openLocked(
@@ -148,12 +164,13 @@ async function openLocked(
   for (const path of [memberDirectory, options.dataDirectory, dirname(options.dataDirectory)]) {
     await fileSystem.syncDirectory(path);
   }
-  const { wal, recovered } = await openLog(walDirectory, hasLog, options, dependencies);
+  const { wal, recovered: found } = await openLog(walDirectory, hasLog, options, dependencies);
 
-  await installPending(recovered.snapshot, snapshotDirectory, databasePath, dependencies);
+  await installPending(found.snapshot, snapshotDirectory, databasePath, dependencies);
   const backend = await dependencies.openBackend(databasePath);
   const state = await dependencies.openState(backend);
-  checkTogether(recovered, state, options.dataDirectory);
+  checkTogether(found, state, options.dataDirectory);
+  const recovered = await compactLogStart(found, { wal, state, fileSystem, databasePath });
   const raftState = {
     hardState: recovered.hardState ?? initialHardState,
     compacted: recovered.snapshot ?? emptyMark,

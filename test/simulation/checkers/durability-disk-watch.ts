@@ -163,8 +163,9 @@ export class DiskWatch {
     if (this.#isMisread) for (const crc of Object.values(this.#unmarked).flat()) known.add(crc);
     for (const { crc, content } of [...records].reverse()) {
       if (known.has(crc)) return true;
-      // The process that opens the log leaves one for itself.
-      if (content.kind !== "sync-mark") return false;
+      // The process that opens the log leaves a sync mark, and compacts the entries of term 1.
+      const isLogStart = content.kind === "local-snapshot" && content.mark.term === 1;
+      if (content.kind !== "sync-mark" && !isLogStart) return false;
     }
     return false;
   }

@@ -233,7 +233,8 @@ export class Applier implements MemberPart {
   }
 }
 
-function toCommitted(entry: Entry): CommittedEntry {
+/** An entry of the log as the state machine takes it. */
+export function toCommitted(entry: Entry): CommittedEntry {
   const { index, term, data } = entry;
   if (entry.kind === "normal") return { kind: "normal", index, term, data };
   const { configuration, context } = decodeConfigurationEntry(data);
