@@ -51,6 +51,9 @@ export class Compactor {
   #timer: Timer | undefined;
   #startedMillis = 0;
   #removedTotal = 0;
+  #holds = 0;
+  /** A slice was due while removal was held. */
+  #isHeldUp = false;
 
   constructor(options: CompactorOptions, dependencies: CompactorDependencies) {
     this.#options = options;
@@ -60,6 +63,21 @@ export class Compactor {
   /** Stored versions removed so far. */
   get removedTotal(): number {
     return this.#removedTotal;
+  }
+
+  /** Whether a removal waits for the end of a {@link Compactor.hold}. */
+  get isHeldUp(): boolean {
+    return this.#isHeldUp;
+  }
+
+  /** Removes nothing until the returned function is called, once. */
+  hold(): () => void {
+    this.#holds++;
+    return () => {
+      if (--this.#holds > 0 || !this.#isHeldUp) return;
+      this.#isHeldUp = false;
+      this.#continue(0);
+    };
   }
 
   /** Queues the removal up to a revision; bounds come in ascending order. */
@@ -90,6 +108,7 @@ export class Compactor {
   stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
+    this.#isHeldUp = false;
     for (const job of this.#queue.splice(0)) job.resolve();
   }
 
@@ -113,7 +132,8 @@ export class Compactor {
     const { timers } = this.#dependencies;
     const run = (): void => {
       this.#timer = undefined;
-      this.#runSlice();
+      if (this.#holds > 0) this.#isHeldUp = true;
+      else this.#runSlice();
     };
     this.#timer = delayMillis === 0 ? timers.setImmediate(run) : timers.setTimer(delayMillis, run);
   }

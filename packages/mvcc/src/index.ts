@@ -32,6 +32,7 @@ export {
   type RowVisitor,
   type ScanRange,
 } from "./backend/backend.ts";
+export { isTombstoneKey, isVersionKey, mainOf, subOf } from "./revision-key.ts";
 export { decodeStored, type StoredKeyValue } from "./key-value.ts";
 export type {
   KeyVersion,

@@ -81,6 +81,8 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
   /** The last compaction whose removal has begun; -1 for none. */
   #removedRevision: number;
   #resumedRevision = -1;
+  /** Grows when the content is replaced or the store closes. */
+  #epoch = 0;
   readonly #compactionHashes: CompactionHash[] = [];
   /** Resolves when the history of the last compaction is hashed. */
   #compactionHash: Promise<void> | undefined;
@@ -277,6 +279,25 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
   }
 
   /**
+   * Runs `read` while no stored version is removed, so that it can scan bucket `key` over many
+   * turns. Compactions take effect for clients as usual; only their removal waits.
+   *
+   * @param read - Its argument returns false once the content was replaced or the store has closed.
+   *   Nothing may be read then.
+   */
+  async holdVersions<Result>(read: (isHeld: () => boolean) => Promise<Result>): Promise<Result> {
+    const epoch = this.#epoch;
+    // Readers that overlap must not put off a removal for ever.
+    if (this.#compactor.isHeldUp) await this.#compactor.finished();
+    const release = this.#compactor.hold();
+    try {
+      return await read(() => this.#epoch === epoch);
+    } finally {
+      release();
+    }
+  }
+
+  /**
    * Hashes all versions up to a revision (0: current), equal on all members.
    *
    * @throws CompactedError, FutureRevisionError (rejections).
@@ -330,6 +351,7 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
   async restoreFrom(path: string): Promise<void> {
     assert(this.#txn.isEnded, "no transaction is open while the store is replaced");
     const revisionBefore = this.#currentRevision;
+    this.#epoch++;
     this.#hub.pause();
     this.#compactor.stop();
     await this.backend.replaceWith(path);
@@ -375,6 +397,7 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
 
   /** Stops slices and watch streams; the backend stays open. Idempotent. */
   close(): void {
+    this.#epoch++;
     this.#hub.close();
     this.#compactor.stop();
   }

@@ -62,6 +62,12 @@ export interface FileLock {
 export interface FileHandle {
   /** Writes all chunks at `position` into the page cache; a short write throws (B4). */
   writeSync(chunks: readonly Uint8Array[], position: number): void;
+  /**
+   * Writes without blocking the event loop, for bulk data on a disk that may be slow.
+   *
+   * @default absent; use {@link FileHandle.writeSync}
+   */
+  write?(bytes: Uint8Array, position: number): Promise<void>;
   /** Reads up to `target.length` bytes from `position`; returns the count, 0 at the end. */
   read(target: Uint8Array, position: number): Promise<number>;
   /** Synchronous form of {@link FileHandle.read}. */

@@ -163,7 +163,8 @@ async function startOn(
   );
   const compactor = createCompactor(context, options, runtime);
   const { backups: backupOptions, name } = options.member;
-  const backups = backupOptions && new ScheduledBackups(backupOptions, name, member, runtime);
+  const backupRuntime = { ...runtime, fileSystem: storage.fileSystem, meter: metrics.backups };
+  const backups = backupOptions && new ScheduledBackups(backupOptions, name, member, backupRuntime);
   const ready = publisher.publish().then(() => member.joined);
   void address.hasMoved.then((hasMoved) => {
     if (hasMoved) publisher.publishPeerUrls(advertisePeerUrls);

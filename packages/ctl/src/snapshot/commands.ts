@@ -3,6 +3,10 @@ import { count, text, toggle } from "../program/flag.ts";
 
 const memberFlags = {
   "data-dir": text({ placeholder: "DIRECTORY", help: "where to, as --data-dir of the member" }),
+  "wal-dir": text({
+    placeholder: "DIRECTORY",
+    help: "where the log goes, as --wal-dir of the member",
+  }),
   name: text({ placeholder: "NAME", help: "name of the member (default: default)" }),
   "initial-cluster": text({
     placeholder: "NAME=URL,...",
@@ -44,6 +48,11 @@ export const snapshotCommands: Group = {
           help: "let the revision jump ahead, and count what lies before as compacted",
         }),
         "mark-compacted": toggle({ help: "as etcdutl has it; --bump-revision does so anyway" }),
+        "initial-memory-map-size": text({
+          placeholder: "BYTES",
+          help: "accepted as by etcdutl; no effect",
+        }),
+        timeout: text({ placeholder: "DURATION", help: "accepted as by etcdutl; no effect" }),
       },
       load: async () => (await import("./restore.ts")).restore,
     }),

@@ -4,6 +4,7 @@ import { Failure } from "../program/failure.ts";
 /** Flags of `quoratectl snapshot restore`. */
 export interface RestoreFlags {
   readonly "data-dir": string | undefined;
+  readonly "wal-dir"?: string | undefined;
   readonly name: string | undefined;
   readonly "initial-cluster": string | undefined;
   readonly "initial-cluster-token": string | undefined;
@@ -11,6 +12,8 @@ export interface RestoreFlags {
   readonly "skip-hash-check": boolean;
   readonly "bump-revision": number | undefined;
   readonly "mark-compacted": boolean;
+  readonly "initial-memory-map-size"?: string | undefined;
+  readonly timeout?: string | undefined;
 }
 
 /** Makes a data directory from a snapshot. */
@@ -22,7 +25,9 @@ export async function restore(
   const {
     "skip-hash-check": isChecksumSkipped,
     "bump-revision": revisionBump = 0,
-    "mark-compacted": _,
+    "mark-compacted": _isMarked,
+    "initial-memory-map-size": _mapSize,
+    timeout: _timeout,
     ...memberFlags
   } = flags;
   const given = Object.entries(memberFlags).flatMap(([name, value]) =>
@@ -36,11 +41,14 @@ export async function restore(
     throw new Failure("badArguments", problems.join("\n"));
   }
   const { dataDirectory } = loaded.options.member;
+  let notedVersions = 0;
   try {
     const restored = await restoreSnapshot({
       ...{ snapshotPath, server: loaded.options, isChecksumSkipped, revisionBump, signal },
       onProgress: (versions) => {
-        if (versions % 500_000 === 0) output.note(`${versions} versions of keys are copied`);
+        if (versions < notedVersions + 500_000) return;
+        notedVersions = versions;
+        output.note(`${versions} versions of keys are copied`);
       },
     });
     await output.print({ dataDirectory, ...restored }, () => {

@@ -91,6 +91,18 @@ export const quorateMetrics = {
     help: "1 if the certificate files have changed and cannot be used, otherwise 0.",
     labels: { listener: ["client", "peer"] },
   },
+  quorate_backup_interval_seconds: {
+    type: "gauge",
+    help: "Time between scheduled backups; 0 if the member saves none.",
+  },
+  quorate_backup_last_success_timestamp_seconds: {
+    type: "gauge",
+    help: "Unix time of the member's newest scheduled backup; 0 if there is none.",
+  },
+  quorate_backup_failures_total: {
+    type: "counter",
+    help: "Failed attempts to save a scheduled backup or to delete an old one.",
+  },
   quorate_log_lines_dropped_total: {
     type: "counter",
     help: "Log lines dropped because the log output was too slow.",

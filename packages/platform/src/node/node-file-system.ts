@@ -167,6 +167,17 @@ class NodeFileHandle implements FileHandle {
     }
   }
 
+  async write(bytes: Uint8Array, position: number): Promise<void> {
+    for (let done = 0; done < bytes.length;) {
+      this.#checkOpen("write");
+      const { bytesWritten } = await attempt("write", this.#path, () =>
+        this.#handle.write(bytes, done, bytes.length - done, position + done),
+      );
+      if (bytesWritten === 0) throw new FileSystemError("write", this.#path, "EIO");
+      done += bytesWritten;
+    }
+  }
+
   async read(target: Uint8Array, position: number): Promise<number> {
     this.#checkOpen("read");
     const { bytesRead } = await attempt("read", this.#path, () =>

@@ -38,5 +38,6 @@ export {
   type ServiceContext,
   type ServiceOptions,
 } from "../services/service-context.ts";
+export { restoreDirectory } from "../snapshot/restore-directory.ts";
 /** @deprecated Use SliceScheduler. */
 export { SliceScheduler as SliceTurns, SliceScheduler } from "../services/slice-scheduler.ts";

@@ -16,6 +16,7 @@ import { featureGates } from "../config/foreign-flags.ts";
 import type { PeerTransportMeter } from "../peer/socket-peer-transport.ts";
 import { alarmName } from "../services/maintenance-service.ts";
 import type { ServiceMeter } from "../services/service-meter.ts";
+import type { BackupMeter } from "../snapshot/scheduled-backups.ts";
 import { protocolVersion } from "../version.ts";
 
 /** All instruments of a member's process. */
@@ -25,6 +26,7 @@ export interface NodeMetrics extends MemberMetrics {
   readonly backend: Omit<BackendMeter, "clock">;
   readonly member: MemberMeter;
   readonly services: ServiceMeter;
+  readonly backups: BackupMeter;
   /** @param local - Id of this member in hex. */
   peers(local: string): PeerTransportMeter;
 }
@@ -75,6 +77,11 @@ export function createNodeMetrics(
         i.etcd_debugging_server_watch_send_loop_watch_stream_duration_per_event_seconds,
       watchControlSeconds: i.etcd_debugging_server_watch_send_loop_control_stream_duration_seconds,
       watchProgressSeconds: i.etcd_debugging_server_watch_send_loop_progress_duration_seconds,
+    },
+    backups: {
+      intervalSeconds: i.quorate_backup_interval_seconds,
+      lastSuccessSeconds: i.quorate_backup_last_success_timestamp_seconds,
+      failures: i.quorate_backup_failures_total,
     },
     peers: (local) => createPeerMeter(i, local),
   };

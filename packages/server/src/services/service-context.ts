@@ -1,6 +1,6 @@
 import type { ResponseHeaderInit } from "@quorate/api";
 import type { Member } from "@quorate/member";
-import type { Clock, Logger, Random, Timers } from "@quorate/platform";
+import type { Clock, FileSystem, Logger, Random, Timers } from "@quorate/platform";
 import type { Access } from "./access.ts";
 import { HeaderEncoder } from "./header.ts";
 import type { ServiceMeter } from "./service-meter.ts";
@@ -20,6 +20,8 @@ export interface ServiceOptions {
   readonly watchBufferBytes: number;
   /** Where a snapshot is written before it is sent. */
   readonly snapshotDirectory: string;
+  /** Bytes of a snapshot that are read in one turn of the event loop. @default 512 KiB */
+  readonly snapshotSliceBytes?: number;
   /** The version reported to clients, such as `3.7.1`. */
   readonly version: string;
 }
@@ -32,6 +34,8 @@ export interface ServiceContext {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
+  /** Where snapshots are written. @default the operating system's files */
+  readonly fileSystem?: FileSystem;
   readonly headers: HeaderEncoder;
   readonly access: Access;
   /** @default nothing is measured */

@@ -1,18 +1,16 @@
 /** `Maintenance.Snapshot`: a copy of everything, as a file that etcd's own tools restore. */
 import { createHash } from "node:crypto";
-import { open, unlink, type FileHandle } from "node:fs/promises";
 import { join } from "node:path";
 import { services } from "@quorate/api";
 import type { RpcMethod, RpcStream } from "@quorate/grpc";
-import { writeEtcdDatabase } from "../snapshot/etcd-database.ts";
+import { NodeFileSystem, type FileHandle } from "@quorate/platform";
+import { chunksOf, StateReplacedError, writeEtcdDatabase } from "../snapshot/etcd-database.ts";
 import type { OpenStreams } from "./open-streams.ts";
-import { checkInstalled } from "./range-slices.ts";
 import type { ServiceContext } from "./service-context.ts";
 import { ServiceError, toStatus } from "./status.ts";
 
 /** Snapshots at a time: each takes as much disk space as the database. */
 const snapshotsMax = 2;
-const chunkBytes = 256 * 1024;
 
 /** The method. */
 export function snapshotMethod(context: ServiceContext, streams: OpenStreams): RpcMethod {
@@ -53,19 +51,19 @@ async function sendSnapshot(
   stream: RpcStream,
   signal: AbortSignal,
 ): Promise<void> {
-  const { member, logger, options, random } = context;
+  const { member, logger, options, random, timers, fileSystem = new NodeFileSystem() } = context;
   const path = join(options.snapshotDirectory, `snapshot-${random.nextBigUint64()}.tmp`);
-  const file = await open(path, "wx+", 0o600);
+  const file = await fileSystem.open(path, "create");
   try {
     // Without a name it is gone as soon as this process is.
-    await unlink(path);
+    await fileSystem.remove(path);
     logger.info("sending a snapshot", { peer: stream.peer });
-    const size = await writeEtcdDatabase(member.state, member.term, file, () => {
-      signal.throwIfAborted();
-      checkInstalled(context);
-    });
+    const sliceBytes = options.snapshotSliceBytes;
+    const size = await writeEtcdDatabase(member, file, { timers, signal, sliceBytes });
     await sendFile(file, size, { stream, signal, version: member.state.clusterVersion ?? "" });
     logger.info("sent a snapshot", { peer: stream.peer, sizeBytes: size });
+  } catch (error) {
+    throw error instanceof StateReplacedError ? new ServiceError("timeout-applied-index") : error;
   } finally {
     await file.close();
   }
@@ -88,17 +86,11 @@ async function sendFile(
     if (stream.write([encodeResponse({ blob, remainingBytes, version })])) return;
     await new Promise<void>((resolve) => (wake = resolve));
   };
-  for (let position = 0; position < size;) {
-    const { buffer, bytesRead } = await file.read(
-      Buffer.alloc(chunkBytes),
-      0,
-      chunkBytes,
-      position,
-    );
-    position += bytesRead;
-    const blob = buffer.subarray(0, bytesRead);
+  let remainingBytes = size;
+  for await (const blob of chunksOf(file, size)) {
     hash.update(blob);
-    await send(blob, size - position);
+    remainingBytes -= blob.length;
+    await send(blob, remainingBytes);
   }
   await send(hash.digest(), 0);
 }

@@ -1,105 +1,185 @@
-/** Reads a database file of bbolt; `bolt-writer.ts` explains its form. */
-import { readSync } from "node:fs";
+/**
+ * Reads a database file of bbolt; `bolt-writer.ts` explains its form.
+ *
+ * Only the two heads have checksums, so everything else that is known about a file is checked: each
+ * page carries its own number and is used once, its elements lie one after the other, and keys
+ * ascend within the bounds that the branches give. Time and memory are linear in the file's size.
+ */
+import type { FileHandle } from "@quorate/platform";
+import { fnv1a } from "./bolt-writer.ts";
 
 const headerSize = 16;
 const elementSize = 16;
 const metaSize = 64;
 const magic = 0xed0cdaed;
+const formatVersion = 2;
 const branchPage = 0x01;
 const leafPage = 0x02;
 const bucketFlag = 1;
 /** More levels than a file can have. */
 const maxDepth = 64;
+/** A page with its overflow. It holds at least two rows, and bbolt allows no row of 2 GiB. */
+const maxPageBytes = 2 ** 31 - 1;
 
-/** The file is no database of bbolt, or it is damaged. */
+/** The file is no database of etcd, or it is damaged. */
 export class BoltError extends Error {
   override readonly name = "BoltError";
+}
+
+/** The error for a damaged file. */
+export function damaged(what: string, cause?: unknown): BoltError {
+  return new BoltError(`it is damaged: ${what}`, { cause });
 }
 
 /** A row with its key; both are views into a page. */
 export type BoltRow = readonly [key: Buffer, value: Buffer];
 
-/** See the head of the file. */
+/** See the head of the file. All methods throw {@link BoltError}. */
 export class BoltReader {
-  readonly #file: number;
+  readonly #file: Pick<FileHandle, "readSync">;
   readonly #pageSize: number;
-  readonly #root: number;
+  /** 1 for each page that was read. */
+  readonly #used: Uint8Array;
+  readonly #buckets = new Map<string, Buffer>();
 
-  /**
-   * @param file - A descriptor, which stays the caller's to close.
-   * @throws {@link BoltError}
-   */
-  constructor(file: number) {
+  /** @param file - Stays the caller's to close. */
+  constructor(file: Pick<FileHandle, "readSync">, sizeBytes: number) {
     this.#file = file;
-    const first = metaAt(this.#read(0, headerSize + metaSize));
-    // The size of pages is in both heads, but the second one lies behind the first page.
-    const sizes = first === undefined ? [4096, 8192, 16_384, 65_536] : [first.pageSize];
-    const second = sizes.flatMap(
-      (size) => metaAt(this.#read(size, headerSize + metaSize)) ?? [],
-    )[0];
-    const meta = [first, second]
-      .flatMap((each) => each ?? [])
-      .toSorted((a, b) => Number(b.transaction - a.transaction))[0];
-    if (meta === undefined) throw new BoltError("it is no database of etcd");
-    this.#pageSize = meta.pageSize;
-    this.#root = meta.root;
-  }
-
-  /** The rows of a bucket, in the order of their keys; none if there is no such bucket. */
-  *rows(bucket: string): Generator<BoltRow> {
-    for (const [key, value, flags] of this.#elements(this.#page(this.#root), 0)) {
-      if (flags !== bucketFlag || key.toString() !== bucket) continue;
-      const root = Number(value.readBigUInt64LE());
-      // A small bucket has no page of its own: it follows here.
-      const page = root === 0 ? value.subarray(headerSize) : this.#page(root);
-      for (const [name, row] of this.#elements(page, 0)) yield [name, row];
+    const head = this.#read(0, Math.min(sizeBytes, headerSize + metaSize));
+    if (head.length < headerSize + metaSize || head.readUInt32LE(headerSize) !== magic)
+      throw new BoltError("it is no database of etcd");
+    // bbolt falls back to the other head, but that may be the state before the last commit.
+    const first = metaOf(head, 0);
+    const second = metaOf(this.#read(first.pageSize, headerSize + metaSize), 1);
+    const { root, pages } = second.transaction > first.transaction ? second : first;
+    this.#pageSize = first.pageSize;
+    if (pages * first.pageSize > sizeBytes)
+      throw new BoltError(`it is cut off: it has ${sizeBytes} of ${pages * first.pageSize} bytes`);
+    this.#used = new Uint8Array(pages);
+    for (const { key, value, flags } of this.#leaves(this.#page(root))) {
+      if (flags !== bucketFlag || value.length < headerSize) throw damaged("a bucket is invalid");
+      this.#buckets.set(key.toString("latin1"), value);
     }
   }
 
-  *#elements(page: Buffer, depth: number): Generator<readonly [Buffer, Buffer, number]> {
-    if (depth > maxDepth) throw new BoltError("its pages lead in a circle");
-    const type = page.readUInt16LE(8);
-    const count = page.readUInt16LE(10);
-    for (let index = 0; index < count; index += 1) {
-      const at = headerSize + index * elementSize;
-      if (type === branchPage) {
-        yield* this.#elements(this.#page(Number(page.readBigUInt64LE(at + 8))), depth + 1);
-      } else if (type === leafPage) {
-        const begin = at + page.readUInt32LE(at + 4);
-        const middle = begin + page.readUInt32LE(at + 8);
-        const end = middle + page.readUInt32LE(at + 12);
-        if (end > page.length) throw new BoltError("a row is longer than its page");
-        yield [page.subarray(begin, middle), page.subarray(middle, end), page.readUInt32LE(at)];
-      } else throw new BoltError(`a page has the unknown type ${type}`);
+  /** The rows of a bucket, in the order of their keys. Each bucket can be read once. */
+  *rows(bucket: string): Generator<BoltRow> {
+    const head = this.#buckets.get(bucket);
+    if (head === undefined) throw damaged(`bucket "${bucket}" is missing`);
+    const root = Number(head.readBigUInt64LE());
+    // A small bucket has no page of its own: its rows follow here.
+    const page = root === 0 ? head.subarray(headerSize) : this.#page(root);
+    for (const { key, value, flags } of this.#leaves(page)) {
+      if (flags !== 0) throw damaged(`bucket "${bucket}" has an element that is no row`);
+      yield [key, value];
+    }
+  }
+
+  /** The elements of all leaves of a tree. */
+  *#leaves(root: Buffer): Generator<Element> {
+    const path = [elementsOf(root)];
+    /** The last key seen, in a branch or a leaf. A branch's key may come again below it. */
+    let last: Element | undefined;
+    for (let level = path.at(-1); level !== undefined; level = path.at(-1)) {
+      const next = level.next();
+      if (next.done === true) {
+        path.pop();
+        continue;
+      }
+      const element = next.value;
+      const order = last === undefined ? 1 : Buffer.compare(element.key, last.key);
+      if (order < 0 || (order === 0 && last?.child === undefined))
+        throw damaged("its keys are out of order");
+      last = element;
+      if (element.child === undefined) yield element;
+      else if (path.length >= maxDepth) throw damaged(`it has more than ${maxDepth} levels`);
+      else path.push(elementsOf(this.#page(element.child)));
     }
   }
 
   #page(id: number): Buffer {
+    const used = this.#used;
+    if (id < 2 || id >= used.length) throw damaged(`it has no page ${id}`);
     const position = id * this.#pageSize;
     const page = this.#read(position, this.#pageSize);
-    const overflow = page.length < this.#pageSize ? 0 : page.readUInt32LE(12);
-    if (page.length < this.#pageSize) throw new BoltError("it ends too early");
-    return overflow === 0 ? page : this.#read(position, (overflow + 1) * this.#pageSize);
+    const own = page.readBigUInt64LE();
+    if (own !== BigInt(id)) throw damaged(`page ${id} says that it is page ${own}`);
+    const count = page.readUInt32LE(12) + 1;
+    if (id + count > used.length || count * this.#pageSize > maxPageBytes)
+      throw damaged(`page ${id} is too long`);
+    if (used.subarray(id, id + count).includes(1)) throw damaged(`page ${id} is used twice`);
+    used.fill(1, id, id + count);
+    return count === 1 ? page : this.#read(position, count * this.#pageSize);
   }
 
   #read(position: number, length: number): Buffer {
     const bytes = Buffer.alloc(length);
-    return bytes.subarray(0, readSync(this.#file, bytes, 0, length, position));
+    for (let done = 0; done < length;) {
+      const count = this.#file.readSync(bytes.subarray(done), position + done);
+      if (count === 0) throw new BoltError("it is cut off");
+      done += count;
+    }
+    return bytes;
   }
+}
+
+interface Element {
+  readonly key: Buffer;
+  readonly value: Buffer;
+  readonly flags: number;
+  /** The page that an element of a branch leads to. */
+  readonly child: number | undefined;
+}
+
+function* elementsOf(page: Buffer): Generator<Element, void> {
+  if (page.length < headerSize) throw damaged("a bucket is too short");
+  const fail = (what: string): BoltError => damaged(`page ${page.readBigUInt64LE()} ${what}`);
+  const type = page.readUInt16LE(8);
+  const count = page.readUInt16LE(10);
+  const isLeaf = type === leafPage;
+  if (!isLeaf && (type !== branchPage || count === 0)) throw fail("is neither leaf nor branch");
+  let begin = headerSize + count * elementSize;
+  if (begin > page.length) throw fail("has too many elements");
+  for (let at = headerSize; at < headerSize + count * elementSize; at += elementSize) {
+    const place = isLeaf ? at + 4 : at;
+    const middle = begin + page.readUInt32LE(place + 4);
+    const end = middle + (isLeaf ? page.readUInt32LE(at + 12) : 0);
+    if (at + page.readUInt32LE(place) !== begin || middle === begin || end > page.length)
+      throw fail("has an element with a wrong position or length");
+    yield {
+      key: page.subarray(begin, middle),
+      value: page.subarray(middle, end),
+      flags: isLeaf ? page.readUInt32LE(at) : 0,
+      child: isLeaf ? undefined : Number(page.readBigUInt64LE(at + 8)),
+    };
+    begin = end;
+  }
+  // Pages are padded with zeros. Anything else means that a count or the last length has shrunk.
+  if (page.subarray(begin, begin + elementSize).some((byte) => byte !== 0))
+    throw fail("has data after its last element");
 }
 
 interface Meta {
   readonly pageSize: number;
   readonly root: number;
+  /** Pages in the file. */
+  readonly pages: number;
   readonly transaction: bigint;
 }
 
-function metaAt(page: Buffer): Meta | undefined {
+function metaOf(page: Buffer, id: number): Meta {
   const meta = page.subarray(headerSize);
-  if (meta.length < metaSize || meta.readUInt32LE(0) !== magic) return undefined;
+  if (meta.readUInt32LE(0) !== magic || meta.readBigUInt64LE(56) !== fnv1a(meta.subarray(0, 56)))
+    throw damaged(`the checksum of meta page ${id} does not match`);
+  const version = meta.readUInt32LE(4);
+  if (version !== formatVersion)
+    throw new BoltError(`it has bbolt's format ${version}, expected ${formatVersion}`);
+  const pageSize = meta.readUInt32LE(8);
+  if (pageSize < 512 || pageSize > 2 ** 24) throw damaged(`its page size is ${pageSize}`);
   return {
-    pageSize: meta.readUInt32LE(8),
+    pageSize,
     root: Number(meta.readBigUInt64LE(16)),
+    pages: Number(meta.readBigUInt64LE(40)),
     transaction: meta.readBigUInt64LE(48),
   };
 }

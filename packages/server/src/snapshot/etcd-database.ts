@@ -1,76 +1,134 @@
-import type { FileHandle } from "node:fs/promises";
-import { setImmediate as nextTurn } from "node:timers/promises";
+/**
+ * Writes the state of a member as a database of etcd, from which etcd's tools restore a cluster.
+ *
+ * The file holds the state at one revision. Leases, users and the revision are taken in one turn.
+ * The versions up to that revision are then read in slices, while the member goes on working and
+ * compactions put off their removal. Otherwise this could happen:
+ *
+ *     slice 1       reads 2.0, put a
+ *     compaction    removes 2.0 and 900.0, delete a
+ *     slice 2       finds no 900.0, so a is alive in the file
+ */
 import { Writer, int64ExactSize, int64Size } from "@quorate/api";
+import type { Member } from "@quorate/member";
+import { mainOf } from "@quorate/mvcc";
+import type { FileHandle, Timers } from "@quorate/platform";
 import type { StateMachine } from "@quorate/state-machine";
 import { BoltWriter } from "./bolt-writer.ts";
 
-/** Bytes of rows that are read in one turn of the event loop. */
-const sliceBytes = 512 * 1024;
+/** What a snapshot is taken of. */
+export type SnapshotSource = Pick<Member, "state" | "term" | "isRestoring">;
 
+/** How a snapshot is written. */
+export interface SnapshotWriteOptions {
+  readonly timers: Timers;
+  readonly signal: AbortSignal;
+  /** Bytes of rows that are read in one turn of the event loop. @default 512 KiB */
+  readonly sliceBytes?: number | undefined;
+}
+
+/** The member got another state from its leader before the file was complete. */
+export class StateReplacedError extends Error {
+  override readonly name = "StateReplacedError";
+
+  constructor() {
+    super("Cannot write a snapshot: the member is installing a snapshot from its leader");
+  }
+}
+
+/** Buckets whose rows are the same in etcd and Quorate. */
+export const authBuckets = ["auth", "authRoles", "authUsers"] as const;
 /** Buckets that etcd expects, and fills itself when a snapshot is restored. */
 const emptyBuckets = ["alarm", "cluster", "members", "members_removed"] as const;
-/** Their rows are the same in both. */
-const sharedBuckets = ["auth", "authRoles", "authUsers"] as const;
+/** The schema of the file. etcd 3.7 has added nothing to it, and 3.6 refuses a later number. */
+const storageVersion = "3.6.0";
+const chunkBytes = 256 * 1024;
 
 /**
- * Writes the state of a member as a database of etcd, from which etcd's own tools restore a cluster.
+ * See the head of the file.
  *
- * The rows are read in slices while the member goes on to work. Rows are only ever added at the end,
- * and the reader follows until it has caught up, so the file holds the state of that moment:
- *
- *     slice 1    revisions 2 to 900      meanwhile 1,001 to 1,003 are written
- *     slice 2    901 to 1,003            nothing is left: the file stands for 1,003
- *
- * A compaction in between removes only what has a newer version; etcd completes it when it starts.
- *
- * @param check - Called before each slice; throws to end the work.
  * @returns The size of the file.
+ * @throws {@link StateReplacedError}, the reason of the signal, errors of the file.
  */
 export async function writeEtcdDatabase(
-  state: StateMachine,
-  term: number,
+  source: SnapshotSource,
   file: FileHandle,
-  check: () => void,
+  { timers, signal, sliceBytes = 512 * 1024 }: SnapshotWriteOptions,
 ): Promise<number> {
+  const { state } = source;
   const writer = new BoltWriter();
   // The first two pages are known last.
   let position = 2 * 4096;
   const flush = async (): Promise<void> => {
     const pages = writer.take();
-    await file.write(pages, 0, pages.length, position);
+    await writeAt(file, pages, position);
     position += pages.length;
   };
-  writer.bucket("key");
-  for (let begin: string | undefined = ""; begin !== undefined;) {
+  if (source.isRestoring) throw new StateReplacedError();
+  await state.store.holdVersions(async (isHeld) => {
+    const check = (): void => {
+      signal.throwIfAborted();
+      if (!isHeld()) throw new StateReplacedError();
+    };
     check();
-    begin = addRows(state, writer, begin);
-    if (begin === undefined) break;
-    await flush();
-    await nextTurn();
-  }
-  addRest(state, term, writer);
+    const revision = state.store.currentRevision;
+    addSmallBuckets(source, writer);
+    writer.bucket("key");
+    let begin = addVersions(state, writer, { begin: "", revision, sliceBytes });
+    while (begin !== undefined) {
+      await flush();
+      await new Promise<void>((resolve) => timers.setImmediate(resolve));
+      check();
+      begin = addVersions(state, writer, { begin, revision, sliceBytes });
+    }
+  });
   const head = writer.finish();
   await flush();
-  await file.write(head, 0, head.length, 0);
+  await writeAt(file, head, 0);
   return position;
 }
 
-/** Adds versions of keys for a short while. @returns Where to go on; undefined at the end. */
-function addRows({ store }: StateMachine, writer: BoltWriter, begin: string): string | undefined {
+/** Writes to a file, without blocking the event loop if the file can do that. */
+export async function writeAt(
+  file: FileHandle,
+  bytes: Uint8Array,
+  position: number,
+): Promise<void> {
+  if (file.write === undefined) file.writeSync([bytes], position);
+  else await file.write(bytes, position);
+}
+
+/** The first `size` bytes of a file. Each chunk is the caller's to keep. */
+export async function* chunksOf(file: FileHandle, size: number): AsyncGenerator<Uint8Array> {
+  for (let position = 0; position < size;) {
+    const chunk = Buffer.alloc(Math.min(chunkBytes, size - position));
+    const count = await file.read(chunk, position);
+    if (count === 0) throw new Error(`Cannot read a snapshot: it ends at ${position} of ${size}`);
+    position += count;
+    yield chunk.subarray(0, count);
+  }
+}
+
+/** Adds a slice of the versions up to a revision. @returns Where to go on; undefined at the end. */
+function addVersions(
+  { store }: StateMachine,
+  writer: BoltWriter,
+  slice: { readonly begin: string; readonly revision: number; readonly sliceBytes: number },
+): string | undefined {
   let bytes = 0;
   let rest: string | undefined;
-  store.backend.scan("key", { begin }, (key, row) => {
+  store.backend.scan("key", { begin: slice.begin }, (key, row) => {
+    if (mainOf(key) > slice.revision) return false;
     writer.add(Buffer.from(key, "latin1"), row);
     bytes += row.length + 64;
-    if (bytes < sliceBytes) return true;
+    if (bytes < slice.sliceBytes) return true;
     rest = `${key}\0`;
     return false;
   });
   return rest;
 }
 
-/** Adds everything that is small, in the same turn as the last rows. */
-function addRest(state: StateMachine, term: number, writer: BoltWriter): void {
+function addSmallBuckets({ state, term }: SnapshotSource, writer: BoltWriter): void {
   writer.bucket("lease");
   const leases = [...state.leases.records()].map(({ id, ttlSeconds }) => ({
     key: toBytes(BigInt.asUintN(64, id)),
@@ -91,9 +149,10 @@ function addRest(state: StateMachine, term: number, writer: BoltWriter): void {
     ]);
     writer.add(Buffer.from("scheduledCompactRev"), revision);
   }
+  writer.add(Buffer.from("storageVersion"), Buffer.from(storageVersion));
   writer.add(Buffer.from("term"), toBytes(BigInt(term)));
   for (const name of emptyBuckets) writer.bucket(name);
-  for (const name of sharedBuckets) {
+  for (const name of authBuckets) {
     writer.bucket(name);
     state.store.backend.scan(name, { begin: "" }, (key, row) => {
       writer.add(Buffer.from(key, "latin1"), row);
