@@ -161,13 +161,16 @@ export class DiskWatch {
     if (this.#lastDurableCrc !== undefined) known.add(this.#lastDurableCrc);
     // Whoever misreads what no mark covers, or the last mark, cannot know that it was there once.
     if (this.#isMisread) for (const crc of Object.values(this.#unmarked).flat()) known.add(crc);
-    for (const { crc, content } of [...records].reverse()) {
-      if (known.has(crc)) return true;
-      // The process that opens the log leaves a sync mark, and compacts the entries of term 1.
-      const isLogStart = content.kind === "local-snapshot" && content.mark.term === 1;
-      if (content.kind !== "sync-mark" && !isLogStart) return false;
-    }
-    return false;
+    const last = records.findLastIndex(({ crc }) => known.has(crc));
+    // The process that opens the log leaves a sync mark for itself. It may also compact the entries
+    // of term 1, and begin a new segment for that.
+    const added = records.slice(last + 1).map(({ content }) => content);
+    const isCompacted = added.some(isLogStart);
+    const isOwn = (content: RecordContent): boolean =>
+      content.kind === "sync-mark" ||
+      isLogStart(content) ||
+      (isCompacted && content.kind === "segment-head");
+    return last >= 0 && added.every(isOwn);
   }
 
   /** The first record that a power cut now would take, though the process builds on it. */
@@ -260,4 +263,8 @@ const none = { sinceLast: [], sinceBefore: [] };
 /** Behind the last record that says something: marks behind it are not waited for. */
 function endOfContent(records: readonly LogRecord[]): number {
   return records.findLastIndex(({ content }) => content.kind !== "sync-mark") + 1;
+}
+
+function isLogStart(content: RecordContent): boolean {
+  return content.kind === "local-snapshot" && content.mark.term === 1;
 }
