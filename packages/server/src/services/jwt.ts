@@ -2,7 +2,8 @@
  * Tokens that say themselves whose they are, signed with a key of the operator. Any member can check
  * them without having seen them, also after a restart, and other programs can issue them.
  *
- * The header of a token names an algorithm; only the one that is configured is accepted.
+ * The header of a token names an algorithm; only the one that is configured is accepted. A token
+ * must have `exp`, and is not valid before its `nbf` (RFC 7519, section 4.1).
  */
 import {
   constants,
@@ -35,6 +36,7 @@ export interface JwtSettings {
 
 interface Claims {
   readonly identity: Identity;
+  readonly fromMillis: number;
   readonly untilMillis: number;
 }
 
@@ -53,6 +55,8 @@ export class JwtTokens {
     this.#ttlMillis = ttlMillis;
     if (method.startsWith("HS")) {
       if (privateKey === undefined) throw new Error(`Cannot use ${method}: there is no priv-key`);
+      if (privateKey.toString("latin1").trim() === "")
+        throw new Error(`Cannot use ${method}: priv-key is empty, so anybody could sign tokens`);
       this.#secret = privateKey;
       return;
     }
@@ -60,10 +64,17 @@ export class JwtTokens {
     const given = publicKey ?? privateKey;
     if (given === undefined) throw new Error(`Cannot use ${method}: there is no pub-key`);
     this.#publicKey = createPublicKey(given);
-    const [, type] = keyTypes.find(([start]) => method.startsWith(start)) ?? [];
+    const [, wanted] = keyTypes.find(([start]) => method.startsWith(start)) ?? [];
     for (const key of [this.#privateKey, this.#publicKey])
-      if (key !== undefined && key.asymmetricKeyType !== type)
-        throw new Error(`Cannot use ${method}: expected a key of type ${type}`);
+      if (key !== undefined && typeOf(key) !== wanted)
+        throw new Error(
+          `Cannot use ${method}: a key is of type ${typeOf(key)}, expected ${wanted}`,
+        );
+    // This also throws for an RSA key that is too short for the method.
+    const sample = Buffer.from(method);
+    const signature = this.#sign(sample);
+    if (signature !== undefined && !this.#isSigned(sample, signature))
+      throw new Error(`Cannot use ${method}: pub-key does not belong to priv-key`);
   }
 
   /** @returns Undefined if this member has no key to sign with. */
@@ -80,21 +91,25 @@ export class JwtTokens {
   /** Whose token this is; undefined if it is not valid. */
   identify(token: string, nowMillis: number): Identity | undefined {
     const claims = this.#claims.get(token, (unknown) => this.#claimsOf(unknown));
-    return claims !== undefined && nowMillis < claims.untilMillis ? claims.identity : undefined;
+    if (claims === undefined) return undefined;
+    const isCurrent = claims.fromMillis <= nowMillis && nowMillis < claims.untilMillis;
+    return isCurrent ? claims.identity : undefined;
   }
 
   /** What a token says; undefined if it is malformed or its signature is wrong. */
   #claimsOf(token: string): Claims | undefined {
-    const [head = "", claims = "", signature = "", ...more] = token.split(".");
-    if (more.length > 0 || field(head, "alg") !== this.#method) return undefined;
-    const signed = Buffer.from(`${head}.${claims}`);
-    if (!this.#isSigned(signed, Buffer.from(signature, "base64url"))) return undefined;
-    const [user, authRevision, exp] = ["username", "revision", "exp"].map((name) =>
-      field(claims, name),
-    );
-    const isWhole =
-      typeof user === "string" && typeof authRevision === "number" && typeof exp === "number";
-    return isWhole ? { identity: { user, authRevision }, untilMillis: exp * 1_000 } : undefined;
+    const [head = "", claims = "", text = "", more] = token.split(".", 4);
+    const signature = Buffer.from(text, "base64url");
+    // Node's decoder skips other characters, which would give one token many spellings.
+    if (more !== undefined || signature.toString("base64url") !== text) return undefined;
+    if (!this.#isSigned(Buffer.from(`${head}.${claims}`), signature)) return undefined;
+    // No extension is understood, so none may be critical (RFC 7515, section 4.1.11).
+    const { alg, crit } = fieldsOf(head);
+    if (alg !== this.#method || crit !== undefined) return undefined;
+    const { username: user, revision: authRevision, exp, nbf = -Infinity } = fieldsOf(claims);
+    if (typeof user !== "string" || typeof authRevision !== "number") return undefined;
+    if (typeof exp !== "number" || typeof nbf !== "number") return undefined;
+    return { identity: { user, authRevision }, fromMillis: nbf * 1_000, untilMillis: exp * 1_000 };
   }
 
   #sign(data: Buffer): Buffer | undefined {
@@ -130,18 +145,22 @@ export class JwtTokens {
 const keyTypes = [
   ["RS", "rsa"],
   ["PS", "rsa"],
-  ["ES", "ec"],
+  ["ES256", "ec prime256v1"],
+  ["ES384", "ec secp384r1"],
+  ["ES512", "ec secp521r1"],
   ["Ed", "ed25519"],
 ] as const;
 
-/** A field of a part of a token; undefined if there is none. */
-function field(part: string, name: string): unknown {
+function typeOf({ asymmetricKeyType, asymmetricKeyDetails }: KeyObject): string {
+  return [asymmetricKeyType, asymmetricKeyDetails?.namedCurve].join(" ").trim();
+}
+
+/** The fields of a part of a token; none if it is not a JSON object. */
+function fieldsOf(part: string): Readonly<Record<string, unknown>> {
   try {
     const fields: unknown = JSON.parse(Buffer.from(part, "base64url").toString("utf8"));
-    return typeof fields === "object" && fields !== null && Object.hasOwn(fields, name)
-      ? Reflect.get(fields, name)
-      : undefined;
+    return typeof fields === "object" ? { ...fields } : {};
   } catch {
-    return undefined;
+    return {};
   }
 }
