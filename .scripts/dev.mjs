@@ -16,6 +16,12 @@ const sources = ["--conditions=@quorate/source", "--import=./test/support/typesc
  */
 const { NODE_EXTRA_CA_CERTS: certificates, ...testEnvironment } = process.env;
 if (certificates !== undefined) testEnvironment["npm_config_cafile"] ??= certificates;
+// These would lead the programs that tests start to the user's own store or data.
+for (const name of Object.keys(testEnvironment)) {
+  const isSetting = /^(ETCD_(?!BINARY$)|ETCDCTL_|QUORATECTL_|QUORATE_(AGGREGATOR|EXPORTER)_)/;
+  if (isSetting.test(name) || /^QUORATE_\w+_(DIR|FILE|URLS)$/.test(name))
+    delete testEnvironment[name];
+}
 
 /** @type {Record<string, (given: string[]) => Promise<unknown>>} */
 const commands = {

@@ -1,15 +1,19 @@
 // Runs a member from the bundle given and does with it what clients do, so that V8 compiles what a
 // member needs; then keeps that.
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
+import { fileURLToPath } from "node:url";
 import { connect } from "../packages/client/dist/index.js";
 import { runBundle } from "../packages/server/bin/run-bundle.js";
 
 const [bundle = ""] = process.argv.slice(2);
-const folder = mkdtempSync(join(tmpdir(), "quorate-build-"));
+// Variables such as ETCD_CONFIG_FILE or ETCD_WAL_DIR would lead this member to the user's own data.
+for (const name of Object.keys(process.env)) delete process.env[name];
+const scratch = fileURLToPath(new URL("../.cache", import.meta.url));
+mkdirSync(scratch, { recursive: true });
+const folder = mkdtempSync(join(scratch, "exercise-"));
 process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
 const [clients, peers] = [await freeAddress(), await freeAddress()];
 process.argv.splice(

@@ -6,10 +6,12 @@ const {
   readSync,
   realpathSync,
   renameSync,
+  rmSync,
   writeFileSync,
 } = require("node:fs");
 const { join } = require("node:path");
 const vm = require("node:vm");
+const { crc32 } = require("node:zlib");
 
 // What V8 has compiled goes by the name that the script had then, wherever it is installed.
 const filename = "quorate.cjs";
@@ -24,7 +26,7 @@ exports.runBundle = (path) => {
   const name = text.slice(2, text.indexOf("\n"));
   // What V8 compiled before. Another version of V8 refuses it and compiles anew.
   const cache = join(path, "..", `${name}.cache`);
-  const cachedData = readIfThere(cache);
+  const cachedData = readCache(cache);
   const script = new vm.Script(text, { filename, ...(cachedData && { cachedData }) });
   nameSources(join(path, "..", name));
   const { withV8Defaults } = script.runInThisContext()(require, findLmdb(), {});
@@ -33,11 +35,30 @@ exports.runBundle = (path) => {
     keepCompiled: () => {
       const compiled = withV8Defaults(() => script.createCachedData());
       const made = `${cache}.${process.pid}`;
-      writeFileSync(made, compiled);
-      renameSync(made, cache);
+      const checksum = Buffer.alloc(4);
+      checksum.writeUInt32LE(crc32(compiled));
+      try {
+        writeFileSync(made, Buffer.concat([compiled, checksum]));
+        renameSync(made, cache);
+      } finally {
+        rmSync(made, { force: true });
+      }
     },
   };
 };
+
+/**
+ * Reads compiled code, unless the checksum at its end is wrong. V8 checks only the header, and
+ * crashes on damage behind it.
+ *
+ * @param {string} path
+ */
+function readCache(path) {
+  const file = readIfThere(path);
+  if (file === undefined || file.length <= 4) return undefined;
+  const compiled = file.subarray(0, -4);
+  return crc32(compiled) === file.readUInt32LE(compiled.length) ? compiled : undefined;
+}
 
 /** As `require.resolve("lmdb")`, which takes a thirtieth of a start to read how packages export. */
 function findLmdb() {
@@ -58,15 +79,20 @@ function nameSources(path) {
   const place = new Uint32Array(2);
   Error.prepareStackTrace = (error, frames) => {
     if (sources === undefined) {
-      sources = JSON.parse(String(readIfThere(`${path}.json`) ?? "[]"));
-      // Only the lines that are asked for are read: all of them have half a megabyte.
-      if (existsSync(`${path}.lines`)) lines = openSync(`${path}.lines`, "r");
+      try {
+        sources = JSON.parse(readFileSync(`${path}.json`, "utf8"));
+        // Only the lines that are asked for are read: all of them have half a megabyte.
+        lines = openSync(`${path}.lines`, "r");
+      } catch {
+        // If either file is missing or damaged, traces show the lines of the bundle.
+        sources = [];
+      }
     }
     const calls = frames.map((frame) => {
       const call = `\n    at ${String(frame)}`;
       const line = frame.getLineNumber() ?? 0;
       if (frame.getFileName() !== filename || lines < 0) return call;
-      readSync(lines, place, 0, 8, (line - 1) * 8);
+      if (line < 1 || readSync(lines, place, 0, 8, (line - 1) * 8) < 8) return call;
       const source = sources?.[place[0] ?? -1];
       return source ? call.replace(`${filename}:${line}`, `${source}:${place[1]}`) : call;
     });
