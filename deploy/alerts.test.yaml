@@ -141,3 +141,22 @@ tests:
       - { series: 'quorate_aggregator_samples_total{instance="a2"}', values: "0+100x120" }
     promql_expr_test:
       - { expr: 'max_over_time(ALERTS{alertstate="firing"}[30m])', eval_time: 30m, exp_samples: [] }
+
+  - name: certificates that expire within a week, or cannot be loaded
+    interval: 1m
+    input_series:
+      - series: 'quorate_certificate_expiry_timestamp_seconds{instance="one", listener="peer", usage="ca"}'
+        values: "500000x20"
+      - series: 'quorate_certificate_expiry_timestamp_seconds{instance="two", listener="peer", usage="ca"}'
+        values: "700000x20"
+      - series: 'quorate_certificate_reload_failed{instance="one", listener="client"}'
+        values: "1x20"
+      # A renewal that replaces one file after the other.
+      - series: 'quorate_certificate_reload_failed{instance="two", listener="client"}'
+        values: "0x8 1 1 0x10"
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateCertificateExpiring", instance="one"}', value: 1 }
+          - { labels: '{alertname="QuorateCertificateReloadFailed", instance="one"}', value: 1 }

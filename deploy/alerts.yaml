@@ -32,6 +32,20 @@ groups:
         annotations:
           summary: "The database of {{ $labels.instance }} has {{ $value | humanizePercentage }} of its quota"
           description: At 100% the store refuses writes. Compact and defragment it, or raise the quota.
+      - alert: QuorateCertificateExpiring
+        expr: quorate_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The {{ $labels.usage }} certificate of {{ $labels.instance }} for {{ $labels.listener }}s expires within a week"
+          description: New connections will then fail. Replace the file; no restart is needed.
+      - alert: QuorateCertificateReloadFailed
+        expr: quorate_certificate_reload_failed == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot load its new certificates for {{ $labels.listener }}s"
+          description: The old certificates and revocations stay in use until it restarts. Its log says why.
 
   - name: quorate-aggregator
     rules:

@@ -42,6 +42,8 @@ export interface ClusterOptions {
   readonly parent?: (index: number) => string | undefined;
   /** Scheme of the client URLs; `https` needs certificates in `flags`. @default http */
   readonly clientScheme?: "http" | "https";
+  /** The same for the peer URLs. @default http */
+  readonly peerScheme?: "http" | "https";
   /** @default 100 */
   readonly heartbeatMillis?: number;
   /** @default 1000 */
@@ -145,7 +147,7 @@ function placeOf(
   const clientPort = ports[index * 2] ?? 0;
   const peerPort = ports[index * 2 + 1] ?? 0;
   const clientUrl = `${options.clientScheme ?? "http"}://${host}:${clientPort}`;
-  const peerUrl = `http://${host}:${peerPort}`;
+  const peerUrl = `${options.peerScheme ?? "http"}://${host}:${peerPort}`;
   const dataDirectory = join(options.parent?.(index) ?? directory, name);
   const flags = [
     ...["--name", name, "--data-dir", dataDirectory],

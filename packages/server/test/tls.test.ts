@@ -1,12 +1,17 @@
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { copyFileSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { connect } from "@quorate/client";
+import { createServer } from "node:tls";
+import { connect, type Client } from "@quorate/client";
 import { noopLogger, type Logger } from "@quorate/platform";
+import { Certificates } from "@quorate/platform/tls";
 import { freePorts } from "../../../test/support/free-port.ts";
+import { issue, save, type Issued } from "../../../test/support/certificates.ts";
 import { loadOptions } from "../src/config/load.ts";
+import { PeerSockets } from "../src/peer/peer-sockets.ts";
 import { startServer, type RunningServer } from "../src/server.ts";
 import { toOpenSslCiphers } from "../src/tls/cipher-suites.ts";
 
@@ -95,6 +100,81 @@ test("renewed certificates are used, and the old ones stay while the new are dam
   await logged("loaded new certificates");
   await assert.rejects(read("localhost"));
   await server.close();
+});
+
+test("with an intermediate CA, a refused client and the log learn why, and expiry is a metric", async (t) => {
+  const root = issue("root", { isCa: true });
+  const issuer = issue("branch", { issuer: root, isCa: true, validDays: [-1, 90] });
+  const own = save(scratch, issue("member", { issuer, hosts: ["127.0.0.1"] }));
+  const [port, metricsPort] = await freePorts(2);
+  const said: string[] = [];
+  const server = await start(
+    [
+      ...[`--data-dir=${scratch}/branch`, `--listen-peer-urls=unix://${scratch}/branch-peer`],
+      `--listen-client-urls=https://127.0.0.1:${port}`,
+      `--listen-metrics-urls=http://127.0.0.1:${metricsPort}`,
+      ...[`--cert-file=${own.certFile}`, `--key-file=${own.keyFile}`],
+      `--trusted-ca-file=${save(scratch, issuer).certFile}`,
+    ],
+    { ...noopLogger, warn: (message, fields) => void said.push(message + JSON.stringify(fields)) },
+  );
+  t.after(() => server.close());
+  await server.ready;
+  const open = ({ cert, key }: Issued, serverName = "127.0.0.1"): Client => {
+    const tls = { ca: issuer.cert, cert, key, serverName };
+    const client = connect({ endpoints: server.clientUrls, tls });
+    t.after(() => client.close());
+    return client;
+  };
+  await open(issue("ann", { issuer })).get("a", { deadlineMillis: 60_000 });
+  for (const [client, reason] of [
+    [open(issue("bob", { issuer: root })), /not from a CA that it trusts/],
+    [open(issue("ann", { issuer }), "member"), /valid for 127.0.0.1, not for member/],
+  ] as const) {
+    // A call tries until its deadline, which may come before the first handshake has ended.
+    const endMillis = Date.now() + 60_000;
+    let outcome = "";
+    while (!reason.test(outcome) && Date.now() < endMillis) {
+      outcome = await client.get("a", { deadlineMillis: 300 }).then(() => assert.fail(), String);
+    }
+    assert.match(outcome, reason);
+  }
+  assert.match(said.join(), /refused a TLS connection.*127\.0\.0\.1:\d+.*bob.*not from a trusted/);
+  const metrics = await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
+  const days = [...metrics.matchAll(/^quorate_certificate_expiry\w+\{(.*)\} (.*)$/gm)].map(
+    ([, labels, seconds]) => [labels, Math.round((Number(seconds) - Date.now() / 1_000) / 86_400)],
+  );
+  assert.deepEqual(days, [
+    ['listener="client",usage="ca"', 90],
+    ['listener="client",usage="server"', 30],
+  ]);
+});
+
+test("a member sends the name of the peer that it dials, and checks the allowed names", async (t) => {
+  const issuer = issue("peers", { isCa: true });
+  const own = issue("peer", { issuer, hosts: ["localhost"] });
+  const names: string[] = [];
+  const server = createServer({
+    ...{ cert: own.cert, key: own.key },
+    SNICallback: (name, done) => {
+      names.push(name);
+      done(null);
+    },
+  });
+  const [port] = await freePorts(1);
+  await once(server.listen(port, "localhost"), "listening");
+  t.after(() => server.close());
+  const dial = async (allowed: string): Promise<void> => {
+    const files = { ...save(scratch, own), trustedCaFile: save(scratch, issuer).certFile };
+    const options = { ...files, allowedCommonNames: [allowed] };
+    const sockets = new PeerSockets(new Certificates(options, noopLogger));
+    const socket = sockets.connect(`https://localhost:${port}`);
+    sockets.close();
+    await once(socket, "secureConnect").finally(() => socket.destroy());
+  };
+  await dial("peer");
+  assert.deepEqual(names, ["localhost"]);
+  await assert.rejects(dial("other"), /common name "peer" of its certificate is not allowed/);
 });
 
 test("a certificate that cannot be used is named before anything starts", async () => {
