@@ -83,6 +83,7 @@ export {
   maxTxnDepth,
   txnDepthMax,
 } from "./request-check.ts";
+export { decodeBoundedTxn } from "./txn-request.ts";
 export {
   defaultQuotaBytes,
   isQuotaExceeded,

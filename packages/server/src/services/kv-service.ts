@@ -6,6 +6,7 @@ import {
   checkDeleteRangeRequest,
   checkPut,
   checkTxnRequest,
+  decodeBoundedTxn,
   isReadOnlyTxn,
   isSerializableTxn,
   PutCommand,
@@ -49,7 +50,7 @@ export function kvMethods(context: ServiceContext): readonly RpcMethod[] {
       submit(context, call, new DeleteRangeCall(context, call, request, bytes));
     }),
     rawUnary(context, kv.txn.path, (bytes, call) => {
-      const request = kv.txn.decodeRequest(bytes);
+      const request = decodeBoundedTxn(bytes, context.options.transactionOperationsMax);
       checkQuota(context, txnCostBytes(request));
       checkTxnRequest(request, context.options.transactionOperationsMax);
       if (isReadOnlyTxn(request)) {
