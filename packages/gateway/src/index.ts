@@ -8,7 +8,13 @@ export {
   type HealthInstruments,
 } from "./gateway.ts";
 export { createJsonGateway } from "./json/json-gateway.ts";
-export type { JsonGatewayOptions, RpcClient, RpcReceiver, RpcRequests } from "./json/json-call.ts";
+export {
+  jsonPrefixes,
+  type JsonGatewayOptions,
+  type RpcClient,
+  type RpcReceiver,
+  type RpcRequests,
+} from "./json/json-call.ts";
 export { JsonSockets, type JsonSocketsOptions } from "./json/json-sockets.ts";
 export {
   createDirectoryGateway,

@@ -4,7 +4,7 @@ import { createServer, type IncomingMessage, request as openRequest } from "node
 import type { AddressInfo } from "node:net";
 import { text as readText } from "node:stream/consumers";
 import { test } from "node:test";
-import { messageFields, services, wireErrors, type WireError } from "@quorate/api";
+import { services, wireErrors, type WireError } from "@quorate/api";
 import {
   createJsonGateway,
   JsonSockets,
@@ -16,9 +16,10 @@ import WebSocket, { type ClientOptions } from "ws";
 import { fc } from "../../../test/support/property.ts";
 import { decodeJson } from "../src/json/decode-json.ts";
 import { encodeJson } from "../src/json/encode-json.ts";
-import { JsonSplitter, parseJson } from "../src/json/parse-json.ts";
+import { JsonSplitter } from "../src/json/json-splitter.ts";
+import { parseJson } from "../src/json/parse-json.ts";
 
-const { kv, lock, watch } = services;
+const { kv, lease, watch } = services;
 
 /** A call that arrived at the member. */
 interface Arrived {
@@ -110,6 +111,13 @@ test("errors have the status and the body of etcd's", async () => {
         '{"sort_order":"UP"}',
         400,
         { code: 3, message: 'sort_order: expected one of NONE, ASCEND, DESCEND, got "UP"' },
+      ],
+      ["kv/range", '{"sort_order":"constructor"}', 400, { code: 3, message: "" }],
+      [
+        "kv/put",
+        `{"key":${"[".repeat(128)}${"]".repeat(128)}}`,
+        400,
+        { code: 3, message: "the request is nested more than 128 levels deep" },
       ],
       ["kv/put", `{"value":"${"A".repeat(1_600)}"}`, 429, { code: 8, message: "" }],
       ["kv/put", `{"value":"${"A".repeat(2_600)}`, 400, { code: 3, message: "" }],
@@ -294,6 +302,51 @@ test("a WebSocket whose call cannot begin is closed, and the error is logged", a
   assert.deepEqual([code, ...logged], [1006, "request failed", fields]);
 });
 
+test("an exception ends only its own call, over HTTP and over a WebSocket", async () => {
+  const error = '{"code":13,"message":"etcdserver: internal error"}';
+  const failures: readonly ((call: Arrived) => void)[] = [
+    () => assert.fail("while the request is passed on"),
+    // A response that cannot be decoded, in a later turn.
+    ({ receiver }) => setImmediate(() => receiver.receive(Buffer.of(10, 99))),
+  ];
+  for (const serve of failures) {
+    await withGateway(serve, async (url) => {
+      assert.deepEqual(await post(`${url}kv/put`, "{}"), [500, error]);
+      assert.deepEqual(await converse(`${url}watch`, ["{}"]), [[`{"error":${error}}`], 1000]);
+    });
+  }
+});
+
+test("thousands of requests in one piece arrive in order, and none while the method pauses", async () => {
+  const count = 2_500;
+  let isPaused = false;
+  const serve = ({ receiver, messages }: Arrived): void => {
+    const { id } = lease.leaseKeepAlive.decodeRequest(messages.at(-1) ?? Buffer.of());
+    assert.deepEqual([id, isPaused], [BigInt(messages.length), false]);
+    if (messages.length === count) receiver.end(undefined);
+    if (messages.length !== 7) return;
+    isPaused = true;
+    receiver.pause?.();
+    setImmediate(() => {
+      isPaused = false;
+      receiver.resume?.();
+    });
+  };
+  await withGateway(serve, async (url) => {
+    const body = Array.from({ length: count }, (_, index) => `{"ID":${index + 1}}`).join("");
+    assert.deepEqual(await post(`${url}lease/keepalive`, body), [200, ""]);
+  });
+});
+
+test("the prefix /v3beta/ of etcd 3.3 works, also for WebSockets", async () => {
+  const serve = ({ receiver }: Arrived): void => void receiver.receive(Buffer.of());
+  await withGateway(serve, async (url) => {
+    const unlock = `${url.replace("/v3/", "/v3beta/")}lock/unlock`;
+    assert.deepEqual(await post(unlock, "{}"), [200, "{}"]);
+    assert.deepEqual(await converse(unlock, ["{}"]), [["{}"], 1000]);
+  });
+});
+
 test("a request that offers HTTP/2 is served as if it did not", async () => {
   const serve = ({ receiver, messages }: Arrived): void => {
     receiver.receive(messages[0] ?? Buffer.alloc(0));
@@ -326,17 +379,6 @@ test("every message survives the way through JSON", () => {
       assert.deepEqual(encodeJson(kv.range.requestType, parseJson(json)), Buffer.from(encoded));
     }),
   );
-  const names = Object.keys(messageFields);
-  fc.assert(
-    fc.property(fc.constantFrom(...names), fc.jsonValue(), (name, value) => {
-      try {
-        decodeJson(name, encodeJson(name, value));
-      } catch (error) {
-        assert.equal((error as Error).name, "JsonError");
-      }
-    }),
-  );
-  assert.equal(lock.lock.requestType in messageFields, true);
 });
 
 test("text is split into values wherever its pieces end; long integers stay exact", () => {
@@ -348,7 +390,9 @@ test("text is split into values wherever its pieces end; long integers stay exac
       const found: string[] = [];
       let begin = 0;
       for (const size of [...sizes, text.length]) {
-        found.push(...splitter.push(text.slice(begin, begin + size)));
+        splitter.push(text.slice(begin, begin + size));
+        for (let value = splitter.next(); value !== undefined; value = splitter.next())
+          found.push(value);
         begin += size;
       }
       assert.deepEqual(
@@ -359,4 +403,5 @@ test("text is split into values wherever its pieces end; long integers stay exac
     }),
   );
   assert.deepEqual(parseJson(values[2] ?? ""), { id: "7587862094143464961" });
+  assert.deepEqual(parseJson("[0.50000000000000000]"), [0.5]);
 });

@@ -63,7 +63,7 @@ export class ClientListeners {
     const http = createHttpServer(context, runtime.metrics, {
       ...options.member,
       maxRequestBytes: maxRequestBytesOf(options),
-      client: new EmbeddedClient(methods),
+      client: new EmbeddedClient(methods, context.logger),
     });
     const { instruments, registry } = runtime.metrics;
     registry.onCollect(() => {

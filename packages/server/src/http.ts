@@ -6,6 +6,7 @@ import {
   createDirectoryGateway,
   createGateway,
   createJsonGateway,
+  jsonPrefixes,
   JsonSockets,
   type AlarmName,
   type MemberHealth,
@@ -49,7 +50,8 @@ export function createHttpServer(
 ): HttpServer {
   const { registry, instruments } = metrics;
   const access = { allowedHosts: hostAllowList, corsOrigins };
-  const jsonGateway = createJsonGateway({ client, maxRequestBytes });
+  const calls = { client, maxRequestBytes, maxTxnOps: options.transactionOperationsMax, logger };
+  const jsonGateway = createJsonGateway(calls);
   const settings = { ...access, healthTimeoutMillis: 5_000 + 2 * options.electionTimeoutMillis };
   const monitoring = {
     health: healthOf(member),
@@ -71,16 +73,14 @@ export function createHttpServer(
     variables: () => debugVariables(member),
     mounts: hasJsonGateway
       ? [
-          { prefix: "/v3/", handle: jsonGateway },
-          { prefix: "/v2/", handle: createDirectoryGateway({ client, maxRequestBytes }) },
+          ...jsonPrefixes.map((prefix) => ({ prefix, handle: jsonGateway })),
+          { prefix: "/v2/", handle: createDirectoryGateway(calls) },
         ]
       : [],
   });
   // The body of a watch may stay open for as long as its client likes.
   const server = createServer({ headersTimeout: 10_000, requestTimeout: 0 }, gateway);
-  const sockets = hasJsonGateway
-    ? new JsonSockets(server, { ...access, client, maxRequestBytes, logger })
-    : undefined;
+  const sockets = hasJsonGateway ? new JsonSockets(server, { ...access, ...calls }) : undefined;
   const metricsServer = createServer(
     { headersTimeout: 10_000 },
     createGateway(settings, monitoring),

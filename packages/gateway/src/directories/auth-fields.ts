@@ -1,6 +1,11 @@
 /** The JSON with which clients change users and roles. As in etcd, `null` is as good as nothing. */
 import { AuthError } from "./directory-error.ts";
+import { defaultMaxDepth, depthOf } from "./node.ts";
 import { isPattern, type RolePatterns } from "./role-patterns.ts";
+
+const maxBodyBytes = 256 * 1024;
+/** Of roles or patterns. */
+const maxListLength = 1_000;
 
 /** What is to become of a user. */
 export interface UserFields {
@@ -53,6 +58,8 @@ export function isEmpty({ read, write }: RolePatterns): boolean {
 type Fields = Readonly<Record<string, unknown>>;
 
 function parseObject(body: string): Fields {
+  if (Buffer.byteLength(body) > maxBodyBytes)
+    throw new AuthError(413, `The request body is larger than ${maxBodyBytes} bytes`);
   try {
     return objectIn({ body: JSON.parse(body) }, "body");
   } catch {
@@ -63,7 +70,10 @@ function parseObject(body: string): Fields {
 function patternsOf(fields: Fields, name: string): RolePatterns {
   const kv = objectIn(objectIn(fields, name), "kv");
   const patterns = { read: listOf(kv, "read"), write: listOf(kv, "write") };
-  const wrong = [...patterns.read, ...patterns.write].find((each) => !isPattern(each));
+  const all = [...patterns.read, ...patterns.write];
+  if (all.some((each) => depthOf(each) > defaultMaxDepth))
+    throw new AuthError(400, `Invalid pattern: it has more than ${defaultMaxDepth} levels`);
+  const wrong = all.find((each) => !isPattern(each));
   if (wrong === undefined) return patterns;
   throw new AuthError(400, `Invalid pattern "${wrong}": it must be "*" or begin with "/"`);
 }
@@ -79,6 +89,8 @@ function listOf(fields: Fields, name: string): readonly string[] {
   const value = fields[name] ?? [];
   const texts = Array.isArray(value) ? value.filter((each) => typeof each === "string") : [];
   if (!Array.isArray(value) || texts.length < value.length) throw malformed(name);
+  if (texts.length > maxListLength)
+    throw new AuthError(400, `"${name}" has more than ${maxListLength} entries`);
   return [...new Set(texts)].sort();
 }
 

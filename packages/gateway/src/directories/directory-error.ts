@@ -1,4 +1,4 @@
-import type { WireError } from "@quorate/api";
+import { toWireErrorCode, type WireError } from "@quorate/api";
 
 /** A number by which clients know an error. */
 export type DirectoryErrorCode =
@@ -33,8 +33,13 @@ export class DirectoryError extends Error {
   readonly httpStatus: number;
   readonly body: string;
 
-  constructor(code: DirectoryErrorCode, reason: string, index = 0) {
-    const [httpStatus, message] = errors[code];
+  constructor(
+    code: DirectoryErrorCode,
+    reason: string,
+    index = 0,
+    httpStatus: number = errors[code][0],
+  ) {
+    const [, message] = errors[code];
     super(message);
     this.code = code;
     this.reason = reason;
@@ -43,8 +48,20 @@ export class DirectoryError extends Error {
     this.body = JSON.stringify({ errorCode: code, message, cause: reason, index });
   }
 
+  /** For a request with too many bytes. */
+  static tooLarge(): DirectoryError {
+    return new DirectoryError(209, "the request is larger than --max-request-bytes allows", 0, 413);
+  }
+
   /** For a call to the store that failed. */
   static of({ code, message }: WireError): DirectoryError {
+    const known = toWireErrorCode(message);
+    if (known === "request-too-large") return DirectoryError.tooLarge();
+    if (known === "too-many-operations")
+      return new DirectoryError(209, "the request needs more operations than --max-txn-ops allows");
+    if (known === "lease-ttl-too-large") return new DirectoryError(202, message);
+    // A response that is too large; the store's own errors with this code are known.
+    if (known === undefined && code === 8) return new DirectoryError(209, message);
     const isDenied =
       code === 7 || code === 16 || /user name is empty|authentication failed/.test(message);
     return new DirectoryError(isDenied ? 110 : 300, message);

@@ -10,6 +10,7 @@ import type { IncomingMessage, RequestListener, ServerResponse } from "node:http
 import { posix } from "node:path";
 import { services } from "@quorate/api";
 import { respondWithText } from "@quorate/http";
+import type { Logger } from "@quorate/platform";
 import { HttpCaller } from "../json/http-caller.ts";
 import type { RpcClient } from "../json/json-call.ts";
 import { answerAuth } from "./directory-auth.ts";
@@ -17,12 +18,17 @@ import { DirectoryError } from "./directory-error.ts";
 import { DirectoryStore, type Result } from "./directory-store.ts";
 import { watchDirectory } from "./directory-watch.ts";
 import { Fields } from "./fields.ts";
+import { defaultMaxDepth, depthOf } from "./node.ts";
 import { StoreCalls, type Credentials } from "./store-calls.ts";
 
 /** What the handler needs. */
 export interface DirectoryGatewayOptions {
   readonly client: RpcClient;
   readonly maxRequestBytes: number;
+  /** The member's limit for transactions. A path may have half as many levels. @default 128 */
+  readonly maxTxnOps?: number;
+  /** Gets unexpected errors. Each ends only its own request. */
+  readonly logger?: Logger;
 }
 
 const json = "application/json";
@@ -31,6 +37,10 @@ const json = "application/json";
 export function createDirectoryGateway(options: DirectoryGatewayOptions): RequestListener {
   return (request, response) => {
     serve(options, request, response).catch((error: unknown) => {
+      if (!(error instanceof DirectoryError) && !request.socket.destroyed)
+        options.logger?.error("request failed", { path: "/v2/", error: String(error) });
+      // A client that is still sending may not read the response before it is done.
+      request.resume();
       if (response.headersSent) response.end();
       else if (error instanceof DirectoryError) {
         if (error.index > 0) response.setHeader("X-Etcd-Index", error.index);
@@ -41,7 +51,7 @@ export function createDirectoryGateway(options: DirectoryGatewayOptions): Reques
 }
 
 async function serve(
-  { client, maxRequestBytes }: DirectoryGatewayOptions,
+  { client, maxRequestBytes, maxTxnOps = 0 }: DirectoryGatewayOptions,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
@@ -72,6 +82,10 @@ async function serve(
     return;
   }
   const path = toPath(rest);
+  // A change reads the keys of a file and of a directory for each level.
+  const maxDepth = Math.max(defaultMaxDepth, Math.floor(maxTxnOps / 2));
+  if (depthOf(path) + (request.method === "POST" ? 1 : 0) > maxDepth)
+    throw new DirectoryError(209, `the path has more than ${maxDepth} levels`);
   const fields = new Fields(query, body);
   if (request.method === "GET" && fields.flag("wait")) {
     await respondWithChanges(client, caller, { path, fields }, response);
@@ -153,13 +167,24 @@ async function respondWithChanges(
   };
   try {
     for await (const each of watchDirectory(client, caller, wish, begin)) {
-      response.write(`${JSON.stringify(each)}\n`);
-      if (!fields.flag("stream")) break;
+      const hasRoom = response.write(`${JSON.stringify(each)}\n`);
+      if (!fields.flag("stream") || caller.isCancelled) break;
+      if (!hasRoom) await drainedOrClosed(response);
     }
     response.end();
   } finally {
     caller.cancel();
   }
+}
+
+async function drainedOrClosed(response: ServerResponse): Promise<void> {
+  await new Promise<void>((resolve) => {
+    const done = (): void => {
+      response.off("drain", done).off("close", done);
+      resolve();
+    };
+    response.on("drain", done).on("close", done);
+  });
 }
 
 async function respondWithMembers(
@@ -209,7 +234,7 @@ async function readBody(request: IncomingMessage, maxBytes: number): Promise<str
   const received: AsyncIterable<Buffer> = request.iterator({ destroyOnReturn: false });
   for await (const chunk of received) {
     size += chunk.length;
-    if (size > 2 * maxBytes) throw new DirectoryError(300, "etcdserver: request is too large");
+    if (size > 2 * maxBytes) throw DirectoryError.tooLarge();
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString();

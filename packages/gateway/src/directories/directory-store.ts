@@ -8,6 +8,7 @@ import {
   services,
   type KeyValue,
   type PutRequestInit,
+  type RangeRequestInit,
   type RequestOpInit,
 } from "@quorate/api";
 import { DirectoryError } from "./directory-error.ts";
@@ -18,9 +19,11 @@ import {
   directoryKey,
   fileKey,
   fileRange,
+  isChild,
   isHidden,
   listBelow,
   parentsOf,
+  pathOfKey,
   rangeBelow,
   toFound,
   toNode,
@@ -28,6 +31,7 @@ import {
   type KeyRange,
   type Node,
 } from "./node.ts";
+import { readChildren } from "./read-children.ts";
 import type { StoreCalls } from "./store-calls.ts";
 
 const { kv, lease } = services;
@@ -91,15 +95,23 @@ export class DirectoryStore {
 
   /** @throws {@link DirectoryError}, as all methods do */
   async get(path: string, isRecursive: boolean): Promise<Result> {
-    const { found, index } = await this.#find(path);
+    const { found, index } = await this.#find(path, async () => {
+      if (isRecursive) return await this.#read([rangeBelow(path)]);
+      const { kvs, revision } = await readChildren(this.#calls, path);
+      return { found: toFound(kvs), index: revision };
+    });
     const own = found.get(fileKey(path)) ?? found.get(directoryKey(path));
     if (own === undefined && path !== "") throw await this.#missing(path, index);
-    const expiries = await this.#expiries([...found.values()]);
-    const nodes = [...found.values()].map((each) => toNode(each, expiries.get(each.lease)));
-    const node = nodes.find(({ key = "" }) => key === path) ?? { dir: true };
+    const shown = [...found].flatMap(([key, each]) => {
+      const below = pathOfKey(key);
+      const isListed = (isRecursive || isChild(below, path)) && !isHidden(below, path);
+      return each !== own && isListed ? each : [];
+    });
+    const expiries = await this.#expiries(own === undefined ? shown : [own, ...shown]);
+    const withExpiry = (each: KeyValue): Node => toNode(each, expiries.get(each.lease));
+    const node: Node = own === undefined ? { dir: true } : withExpiry(own);
     if (node.dir !== true) return { action: "get", node, index, isNew: false };
-    const below = nodes.filter(({ key = "" }) => key !== path && !isHidden(key, path));
-    const list = listBelow(path, below, isRecursive);
+    const list = listBelow(path, shown.map(withExpiry));
     const { key, dir, ...rest } = node;
     const listed = {
       ...(key !== undefined && { key }),
@@ -139,7 +151,7 @@ export class DirectoryStore {
 
   async delete(path: string, how: Removal): Promise<Result> {
     return await untilDone(async () => {
-      const { found, index } = await this.#find(path);
+      const { found, index } = await this.#find(path, () => this.#read([startOf(path)]));
       if (path === "") throw new DirectoryError(107, "/", index);
       const file = found.get(fileKey(path));
       const own = file ?? found.get(directoryKey(path));
@@ -171,7 +183,7 @@ export class DirectoryStore {
     const keys = [...parents, path].flatMap((each) => [fileKey(each), directoryKey(each)]);
     const { found, index } = await this.#read([
       ...keys.slice(0, -2).map(rangeOf),
-      ...[fileRange(path), isDirectory ? rangeBelow(path) : rangeOf(directoryKey(path))],
+      ...[fileRange(path), isDirectory ? startOf(path) : rangeOf(directoryKey(path))],
     ]);
     const inTheWay = parents.find((parent) => found.has(fileKey(parent)));
     if (inTheWay !== undefined) throw new DirectoryError(104, inTheWay, index);
@@ -186,7 +198,7 @@ export class DirectoryStore {
     const leaseId = id === 0n ? inherited : id;
     const below = [...found].filter(([each]) => !keys.includes(each));
     if (below.length > maxRenewedFiles)
-      throw new DirectoryError(300, `a TTL for more than ${maxRenewedFiles} files`, index);
+      throw new DirectoryError(209, `a TTL for more than ${maxRenewedFiles} files`, index);
     const key = Buffer.from(isDirectory ? directoryKey(path) : fileKey(path));
     const action = actionOf(change);
     const kept = action === "set" ? undefined : own;
@@ -229,19 +241,19 @@ export class DirectoryStore {
   }
 
   /**
-   * What is at a path. Only a directory is read with all that is in it, as not everybody who may
+   * What is at a path. The range below it is read only for a directory, as not everybody who may
    * read a file may do that.
    */
-  async #find(path: string): Promise<Reading> {
+  async #find(path: string, readDirectory: () => Promise<Reading>): Promise<Reading> {
     if (path !== "") {
       const own = await this.#read([fileRange(path), rangeOf(directoryKey(path))]);
       if (!own.found.has(directoryKey(path))) return own;
     }
-    return await this.#read([rangeBelow(path)]);
+    return await readDirectory();
   }
 
   /** Reads ranges at one revision. */
-  async #read(ranges: readonly KeyRange[]): Promise<Reading> {
+  async #read(ranges: readonly RangeRequestInit[]): Promise<Reading> {
     const found = toFound((await this.#calls.read(ranges)).flat());
     return { found, index: this.#calls.header?.revision ?? 0 };
   }
@@ -298,6 +310,11 @@ async function untilDone(attempt: () => Promise<Result | undefined>): Promise<Re
     if (result !== undefined) return result;
   }
   throw new DirectoryError(300, `others changed the same ${maxAttempts} times`);
+}
+
+/** Enough of a directory to tell whether it is empty, or has too many files to renew. */
+function startOf(path: string): RangeRequestInit {
+  return { ...rangeBelow(path), limit: 4 * maxRenewedFiles };
 }
 
 function rangeOf(key: string): KeyRange {

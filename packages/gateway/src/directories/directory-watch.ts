@@ -18,6 +18,7 @@ import {
 import { StoreCalls } from "./store-calls.ts";
 
 const { watch } = services;
+const maxWaitingResponses = 16;
 
 /** A change that somebody waited for. */
 export interface WatchedChange {
@@ -55,7 +56,8 @@ export async function* watchDirectory(
   const requests = client.open(watch.watch.path, caller, {
     receive: (message) => {
       add(watch.watch.decodeResponse(message));
-      return true;
+      // Further events wait in the store until the client has read these.
+      return waiting.length < maxWaitingResponses;
     },
     end: (error) => add(DirectoryError.of(error ?? { code: 14, message: "the watch has ended" })),
   });
@@ -75,6 +77,7 @@ export async function* watchDirectory(
       if (caller.isCancelled) return;
       await new Promise<void>((resolve) => {
         wake = resolve;
+        requests.drain();
       });
       continue;
     }

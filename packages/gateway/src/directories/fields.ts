@@ -1,11 +1,17 @@
 import { DirectoryError, type DirectoryErrorCode } from "./directory-error.ts";
 
+const maxFields = 1_000;
+
 /** The fields of a request: those of its form, and those behind the path. */
 export class Fields {
   readonly #fields: URLSearchParams;
 
+  /** @throws {@link DirectoryError} if there are too many. */
   constructor(query: string, body: string) {
-    this.#fields = new URLSearchParams(`${body}&${query}`);
+    const text = `${body}&${query}`;
+    if (text.split("&", maxFields + 1).length > maxFields)
+      throw new DirectoryError(209, `the request has more than ${maxFields} fields`);
+    this.#fields = new URLSearchParams(text);
   }
 
   text(name: string): string {

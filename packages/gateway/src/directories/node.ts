@@ -24,6 +24,9 @@ const root = "/v2/keys";
  */
 export const actionKey = "/v2/action";
 
+/** Levels of a path, unless transactions may have more than 128 operations. */
+export const defaultMaxDepth = 64;
+
 /** Keys from the first to before the second; a single one without the second. */
 export interface KeyRange {
   readonly key: Uint8Array;
@@ -126,19 +129,27 @@ export function isHidden(path: string, parent: string): boolean {
   return path.slice(parent.length).includes("/_");
 }
 
+/** Whether a path below `parent` is directly in it. */
+export function isChild(path: string, parent: string): boolean {
+  return !path.includes("/", parent.length + 1);
+}
+
 /**
- * Puts nodes into their directories.
+ * Puts nodes into their directories, in linear time. Those without a directory are left out.
  *
- * @param nodes - In the order of their keys.
- * @param isRecursive - Whether those of directories below are listed as well.
+ * @param nodes - Below `parent`, in the order of their keys.
  */
-export function listBelow(parent: string, nodes: readonly Node[], isRecursive: boolean): Node[] {
-  const isDirect = ({ key = "" }: Node): boolean => !key.slice(parent.length + 1).includes("/");
-  return nodes.filter(isDirect).map((node) => {
-    if (node.dir !== true || !isRecursive) return node;
+export function listBelow(parent: string, nodes: readonly Node[]): Node[] {
+  const lists = new Map<string, Node[]>();
+  const take = (path: string): Node[] => lists.get(path)?.reverse() ?? [];
+  // Backwards, so that the content of a directory is complete before the directory comes.
+  for (const node of nodes.toReversed()) {
     const { key = "", dir, ...rest } = node;
-    const below = nodes.filter((other) => other.key?.startsWith(`${key}/`));
-    const list = listBelow(key, below, true);
-    return { key, dir, ...(list.length > 0 && { nodes: list }), ...rest };
-  });
+    const below = dir === true ? take(key) : [];
+    const directory = key.slice(0, key.lastIndexOf("/"));
+    const list = lists.get(directory) ?? [];
+    list.push(below.length === 0 ? node : { key, dir: true, nodes: below, ...rest });
+    lists.set(directory, list);
+  }
+  return take(parent);
 }

@@ -9,6 +9,7 @@ import {
 } from "@quorate/api";
 import type { HttpCaller } from "../json/http-caller.ts";
 import type { RpcClient } from "../json/json-call.ts";
+import { checkResponseSize } from "../json/response-limit.ts";
 import { DirectoryError } from "./directory-error.ts";
 
 interface Headed {
@@ -81,6 +82,11 @@ export class StoreCalls {
     return await new Promise((resolve, reject) => {
       const requests = this.#client.open(method.path, this.#caller, {
         receive: (message) => {
+          const refusal = checkResponseSize(message.length);
+          if (refusal !== undefined) {
+            reject(DirectoryError.of(refusal));
+            return true;
+          }
           const response = method.decodeResponse(message);
           this.header = response.header ?? this.header;
           resolve(response);

@@ -2,14 +2,13 @@ import {
   bytesSize,
   int32Size,
   int64ExactSize,
+  messageDepthMax,
   messageFields,
   uint64ExactSize,
   Writer,
   type MessageField,
 } from "@quorate/api";
 import { JsonError } from "./parse-json.ts";
-
-const messageDepthMax = 32;
 
 /**
  * Encodes a message that is given as JSON, in the mapping that protobuf defines: names as in the
@@ -20,67 +19,94 @@ const messageDepthMax = 32;
  * @throws JsonError that names the field and what would be right.
  */
 export function encodeJson(typeName: string, value: unknown): Uint8Array {
-  return encodeMessage(typeName, value, "", 1);
+  const parts: Part[] = [];
+  const writer = new Writer(encodeMessage(parts, typeName, value, { path: "", depth: 1 }));
+  for (const part of parts) {
+    if (typeof part === "number") writer.uint32(part);
+    else if (typeof part === "bigint") writer.varintExact(part);
+    else writer.view(part);
+  }
+  const { buffer, byteOffset, length } = writer.finish();
+  return Buffer.from(buffer, byteOffset, length);
 }
 
-function encodeMessage(typeName: string, value: unknown, path: string, depth: number): Uint8Array {
+/** A tag or a length, an integer, or bytes, which are written with their length. */
+type Part = number | bigint | Uint8Array;
+
+/** Where a value is in the request. */
+interface Place {
+  readonly path: string;
+  readonly depth: number;
+}
+
+// These functions append to `parts` and return the number of bytes that they added. So a value is
+// copied once, however deep it lies.
+function encodeMessage(
+  parts: Part[],
+  typeName: string,
+  value: unknown,
+  { path, depth }: Place,
+): number {
   if (!isObject(value)) throw mistake(path, "an object", value);
   if (depth > messageDepthMax) {
-    throw new JsonError(`${path}: messages are nested more than ${messageDepthMax} deep`);
+    throw new JsonError(`the request has messages nested more than ${messageDepthMax} deep`);
   }
-  const parts: Uint8Array[] = [];
+  let size = 0;
   for (const field of messageFields[typeName] ?? []) {
     const given = value[field.name] ?? value[toCamelCase(field.name)];
     if (given === undefined || given === null) continue;
-    const place = path === "" ? field.name : `${path}.${field.name}`;
+    const place = { path: path === "" ? field.name : `${path}.${field.name}`, depth };
     if (field.cardinality === "map") {
-      if (!isObject(given)) throw mistake(place, "an object", given);
+      if (!isObject(given)) throw mistake(place.path, "an object", given);
       for (const [key, each] of Object.entries(given)) {
-        const entry = [encodeField(keyField, key, place, depth)];
-        entry.push(encodeField({ ...field, number: 2 }, each, `${place}.${key}`, depth));
-        parts.push(withLength(field.number, Buffer.concat(entry)));
+        const entry = { path: `${place.path}.${key}`, depth };
+        const encodeEntry = (): number =>
+          encodeField(parts, keyField, key, place) +
+          encodeField(parts, { ...field, number: 2 }, each, entry);
+        size += withLength(parts, field.number, encodeEntry);
       }
     } else if (field.cardinality === "repeated") {
-      if (!Array.isArray(given)) throw mistake(place, "a list", given);
+      if (!Array.isArray(given)) throw mistake(place.path, "a list", given);
       for (const [index, each] of given.entries()) {
-        parts.push(encodeField(field, each, `${place}[${index}]`, depth));
+        size += encodeField(parts, field, each, { path: `${place.path}[${index}]`, depth });
       }
     } else {
-      parts.push(encodeField(field, given, place, depth));
+      size += encodeField(parts, field, given, place);
     }
   }
-  return Buffer.concat(parts);
+  return size;
 }
 
 const keyField: MessageField = { number: 1, name: "key", type: "string" };
 
 function encodeField(
+  parts: Part[],
   { number, type }: MessageField,
   value: unknown,
-  path: string,
-  depth: number,
-): Uint8Array {
+  { path, depth }: Place,
+): number {
   if (typeof type === "object") {
     if ("message" in type) {
-      return withLength(number, encodeMessage(type.message, value, path, depth + 1));
+      const inner = { path, depth: depth + 1 };
+      return withLength(parts, number, () => encodeMessage(parts, type.message, value, inner));
     }
-    const named = typeof value === "string" ? type.enum[value] : undefined;
-    if (named === undefined && typeof value !== "number") {
+    const isName = typeof value === "string" && Object.hasOwn(type.enum, value);
+    if (!isName && typeof value !== "number") {
       throw mistake(path, `one of ${Object.keys(type.enum).join(", ")}`, value);
     }
-    return varint(number, BigInt(named ?? toInteger(value, "int32", path)));
+    return addVarint(parts, number, toInteger(isName ? type.enum[value] : value, "int32", path));
   }
   switch (type) {
     case "bool":
       if (typeof value !== "boolean") throw mistake(path, "true or false", value);
-      return varint(number, value ? 1n : 0n);
+      return addVarint(parts, number, value ? 1n : 0n);
     case "string":
       if (typeof value !== "string") throw mistake(path, "text", value);
-      return withLength(number, Buffer.from(value));
+      return addBytes(parts, number, Buffer.from(value));
     case "bytes":
-      return withLength(number, decodeBase64(value, path));
+      return addBytes(parts, number, decodeBase64(value, path));
     default:
-      return varint(number, toInteger(value, type, path));
+      return addVarint(parts, number, toInteger(value, type, path));
   }
 }
 
@@ -113,20 +139,22 @@ function decodeBase64(value: unknown, path: string): Uint8Array {
   return Buffer.from(value, "base64");
 }
 
-function withLength(number: number, bytes: Uint8Array): Uint8Array {
-  const tag = number * 8 + 2;
-  const writer = new Writer(int32Size(tag) + bytesSize(bytes.length));
-  writer.uint32(tag);
-  writer.view(bytes);
-  return writer.finish();
+function withLength(parts: Part[], number: number, encodeContent: () => number): number {
+  // Holds the place of the length until it is known.
+  const index = parts.push(number * 8 + 2, 0) - 1;
+  const size = encodeContent();
+  parts[index] = size;
+  return int32Size(number * 8) + bytesSize(size);
 }
 
-function varint(number: number, value: bigint): Uint8Array {
-  const size = value < 0n ? int64ExactSize(value) : uint64ExactSize(value);
-  const writer = new Writer(int32Size(number * 8) + size);
-  writer.uint32(number * 8);
-  writer.varintExact(value);
-  return writer.finish();
+function addBytes(parts: Part[], number: number, bytes: Uint8Array): number {
+  parts.push(number * 8 + 2, bytes);
+  return int32Size(number * 8) + bytesSize(bytes.length);
+}
+
+function addVarint(parts: Part[], number: number, value: bigint): number {
+  parts.push(number * 8, value);
+  return int32Size(number * 8) + (value < 0n ? int64ExactSize(value) : uint64ExactSize(value));
 }
 
 function mistake(path: string, expected: string, value: unknown): JsonError {
@@ -135,9 +163,16 @@ function mistake(path: string, expected: string, value: unknown): JsonError {
   return new JsonError(`${path === "" ? "the request" : path}: expected ${expected}, got ${shown}`);
 }
 
+const camelCaseNames = new Map<string, string>();
+
 /** The other name that protobuf allows in JSON: `range_end` is `rangeEnd`. */
 function toCamelCase(name: string): string {
-  return name.replace(/_(.)/g, (_match, letter: string) => letter.toUpperCase());
+  let camelCase = camelCaseNames.get(name);
+  if (camelCase === undefined) {
+    camelCase = name.replace(/_(.)/g, (_match, letter: string) => letter.toUpperCase());
+    camelCaseNames.set(name, camelCase);
+  }
+  return camelCase;
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -1,9 +1,17 @@
 import { jsonFailure, messageTooLarge, type WireError } from "@quorate/api";
+import type { Logger } from "@quorate/platform";
 import { decodeJson } from "./decode-json.ts";
 import { encodeJson } from "./encode-json.ts";
 import type { HttpCaller } from "./http-caller.ts";
 import { jsonRoutes, type RoutedMethod } from "./json-routes.ts";
-import { JsonError, JsonSplitter, parseJson } from "./parse-json.ts";
+import { JsonSplitter } from "./json-splitter.ts";
+import { JsonError, parseJson } from "./parse-json.ts";
+import { checkResponseSize } from "./response-limit.ts";
+
+/** After this many requests of one stream, other clients get their turn. */
+const requestsPerTurn = 1_000;
+/** The text of an unexpected error goes to the log, never to the client. */
+const internalError: WireError = { code: 13, message: "etcdserver: internal error" };
 
 /** Calls methods of the member by their gRPC paths. */
 export interface RpcClient {
@@ -36,6 +44,8 @@ export interface JsonGatewayOptions {
   readonly client: RpcClient;
   /** Largest request, encoded as protobuf. */
   readonly maxRequestBytes: number;
+  /** Gets unexpected errors. Each ends only its own call. */
+  readonly logger?: Logger;
 }
 
 /** How the JSON of a call reaches its client. */
@@ -56,9 +66,13 @@ export interface JsonConnection {
   resume(): void;
 }
 
-/** Finds the method for a URL below `/v3/`. */
+/** The paths of the JSON API begin with one of these. Clients of etcd 3.3 use the second. */
+export const jsonPrefixes: readonly string[] = ["/v3/", "/v3beta/"];
+
+/** Finds the method for a URL that begins with one of {@link jsonPrefixes}. */
 export function findMethod(url = ""): RoutedMethod | undefined {
-  return jsonRoutes.get(url.replace(/[?#].*$/, "").slice("/v3/".length));
+  const [path = ""] = url.split(/[?#]/, 1);
+  return jsonRoutes.get(path.slice(path.indexOf("/", 1) + 1));
 }
 
 /** The longest text of one request. */
@@ -67,19 +81,35 @@ export function maxJsonLength({ maxRequestBytes }: JsonGatewayOptions): number {
   return 2 * maxRequestBytes;
 }
 
+/** The most fields and list elements of one request: 131,072 by default. */
+function maxJsonValues({ maxRequestBytes }: JsonGatewayOptions): number {
+  return Math.max(2 ** 17, Math.ceil(maxRequestBytes / 16));
+}
+
 /** Sends an error as the only response. */
 export function respondWithError(connection: JsonConnection, error: WireError): void {
   connection.respond(bodyOf(error), error);
 }
 
-/** One call of a client: it speaks JSON, the member protobuf. */
+/**
+ * One call of a client: it speaks JSON, the member protobuf.
+ *
+ * Its methods do not throw. They run in listeners of sockets and while the log is applied, where an
+ * exception would end the process.
+ */
 export class JsonCall {
+  readonly #options: JsonGatewayOptions;
   readonly #method: RoutedMethod;
+  readonly #caller: HttpCaller;
   readonly #connection: JsonConnection;
-  readonly #maxRequestBytes: number;
   readonly #requests: RpcRequests;
   readonly #splitter: JsonSplitter;
-  #hasSent = false;
+  #input: "open" | "complete" | "passed-on" = "open";
+  #sent = 0;
+  /** Whether the method reads no requests for now. */
+  #isPaused = false;
+  /** Whether requests are being sent, or will be in the next turn. */
+  #isSending = false;
   #isEnded = false;
 
   constructor(
@@ -88,15 +118,23 @@ export class JsonCall {
     caller: HttpCaller,
     connection: JsonConnection,
   ) {
+    this.#options = options;
     this.#method = method;
+    this.#caller = caller;
     this.#connection = connection;
-    this.#maxRequestBytes = options.maxRequestBytes;
     this.#splitter = new JsonSplitter(maxJsonLength(options));
     this.#requests = options.client.open(method.path, caller, {
-      receive: (message) => this.#receive(message),
+      receive: (message) => this.#guard(() => this.#receive(message)) ?? true,
       end: (error) => this.end(error),
-      pause: () => connection.pause(),
-      resume: () => connection.resume(),
+      pause: () => {
+        this.#isPaused = true;
+        connection.pause();
+      },
+      resume: () => {
+        if (!this.#isPaused) return;
+        this.#isPaused = false;
+        this.#sendLater();
+      },
     });
   }
 
@@ -106,67 +144,131 @@ export class JsonCall {
 
   /** The client has sent text: a part of a request, or several. */
   push(text: string): void {
-    this.#take(() => this.#splitter.push(text));
+    if (this.#isEnded || !this.#takesRequests) return;
+    this.#splitter.push(text);
+    this.#send();
   }
 
   /** The client has sent everything. */
   finish(): void {
-    this.#take(() => {
-      const { rest } = this.#splitter;
-      if (rest.trim() !== "") return [rest];
-      // No body is an empty message.
-      return this.#hasSent ? [] : ["{}"];
-    });
-    if (!this.#isEnded) this.#requests.halfClose();
+    this.#input = "complete";
+    this.#send();
   }
 
   /** The connection takes responses again. */
   drain(): void {
-    this.#requests.drain();
+    this.#guard(() => this.#requests.drain());
   }
 
   /** Ends the call, and tells the client of an error. */
   end(error: WireError | undefined): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
-    if (error === undefined) {
-      this.#connection.end();
-    } else if (this.#method.kind === "unary") {
-      respondWithError(this.#connection, error);
-    } else {
-      this.#connection.write(`{"error":${bodyOf(error)}}`, error);
-      this.#connection.end();
-    }
+    this.#guard(() => {
+      if (error === undefined) {
+        this.#connection.end();
+      } else if (this.#method.kind === "unary") {
+        respondWithError(this.#connection, error);
+      } else {
+        this.#connection.write(`{"error":${bodyOf(error)}}`, error);
+        this.#connection.end();
+      }
+      this.#connection.resume();
+    });
   }
 
-  /** Sends the requests that `read` finds in the text. */
-  #take(read: () => readonly string[]): void {
-    if (this.#isEnded) return;
-    try {
-      for (const text of read()) {
-        // Only a stream takes more than one.
-        if (this.#hasSent && this.#method.kind !== "bidi-stream") return;
-        const message = encodeJson(this.#method.requestType, parseJson(text));
-        if (message.length > this.#maxRequestBytes) {
-          this.end(messageTooLarge(message.length, this.#maxRequestBytes));
-          return;
-        }
-        this.#hasSent = true;
-        this.#requests.send(message);
+  /** Only a stream takes more than one. */
+  get #takesRequests(): boolean {
+    return this.#sent === 0 || this.#method.kind === "bidi-stream";
+  }
+
+  get #maySend(): boolean {
+    return !this.#isEnded && !this.#isPaused && !this.#caller.isCancelled;
+  }
+
+  #send(): void {
+    if (this.#isSending) return;
+    this.#isSending = true;
+    const hasMore = this.#guard(() => this.#sendSome());
+    this.#isSending = false;
+    if (hasMore !== true) return;
+    this.#connection.pause();
+    this.#sendLater();
+  }
+
+  #sendLater(): void {
+    if (this.#isSending) return;
+    this.#isSending = true;
+    setImmediate(() => {
+      this.#isSending = false;
+      this.#send();
+    });
+  }
+
+  /** @returns Whether it stopped to give others their turn. */
+  #sendSome(): boolean {
+    while (this.#maySend) {
+      const text = this.#takesRequests ? this.#splitter.next() : undefined;
+      if (text === undefined) {
+        this.#connection.resume();
+        if (this.#input === "complete") this.#halfClose();
+        return false;
       }
-    } catch (error) {
-      if (!(error instanceof JsonError)) throw error;
-      this.end(jsonFailure(error.message));
+      this.#sendRequest(text);
+      if (this.#sent % requestsPerTurn === 0) return this.#maySend;
     }
+    return false;
+  }
+
+  #halfClose(): void {
+    this.#input = "passed-on";
+    const { rest } = this.#splitter;
+    if (this.#takesRequests && rest.trim() !== "") this.#sendRequest(rest);
+    // No body is an empty message.
+    else if (this.#sent === 0) this.#sendRequest("{}");
+    if (!this.#isEnded) this.#requests.halfClose();
+  }
+
+  #sendRequest(text: string): void {
+    const { maxRequestBytes } = this.#options;
+    const value = parseJson(text, maxJsonValues(this.#options));
+    const message = encodeJson(this.#method.requestType, value);
+    this.#sent += 1;
+    if (message.length <= maxRequestBytes) this.#requests.send(message);
+    else this.#abort(messageTooLarge(message.length, maxRequestBytes));
   }
 
   #receive(message: Uint8Array): boolean {
+    const refusal = checkResponseSize(message.length);
+    if (refusal !== undefined) this.#abort(refusal);
     if (this.#isEnded) return true;
     const json = decodeJson(this.#method.responseType, message);
     if (this.#method.kind !== "unary") return this.#connection.write(`{"result":${json}}`);
-    this.#isEnded = true;
     this.#connection.respond(json);
+    this.#isEnded = true;
     return true;
+  }
+
+  /** Ends the call on behalf of the gateway, and has the method release what it holds. */
+  #abort(error: WireError): void {
+    this.end(error);
+    // Not at once: the method may be in the middle of sending.
+    setImmediate(() => this.#caller.cancel());
+  }
+
+  #guard<Result>(step: () => Result): Result | undefined {
+    try {
+      return step();
+    } catch (error) {
+      if (error instanceof JsonError) {
+        this.#abort(jsonFailure(error.message));
+      } else {
+        const fields = { path: this.#method.path, error: String(error) };
+        this.#options.logger?.error("request failed", fields);
+        this.#abort(internalError);
+      }
+      return undefined;
+    }
   }
 }
 

@@ -21,7 +21,7 @@ import {
   type JsonGatewayOptions,
 } from "./json-call.ts";
 
-/** Makes the handler for all paths that begin with `/v3/`. */
+/** Makes the handler for all paths that begin with one of `jsonPrefixes`. */
 export function createJsonGateway(options: JsonGatewayOptions): RequestListener {
   return (request, response) => {
     const exchange = new HttpExchange(request, response);

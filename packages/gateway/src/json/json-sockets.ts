@@ -12,12 +12,12 @@
 import { type IncomingMessage, type Server, ServerResponse } from "node:http";
 import { toWireError } from "@quorate/api";
 import { type GuardOptions, admitRequest } from "@quorate/http";
-import type { Logger } from "@quorate/platform";
 import type { WebSocket, WebSocketServer } from "ws";
 import { HttpCaller } from "./http-caller.ts";
 import {
   findMethod,
   JsonCall,
+  jsonPrefixes,
   maxJsonLength,
   respondWithError,
   type JsonConnection,
@@ -25,9 +25,7 @@ import {
 } from "./json-call.ts";
 
 /** Settings of {@link JsonSockets}. */
-export interface JsonSocketsOptions extends JsonGatewayOptions, GuardOptions {
-  readonly logger?: Logger;
-}
+export interface JsonSocketsOptions extends JsonGatewayOptions, GuardOptions {}
 
 /** Serves the WebSockets that clients of an HTTP server open below `/v3/`. */
 export class JsonSockets {
@@ -107,7 +105,10 @@ export class JsonSockets {
 }
 
 function isWebSocket({ headers, url = "" }: IncomingMessage): boolean {
-  return headers.upgrade?.toLowerCase() === "websocket" && url.startsWith("/v3/");
+  return (
+    headers.upgrade?.toLowerCase() === "websocket" &&
+    jsonPrefixes.some((prefix) => url.startsWith(prefix))
+  );
 }
 
 /** One message for each request and response. */

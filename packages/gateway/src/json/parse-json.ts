@@ -1,65 +1,5 @@
-/**
- * Splits text into JSON values that follow each other, as the body of a stream holds them:
- *
- *     {"create_request":{"key":"Zm9v"}} {"cancel_request":{"watch_id":0}}
- *
- * Text may arrive in pieces that end anywhere.
- */
-export class JsonSplitter {
-  readonly #limit: number;
-  #text = "";
-  /** Of the next character to look at. */
-  #offset = 0;
-  #depth = 0;
-  #isInString = false;
-
-  /** @param limit - Most characters of one value. */
-  constructor(limit: number) {
-    this.#limit = limit;
-  }
-
-  /**
-   * Adds text.
-   *
-   * @returns The texts of the values that are complete now.
-   * @throws JsonError if what begins is neither an object nor a list, or if one is too long.
-   */
-  push(text: string): string[] {
-    this.#text += text;
-    const values: string[] = [];
-    let begin = 0;
-    for (; this.#offset < this.#text.length; this.#offset += 1) {
-      const character = this.#text[this.#offset];
-      if (this.#isInString) {
-        if (character === "\\") this.#offset += 1;
-        else if (character === '"') this.#isInString = false;
-      } else if (character === "{" || character === "[") this.#depth += 1;
-      else if (this.#depth === 0) {
-        if (character === undefined || character.trim() === "") continue;
-        // What follows a complete request does not make it wrong.
-        if (values.length > 0) break;
-        const found = JSON.stringify(this.#text.slice(this.#offset, this.#offset + 20));
-        throw new JsonError(`the request is not JSON: expected an object, got ${found}`);
-      } else if (character === '"') this.#isInString = true;
-      else if (character === "}" || character === "]") {
-        this.#depth -= 1;
-        if (this.#depth > 0) continue;
-        values.push(this.#text.slice(begin, this.#offset + 1));
-        begin = this.#offset + 1;
-      }
-    }
-    this.#text = this.#text.slice(begin);
-    this.#offset -= begin;
-    if (this.#text.length > this.#limit)
-      throw new JsonError(`the request is longer than ${this.#limit} characters`);
-    return values;
-  }
-
-  /** Text after the last complete value; blank if all is well. */
-  get rest(): string {
-    return this.#text;
-  }
-}
+/** Levels of objects and lists. A transaction takes three for each of its 32 levels. */
+export const maxJsonDepth = 128;
 
 /** JSON that is not the form of a message. */
 export class JsonError extends Error {
@@ -70,17 +10,53 @@ export class JsonError extends Error {
  * Parses one value. Integers that a double cannot hold become texts, so that ids of 64 bits stay
  * exact.
  *
- * @throws JsonError
+ * @param maxValues - Most fields and list elements, at all levels together.
+ * @throws JsonError; for too many values or levels, before any of them is built.
  */
-export function parseJson(text: string): unknown {
-  const exact = text.replace(/"(?:[^"\\]|\\.)*"|-?\d{16,}(?![\d.eE])/g, (found) =>
-    found.startsWith('"') ? found : `"${found}"`,
-  );
+export function parseJson(text: string, maxValues: number = Infinity): unknown {
+  let exact = "";
+  let copied = 0;
+  for (const [begin, end] of scan(text, maxValues)) {
+    exact += `${text.slice(copied, begin)}"${text.slice(begin, end)}"`;
+    copied = end;
+  }
   try {
-    return JSON.parse(exact);
+    return JSON.parse(exact + text.slice(copied));
   } catch (error) {
     throw new JsonError(
       `the request is not JSON: ${error instanceof Error ? error.message : String(error)}`,
     );
   }
+}
+
+/** Checks the limits, and finds where long integers begin and end. */
+function scan(text: string, maxValues: number): readonly (readonly [number, number])[] {
+  const integers: [number, number][] = [];
+  const number = /[\d.eE+-]+/y;
+  let depth = 0;
+  let values = 0;
+  for (let offset = 0; offset < text.length; offset += 1) {
+    const character = text.charAt(offset);
+    if (character === '"') {
+      offset += 1;
+      while (offset < text.length && text[offset] !== '"') offset += text[offset] === "\\" ? 2 : 1;
+    } else if (character === "{" || character === "[") {
+      depth += 1;
+      values += 1;
+    } else if (character === "}" || character === "]") {
+      depth -= 1;
+    } else if (character === ",") {
+      values += 1;
+    } else if (character === "-" || (character >= "0" && character <= "9")) {
+      number.lastIndex = offset;
+      const found = number.exec(text)?.[0] ?? character;
+      if (/^-?\d{16,20}$/.test(found)) integers.push([offset, offset + found.length]);
+      offset += found.length - 1;
+    }
+    if (depth > maxJsonDepth)
+      throw new JsonError(`the request is nested more than ${maxJsonDepth} levels deep`);
+    if (values > maxValues)
+      throw new JsonError(`the request has more than ${maxValues} fields and list elements`);
+  }
+  return integers;
 }

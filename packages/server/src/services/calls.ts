@@ -8,7 +8,7 @@ import { keyFromBytes } from "@quorate/mvcc";
 import type { DecodedRequest, RequestOutcome, ResponseMessages } from "@quorate/state-machine";
 import { asUser } from "./user-proposal.ts";
 import type { Identity } from "./tokens.ts";
-import { failureError, learnerError, ServiceError, toStatus } from "./status.ts";
+import { failureError, internalStatus, learnerError, ServiceError, toStatus } from "./status.ts";
 import type { ServiceContext } from "./service-context.ts";
 
 /** How a unary method responds. Call exactly one of these, once. */
@@ -60,6 +60,13 @@ export function checkRangePermission(
   if (access.isEnabled) access.checkRange(call, keyFromBytes(key), keyFromBytes(rangeEnd));
 }
 
+/** Ends a call with the status for an error. One that the client cannot be told about is logged. */
+export function failCall({ logger }: ServiceContext, call: RpcCall, error: unknown): void {
+  const status = toStatus(error);
+  if (status === internalStatus) logger.error("request failed", { error: String(error) });
+  call.fail(status);
+}
+
 /** Makes a method of the RPC server from its description and code. */
 export function unary<Request, RequestInit, Response, ResponseInit>(
   context: ServiceContext,
@@ -71,7 +78,7 @@ export function unary<Request, RequestInit, Response, ResponseInit>(
     kind: "unary",
     path: method.path,
     handle: (bytes, call) => {
-      const reply = new UnaryReply(call, method.encodeResponse);
+      const reply = new UnaryReply(context, call, method.encodeResponse);
       try {
         checkCall(context, call, isServedByLearner);
         body(method.decodeRequest(bytes), reply, bytes);
@@ -99,7 +106,7 @@ export function rawUnary(
         checkCall(context, call, false);
         handle(context.member.detachFromBuffer(bytes), call);
       } catch (error) {
-        call.fail(toStatus(error));
+        failCall(context, call, error);
       }
     },
   };
@@ -107,15 +114,26 @@ export function rawUnary(
 
 class UnaryReply<Response> implements Reply<Response> {
   readonly call: UnaryCall;
+  readonly #context: ServiceContext;
   readonly #encode: (response: Response) => Uint8Array;
 
-  constructor(call: UnaryCall, encode: (response: Response) => Uint8Array) {
+  constructor(
+    context: ServiceContext,
+    call: UnaryCall,
+    encode: (response: Response) => Uint8Array,
+  ) {
+    this.#context = context;
     this.call = call;
     this.#encode = encode;
   }
 
   ok(response: Response): void {
-    this.call.respond([this.#encode(response)]);
+    // Often called back by a promise, a timer or the log, where nobody would catch an exception.
+    try {
+      this.call.respond([this.#encode(response)]);
+    } catch (error) {
+      this.fail(error);
+    }
   }
 
   bytes(chunks: readonly Uint8Array[]): void {
@@ -123,7 +141,7 @@ class UnaryReply<Response> implements Reply<Response> {
   }
 
   fail(error: unknown): void {
-    this.call.fail(toStatus(error));
+    failCall(this.#context, this.call, error);
   }
 }
 

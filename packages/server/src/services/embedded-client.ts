@@ -9,14 +9,18 @@
  */
 import { unknownMethod, type Method } from "@quorate/api";
 import type { RpcMethod } from "@quorate/grpc";
+import { noopLogger, type Logger } from "@quorate/platform";
 import { cancelledError, EmbeddedCallError, type Caller } from "./embedded-call.ts";
 import { EmbeddedStream, type StreamReceiver } from "./embedded-stream.ts";
 
 /** See the head of the file. */
 export class EmbeddedClient {
   readonly #methods: ReadonlyMap<string, RpcMethod>;
+  readonly #logger: Logger;
 
-  constructor(methods: readonly RpcMethod[]) {
+  /** @param logger - Gets the exceptions that end a call. */
+  constructor(methods: readonly RpcMethod[], logger: Logger = noopLogger) {
+    this.#logger = logger;
     this.#methods = new Map(methods.map((method) => [method.path, method]));
   }
 
@@ -44,13 +48,15 @@ export class EmbeddedClient {
 
   /** Opens a call of any kind; a unary one is a stream with one message each way. */
   open(path: string, caller: Caller, receiver: StreamReceiver): EmbeddedStream {
-    const stream = new EmbeddedStream(caller, receiver);
+    const stream = new EmbeddedStream(caller, receiver, (error) => {
+      this.#logger.error("request failed", { path, error: String(error) });
+    });
     const method = this.#methods.get(path);
     if (method === undefined) {
       const [, service = "", name = ""] = path.split("/");
       stream.fail(unknownMethod(name, service));
     } else if (method.kind === "bidi-stream") {
-      method.handle(stream);
+      stream.guard(() => method.handle(stream));
     } else {
       stream.onMessage((request) => method.handle(request, stream));
     }

@@ -1,5 +1,6 @@
 import type { BidiStream, RpcStatus, UnaryCall } from "@quorate/grpc";
 import { EmbeddedCall, type Caller } from "./embedded-call.ts";
+import { toStatus } from "./status.ts";
 
 /** Where the messages of a stream go. */
 export interface StreamReceiver {
@@ -13,9 +14,13 @@ export interface StreamReceiver {
   resume?(): void;
 }
 
-/** A stream inside the server: one side for the method that serves it, one for its caller. */
+/**
+ * A stream inside the server: one side for the method that serves it, one for its caller. As over a
+ * connection, an exception of either side ends the stream with INTERNAL and never reaches the other.
+ */
 export class EmbeddedStream extends EmbeddedCall implements BidiStream, UnaryCall {
   readonly #receiver: StreamReceiver;
+  readonly #onError: (error: unknown) => void;
   #onMessage: (message: Uint8Array) => void = () => undefined;
   #onHalfClose: () => void = () => undefined;
   #onDrain: () => void = () => undefined;
@@ -24,9 +29,21 @@ export class EmbeddedStream extends EmbeddedCall implements BidiStream, UnaryCal
   #isPaused = false;
   #isEnded = false;
 
-  constructor(caller: Caller, receiver: StreamReceiver) {
+  constructor(caller: Caller, receiver: StreamReceiver, onError: (error: unknown) => void) {
     super(caller);
+    this.#onError = onError;
     this.#receiver = receiver;
+  }
+
+  /** Runs code of either side. */
+  guard<Result>(step: () => Result): Result | undefined {
+    try {
+      return step();
+    } catch (error) {
+      this.#onError(error);
+      this.#end(toStatus(error));
+      return undefined;
+    }
   }
 
   /** The caller sends a message. */
@@ -43,7 +60,11 @@ export class EmbeddedStream extends EmbeddedCall implements BidiStream, UnaryCal
 
   /** The caller takes messages again. */
   drain(): void {
-    this.#onDrain();
+    this.guard(this.#onDrain);
+  }
+
+  override onCancel(listener: () => void): void {
+    super.onCancel(() => this.guard(listener));
   }
 
   onMessage(listener: (message: Uint8Array) => void): void {
@@ -75,7 +96,9 @@ export class EmbeddedStream extends EmbeddedCall implements BidiStream, UnaryCal
   }
 
   write(chunks: readonly Uint8Array[]): boolean {
-    return this.#isEnded || this.#receiver.receive(Buffer.concat(chunks));
+    return (
+      this.#isEnded || (this.guard(() => this.#receiver.receive(Buffer.concat(chunks))) ?? true)
+    );
   }
 
   writeFramed(framed: Uint8Array, count: number): boolean {
@@ -100,15 +123,15 @@ export class EmbeddedStream extends EmbeddedCall implements BidiStream, UnaryCal
   #end(status: RpcStatus | undefined): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
-    this.#receiver.end(status);
+    this.guard(() => this.#receiver.end(status));
   }
 
   #deliver(): void {
     while (!this.#isPaused && !this.#isEnded) {
       const next = this.#waiting.shift();
       if (next === undefined) return;
-      if (next === "half-close") this.#onHalfClose();
-      else this.#onMessage(next);
+      if (next === "half-close") this.guard(this.#onHalfClose);
+      else this.guard(() => this.#onMessage(next));
     }
   }
 }

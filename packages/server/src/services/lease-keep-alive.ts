@@ -3,6 +3,7 @@ import { services } from "@quorate/api";
 import type { BidiStream, RpcMethod } from "@quorate/grpc";
 import { LeaseRenewal, type RenewalOwner } from "@quorate/member";
 import { idOfHalves } from "@quorate/state-machine";
+import { failCall } from "./calls.ts";
 import { composeRenewals, RenewalReader } from "./lease-renewal-codec.ts";
 import type { OpenStreams } from "./open-streams.ts";
 import type { ServiceContext } from "./service-context.ts";
@@ -146,7 +147,7 @@ class RenewalStream implements RenewalOwner {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#parts.onEnd();
-    this.#stream.fail(toStatus(error));
+    failCall(this.#context, this.#stream, error);
   }
 
   close(): void {
@@ -157,6 +158,14 @@ class RenewalStream implements RenewalOwner {
   respond(): void {
     this.#isQueued = false;
     if (this.#isClosed) return;
+    try {
+      this.#writeResponses();
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+
+  #writeResponses(): void {
     const renewals = this.#renewals;
     for (;;) {
       const begin = this.#first;

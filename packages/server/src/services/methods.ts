@@ -32,7 +32,7 @@ export function createMethods(context: ServiceContext, streams: OpenStreams): re
     ...healthMethods(context, streams),
   ]);
   // These need no guard: what they do is made of calls of the same user to the methods above.
-  const client = new EmbeddedClient(methods);
+  const client = new EmbeddedClient(methods, context.logger);
   const recipes = [...lockMethods(context, client), ...electionMethods(context, client, streams)];
   const all = [...methods, ...recipes];
   return [...all, ...reflectionMethods(streams, all)];

@@ -110,6 +110,12 @@ export function failureError(reason: ReadFailure | ProposalFailure["reason"]): S
   return new ServiceError(failures[reason]);
 }
 
+/** The status for unexpected errors. */
+export const internalStatus: RpcStatus = {
+  code: StatusCode.INTERNAL,
+  message: "etcdserver: internal error",
+};
+
 /** The status for anything that was thrown. Clients do not see the text of unexpected errors. */
 export function toStatus(error: unknown): RpcStatus {
   if (error instanceof ServiceError) return error.status;
@@ -118,5 +124,5 @@ export function toStatus(error: unknown): RpcStatus {
     const code = domainErrors[error.code];
     if (code !== internal) return toWireError(code);
   }
-  return { code: StatusCode.INTERNAL, message: "etcdserver: internal error" };
+  return internalStatus;
 }

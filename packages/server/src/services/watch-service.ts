@@ -16,6 +16,7 @@ import {
 } from "@quorate/mvcc";
 import type { Timer } from "@quorate/platform";
 import { checkRangeAccess } from "@quorate/state-machine";
+import { failCall } from "./calls.ts";
 import type { OpenStreams } from "./open-streams.ts";
 import type { ServiceContext } from "./service-context.ts";
 import { ServiceError, toStatus } from "./status.ts";
@@ -53,7 +54,14 @@ export function watchMethods(context: ServiceContext, streams: OpenStreams): rea
           stream.fail(toStatus(error));
           return;
         }
-        const connection = new WatchConnection(context, messages, stream);
+        const connection = new WatchConnection(context, messages, stream, (error) => {
+          failCall(context, stream, error);
+          // Not at once: the store may be in the middle of passing events to this stream.
+          context.timers.setTimer(0, () => {
+            close();
+            streams.delete(stream);
+          });
+        });
         connections.add(connection);
         const close = (): void => {
           connections.delete(connection);
@@ -66,7 +74,7 @@ export function watchMethods(context: ServiceContext, streams: OpenStreams): rea
           } catch (error) {
             close();
             streams.delete(stream);
-            stream.fail(toStatus(error));
+            failCall(context, stream, error);
           }
         });
         // A half close does not end the stream: the client has no more requests but still wants
@@ -97,6 +105,7 @@ class WatchConnection {
   readonly #context: ServiceContext;
   readonly #messages: WatchMessages;
   readonly #stream: BidiStream;
+  readonly #onError: (error: unknown) => void;
   readonly #hub: WatchStream;
   readonly #watchers = new Map<number, Watcher>();
   /** The messages of this turn of the event loop. */
@@ -110,13 +119,33 @@ class WatchConnection {
   #progressTimer: Timer | undefined;
   #isClosed = false;
 
-  constructor(context: ServiceContext, messages: WatchMessages, stream: BidiStream) {
+  /** @param onError - Ends the stream. Events are sent while the log is applied: nothing may throw. */
+  constructor(
+    context: ServiceContext,
+    messages: WatchMessages,
+    stream: BidiStream,
+    onError: (error: unknown) => void,
+  ) {
+    this.#onError = onError;
     this.#context = context;
     this.#messages = messages;
     this.#stream = stream;
     this.#hub = context.member.state.store.openWatchStream({
-      send: (watchId, batch) => this.#sendEvents(watchId, batch),
-      flush: () => this.#flush(),
+      send: (watchId, batch) => {
+        try {
+          return this.#sendEvents(watchId, batch);
+        } catch (error) {
+          onError(error);
+          return true;
+        }
+      },
+      flush: () => {
+        try {
+          this.#flush();
+        } catch (error) {
+          onError(error);
+        }
+      },
       compacted: (watchId, compactRevision) => {
         const id = this.#watchers.get(watchId)?.id;
         if (id !== undefined) this.#send({ id, revision: 0, isCanceled: true, compactRevision });
@@ -327,7 +356,15 @@ class WatchConnection {
 
   #send(response: Omit<WatchResponseFields, "raftTerm">): void {
     if (this.#isClosed) return;
-    this.#flush();
+    try {
+      this.#flush();
+      this.#write(response);
+    } catch (error) {
+      this.#onError(error);
+    }
+  }
+
+  #write(response: Omit<WatchResponseFields, "raftTerm">): void {
     const { headers, member, clock, meter } = this.#context;
     const beganMillis = clock.monotonicMillis();
     const encoded = composeWatchResponse(headers, { ...response, raftTerm: member.term });
