@@ -7,6 +7,7 @@
 export function nearestName(typed: string, names: readonly string[]): string | undefined {
   const bare = bareName(typed);
   const [nearest] = names
+    .filter((name) => Math.abs(bareName(name).length - bare.length) <= 3)
     .map((name) => ({ name, distance: editDistance(bare, bareName(name)) }))
     .filter(({ name, distance }) => distance <= Math.min(3, Math.ceil(name.length / 4)))
     .sort((a, b) => a.distance - b.distance);

@@ -165,7 +165,11 @@ function writesOf(
   return writes;
 }
 
-function checkSize(proposal: Proposal, maxRequestBytes: number): void {
+/** @throws {@link RulesTooLargeError} */
+export function checkSize(
+  proposal: Omit<Proposal, "atNanos" | "base">,
+  maxRequestBytes: number,
+): void {
   const { namespace, ruleSet, namespaces, document = "", note } = proposal;
   const documentBytes = Buffer.byteLength(document);
   const rulesBytes = (ruleSet?.length ?? 0) + (namespaces?.length ?? 0) + Buffer.byteLength(note);

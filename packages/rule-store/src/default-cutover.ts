@@ -1,4 +1,12 @@
-import { suggestCutover, type CutoverOptions, type RuleChange, type RuleSet } from "@quorate/rules";
+import {
+  suggestCutover,
+  type CutoverOptions,
+  type Rule,
+  type RuleChange,
+  type RuleKind,
+  type RuleSet,
+  type RuleSnapshot,
+} from "@quorate/rules";
 
 import { longestWindow } from "./longest-window.ts";
 
@@ -21,16 +29,19 @@ export function defaultCutover(
   const earliest = suggestCutover(ruleSet, changes, options);
   // The clocks of two authors may differ by a small part of the delay.
   const tolerance = options.propagationDelayNanos / 10n;
-  const underWay = changes.flatMap((change) => {
-    const rules = change.kind === "mapping" ? ruleSet.mappingRules : ruleSet.rollupRules;
-    return rules
-      .filter(({ uuid, snapshots }) =>
-        change.op === "add" ? snapshots.at(-1)?.name === change.rule.name : uuid === change.id,
-      )
-      .flatMap(({ snapshots }) => {
-        const cutover = snapshots.at(-1)?.cutoverNanos ?? 0n;
-        return cutover - earliest <= longestWindow(snapshots) + tolerance ? [cutover] : [];
-      });
+  const touched = new Set(
+    changes.map(
+      (each) => `${each.kind} ${each.op === "add" ? `name ${each.rule.name}` : `id ${each.id}`}`,
+    ),
+  );
+  const isTouched = (kind: RuleKind, { uuid, snapshots }: Rule<RuleSnapshot>): boolean =>
+    touched.has(`${kind} id ${uuid}`) || touched.has(`${kind} name ${snapshots.at(-1)?.name}`);
+  const underWay = [
+    ...ruleSet.mappingRules.filter((rule) => isTouched("mapping", rule)),
+    ...ruleSet.rollupRules.filter((rule) => isTouched("rollup", rule)),
+  ].flatMap(({ snapshots }) => {
+    const cutover = snapshots.at(-1)?.cutoverNanos ?? 0n;
+    return cutover - earliest <= longestWindow(snapshots) + tolerance ? [cutover] : [];
   });
   return underWay.reduce((latest, cutover) => (cutover > latest ? cutover : latest), earliest);
 }

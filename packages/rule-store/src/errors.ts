@@ -96,7 +96,8 @@ export class InvalidRulesError extends RuleStoreError {
   readonly problems: readonly RuleProblem[];
 
   constructor(namespace: string, problems: readonly RuleProblem[]) {
-    const lines = problems.map((problem) => formatProblem(problem, `"${namespace}"`));
+    const lines = problems.slice(0, 100).map((problem) => formatProblem(problem, `"${namespace}"`));
+    if (problems.length > lines.length) lines.push(`and ${problems.length - lines.length} more`);
     super(`Cannot store rules: ${lines.join("; ")}`);
     this.problems = problems;
   }

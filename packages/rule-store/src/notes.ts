@@ -26,7 +26,7 @@ export function readNotes(kvs: readonly KeyValue[]): ReadonlyMap<number, ChangeN
   const notes = new Map<number, ChangeNote>();
   for (const kv of kvs) {
     const note = parseNote(kv.text());
-    const [version = ""] = /\d+$/.exec(kv.keyText()) ?? [];
+    const [version = ""] = /(?<!\d)\d+$/.exec(kv.keyText()) ?? [];
     if (note !== undefined && version !== "") notes.set(Number(version), note);
   }
   return notes;

@@ -5,18 +5,21 @@ import {
   definitionsOf,
   deleteNamespace,
   encodeNamespaces,
+  encodeRuleSet,
   planChanges,
   RuleChangeError,
   type ChangeOptions as RuleChangeOptions,
   type Namespaces,
+  type Rule,
   type RuleSet,
+  type RuleSnapshot,
   type ValidationSettings,
 } from "@quorate/rules";
 
 import type { ChangeOptions, RuleEdit } from "./change-options.ts";
 import { changedRules } from "./changed-rules.ts";
 import { checkRules } from "./check-rules.ts";
-import { commit, readPresent, type CommitSettings, type Present } from "./commit.ts";
+import { checkSize, commit, readPresent, type CommitSettings, type Present } from "./commit.ts";
 import { defaultCutover } from "./default-cutover.ts";
 import { encodeWithin } from "./encode-within.ts";
 import { NamespaceNotFoundError, RuleConflictError } from "./errors.ts";
@@ -209,6 +212,21 @@ export class RuleStore {
   }
 
   /**
+   * Checks, without the store, whether rules and their document could be written, if only without
+   * their history.
+   *
+   * @throws {@link RulesTooLargeError}
+   */
+  checkSize(ruleSet: RuleSet, document?: string): void {
+    const mappingRules = newestVersions(ruleSet.mappingRules);
+    const rollupRules = newestVersions(ruleSet.rollupRules);
+    const bytes = encodeRuleSet({ ...ruleSet, mappingRules, rollupRules });
+    const { namespace } = ruleSet;
+    const proposal = { namespace, ruleSet: bytes, namespaces: undefined, document, note: "" };
+    checkSize(proposal, this.#settings.maxRequestBytes);
+  }
+
+  /**
    * Lists who changed the rules of a namespace, when and why, newest first. Changes made by M3's own
    * tools are there too, without a reason.
    *
@@ -336,6 +354,14 @@ export class RuleStore {
       newId: () => newUuid(random),
     };
   }
+}
+
+function newestVersions<Snapshot extends RuleSnapshot>(
+  rules: readonly Rule<Snapshot>[],
+): Rule<Snapshot>[] {
+  return rules
+    .filter(({ snapshots }) => snapshots.at(-1)?.tombstoned === false)
+    .map((rule) => ({ ...rule, snapshots: rule.snapshots.slice(-1) }));
 }
 
 function toKnown(present: Present): Known {

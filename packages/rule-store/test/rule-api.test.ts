@@ -149,3 +149,21 @@ test("headers say who may do what, and under which name", async () => {
   assert.equal((await ask(create, { id: "web" }, headers)).body.lastUpdatedBy, "alice");
   assert.equal((await ask("GET /r2/v1/namespaces", undefined, { "x-user": "eve" })).status, 200);
 });
+
+test("validate takes long bodies only as JSON, and names at most 100 problems", async () => {
+  const ask = start();
+  const validate = "POST /r2/v1/namespaces/a/ruleset/validate";
+  const yaml = await ask(validate, `mappingRules: []\n${"#\n".repeat(40_000)}`);
+  assert.deepEqual(
+    [yaml.status, /more than 65536 bytes must be JSON/.test(yaml.body.message ?? "")],
+    [400, true],
+  );
+  const mappingRules = Array.from({ length: 3_000 }, (_, index) => ({
+    name: `r${index}`,
+    filter: "a:b",
+  }));
+  assert.match(
+    (await ask(validate, { mappingRules })).body.message ?? "",
+    /"r99"[^"]*; and 2900 more$/,
+  );
+});

@@ -20,5 +20,13 @@ export function formatProblem(problem: RuleProblem, file = "rules"): string {
   const { severity, path, rule, message, line, column } = problem;
   const place = line === undefined ? file : `${file}:${line}:${column ?? 1}`;
   const parts = [place, severity, rule, path, message];
-  return parts.filter((part) => part !== undefined && part !== "").join(": ");
+  return parts
+    .map((part) => shorten(part ?? ""))
+    .filter((part) => part !== "")
+    .join(": ");
+}
+
+/** Leaves out the middle of a very long text, which many messages may repeat. */
+export function shorten(text: string): string {
+  return text.length <= 1_000 ? text : `${text.slice(0, 500)}…${text.slice(-499)}`;
 }

@@ -7,7 +7,6 @@ import {
   createRouter,
   type GuardOptions,
   HttpError,
-  readBody,
   readJson,
   respondWithJson,
   route,
@@ -26,6 +25,7 @@ import {
 } from "../errors.ts";
 import type { RuleStore } from "../rule-store.ts";
 import { authorize, type SimpleAuth } from "./authorize.ts";
+import { readDocument } from "./read-document.ts";
 import { routes, type ApiAnswer } from "./routes.ts";
 
 /** Options of {@link ruleApi}. */
@@ -110,7 +110,7 @@ export function ruleRoutes(
             },
             namespace: parameters["namespace"] ?? "",
             ruleId: parameters["rule"] ?? "",
-            body: () => readBody(request, maxBytes),
+            body: () => readDocument(request, maxBytes),
             json: () => readJson(request, { maxBytes, maxDepth: 64, maxValues: 10_000 }),
           });
           send(response, status, body);

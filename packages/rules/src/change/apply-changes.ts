@@ -18,6 +18,7 @@ import {
   type RollupDefinition,
   type RuleDefinition,
 } from "./rule-definition.ts";
+import { isLive, RuleList } from "./rule-list.ts";
 
 /** When a version was made, by whom, and from when on it holds. */
 type Stamp = Pick<RuleSnapshot, "cutoverNanos" | "lastUpdatedAtNanos" | "lastUpdatedBy">;
@@ -119,25 +120,25 @@ function applyTo<Definition extends RuleDefinition, Snapshot extends RuleSnapsho
   stamp: Stamp,
   options: ChangeOptions,
 ): readonly Rule<Snapshot>[] {
-  const rules = [...before];
+  const list = new RuleList(before);
+  const { rules } = list;
   const { kind, toSnapshot, clear } = kindOfRule;
-  const append = (index: number, rule: Rule<Snapshot>, next: Snapshot): void => {
-    const scheduled = scheduledAfter(rule, next, kind, options);
-    const again = scheduled.map((snapshot) => ({
-      ...snapshot,
-      lastUpdatedAtNanos: stamp.lastUpdatedAtNanos,
-      lastUpdatedBy: stamp.lastUpdatedBy,
-    }));
-    rules[index] = { ...rule, snapshots: [...rule.snapshots, next, ...again] };
+  const { lastUpdatedAtNanos, lastUpdatedBy } = stamp;
+  const append = (index: number, next: Snapshot): void => {
+    const scheduled = scheduledAfter(rules[index]?.snapshots ?? [], next, kind, options);
+    list.append(index, next);
+    for (const each of scheduled)
+      list.append(index, { ...each, lastUpdatedAtNanos, lastUpdatedBy });
   };
   for (const change of changes) {
     if (change.op === "add") {
-      const index = findDeleted(rules, change.rule);
-      const rule = rules[index] ?? { uuid: change.rule.id ?? options.newId(), snapshots: [] };
-      append(index < 0 ? rules.length : index, rule, toSnapshot(change.rule, stamp));
+      const index =
+        list.findDeleted(change.rule) ??
+        list.add({ uuid: change.rule.id ?? options.newId(), snapshots: [] });
+      append(index, toSnapshot(change.rule, stamp));
       continue;
     }
-    const index = rules.findIndex((rule) => rule.uuid === change.id && isLive(rule));
+    const index = list.findLive(change.id);
     const rule = rules[index];
     const newest = rule?.snapshots.at(-1);
     if (rule === undefined || newest === undefined) {
@@ -148,7 +149,7 @@ function applyTo<Definition extends RuleDefinition, Snapshot extends RuleSnapsho
       );
     }
     const tombstone = (): Snapshot => ({ ...clear(newest), ...stamp, tombstoned: true });
-    append(index, rule, change.op === "delete" ? tombstone() : toSnapshot(change.rule, stamp));
+    append(index, change.op === "delete" ? tombstone() : toSnapshot(change.rule, stamp));
   }
   refuseDuplicates(rules, kind);
   return rules;
@@ -165,26 +166,19 @@ function bury<Definition, Snapshot extends RuleSnapshot>(
   return { ...rule, snapshots: [...rule.snapshots, tombstone] };
 }
 
-/** Finds the deleted rule that a new one revives: that with its id, else with its name. */
-function findDeleted(rules: readonly Rule<RuleSnapshot>[], { id, name }: RuleDefinition): number {
-  const sameId = rules.findIndex((rule) => rule.uuid === id && !isLive(rule));
-  if (sameId >= 0) return sameId;
-  return rules.findIndex((rule) => rule.snapshots.at(-1)?.name === name && !isLive(rule));
-}
-
 /** Lists the versions that would hold after the next one, and never will if it is just appended. */
 function scheduledAfter<Snapshot extends RuleSnapshot>(
-  rule: Rule<Snapshot>,
+  snapshots: readonly Snapshot[],
   next: Snapshot,
   kind: RuleKind,
   { scheduled = "refuse" }: ChangeOptions,
 ): Snapshot[] {
   if (scheduled === "replace") return [];
-  const later = versionsInForce(rule.snapshots, next.cutoverNanos).filter(
+  const later = versionsInForce(snapshots, next.cutoverNanos).filter(
     (snapshot) => snapshot.cutoverNanos > next.cutoverNanos,
   );
   if (later.length === 0 || scheduled === "keep") return later;
-  const name = rule.snapshots.at(-1)?.name ?? "";
+  const name = snapshots.at(-1)?.name ?? "";
   throw new RuleChangeError(
     "scheduled",
     `Cannot change ${kind} rule "${name}": another version is scheduled to hold later; ` +
@@ -213,8 +207,4 @@ function refuseDuplicates(rules: readonly Rule<RuleSnapshot>[], kind: RuleKind):
     }
     names.add(name);
   }
-}
-
-function isLive(rule: Rule<RuleSnapshot>): boolean {
-  return rule.snapshots.at(-1)?.tombstoned === false;
 }

@@ -5,7 +5,7 @@ import {
   type StoragePolicy,
 } from "../model.ts";
 import { versionsInForce } from "./in-force.ts";
-import { type RuleChange } from "./rule-change.ts";
+import { type RuleChange, type RuleKind } from "./rule-change.ts";
 import { type MappingDefinition, type RollupDefinition } from "./rule-definition.ts";
 
 /** When a change is made, and how long it may take to reach every reader. */
@@ -30,24 +30,20 @@ export function suggestCutover(
   changes: readonly RuleChange[],
   { nowNanos, propagationDelayNanos }: CutoverOptions,
 ): bigint {
-  const windows = changes.flatMap((change) => {
-    const before = change.op === "add" ? [] : versionsOf(ruleSet, change, nowNanos);
-    const after = change.op === "delete" ? [] : [change.rule];
-    return [...before, ...after].flatMap(windowsOf);
-  });
+  const changedIds = (kind: RuleKind): ReadonlySet<string> =>
+    new Set(changes.flatMap((each) => (each.kind === kind && each.op !== "add" ? each.id : [])));
+  const [mappingIds, rollupIds] = [changedIds("mapping"), changedIds("rollup")];
+  const before = [
+    ...ruleSet.mappingRules.filter(({ uuid }) => mappingIds.has(uuid)),
+    ...ruleSet.rollupRules.filter(({ uuid }) => rollupIds.has(uuid)),
+  ].flatMap(({ snapshots }) =>
+    versionsInForce<MappingSnapshot | RollupSnapshot>(snapshots, nowNanos),
+  );
+  const after = changes.flatMap((change) => (change.op === "delete" ? [] : [change.rule]));
+  const windows = [...new Set([...before, ...after].flatMap(windowsOf))];
   const step = windows.filter((window) => window > 0n).reduce(leastCommonMultiple, 1n);
   const earliest = nowNanos + propagationDelayNanos;
   return ((earliest + step - 1n) / step) * step;
-}
-
-function versionsOf(
-  ruleSet: RuleSet,
-  change: RuleChange & { readonly id: string },
-  nowNanos: bigint,
-): readonly (MappingSnapshot | RollupSnapshot)[] {
-  const rules = change.kind === "mapping" ? ruleSet.mappingRules : ruleSet.rollupRules;
-  const rule = rules.find(({ uuid }) => uuid === change.id);
-  return versionsInForce<MappingSnapshot | RollupSnapshot>(rule?.snapshots ?? [], nowNanos);
 }
 
 function windowsOf(

@@ -5,6 +5,7 @@ import {
   type RuleSet,
   type RuleSnapshot,
 } from "../model.ts";
+import { groupBy } from "./group-by.ts";
 import { versionsInForce } from "./in-force.ts";
 import { type RuleKind } from "./rule-change.ts";
 
@@ -46,11 +47,9 @@ export interface RuleHistoryEntryOf<Kind extends RuleKind, Snapshot> {
 
 /** Lists all changes of a rule set that are known, newest first. */
 export function historyOf(ruleSet: RuleSet): HistoryEntry[] {
-  const entries = new Map<bigint, RuleHistoryEntry[]>();
+  const entries: RuleHistoryEntry[] = [];
   const add = (entry: RuleHistoryEntry): void => {
-    const atNanos = entry.to.lastUpdatedAtNanos;
-    if (atNanos < ruleSet.createdAtNanos) return;
-    entries.set(atNanos, [...(entries.get(atNanos) ?? []), entry]);
+    if (entry.to.lastUpdatedAtNanos >= ruleSet.createdAtNanos) entries.push(entry);
   };
   for (const rule of ruleSet.mappingRules) {
     for (const entry of entriesOf(rule)) add({ kind: "mapping", ...entry });
@@ -58,7 +57,7 @@ export function historyOf(ruleSet: RuleSet): HistoryEntry[] {
   for (const rule of ruleSet.rollupRules) {
     for (const entry of entriesOf(rule)) add({ kind: "rollup", ...entry });
   }
-  return [...entries]
+  return [...groupBy(entries, ({ to }) => to.lastUpdatedAtNanos)]
     .sort(([a], [b]) => Number(b - a))
     .map(([atNanos, rules]) => ({
       atNanos,
@@ -121,9 +120,7 @@ function* entriesOf<Snapshot extends RuleSnapshot>(
   rule: Rule<Snapshot>,
 ): Generator<Omit<RuleHistoryEntryOf<RuleKind, Snapshot>, "kind">> {
   let from: Snapshot | undefined;
-  const stamps = new Set(rule.snapshots.map((snapshot) => snapshot.lastUpdatedAtNanos));
-  for (const stamp of stamps) {
-    const made = rule.snapshots.filter((snapshot) => snapshot.lastUpdatedAtNanos === stamp);
+  for (const made of groupBy(rule.snapshots, (each) => each.lastUpdatedAtNanos).values()) {
     // A change may repeat versions that were scheduled before it: see ChangeOptions.scheduled.
     const to = made.findLast((snapshot) => snapshot.cutoverNanos === made[0]?.cutoverNanos);
     if (to === undefined) continue;

@@ -17,11 +17,13 @@ export function versionsInForce<Snapshot extends RuleSnapshot>(
 ): Snapshot[] {
   const inForce: Snapshot[] = [];
   let endNanos: bigint | undefined;
-  for (const snapshot of snapshots.toReversed()) {
+  for (let index = snapshots.length - 1; index >= 0; index -= 1) {
+    const snapshot = snapshots[index];
+    if (snapshot === undefined) continue;
     if (endNanos !== undefined && snapshot.cutoverNanos >= endNanos) continue;
-    inForce.unshift(snapshot);
+    inForce.push(snapshot);
     endNanos = snapshot.cutoverNanos;
     if (endNanos <= sinceNanos) break;
   }
-  return inForce;
+  return inForce.reverse();
 }

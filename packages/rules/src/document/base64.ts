@@ -18,7 +18,7 @@ export function encodeBase64(text: string): string {
 
 /** @throws {@link RuleTextError} unless it is a text in base64. */
 export function decodeBase64(text: string): string {
-  const bare = text.replace(/=+$/, "");
+  const bare = text.replace(/(?<!=)=+$/, "");
   const bytes: number[] = [];
   let bits = 0;
   let count = 0;

@@ -44,5 +44,5 @@ export function cleanText(text: string): string {
     .replace(/^(?:[ \t\u00a0\u2000-\u200a\u202f\u3000]|-(?=\s))+/gm, (indent) =>
       indent.replace(/-\t/g, "- ").replace(/\t/g, "  ").replace(/[^ -]/g, " "),
     )
-    .replace(/^([ -]*[\w$-]+:)[\u00a0\u2000-\u200a\u202f\u3000]/gm, "$1 ");
+    .replace(/^([ -]*[\w$][\w$-]*:)[\u00a0\u2000-\u200a\u202f\u3000]/gm, "$1 ");
 }

@@ -1,19 +1,11 @@
-import {
-  isMap,
-  isScalar,
-  isSeq,
-  parseAllDocuments,
-  visit,
-  type Document,
-  type Node,
-  type Pair,
-} from "yaml";
+import { isMap, isScalar, isSeq, visit, type Document, type Node, type Pair } from "yaml";
 
 import { type RuleDocument } from "../change/rule-definition.ts";
 import { cleanText } from "./decode-text.ts";
 import { diffRules } from "./diff-rules.ts";
 import { formatRules, styleNodes, yamlOptions } from "./format-rules.ts";
 import { parseRules, type ParsedRules } from "./parse-rules.ts";
+import { parseYaml } from "./parse-yaml.ts";
 import { plainRules, type Plain, type PlainObject } from "./plain-rules.ts";
 
 /**
@@ -59,16 +51,17 @@ function merge(
   isWithoutAliases: boolean,
 ): string | undefined {
   const clean = cleanText(text);
-  const documents = [...parseAllDocuments(clean)];
+  const documents = parseYaml(clean).documents;
   const document = documents.filter((each) => !isEmpty(each))[index];
   if (document === undefined) return undefined;
   if (isWithoutAliases) inlineAliases(document);
   const [before, after] = [plainRules(previous, { ids }), plainRules(rules, { ids })];
   mergeNode(document, document.contents, before, after);
   const indentSeq = !/^\w+:[^\n]*\n- /m.test(clean);
+  const flowCollectionPadding = clean.includes("[ ");
   try {
     const parts = documents.map((each) =>
-      each.toString({ ...yamlOptions, indentSeq, flowCollectionPadding: /\[ /.test(clean) }),
+      each.toString({ ...yamlOptions, indentSeq, flowCollectionPadding }),
     );
     const merged = parts.map((part, at) => (at === 0 ? part : withMarker(part))).join("");
     // Printing moves blanks within lines: those that did not change come back as they were.
@@ -175,9 +168,14 @@ function createNode(document: Document, value: Plain): Node {
 
 /** Puts what an alias stands for in its place. */
 function inlineAliases(document: Document): void {
+  // The library would search the whole document for each alias.
+  const anchors = new Map<string, Node>();
   visit(document, {
+    Value(_, node) {
+      if (node.anchor !== undefined) anchors.set(node.anchor, node);
+    },
     Alias(_, alias) {
-      const copy = alias.resolve(document)?.clone();
+      const copy = anchors.get(alias.source)?.clone();
       if (!isScalar(copy) && !isMap(copy) && !isSeq(copy)) return undefined;
       delete copy.anchor;
       return copy;

@@ -1,6 +1,7 @@
 import { nearestName } from "@quorate/encoding";
 
 import { RuleTextError } from "../text/rule-text-error.ts";
+import { documentLimits } from "./limits.ts";
 import { type Tree } from "./tree.ts";
 
 /** Takes what is wrong at a path. */
@@ -65,7 +66,12 @@ export class ObjectReader {
     this.#known.add(key);
     const value = this.#entries.get(key);
     if (typeof value === "string") {
-      const parts = value.split(",").map((part) => part.trim());
+      const { listedTexts } = documentLimits;
+      const parts = value.split(",", listedTexts + 1).map((part) => part.trim());
+      if (parts.length > listedTexts) {
+        this.report(this.#at(key), `it lists more than ${listedTexts} items`);
+        return [];
+      }
       return parts.flatMap((part) => this.#parse(part, this.#at(key), parse) ?? []);
     }
     return this.list(key, (item, path) => {

@@ -1,9 +1,11 @@
 import { type RuleDocument } from "../change/rule-definition.ts";
-import { type RuleProblem } from "../problem.ts";
+import { shorten, type RuleProblem } from "../problem.ts";
 import { cleanText, decodeText, findForeignLine } from "./decode-text.ts";
+import { documentLimits } from "./limits.ts";
 import { ObjectReader, type Report } from "./object-reader.ts";
 import { readMappingRule, readRollupRule } from "./read-rules.ts";
-import { readTrees, type SyntaxProblem, type Tree, type TreeDocument } from "./tree.ts";
+import { type SyntaxProblem } from "./parse-yaml.ts";
+import { readTrees, type Tree, type TreeDocument } from "./tree.ts";
 
 /** A text that does not hold rules, with all that is wrong. */
 export class RuleDocumentError extends Error {
@@ -17,7 +19,12 @@ export class RuleDocumentError extends Error {
     const more = problems.length > 1 ? `, and ${problems.length - 1} more` : "";
     const place = first?.line === undefined ? "" : ` in line ${first.line}`;
     const parts = [`Cannot read rules${place}`, first?.rule, first?.path, first?.message];
-    super(parts.filter((part) => part !== undefined && part !== "").join(": ") + more);
+    super(
+      parts
+        .map((part) => shorten(part ?? ""))
+        .filter((part) => part !== "")
+        .join(": ") + more,
+    );
     this.problems = problems;
   }
 }
@@ -40,7 +47,7 @@ export interface ParsedRules extends RuleDocument {
  * ```
  *
  * @returns One for each document of the text; at least one.
- * @throws {@link RuleDocumentError} with every problem.
+ * @throws {@link RuleDocumentError} with every problem, up to 100.
  */
 export function parseRules(given: string | Uint8Array): ParsedRules[] {
   return parseText(given, (tree, report) => readDocument(tree, report));
@@ -49,12 +56,14 @@ export function parseRules(given: string | Uint8Array): ParsedRules[] {
 /**
  * Reads all documents of a text with `read`.
  *
- * @throws {@link RuleDocumentError} with every problem.
+ * @throws {@link RuleDocumentError} with every problem, up to 100.
  */
 export function parseText<Value extends object>(
   given: string | Uint8Array,
   read: (tree: Tree, report: Report) => Value,
 ): (Value & Pick<ParsedRules, "locate">)[] {
+  const { characters } = documentLimits;
+  if (given.length > characters) throw failure(`it is longer than ${characters} characters`);
   const text = typeof given === "string" ? given : decodeText(given);
   if (text === undefined) {
     const line = typeof given === "string" ? 1 : findForeignLine(given);
@@ -78,6 +87,8 @@ export function parseText<Value extends object>(
       const rule = ruleAt(document, path);
       const named = rule === undefined ? {} : { rule };
       problems.push(...locate([{ severity: "error", path, ...named, message }]));
+      if (problems.length === documentLimits.problems)
+        throw new RuleDocumentError(problems.sort(comparePlaces));
     };
     return { ...read(document.tree, report), locate };
   });

@@ -1,27 +1,16 @@
-import {
-  isAlias,
-  isMap,
-  isScalar,
-  isSeq,
-  LineCounter,
-  parseAllDocuments,
-  type Document,
-  type Node,
-} from "yaml";
+import { isAlias, isMap, isScalar, isSeq, type Scalar, type YAMLMap } from "yaml";
 
 import { otherBlanks } from "./decode-text.ts";
+import { readJsonTree } from "./json-tree.ts";
+import { checkValues, SyntaxFailure } from "./limits.ts";
+import { parseYaml, placesIn, type Place, type SyntaxProblem } from "./parse-yaml.ts";
+import { TreeOffsets } from "./tree-offsets.ts";
 
 /**
  * YAML or JSON with all scalars as they were written: a rule may be called `404` or `yes`, and a
  * metric `1.10`, without quotes.
  */
 export type Tree = string | null | readonly Tree[] | ReadonlyMap<string, Tree>;
-
-/** Where something begins in a text; both from 1. */
-export interface Place {
-  readonly line: number;
-  readonly column: number;
-}
 
 /** One document of a text. */
 export interface TreeDocument {
@@ -30,114 +19,128 @@ export interface TreeDocument {
   readonly placeOf: (path: string) => Place;
 }
 
-/** A text that is not YAML. */
-export interface SyntaxProblem extends Place {
-  readonly message: string;
-}
-
 /**
  * Reads all documents of a text that are not empty. O(length), also for aliases of aliases.
  *
  * @param problems - Gets what is wrong with the syntax.
  */
 export function readTrees(text: string, problems: SyntaxProblem[]): TreeDocument[] {
-  const lines = new LineCounter();
-  const place = (offset: number): Place => {
-    const { line, col } = lines.linePos(offset);
-    return { line: Math.max(line, 1), column: Math.max(col, 1) };
-  };
-  let documents: readonly Document.Parsed[];
+  const offsets = new TreeOffsets();
+  const placeAt = placesIn(text);
   try {
-    documents = [...parseAllDocuments(text, { lineCounter: lines, prettyErrors: false })];
+    const json = readJsonTree(text, offsets);
+    return (json === undefined ? readYamlTrees(text, offsets, problems) : [json])
+      .filter((tree) => tree !== null)
+      .map((tree) => ({ tree, placeOf: (path) => placeAt(offsets.find(tree, path)) }));
   } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-    problems.push({ line: 1, column: 1, message: "it is nested too deeply" });
+    if (!(error instanceof SyntaxFailure)) throw error;
+    problems.push({ ...placeAt(error.offset), message: error.message });
     return [];
   }
-  for (const { pos, message } of documents.flatMap((document) => document.errors)) {
-    problems.push({ ...place(pos[0]), message: message.replace(/\.$/, "") });
-  }
+}
+
+function readYamlTrees(text: string, offsets: TreeOffsets, problems: SyntaxProblem[]): Tree[] {
+  const parsed = parseYaml(text);
+  problems.push(...parsed.problems);
   if (problems.length > 0) return [];
-  return documents.flatMap((document) => {
-    const reader = new TreeReader(10 * text.length + 1000);
-    try {
-      const tree = reader.read(document.contents, "", 0);
-      return tree === null ? [] : [{ tree, placeOf: (path) => place(reader.offsetOf(path)) }];
-    } catch (error) {
-      if (!(error instanceof AliasError)) throw error;
-      problems.push({ ...place(error.offset), message: error.message });
-      return [];
-    }
-  });
+  const reader = new YamlReader(10 * text.length + 200_000, offsets);
+  return parsed.documents.map(({ contents }) => reader.readDocument(contents));
 }
 
-class AliasError extends Error {
-  override readonly name = "AliasError";
-  readonly offset: number;
-
-  constructor(offset: number, message: string) {
-    super(message);
-    this.offset = offset;
-  }
+/** What an alias stands for, and what it counts for each time. */
+interface Anchored {
+  readonly tree: Tree;
+  readonly values: number;
+  readonly size: number;
 }
 
-class TreeReader {
-  readonly #offsets = new Map<string, number>();
-  readonly #anchors = new Map<string, Node>();
-  /** Aliases of aliases can make a few lines stand for billions of nodes. */
-  #nodesLeft: number;
+class YamlReader {
+  readonly #offsets: TreeOffsets;
+  readonly #anchors = new Map<string, Anchored>();
+  /** Aliases of aliases can make a few lines stand for billions of values. */
+  readonly #maxSize: number;
+  /** Values and their characters, of all documents. */
+  #size = 0;
+  /** Of this document. */
+  #values = 0;
 
-  constructor(nodesMax: number) {
-    this.#nodesLeft = nodesMax;
+  constructor(maxSize: number, offsets: TreeOffsets) {
+    this.#maxSize = maxSize;
+    this.#offsets = offsets;
   }
 
-  read(node: unknown, path: string, offset: number): Tree {
-    this.#nodesLeft -= 1;
-    if (this.#nodesLeft < 0) throw new AliasError(offset, "its aliases stand for too much");
-    if (!this.#offsets.has(path)) this.#offsets.set(path, offset);
+  readDocument(contents: unknown): Tree {
+    this.#anchors.clear();
+    this.#values = 0;
+    return this.#read(contents, 0);
+  }
+
+  #read(node: unknown, offset: number): Tree {
     if (isAlias(node)) {
       const target = this.#anchors.get(node.source);
       if (target === undefined) {
-        throw new AliasError(offset, `there is no "&${node.source}" before "*${node.source}"`);
+        throw new SyntaxFailure(offset, `there is no "&${node.source}" before "*${node.source}"`);
       }
-      return this.read(target, path, offset);
+      this.#count(target.values, target.size, offset);
+      return target.tree;
     }
-    if (isScalar(node)) {
-      if (node.anchor !== undefined) this.#anchors.set(node.anchor, node);
-      if (node.value === null) return null;
-      if (typeof node.value !== "string") return node.source ?? String(node.value);
-      // Two names that look the same must be the same; quotes keep what is meant.
-      return node.type === "PLAIN" ? node.value.replace(otherBlanks, " ").trim() : node.value;
+    if (!isScalar(node) && !isSeq(node) && !isMap(node)) return null;
+    const [values, size] = [this.#values, this.#size];
+    const tree = isScalar(node)
+      ? textOf(node)
+      : isMap(node)
+        ? this.#readMap(node, offset)
+        : this.#readList(node.items, offset);
+    this.#count(1, typeof tree === "string" ? tree.length + 1 : 1, offset);
+    // Only now, so that nothing can contain itself.
+    if (node.anchor !== undefined) {
+      this.#anchors.set(node.anchor, {
+        tree,
+        values: this.#values - values,
+        size: this.#size - size,
+      });
     }
-    if (isSeq(node)) {
-      const items = node.items.map((item, index) =>
-        this.read(item, `${path}[${index}]`, offsetOf(item) ?? offset),
-      );
-      // Only now, so that nothing can contain itself.
-      if (node.anchor !== undefined) this.#anchors.set(node.anchor, node);
-      return items;
-    }
-    if (!isMap(node)) return null;
+    return tree;
+  }
+
+  #readList(nodes: readonly unknown[], offset: number): Tree {
+    const offsets = nodes.map((item) => offsetOf(item) ?? offset);
+    const items = nodes.map((item, index) => this.#read(item, offsets[index] ?? offset));
+    this.#offsets.addList(items, offsets);
+    return items;
+  }
+
+  #readMap(node: YAMLMap, offset: number): Tree {
     const entries = new Map<string, Tree>();
     const merged = new Map<string, Tree>();
+    const offsets = new Map<string, number>();
     for (const { key, value } of node.items) {
       const name = isScalar(key) ? (key.source ?? String(key.value)) : String(key);
       const at = offsetOf(key) ?? offset;
-      const tree = this.read(value, path === "" ? name : `${path}.${name}`, at);
+      const tree = this.#read(value, at);
+      offsets.set(name, at);
       if (name !== "<<") entries.set(name, tree);
       else for (const [more, inner] of mergedEntries(tree)) merged.set(more, inner);
     }
-    if (node.anchor !== undefined) this.#anchors.set(node.anchor, node);
-    return new Map([...merged, ...entries]);
+    const all = merged.size === 0 ? entries : new Map([...merged, ...entries]);
+    this.#offsets.addMap(all, offsets);
+    return all;
   }
 
-  offsetOf(path: string): number {
-    for (let outer = path; outer !== ""; outer = outer.replace(/(\.[^.[]*|\[\d+\]|^[^.[]*)$/, "")) {
-      const offset = this.#offsets.get(outer);
-      if (offset !== undefined) return offset;
-    }
-    return this.#offsets.get("") ?? 0;
+  #count(values: number, size: number, offset: number): void {
+    this.#values += values;
+    this.#size += size;
+    if (this.#size > this.#maxSize)
+      throw new SyntaxFailure(offset, "its aliases stand for too much");
+    checkValues(this.#values, offset);
   }
+}
+
+function textOf({ value, source, type }: Scalar): string | null {
+  if (value === null) return null;
+  if (typeof value !== "string") return source ?? String(value);
+  // Two names that look the same must be the same; quotes keep what is meant.
+  return type === "PLAIN" ? value.replace(otherBlanks, " ").trim() : value;
 }
 
 function offsetOf(node: unknown): number | undefined {

@@ -50,7 +50,7 @@ export class Pattern {
     const body = this.#body;
     if (this.isNegated || this.#countsBytes || body.kind === "contains") return undefined;
     if (body.kind === "whole") {
-      const values = expand(body.start)?.filter((value) => this.matches(value));
+      const values = expand(body.start, Math.min(expandedMax, expansionMax * this.text.length));
       if (values !== undefined) return { kind: "values", values };
     }
     const first = body.start[0];
@@ -72,6 +72,8 @@ type Body =
 
 /** Most characters that alternatives are written out to for an index. */
 const expandedMax = 100_000;
+/** And at most so many times the length of the pattern: `{a,b}{c,d}…` doubles with each part. */
+const expansionMax = 32;
 
 function fits(body: Body, value: string): boolean {
   switch (body.kind) {
@@ -145,13 +147,13 @@ function toBytes(atom: Atom): Atom {
 }
 
 /** All texts that atoms without sets can stand for; undefined if they are too many or too long. */
-function expand(atoms: readonly Atom[]): readonly string[] | undefined {
+function expand(atoms: readonly Atom[], sizeMax: number): readonly string[] | undefined {
   let texts: readonly string[] = [""];
   for (const atom of atoms) {
     if (atom.kind === "byte") return undefined;
     const next = atom.kind === "text" ? [atom.text] : atom.texts;
     const size = texts.length * lengthOf(next) + next.length * lengthOf(texts);
-    if (texts.length * next.length > 1 && size > expandedMax) return undefined;
+    if (texts.length * next.length > 1 && size > sizeMax) return undefined;
     texts = texts.flatMap((text) => next.map((more) => text + more));
   }
   return [...new Set(texts)];

@@ -108,11 +108,13 @@ function countSharing(filters: readonly TagFilter[]): ReadonlyMap<string, number
 
 function sharedBy(clause: FilterClause, sharing: ReadonlyMap<string, number>): number {
   const counts = keysOf(clause).map((key) => sharing.get(key) ?? 0);
-  return Math.max(0, ...counts);
+  return counts.reduce((most, count) => Math.max(most, count), 0);
 }
 
 function keysOf({ tag, pattern }: FilterClause): readonly string[] {
-  return textsOf(pattern.literals()).map((text) => `${tag}:${text}`);
+  // The counts only guide a choice, so the start of a very long tag will do.
+  const start = tag.slice(0, 100);
+  return textsOf(pattern.literals()).map((text) => `${start}:${text}`);
 }
 
 function textsOf(literals: Literals | undefined): readonly string[] {

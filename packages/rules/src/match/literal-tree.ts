@@ -20,7 +20,7 @@ export class LiteralTree {
 
   add(text: string, item: number): void {
     let node = this.#root;
-    for (let index = 0; index < text.length; index++) {
+    for (let index = 0; index < Math.min(text.length, depthMax); index++) {
       const code = this.#codeAt(text, index);
       let next = node.next.get(code);
       if (next === undefined) node.next.set(code, (next = { items: [], next: new Map() }));
@@ -29,7 +29,7 @@ export class LiteralTree {
     node.items.push(item);
   }
 
-  /** Calls `visit` with the item of each text that `value` starts, or ends, with. */
+  /** Calls `visit` with the item of each text that `value` starts, or ends, with; of long texts, only 128 characters count. */
   visit(value: string, visit: (item: number) => void): void {
     let node: Node | undefined = this.#root;
     for (let index = 0; node !== undefined; index++) {
@@ -42,6 +42,9 @@ export class LiteralTree {
     return text.charCodeAt(this.#side === "start" ? index : text.length - 1 - index);
   }
 }
+
+/** Each character takes hundreds of bytes. */
+const depthMax = 128;
 
 interface Node {
   readonly items: number[];

@@ -13,6 +13,7 @@ import {
   type StoragePolicy,
   type Tag,
 } from "../model.ts";
+import { shorten } from "../problem.ts";
 import { dropPolicies, rollupKinds } from "./choices.ts";
 import { MessageReader } from "./message-reader.ts";
 
@@ -80,7 +81,7 @@ function readRollupSnapshot(message: MessageReader): RollupSnapshot {
 function readCommon(message: MessageReader, tagsField: number): RuleSnapshot {
   const name = message.text(1);
   // "mapping rule 3, snapshot 1" says less to people than the name.
-  message.place = message.place.replace(/(rule) \d+/, `$1 ${JSON.stringify(name)}`);
+  message.place = message.place.replace(/rule \d+/, () => `rule ${JSON.stringify(shorten(name))}`);
   return {
     name,
     tombstoned: message.flag(2),
@@ -161,7 +162,8 @@ function readLegacyPolicies(message: MessageReader, field: number): LegacyPolici
   const [first] = policies;
   if (first === undefined) return undefined;
   const { aggregations } = first;
-  if (policies.some((policy) => policy.aggregations.join() !== aggregations.join())) {
+  const names = aggregations.join();
+  if (policies.some((policy) => policy.aggregations.join() !== names)) {
     throw message.failure("has policies with different aggregation types");
   }
   const storagePolicies = policies.map((policy) => policy.storagePolicy);

@@ -1,5 +1,5 @@
 import { StoredFormError } from "./stored-form-error.ts";
-import { decodeUtf8 } from "./utf8.ts";
+import { decodeLatin1, decodeUtf8 } from "./utf8.ts";
 
 /** A number, or the bytes of a text, of a message or of several numbers. */
 type Value = bigint | Uint8Array;
@@ -71,7 +71,7 @@ export class MessageReader {
       const text = decodeUtf8(bytes);
       if (text !== undefined) return text;
       this.#unsupported.push(`${this.place}: field ${number} is not UTF-8`);
-      return String.fromCharCode(...bytes);
+      return decodeLatin1(bytes);
     });
   }
 

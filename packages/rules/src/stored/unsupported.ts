@@ -6,7 +6,7 @@ export class UnsupportedRulesError extends Error {
   readonly unsupported: readonly string[];
 
   constructor(what: string, unsupported: readonly string[]) {
-    super(`Cannot write ${what}: this version would lose ${unsupported.join("; ")}`);
+    super(`Cannot write ${what}: this version would lose ${unsupported.slice(0, 100).join("; ")}`);
     this.unsupported = unsupported;
   }
 }

@@ -21,15 +21,19 @@ export function encodeUtf8(text: string): number[] {
   return bytes;
 }
 
+/** One character for each byte. */
+export function decodeLatin1(bytes: Uint8Array): string {
+  let text = "";
+  // The arguments of a call lie on the stack, so there must not be too many.
+  for (let at = 0; at < bytes.length; at += 4_096)
+    text += String(Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + 4_096)));
+  return text;
+}
+
 /** Decodes `bytes`, or returns undefined if they are not UTF-8. */
 export function decodeUtf8(bytes: Uint8Array): string | undefined {
-  let text = "";
-  let isAscii = true;
-  for (const byte of bytes) {
-    text += String.fromCharCode(byte);
-    if (byte >= 0x80) isAscii = false;
-  }
-  if (isAscii) return text;
+  const text = decodeLatin1(bytes);
+  if (!/[\x80-\xff]/.test(text)) return text;
   const escaped = text.replace(
     /[%\x80-\xff]/g,
     (character) => `%${character.charCodeAt(0).toString(16).padStart(2, "0")}`,

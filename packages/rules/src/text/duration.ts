@@ -27,6 +27,8 @@ const otherNames: ReadonlyMap<string, string> = new Map([
   ["μs", "us"],
 ]);
 
+const maxLength = 100;
+
 /** The longest that M3 can store: 64 bits with sign, some 292 years. */
 const nanosMax = 2n ** 63n - 1n;
 
@@ -36,6 +38,7 @@ const nanosMax = 2n ** 63n - 1n;
  * @throws {@link RuleTextError}
  */
 export function parseDuration(text: string): bigint {
+  if (text.length > maxLength) throw failure(text, `it is longer than ${maxLength} characters`);
   const part = /(\d+)(?:\.(\d+))?([a-zµμ]*)/y;
   let nanos = 0n;
   do {

@@ -59,11 +59,13 @@ function checkRollup(
   checkAggregations(op.aggregations, { types: metrics.types, isFirst: index === 0 }, path, check);
   const tagsPath = `${path}.${op.by === "group" ? "groupBy" : "excludeBy"}`;
   const { tagNameInvalidChars = "", requiredRollupTags = [] } = check.settings;
-  for (const [at, tag] of op.tags.entries()) {
+  const seen = new Set<string>();
+  for (const tag of op.tags) {
     const wrong = [...tagNameInvalidChars].find((character) => tag.includes(character));
     if (tag === "") check.error(tagsPath, "a tag has no name; remove it");
     if (wrong !== undefined) check.error(tagsPath, `tag "${tag}" must not hold "${wrong}"`);
-    if (op.tags.indexOf(tag) < at) check.error(tagsPath, `tag "${tag}" is there twice; remove one`);
+    if (seen.has(tag)) check.error(tagsPath, `tag "${tag}" is there twice; remove one`);
+    seen.add(tag);
   }
   const lost = requiredRollupTags.filter((tag) => op.tags.includes(tag) !== (op.by === "group"));
   if (lost.length > 0) check.error(tagsPath, `every rollup must keep ${lost.join(", ")}`);
@@ -79,7 +81,8 @@ function checkRollup(
 function checkLevel(op: RollupOp, previous: RollupOp, path: string, check: RuleCheck): void {
   if (op.by !== "group" || previous.by !== "group") return;
   const isSmaller = op.tags.length < previous.tags.length;
-  if (isSmaller && op.tags.every((tag) => previous.tags.includes(tag))) return;
+  const kept = new Set(previous.tags);
+  if (isSmaller && op.tags.every((tag) => kept.has(tag))) return;
   const wanted = `fewer tags, all of them from ${previous.tags.join(", ") || "none"}`;
   check.error(path, `expected ${wanted}, as the rollup before has them`);
 }

@@ -13,11 +13,12 @@ export function checkStoragePolicies(
 ): void {
   if (policies.length === 0)
     check.error(path, "there is no storage policy; add one such as 1m:40d");
-  const texts = policies.map(formatStoragePolicy);
+  const seen = new Set<string>();
   for (const [index, policy] of policies.entries()) {
-    const text = texts[index] ?? "";
+    const text = formatStoragePolicy(policy);
     const at = `${path}[${index}]`;
-    if (texts.indexOf(text) < index) check.error(at, `${text} is there twice; remove one`);
+    if (seen.has(text)) check.error(at, `${text} is there twice; remove one`);
+    seen.add(text);
     if (policy.retentionNanos < policy.windowNanos) {
       check.warn(at, `${text} keeps a window for less time than it is long`);
     }

@@ -4,7 +4,7 @@ import {
   type RuleDefinition,
   type RuleDocument,
 } from "../change/rule-definition.ts";
-import { type RuleProblem } from "../problem.ts";
+import { shorten, type RuleProblem } from "../problem.ts";
 import { checkFilter } from "./check-filter.ts";
 import { checkPipeline } from "./check-pipeline.ts";
 import { checkAggregations, checkStoragePolicies } from "./check-policies.ts";
@@ -33,7 +33,12 @@ export function validateRules(
     { name }: RuleDefinition,
     index: number,
   ): RuleCheck => {
-    return new RuleCheck(settings, `${kind}Rules[${index}]`, `${kind} rule "${name}"`, problems);
+    return new RuleCheck(
+      settings,
+      `${kind}Rules[${index}]`,
+      `${kind} rule "${shorten(name)}"`,
+      problems,
+    );
   };
   const mapping = mappingRules.map((rule, index) => toCheck("mapping", rule, index));
   const rollup = rollupRules.map((rule, index) => toCheck("rollup", rule, index));
@@ -46,13 +51,14 @@ export function validateRules(
 }
 
 function checkNames(rules: readonly RuleDefinition[], checks: readonly RuleCheck[]): void {
-  const names = rules.map((rule) => rule.name);
+  const names = new Set<string>();
   for (const [index, check] of checks.entries()) {
-    const name = names[index] ?? "";
+    const name = rules[index]?.name ?? "";
     if (name.trim() === "") check.error("name", "the rule has no name; give it one");
-    else if (names.indexOf(name) < index) {
+    else if (names.has(name)) {
       check.error("name", "another rule has the same name; rename or remove one", true);
     }
+    names.add(name);
   }
 }
 
@@ -103,7 +109,7 @@ function checkNewMetrics(rules: readonly RollupDefinition[], checks: readonly Ru
         if (op.type !== "rollup") continue;
         const key = JSON.stringify([op.newName, op.by, op.tags.toSorted()]);
         const maker = makers.get(key);
-        makers.set(key, maker ?? name);
+        makers.set(key, maker ?? shorten(name));
         if (maker === undefined) continue;
         const path = `targets[${at}].pipeline[${step}].rollup.newName`;
         const same = `rollup rule "${maker}" makes "${op.newName}" with the same tags`;
