@@ -8,11 +8,19 @@ import {
   Pair,
   parseAllDocuments,
   Scalar,
+  type Alias,
   type Document,
 } from "yaml";
 import { flagsByName } from "./flags.ts";
 import { foreignFlags } from "./foreign-flags.ts";
 import { currentName, SettingsSource, suggest } from "./sources.ts";
+
+const maxFileBytes = 256 * 1024;
+/** Aliases that are followed in one file. An alias may stand for a list of aliases, or for itself. */
+const maxAliases = 100;
+
+/** Finds what an alias stands for; undefined if there is nothing, or past the limit. */
+type Resolve = (alias: Alias) => unknown;
 
 /**
  * Reads a configuration file in YAML or JSON. Keys are flag names; durations are nanoseconds or
@@ -21,6 +29,12 @@ import { currentName, SettingsSource, suggest } from "./sources.ts";
 export function readConfigFile(path: string, bytes: Uint8Array): SettingsSource {
   const source = new SettingsSource();
   const { problems } = source;
+  if (bytes.length > maxFileBytes) {
+    problems.add(
+      `Cannot read configuration file "${path}": it is larger than ${maxFileBytes} bytes`,
+    );
+    return source;
+  }
   const decoded = decodeText(bytes);
   if ("wrongLine" in decoded) {
     const place = `${path}:${decoded.wrongLine}`;
@@ -29,9 +43,11 @@ export function readConfigFile(path: string, bytes: Uint8Array): SettingsSource 
   }
   const { text } = decoded;
   const lines = new LineCounter();
-  const documents = [
-    ...parseAllDocuments(text, { lineCounter: lines, prettyErrors: false, uniqueKeys: false }),
-  ];
+  const documents = parseDocuments(text, lines);
+  if (documents === undefined) {
+    problems.add(`Cannot read configuration file "${path}": it is nested too deeply`);
+    return source;
+  }
   const at = (offset = 0): string => `${path}:${lines.linePos(offset).line}`;
   const [document, second] = documents.filter((each) => !isEmpty(each));
   const errors = documents.flatMap((each) => each.errors);
@@ -50,9 +66,29 @@ export function readConfigFile(path: string, bytes: Uint8Array): SettingsSource 
   } else if (second !== undefined) {
     problems.add(`${at(second.range[0])}: expected one document, found another after "---"`);
   } else if (isMap(document.contents)) {
-    for (const pair of document.contents.items) addPair(path, pair, document, at, source);
+    let aliases = 0;
+    const resolve: Resolve = (alias) => {
+      aliases += 1;
+      if (aliases === maxAliases + 1)
+        problems.add(`${at(alias.range?.[0])}: more than ${maxAliases} aliases are used`);
+      return aliases > maxAliases ? undefined : alias.resolve(document);
+    };
+    for (const pair of document.contents.items) addPair(path, pair, resolve, at, source);
   }
   return source;
+}
+
+/** @returns Undefined if the stack is not deep enough for them. */
+function parseDocuments(
+  text: string,
+  lineCounter: LineCounter,
+): readonly Document.Parsed[] | undefined {
+  try {
+    return parseAllDocuments(text, { lineCounter, prettyErrors: false, uniqueKeys: false });
+  } catch (error) {
+    if (error instanceof RangeError) return undefined;
+    throw error;
+  }
 }
 
 function isEmpty({ contents, errors }: Document.Parsed): boolean {
@@ -68,7 +104,7 @@ function isEmpty({ contents, errors }: Document.Parsed): boolean {
 function findForeignLines(path: string, text: string): readonly string[] {
   return text.split("\n").flatMap((line, i) => {
     const [, key = "", value = ""] =
-      /^\s*(?:export\s+)?([\w.-]+)(?:\s*=\s*|:(?=\S))(.*)$/.exec(line) ?? [];
+      /^\s*(?:export\s+)?([\w.-]+)(?:\s*=\s*|:(?=\S))(.*)$/s.exec(line) ?? [];
     const name = key
       .replace(/^(ETCD|QUORATE)_/, "")
       .toLowerCase()
@@ -105,7 +141,7 @@ interface TransportSection {
 function addPair(
   path: string,
   { key, value }: Pair,
-  document: Document.Parsed,
+  resolve: Resolve,
   at: (offset?: number) => string,
   source: SettingsSource,
 ): void {
@@ -117,7 +153,7 @@ function addPair(
       const short = isScalar(inner.key) ? String(inner.key.value) : String(inner.key);
       const known = new Scalar(section.names.get(short) ?? `${section.prefix}${short}`);
       known.range = (isScalar(inner.key) && inner.key.range) || null;
-      addPair(path, new Pair(known, inner.value), document, at, source);
+      addPair(path, new Pair(known, inner.value), resolve, at, source);
     }
     return;
   }
@@ -126,7 +162,7 @@ function addPair(
     source.problems.add(`${place}: unknown setting "${name}"${suggest(name)}`);
     return;
   }
-  const text = textOf(value, current, document);
+  const text = textOf(value, current, resolve);
   if (text === undefined) {
     source.problems.add(`${place}: ${name} has a value of the wrong type, expected a single text`);
   } else if (text !== "") {
@@ -139,10 +175,10 @@ function addPair(
  * `client-transport-security` yields the keys that it sets. A name such as `01` or `1.10` stays as
  * written, although YAML takes it for a number.
  */
-function textOf(node: unknown, name: string, document: Document.Parsed): string | undefined {
-  if (isAlias(node)) return textOf(node.resolve(document), name, document);
+function textOf(node: unknown, name: string, resolve: Resolve): string | undefined {
+  if (isAlias(node)) return textOf(resolve(node), name, resolve);
   if (isSeq(node)) {
-    const items = node.items.map((item) => textOf(item, name, document));
+    const items = node.items.map((item) => textOf(item, name, resolve));
     return items.includes(undefined) ? undefined : items.join(",");
   }
   const kind = flagsByName.get(name)?.kind ?? foreignFlags.get(name)?.kind;

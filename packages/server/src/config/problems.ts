@@ -1,3 +1,6 @@
+/** A file with more problems is not meant as a configuration. */
+const maxSentences = 100;
+
 /** Everything wrong with the settings, collected so that it can be reported at once. */
 export class Problems {
   readonly sentences: string[] = [];
@@ -5,6 +8,7 @@ export class Problems {
   exitCode: 1 | 2 = 1;
 
   add(sentence: string): void {
+    if (this.sentences.length >= maxSentences) return;
     // Several options may be derived from the same text.
     if (!this.sentences.includes(sentence)) this.sentences.push(sentence);
   }
