@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
 import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
+import { escapeControls } from "@quorate/platform";
 import { program } from "./commands.ts";
 import { completions } from "./program/completion.ts";
 import { completeWord } from "./program/completion-scripts.ts";
@@ -64,7 +65,7 @@ async function askSecret(question: string): Promise<string> {
       "Cannot log in: no password was given, expected QUORATECTL_PASSWORD or --password-file",
     );
   }
-  process.stderr.write(question);
+  process.stderr.write(escapeControls(question));
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
   const terminal = createInterface({ input: process.stdin, output: nowhere, terminal: true });
   try {

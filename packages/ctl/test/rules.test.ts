@@ -253,3 +253,44 @@ test("explain gives each metric what M3 gives it, by the rules that M3 has store
     assert.deepEqual(matches, expected);
   }
 });
+
+describe("quoratectl rules with unusual input", () => {
+  test("prints no control characters of other people's texts, and keeps their meaning", async () => {
+    const odd = "a\u001b[31m\u009b2J\u0007";
+    const text = `namespace: odd\nmappingRules:\n  - name: '${odd}'\n    filter: name:a\n    dropPolicy: drop_must\n`;
+    const environment = {
+      QUORATECTL_ENDPOINTS: store.endpoints.join(),
+      QUORATECTL_COMMAND_TIMEOUT: "10m",
+      FORCE_COLOR: "1",
+    };
+    const applied = await output(["apply", "-f", file("odd.yaml", text), "--reason", odd], {
+      environment,
+    });
+    assert.ok(
+      applied.includes('\u001b[32m+ mapping rule "a\\u001b[31m\\u009b2J\\u0007"\u001b[39m'),
+      applied,
+    );
+    for (const words of [
+      ["history", "odd"],
+      ["get", "odd"],
+      ["get", "odd", "-o", "json"],
+      ["get", odd],
+      [odd],
+    ]) {
+      const { stdout, stderr } = await rules(words);
+      assert.doesNotMatch(stdout + stderr, /(?!\n)\p{Cc}/u, words.join(" "));
+      assert.match(stdout + stderr, /a\\(u001b|e)\[31m/, words.join(" "));
+    }
+    assert.equal(await output(["apply", "-f", file("odd.yaml", await output(["get", "odd"]))]), "");
+  });
+
+  test("refuses rules that are too large for the store before it changes anything", async () => {
+    const mappingRules = Array.from({ length: 100 }, (_, index) => {
+      return { name: `r${index}`, filter: `name:${"a".repeat(8_000)}`, dropPolicy: "drop_must" };
+    });
+    const input = JSON.stringify({ namespace: "large", mappingRules });
+    const { stdout, stderr } = await rules(["apply", "-f", "-"], { input });
+    assert.deepEqual([stdout, /the store accepts 1568768/.test(stderr)], ["", true], stderr);
+    assert.match((await rules(["get", "large"])).stderr, /Cannot find namespace "large"/);
+  });
+});

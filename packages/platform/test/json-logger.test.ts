@@ -98,6 +98,16 @@ describe("JsonLogger lines", () => {
     );
   });
 
+  test("have no control characters of their messages and fields", async () => {
+    for (const format of ["json", "console"] as const) {
+      const { sink, logger } = create({ format });
+      logger.warn("a\u001b[2J\r", { name: "\u009b2J\u007f" });
+      await logger.close(1_000);
+      assert.doesNotMatch(sink.text, /(?![\t\n])\p{Cc}/u);
+      assert.match(sink.text, /a\\u001b\[2J.*"name":"\\u009b2J\\u007f"/);
+    }
+  });
+
   test("of a child carry its fields; the level changes for all at run time", async () => {
     const { sink, logger } = create({ debugComponents: ["wal"] });
     const wal = logger.child({ component: "wal" });

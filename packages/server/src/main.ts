@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /** The command `quorate`: reads the settings, runs one member, and shuts it down cleanly. */
 import { isatty } from "node:tty";
-import type { JsonLogger } from "@quorate/platform";
+import { escapeControls, type JsonLogger } from "@quorate/platform";
 import { helpText } from "./config/flags.ts";
 import { loadOptions, type LoadedOptions } from "./config/load.ts";
 import { settingsByOrigin } from "./config/settings-log.ts";
@@ -25,7 +25,7 @@ async function main(): Promise<void> {
       process.stdout.write(versionText());
       break;
     case "invalid":
-      for (const problem of loaded.problems) process.stderr.write(`quorate: ${problem}\n`);
+      for (const problem of loaded.problems) complain(problem);
       process.exitCode = loaded.exitCode;
       break;
     case "run":
@@ -135,7 +135,7 @@ function endBy(signal: NodeJS.Signals): void {
 /** Writes one sentence to stderr, where the operator looks first. */
 function complain(error: unknown, remedy = ""): void {
   const cause = error instanceof Error ? error.message : String(error);
-  process.stderr.write(`quorate: ${cause}${remedy}\n`);
+  process.stderr.write(escapeControls(`quorate: ${cause}${remedy}\n`));
 }
 
 function describe(error: unknown): string {

@@ -2,6 +2,7 @@
  * Finds the expressions that a change of the stored series would break, by looking at what they
  * select before and after it.
  */
+import { setFlagsFromString } from "node:v8";
 import { nameLabel, type Labels, type StoredSeries } from "../series/labels.ts";
 import type { PlacedExpression } from "./find-expressions.ts";
 import { selectorsOf, type Matcher, type Selector } from "./selectors.ts";
@@ -25,6 +26,9 @@ export function findBrokenExpressions(
   expressions: readonly PlacedExpression[],
   series: { readonly before: readonly StoredSeries[]; readonly after: readonly StoredSeries[] },
 ): ExpressionReport {
+  // Patterns such as `(a+)+b` are harmless to Prometheus, which never backtracks. With this flag V8
+  // changes to such an engine, too, where backtracking takes too long.
+  setFlagsFromString("--enable-experimental-regexp-engine-on-excessive-backtracks");
   const [before, after] = [new SeriesIndex(series.before), new SeriesIndex(series.after)];
   const broken: BrokenExpression[] = [];
   const unreadable: PlacedExpression[] = [];

@@ -11,7 +11,8 @@
  * So one walk serves them, whatever they are wrapped in: a Kubernetes object, or an answer of
  * Grafana's API.
  */
-import { isMap, isScalar, isSeq, LineCounter, parseAllDocuments, type YAMLMap } from "yaml";
+import { parseYaml } from "@quorate/rules";
+import { isMap, isScalar, isSeq, type YAMLMap } from "yaml";
 
 /** An expression and where it is. */
 export interface PlacedExpression {
@@ -21,6 +22,9 @@ export interface PlacedExpression {
   readonly place: string;
   readonly text: string;
 }
+
+/** A name is repeated for each expression below it. */
+const maxNameLength = 200;
 
 interface Surroundings {
   readonly names: readonly string[];
@@ -33,18 +37,13 @@ interface Surroundings {
  * @throws Error with line and reason if it is neither.
  */
 export function findExpressions(file: string, text: string): readonly PlacedExpression[] {
-  const lines = new LineCounter();
-  const documents = [
-    ...parseAllDocuments(text, { lineCounter: lines, prettyErrors: false, uniqueKeys: false }),
-  ];
-  const [error] = documents.flatMap(({ errors }) => errors);
-  if (error !== undefined) {
-    throw new Error(`${file}:${lines.linePos(error.pos[0]).line}: ${error.message}`);
-  }
+  const { documents, problems, placeAt } = parseYaml(text, { uniqueKeys: false });
+  const [problem] = problems;
+  if (problem !== undefined) throw new Error(`${file}:${problem.line}: ${problem.message}`);
   const found: PlacedExpression[] = [];
   const add = (node: unknown, { names }: Surroundings, expression: string): void => {
     const offset = isScalar(node) ? (node.range?.[0] ?? 0) : 0;
-    const { line } = lines.linePos(offset);
+    const { line } = placeAt(offset);
     found.push({ file, line, place: names.join(", "), text: expression });
   };
   for (const { contents } of documents) walk(contents, { names: [], isPrometheus: true }, add);
@@ -79,7 +78,7 @@ function surroundingsOf(node: YAMLMap, { names, isPrometheus }: Surroundings): S
   // "datasource" is Grafana's type for panels whose queries have sources of their own.
   const isOther = typeof type === "string" && type !== "datasource" && !type.startsWith("$");
   return {
-    names: typeof own === "string" ? [...names, own] : names,
+    names: typeof own === "string" ? [...names, own.slice(0, maxNameLength)] : names,
     isPrometheus: isOther ? type === "prometheus" : isPrometheus,
   };
 }

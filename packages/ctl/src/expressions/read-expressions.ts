@@ -32,7 +32,7 @@ export async function readExpressions(paths: readonly string[]): Promise<FoundEx
     const decoded = decodeText(await readBytes(file));
     try {
       if ("wrongLine" in decoded) problems.push(`${file}:${decoded.wrongLine}: not text`);
-      else expressions.push(...findExpressions(file, decoded.text));
+      else for (const each of findExpressions(file, decoded.text)) expressions.push(each);
     } catch (error) {
       problems.push(reasonOf(error));
     }

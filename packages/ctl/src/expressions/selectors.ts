@@ -18,6 +18,10 @@ export interface Selector {
   readonly neededLabels: readonly string[];
 }
 
+const maxExpressionLength = 100_000;
+/** Levels of the syntax tree. Each operand of `a or b or c` adds one. */
+const maxExpressionDepth = 500;
+
 /** A node of the syntax tree of an expression. */
 export type SyntaxNode = ReturnType<typeof parser.parse>["topNode"];
 
@@ -30,9 +34,10 @@ export type SyntaxNode = ReturnType<typeof parser.parse>["topNode"];
  * ```
  *
  * @param expression - May have variables of Grafana. A selector whose metric is one is left out.
- * @returns Undefined if it is not PromQL.
+ * @returns Undefined if it is not PromQL, or is too long or too deep.
  */
 export function selectorsOf(expression: string): readonly Selector[] | undefined {
+  if (expression.length > maxExpressionLength) return undefined;
   const text = replaceVariables(expression);
   const { topNode } = parser.parse(text);
   const found: Selector[] = [];
@@ -43,6 +48,7 @@ export function selectorsOf(expression: string): readonly Selector[] | undefined
 
 class SelectorReader {
   hasErrors = false;
+  #depth = 0;
   readonly #text: string;
   readonly #found: Selector[];
 
@@ -53,7 +59,14 @@ class SelectorReader {
 
   /** @param needed - Labels that what stands around the node takes from its result. */
   read(node: SyntaxNode, needed: readonly string[]): void {
-    if (node.type.isError) this.hasErrors = true;
+    if (node.type.isError || this.#depth > maxExpressionDepth) this.hasErrors = true;
+    if (this.hasErrors) return;
+    this.#depth += 1;
+    this.#readNode(node, needed);
+    this.#depth -= 1;
+  }
+
+  #readNode(node: SyntaxNode, needed: readonly string[]): void {
     switch (node.name) {
       case "VectorSelector":
         this.#addSelector(node, needed);

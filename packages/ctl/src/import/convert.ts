@@ -1,5 +1,5 @@
-import { parseStoragePolicy } from "@quorate/rules";
-import { LineCounter, parseDocument } from "yaml";
+import { parseStoragePolicy, parseYaml } from "@quorate/rules";
+import { visit } from "yaml";
 import { Failure } from "../program/failure.ts";
 import type { NamedText } from "../program/text-file.ts";
 import { Conversion } from "./conversion.ts";
@@ -7,6 +7,9 @@ import { convertDownsampleRules } from "./downsample-rules.ts";
 import { fieldsOf } from "./fields.ts";
 import { convertRecordingRules } from "./recording-rules.ts";
 import { convertStreamAggregation } from "./stream-aggregation.ts";
+
+/** The YAML library searches all earlier aliases for each one. */
+const maxAliases = 10_000;
 
 /**
  * Converts the rules of another program, which is recognised by its file:
@@ -19,14 +22,7 @@ import { convertStreamAggregation } from "./stream-aggregation.ts";
  * @throws {@link Failure} if it is none of them.
  */
 export function convertRules({ name, text }: NamedText, retention: string): Conversion {
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false });
-  const [error] = document.errors;
-  if (error !== undefined) {
-    const { line } = lines.linePos(error.pos[0]);
-    throw new Failure("invalidInput", `${name}:${line}: ${error.message}`);
-  }
-  const content: unknown = document.toJS();
+  const content = readContent(name, text);
   const { downsample, rules, groups, spec } = fieldsOf(content);
   const policyOf = (interval: string) => parseStoragePolicy(`${interval}:${retention}`);
   const conversion = new Conversion();
@@ -44,4 +40,30 @@ export function convertRules({ name, text }: NamedText, retention: string): Conv
     );
   }
   return conversion;
+}
+
+function readContent(name: string, text: string): unknown {
+  const { documents, problems, placeAt } = parseYaml(text);
+  const refuse = (line: number, message: string): never => {
+    throw new Failure("invalidInput", `${name}:${line}: ${message}`);
+  };
+  const [[document, second], [problem]] = [documents, problems];
+  if (problem !== undefined) refuse(problem.line, problem.message);
+  if (second !== undefined)
+    refuse(placeAt(second.range[0]).line, 'expected one document, found another after "---"');
+  if (document === undefined) return undefined;
+  let aliases = 0;
+  visit(document, {
+    Alias(_, { range }) {
+      aliases += 1;
+      if (aliases > maxAliases)
+        refuse(placeAt(range?.[0] ?? 0).line, `it has more than ${maxAliases} aliases`);
+    },
+  });
+  try {
+    return document.toJS();
+  } catch (error) {
+    // An alias without an anchor, or aliases that stand for too much.
+    return refuse(1, error instanceof Error ? error.message : String(error));
+  }
 }

@@ -14,7 +14,7 @@ export function listOf(value: unknown): readonly unknown[] {
 
 /** @returns The texts of a list, or a single one. Numbers and the like become texts. */
 export function textsOf(value: unknown): readonly string[] {
-  return listOf(value).map(String);
+  return listOf(value).map(textOf);
 }
 
 /** @returns Empty if there is none. */

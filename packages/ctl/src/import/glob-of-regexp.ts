@@ -83,10 +83,17 @@ function isAllowed(parts: readonly Part[]): boolean {
   return parts.every(
     (part) =>
       part.kind !== "choice" ||
-      !part.options.some((a) =>
-        part.options.some((b) => a !== b && (b.startsWith(a) || b.endsWith(a))),
+      !(
+        hasPrefix(part.options) ||
+        hasPrefix(part.options.map((each) => [...each].reverse().join("")))
       ),
   );
+}
+
+/** Whether one text begins with another; in sorted order they are then neighbours. */
+function hasPrefix(texts: readonly string[]): boolean {
+  const sorted = [...new Set(texts)].sort();
+  return sorted.some((text, index) => sorted[index + 1]?.startsWith(text));
 }
 
 function canOverlap(parts: readonly Part[], wildcard: number): boolean {
@@ -94,6 +101,8 @@ function canOverlap(parts: readonly Part[], wildcard: number): boolean {
   if ([...before, ...after].some(({ kind }) => kind !== "text")) return true;
   const [start, end] = [before, after].map((side) => side.map(textOf).join(""));
   const [left, right] = [start ?? "", end ?? ""];
+  // Comparing all tails of very long texts is not worth the time.
+  if (Math.min(left.length, right.length) > 1_000) return true;
   return Array.from(left, (_, index) => left.slice(index)).some((tail) => right.startsWith(tail));
 }
 

@@ -78,8 +78,8 @@ interface Entry {
 function convertEntry({ name, entry, filter, policy }: Entry, conversion: Conversion): void {
   const place = `"${name}"`;
   const targets: RollupTarget[] = [];
-  for (const output of textsOf(entry["outputs"])) {
-    const steps = outputs[output];
+  for (const output of new Set(textsOf(entry["outputs"]))) {
+    const steps = Object.hasOwn(outputs, output) ? outputs[output] : undefined;
     if (steps === undefined) {
       conversion.remark(place, `output ${output} has no counterpart`);
       continue;

@@ -1,3 +1,6 @@
+import { randomUUID } from "node:crypto";
+import { escapeControls } from "@quorate/platform";
+
 /** Where a program writes, as far as this package needs to know it. */
 export interface TextSink {
   readonly write: (text: string) => unknown;
@@ -13,12 +16,18 @@ export interface OutputOptions {
   readonly isColored: boolean;
 }
 
-/** Results go to standard output; everything that is said about them to standard error. */
+/**
+ * Results go to standard output; everything that is said about them to standard error.
+ *
+ * Names, reasons and errors are texts of other people, so control characters are escaped in both.
+ */
 export class Output {
   readonly format: OutputFormat;
   readonly #isColored: boolean;
   readonly #stdout: TextSink;
   readonly #stderr: TextSink;
+  /** Stands for the escape character of our own colours until they are written. No text can guess it. */
+  readonly #escape: string = randomUUID();
 
   constructor(stdout: TextSink, stderr: TextSink, options: OutputOptions) {
     this.#stdout = stdout;
@@ -44,19 +53,24 @@ export class Output {
     }
   }
 
-  /** Prints text as it is. */
+  /** Prints text. */
   write(text: string): void {
-    if (text !== "") this.#stdout.write(text);
+    if (text !== "") this.#stdout.write(this.#printable(text));
   }
 
   /** Says something that is not the result. */
   note(line: string): void {
-    this.#stderr.write(`${line}\n`);
+    this.#stderr.write(this.#printable(`${line}\n`));
   }
 
-  /** Text in a colour, where colours are shown. */
+  /** Text in a colour, where colours are shown. Only this output can print it. */
   paint(colour: keyof typeof colours, text: string): string {
-    return this.#isColored ? `\u001b[${colours[colour]}m${text}\u001b[39m` : text;
+    const escape = this.#escape;
+    return this.#isColored ? `${escape}[${colours[colour]}m${text}${escape}[39m` : text;
+  }
+
+  #printable(text: string): string {
+    return escapeControls(text).replaceAll(this.#escape, "\u001b");
   }
 }
 

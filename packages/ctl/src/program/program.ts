@@ -1,4 +1,5 @@
 import type { Client } from "@quorate/client";
+import { escapeControls } from "@quorate/platform";
 import { CommandLineError, toValues, type Command, type Group, type Node } from "./command.ts";
 import { parseCommandLine, pathText } from "./command-line.ts";
 import { connectTo, credentialsOf } from "./connection.ts";
@@ -34,12 +35,13 @@ export async function runProgram(
   } catch (error) {
     if (error instanceof CommandLineError) {
       const name = pathText(pathOf(program, words));
-      for (const problem of error.problems) host.stderr.write(`${name}: ${problem}\n`);
+      for (const problem of error.problems)
+        host.stderr.write(escapeControls(`${name}: ${problem}\n`));
       return exitCodes.badArguments;
     }
     if (host.signal.aborted) return exitCodes.interrupted;
     const { message, exitCode } = describeError(error);
-    host.stderr.write(`${message}\n`);
+    host.stderr.write(escapeControls(`${message}\n`));
     return exitCode;
   }
 }

@@ -1,3 +1,5 @@
+import { escapeControls } from "@quorate/platform";
+
 /**
  * Lines up rows below a heading:
  *
@@ -14,7 +16,7 @@ export function formatTable(
 ): string {
   const lines = [heading.map((cell) => cell.toUpperCase()), ...rows.flatMap(splitRow)];
   const widths = heading.map((_, column) =>
-    Math.max(...lines.map((line) => [...(line[column] ?? "")].length)),
+    lines.reduce((width, line) => Math.max(width, [...(line[column] ?? "")].length), 0),
   );
   return lines
     .map((line) => {
@@ -27,7 +29,8 @@ export function formatTable(
 }
 
 function splitRow(row: readonly string[]): ReadonlyArray<readonly string[]> {
-  const cells = row.map((cell) => cell.split("\n"));
+  // Escaped here already, since that changes the widths.
+  const cells = row.map((cell) => escapeControls(cell).split(/\r?\n/));
   const height = Math.max(...cells.map(({ length }) => length));
   return Array.from({ length: height }, (_, line) => cells.map((cell) => cell[line] ?? ""));
 }

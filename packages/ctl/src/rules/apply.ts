@@ -2,7 +2,13 @@ import type { RuleStore, StoredRuleSet } from "@quorate/rule-store";
 import { mergeRules, planChanges } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { changeRecords, changeText } from "./change-text.ts";
-import { definitionsAfter, isPartial, planFile, type PlannedChange } from "./planned-change.ts";
+import {
+  changedRuleSet,
+  definitionsAfter,
+  isPartial,
+  planFile,
+  type PlannedChange,
+} from "./planned-change.ts";
 import {
   noteVersion,
   openRules,
@@ -27,6 +33,10 @@ export async function apply(context: Context, flags: ApplyFlags): Promise<void> 
   const results = [];
   for (const file of files) {
     const plan = await planFile(store, file, flags.prune);
+    if (plan.changes.length > 0) {
+      const nowNanos = BigInt(Math.floor(context.now())) * 1_000_000n;
+      store.checkSize(changedRuleSet(plan.ruleSet, plan.changes, nowNanos), file.text);
+    }
     context.output.write(context.output.format === "table" ? describePlan(context, plan) : "");
     const isChanged = plan.changes.length > 0 || plan.stored === undefined;
     const stored =

@@ -1,3 +1,4 @@
+import { escapeControls } from "@quorate/platform";
 import type { StoredRuleSet } from "@quorate/rule-store";
 import {
   definitionsOf,
@@ -33,7 +34,9 @@ export async function get(
 }
 
 function toText({ document }: StoredRuleSet, rules: RuleDefinitions): string {
-  if (document === undefined) return formatRules(rules);
+  // Printing escapes control characters, which keeps their meaning only within double quotes.
+  if (document === undefined || escapeControls(document.text) !== document.text)
+    return formatRules(rules);
   return document.isCurrent ? document.text : mergeRules(document.text, rules);
 }
 

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import {
+  escapeControls,
   JsonLogger,
   type LogField,
   type LogLevel,
@@ -74,7 +75,8 @@ export async function runProgram<Options extends { readonly logLevel: LogLevel }
       process.stdout.write(`${name} ${versionOf(program.url)}\n`);
       break;
     case "invalid":
-      for (const problem of command.problems) process.stderr.write(`${name}: ${problem}\n`);
+      for (const problem of command.problems)
+        process.stderr.write(escapeControls(`${name}: ${problem}\n`));
       process.exitCode = 2;
       break;
     case "run":

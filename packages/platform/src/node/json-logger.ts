@@ -1,4 +1,5 @@
 import type { Clock } from "../clock.ts";
+import { escapeControls } from "../escape-controls.ts";
 import type { LogField, Logger, LogLevel } from "../logger.ts";
 import { LogQueue, type LogQueueStatus } from "./log-queue.ts";
 import type { LogSink } from "./log-sink.ts";
@@ -141,11 +142,11 @@ class LoggerCore {
       const tail = shown === "" ? "" : `\t{${shown.slice(1)}}`;
       // A line break in a message would let a caller forge lines.
       const text = message.replaceAll("\n", "\\n");
-      return `${time}\t${level.toUpperCase()}\t${caller}\t${text}${tail}\n`;
+      return `${escapeControls(`${time}\t${level.toUpperCase()}\t${caller}\t${text}${tail}`)}\n`;
     }
     const place = `"ts":"${time}","caller":${JSON.stringify(caller)}`;
     const head = `{"level":"${level}",${place},"msg":${JSON.stringify(message)}`;
-    return `${head}${encodeFields(fields)}}\n`;
+    return escapeControls(`${head}${encodeFields(fields)}}\n`);
   }
 }
 
