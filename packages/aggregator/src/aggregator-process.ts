@@ -15,7 +15,7 @@ import {
   route,
   type RouteTable,
 } from "@quorate/http";
-import type { FileSystem, Logger } from "@quorate/platform";
+import { type FileSystem, type Logger, redactUrl } from "@quorate/platform";
 import { Matcher, ruleRoutes, RuleStore } from "@quorate/rule-store";
 import { formatDuration } from "@quorate/rules";
 import type { PassedState } from "./aggregate/saved-state.ts";
@@ -29,7 +29,7 @@ import type { ProgramOptions } from "./options.ts";
 import { SenderLimit } from "./input/sender-limit.ts";
 import { StatsdListener } from "./input/statsd-listener.ts";
 import { latestContentType, renderLatest } from "./output/render-latest.ts";
-import { RemoteWriter } from "./output/remote-writer.ts";
+import { RemoteWriter, type RemoteWriterStatus } from "./output/remote-writer.ts";
 import { PlacementStore, shardSetPrefix } from "./placement/placement-store.ts";
 import { placementRoutes } from "./placement/http/placement-api.ts";
 import { createTicket, shardSetWriter } from "./placement/ticket.ts";
@@ -259,7 +259,7 @@ export class AggregatorProcess {
       shardSet: shardSetNumber ?? null,
       placementVersion: this.#replica.placement?.version ?? null,
       state: this.#state(),
-      leader: leader ?? null,
+      leader: leader === undefined ? null : { ...leader, url: redactUrl(leader.url) },
       fencingToken: shardSet?.fencingToken ?? null,
       windows: aggregation?.closed.map(([windowMillis, closedMillis]) => ({
         window: durationOf(windowMillis),
@@ -276,9 +276,18 @@ export class AggregatorProcess {
         bytes: queue?.sizeBytes,
         ageSeconds: (queue?.ageMillis ?? 0) / 1_000,
       },
-      receivers: this.#writers.map(({ status }) => status),
+      receivers: this.#receivers(),
       rules: this.#matcher.status,
     };
+  }
+
+  /** Receivers whose URLs differ only in their secrets are numbered. */
+  #receivers(): readonly RemoteWriterStatus[] {
+    const all = this.#writers.map(({ status }) => status);
+    return all.map((status, index) => {
+      const alike = all.slice(0, index).filter(({ url }) => url === status.url).length;
+      return alike === 0 ? status : { ...status, url: `${status.url} (${alike + 1})` };
+    });
   }
 
   #state(): "starting" | "waiting for the store" | "leader" | "follower" {
@@ -345,8 +354,7 @@ export class AggregatorProcess {
       const cause = skipCauses[reason];
       i.quorate_aggregator_refused_samples_total.with({ cause }).value = count;
     }
-    for (const { status } of this.#writers) {
-      const { url, accepted, refused: rejected, isFailing } = status;
+    for (const { url, accepted, refused: rejected, isFailing } of this.#receivers()) {
       const sum = Object.values(rejected).reduce((a, b) => a + b, 0);
       i.quorate_aggregator_receiver_is_failing.with({ url }).set(isFailing ? 1 : 0);
       i.quorate_aggregator_sent_samples_total.with({ url }).value = accepted;

@@ -8,7 +8,7 @@ export interface EndpointAddress {
   readonly host: string;
 }
 
-const hostPort = /^(\[[0-9a-fA-F:.]+\]|[^\s/:?#[\]]+):(\d{1,5})$/;
+const hostPort = /^(\[[0-9a-fA-F:.]+\]|[^\s/:?#@[\]]+):(\d{1,5})$/;
 
 /**
  * Reads `host:port`, `http://host:port`, `https://host:port`, `unix:path`, `unix:///path`.

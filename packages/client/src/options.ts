@@ -1,5 +1,5 @@
 import type { Tracer } from "@opentelemetry/api";
-import type { Clock, Logger, Random, Timers } from "@quorate/platform";
+import { redactUrl, type Clock, type Logger, type Random, type Timers } from "@quorate/platform";
 
 import type { AuthOptions, TlsOptions } from "./credentials.ts";
 import { parseEndpoint } from "./endpoint-address.ts";
@@ -159,7 +159,8 @@ function endpointProblems(options: ResolvedOptions): string[] {
   }
   for (const endpoint of options.endpoints) {
     if (parseEndpoint(endpoint) === undefined) {
-      problems.push(`endpoints: "${endpoint}" is not host:port, http(s)://host:port or unix:path`);
+      const shown = redactUrl(endpoint);
+      problems.push(`endpoints: "${shown}" is not host:port, http(s)://host:port or unix:path`);
     }
   }
   if (

@@ -61,7 +61,7 @@ describe("parseCommand", () => {
     assert.deepEqual(command, {
       kind: "invalid",
       problems: [
-        'flag "--nonsense=1" is not known',
+        'flag "--nonsense" is not known',
         'argument "stray" is not known',
         'flag "--cacert" has no value',
         "--endpoints names none",

@@ -12,6 +12,7 @@ export type { LogField, Logger, LogLevel } from "./logger.ts";
 export { decodeText, type DecodedText } from "./decode-text.ts";
 export { parseDuration } from "./duration.ts";
 export { escapeControls } from "./escape-controls.ts";
+export { redactUrl, redactUrls } from "./redact.ts";
 export type { Counter, Gauge, Histogram } from "./meter.ts";
 export { noopCounter, noopGauge, noopHistogram, noopLogger } from "./noop.ts";
 export { NodeClock, NodeTimers } from "./node/node-time.ts";

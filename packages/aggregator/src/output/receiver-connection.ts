@@ -1,10 +1,11 @@
 import { readFile } from "node:fs/promises";
 import * as http from "node:http";
 import * as https from "node:https";
+import { unescape } from "node:querystring";
 import { onAbort } from "@quorate/client";
 import type { Clock, Timers } from "@quorate/platform";
 import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
-import type { Receiver } from "./receiver.ts";
+import { type Receiver, withoutSecrets } from "./receiver.ts";
 
 /** What a receiver has answered. */
 export interface Answer {
@@ -59,7 +60,9 @@ export class ReceiverConnection {
     });
     const stopWaiting = onAbort(signal, () => stop("it was given up"));
     try {
-      return await answerTo(request, body);
+      const answer = await answerTo(request, body);
+      if (answer.text === "") return answer;
+      return { ...answer, text: withoutSecrets(answer.text, this.#receiver, authorization) };
     } finally {
       timer.cancel();
       stopWaiting();
@@ -148,7 +151,7 @@ async function authorizationOf(receiver: Receiver): Promise<string | undefined> 
   const basic =
     username === ""
       ? receiver.basicAuth
-      : { user: decodeURIComponent(username), password: decodeURIComponent(password) };
+      : { user: unescape(username), password: unescape(password) };
   if (basic !== undefined) {
     return `Basic ${Buffer.from(`${basic.user}:${basic.password}`).toString("base64")}`;
   }

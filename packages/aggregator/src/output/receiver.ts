@@ -1,3 +1,6 @@
+import { unescape } from "node:querystring";
+import { redactUrl } from "@quorate/platform";
+
 /** Who takes the results, by Prometheus' remote write, and how to reach it. */
 export interface Receiver {
   /**
@@ -36,7 +39,10 @@ export function checkReceiver(receiver: Receiver): void {
   const { timeoutMillis = 1, parallelRequests = 1 } = receiver;
   const parsed = URL.canParse(url) ? new URL(url) : undefined;
   const fail = (problem: string): never => {
-    throw new Error(`Cannot send to receiver "${withoutUser(url)}": ${problem}`);
+    // A comma in a password cuts a list of URLs there.
+    const shown =
+      parsed === undefined ? redactUrl(url).replace(/:(?!\/\/).*/s, ":…") : redactUrl(url);
+    throw new Error(`Cannot send to receiver "${shown}": ${problem}`);
   };
   if (parsed?.protocol !== "http:" && parsed?.protocol !== "https:") {
     fail("expected a URL such as http://prometheus:9090/api/v1/write");
@@ -54,7 +60,16 @@ export function checkReceiver(receiver: Receiver): void {
   }
 }
 
-/** The URL as it may be shown. */
-export function withoutUser(url: string): string {
-  return url.replace(/\/\/[^/@]*@/, "//");
+/** A text of the receiver, such as an error that repeats the request, without the credentials. */
+export function withoutSecrets(text: string, receiver: Receiver, authorization = ""): string {
+  const { password, search, searchParams } = new URL(receiver.url);
+  const secrets = [
+    ...[authorization.replace(/^\w+ /, ""), receiver.basicAuth?.password ?? ""],
+    ...[search.slice(1), password, unescape(password), ...searchParams.values()],
+    ...Object.values(receiver.headers ?? {}),
+  ];
+  // Shorter values are no secrets, and would be found in every word.
+  return secrets
+    .filter((secret) => secret.length >= 6)
+    .reduce((shown, secret) => shown.replaceAll(secret, "xxxxx"), text);
 }

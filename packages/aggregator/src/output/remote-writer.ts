@@ -1,8 +1,9 @@
 import { onAbort } from "@quorate/client";
 import { systemReason, type Clock, type Logger, type Random, type Timers } from "@quorate/platform";
 import { compress } from "snappy";
+import { redactUrl } from "@quorate/platform";
 import type { Flush } from "./flush.ts";
-import { checkReceiver, withoutUser, type Receiver } from "./receiver.ts";
+import { checkReceiver, type Receiver } from "./receiver.ts";
 import { ReceiverConnection } from "./receiver-connection.ts";
 import {
   judge,
@@ -70,7 +71,7 @@ export class RemoteWriter {
     this.#connection = new ReceiverConnection(receiver, clock, timers);
   }
 
-  /** Its URL without the password: many services tell tenants by the user. */
+  /** Its URL without the password: many services tell tenants by the user or the query. Not for showing. */
   get name(): string {
     const url = new URL(this.#receiver.url);
     url.password = "";
@@ -80,7 +81,7 @@ export class RemoteWriter {
   get status(): RemoteWriterStatus {
     return {
       ...this.#total.result(),
-      url: withoutUser(this.#receiver.url),
+      url: redactUrl(this.#receiver.url),
       retries: this.#retries,
       isFailing: this.#isFailing,
       lastSuccessMillis: this.#lastSuccessMillis,
@@ -221,7 +222,7 @@ export class RemoteWriter {
 
   #note(verdict: Verdict): void {
     const { clock, logger } = this.#dependencies;
-    const url = withoutUser(this.#receiver.url);
+    const url = redactUrl(this.#receiver.url);
     const atMillis = clock.wallMillis();
     if (verdict.kind === "accepted") this.#lastSuccessMillis = atMillis;
     else this.#lastError = { atMillis, reason: verdict.reason };

@@ -1,3 +1,4 @@
+import { redactUrl } from "@quorate/platform";
 import type { Answer } from "./receiver-connection.ts";
 
 /**
@@ -42,7 +43,7 @@ export function judge({ status, headers, text }: Answer, wallMillis: number): Ve
   const { location } = headers;
   return {
     kind: "misconfigured",
-    reason: location === undefined ? reason : `${reason}; use ${location}`,
+    reason: location === undefined ? reason : `${reason}; use ${redactUrl(location)}`,
   };
 }
 

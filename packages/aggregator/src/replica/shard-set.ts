@@ -18,7 +18,7 @@
  */
 import { EtcdError, type Client } from "@quorate/client";
 import { Election, openSession, type Leadership } from "@quorate/recipes";
-import type { Logger } from "@quorate/platform";
+import { type Logger, redactUrl } from "@quorate/platform";
 import { pause } from "@quorate/rule-store";
 import type { PassedOn } from "../aggregator.ts";
 import type { FlushQueue } from "../output/flush-queue.ts";
@@ -305,7 +305,7 @@ export class ShardSet {
     await this.#awaitFormerOwners(leadership, id, flush);
     if (this.#leadership !== leadership || !leadership.isHeld()) return false;
     const { windowMillis, endMillis, samples } = flush;
-    const attributes = { receiver: receiver.name, windowMillis, endMillis, samples };
+    const attributes = { receiver: redactUrl(receiver.name), windowMillis, endMillis, samples };
     await inSpan(this.#dependencies.client.runtime.tracer, "send window", attributes, () =>
       receiver.send(flush, leadership.lost),
     );

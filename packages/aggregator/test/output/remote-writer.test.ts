@@ -52,6 +52,25 @@ describe("RemoteWriter", () => {
     assert.deepEqual(names, ["http://a@h/w", "http://b@h/w", "http://h/w"]);
   });
 
+  test("secrets are not in the status or the log, even if the receiver repeats them", async () => {
+    const given = dependencies();
+    const secret = `${url.replace("//", "//user:p@ss%word@")}?token=t0p-secret`;
+    const writer = new RemoteWriter({ url: secret }, given);
+    let authorization = "";
+    receiver.intercept = (request, response) => {
+      authorization = request.headers.authorization ?? "";
+      if (receiver.requests > 1) return false;
+      response.writeHead(503).end(`${request.url} ${authorization} p@ss%word`);
+      return true;
+    };
+    await writer.send(flushOf(end, values(1)), never);
+    assert.equal(authorization, `Basic ${btoa("user:p@ss%word")}`);
+    assert.equal(writer.status.url, `${url}?token=xxxxx`);
+    assert.match(writer.status.lastError?.reason ?? "", /503: \S+\?xxxxx Basic xxxxx xxxxx$/);
+    assert.doesNotMatch(JSON.stringify(given.logger), /word|secret/);
+    writer.close();
+  });
+
   test("lets the receiver find out what it refuses, if it can", async () => {
     const writer = new RemoteWriter({ url }, dependencies());
     receiver.knowsVersion2 = true;

@@ -1,3 +1,4 @@
+import { redactUrl, redactUrls } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { formatInstant } from "../program/instant.ts";
@@ -51,11 +52,12 @@ async function instancesOf(
 }
 
 async function readRow(context: Context, instance: Row): Promise<Row> {
+  const shown = { ...instance, url: redactUrl(instance.url) };
   try {
-    return { ...instance, status: await readStatus(context, instance.url) };
+    return { ...shown, status: await readStatus(context, instance.url) };
   } catch (error) {
     if (!(error instanceof Failure) || context.signal.aborted) throw error;
-    return { ...instance, error: error.message };
+    return { ...shown, error: redactUrls(error.message) };
   }
 }
 

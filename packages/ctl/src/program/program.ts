@@ -1,5 +1,5 @@
 import type { Client } from "@quorate/client";
-import { escapeControls } from "@quorate/platform";
+import { escapeControls, redactUrls } from "@quorate/platform";
 import { CommandLineError, toValues, type Command, type Group, type Node } from "./command.ts";
 import { parseCommandLine, pathText } from "./command-line.ts";
 import { connectTo, credentialsOf } from "./connection.ts";
@@ -36,12 +36,12 @@ export async function runProgram(
     if (error instanceof CommandLineError) {
       const name = pathText(pathOf(program, words));
       for (const problem of error.problems)
-        host.stderr.write(escapeControls(`${name}: ${problem}\n`));
+        host.stderr.write(escapeControls(`${name}: ${redactUrls(problem)}\n`));
       return exitCodes.badArguments;
     }
     if (host.signal.aborted) return exitCodes.interrupted;
     const { message, exitCode } = describeError(error);
-    host.stderr.write(escapeControls(`${message}\n`));
+    host.stderr.write(escapeControls(`${redactUrls(message)}\n`));
     return exitCode;
   }
 }

@@ -1,3 +1,4 @@
+import { redactUrl } from "@quorate/platform";
 import { prometheusMetric } from "@quorate/rules";
 import { Failure } from "../program/failure.ts";
 import { request } from "../program/http-request.ts";
@@ -24,7 +25,8 @@ export interface PrometheusQuery {
 export async function readPrometheus(query: PrometheusQuery, series: SeriesSet): Promise<void> {
   if (!URL.canParse(query.url)) {
     const example = "http://127.0.0.1:9090";
-    throw new Failure("badArguments", `--prometheus is "${query.url}": expected a URL: ${example}`);
+    const shown = redactUrl(query.url);
+    throw new Failure("badArguments", `--prometheus is "${shown}": expected a URL: ${example}`);
   }
   const url = new URL(query.url);
   const { username, password } = url;

@@ -109,8 +109,9 @@ export class ProgramSettings<Name extends string> {
       const word = words[index] ?? "";
       const [, name, , inline] = /^--([a-z-]+)(=(.*))?$/s.exec(word) ?? [];
       if (name === undefined || !Object.hasOwn(this.#flags, name)) {
-        const kind = word.startsWith("-") ? "flag" : "argument";
-        this.problems.push(`${kind} "${word}" is not known`);
+        // The value may be a secret, as that of --password.
+        const what = word.startsWith("-") ? `flag "${word.split("=")[0]}"` : `argument "${word}"`;
+        this.problems.push(`${what} is not known`);
         continue;
       }
       let value = inline;

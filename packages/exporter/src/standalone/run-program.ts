@@ -6,6 +6,7 @@ import {
   type LogLevel,
   NodeClock,
   openLogSink,
+  redactUrls,
 } from "@quorate/platform";
 import { askedFor, type Flag, ProgramSettings } from "./program-settings.ts";
 
@@ -76,7 +77,7 @@ export async function runProgram<Options extends { readonly logLevel: LogLevel }
       break;
     case "invalid":
       for (const problem of command.problems)
-        process.stderr.write(escapeControls(`${name}: ${problem}\n`));
+        process.stderr.write(escapeControls(`${name}: ${redactUrls(problem)}\n`));
       process.exitCode = 2;
       break;
     case "run":

@@ -1,6 +1,7 @@
 import type { Clock } from "../clock.ts";
 import { escapeControls } from "../escape-controls.ts";
 import type { LogField, Logger, LogLevel } from "../logger.ts";
+import { redactUrls } from "../redact.ts";
 import { LogQueue, type LogQueueStatus } from "./log-queue.ts";
 import type { LogSink } from "./log-sink.ts";
 
@@ -141,11 +142,11 @@ class LoggerCore {
       const shown = encodeFields(fields);
       const tail = shown === "" ? "" : `\t{${shown.slice(1)}}`;
       // A line break in a message would let a caller forge lines.
-      const text = message.replaceAll("\n", "\\n");
+      const text = redactUrls(message).replaceAll("\n", "\\n");
       return `${escapeControls(`${time}\t${level.toUpperCase()}\t${caller}\t${text}${tail}`)}\n`;
     }
     const place = `"ts":"${time}","caller":${JSON.stringify(caller)}`;
-    const head = `{"level":"${level}",${place},"msg":${JSON.stringify(message)}`;
+    const head = `{"level":"${level}",${place},"msg":${JSON.stringify(redactUrls(message))}`;
     return escapeControls(`${head}${encodeFields(fields)}}\n`);
   }
 }
@@ -172,7 +173,7 @@ function timestamp(wallMillis: number): string {
   return `${new Date(wallMillis).toISOString().slice(0, -1)}000Z`;
 }
 
-/** `,"name":value` for each field that is there. */
+/** `,"name":value` for each field that is there. URLs lose their secrets. */
 function encodeFields(fields: LogFields): string {
   let text = "";
   for (const [name, value] of Object.entries(fields)) {
@@ -180,7 +181,9 @@ function encodeFields(fields: LogFields): string {
     const encoded =
       typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value))
         ? `"${value}"`
-        : JSON.stringify(value);
+        : JSON.stringify(value, (_name, each: unknown) =>
+            typeof each === "string" ? redactUrls(each) : each,
+          );
     text += `,${JSON.stringify(name)}:${encoded}`;
   }
   return text;

@@ -1,3 +1,5 @@
+import { redactUrls } from "@quorate/platform";
+
 /** A file with more problems is not meant as a configuration. */
 const maxSentences = 100;
 
@@ -7,7 +9,8 @@ export class Problems {
   /** As etcd: 2 if a flag is unknown or its text cannot be parsed, 1 for everything else. */
   exitCode: 1 | 2 = 1;
 
-  add(sentence: string): void {
+  add(problem: string): void {
+    const sentence = redactUrls(problem);
     if (this.sentences.length >= maxSentences) return;
     // Several options may be derived from the same text.
     if (!this.sentences.includes(sentence)) this.sentences.push(sentence);

@@ -1,4 +1,5 @@
 import type { Member } from "@quorate/member";
+import { redactUrls } from "@quorate/platform";
 import type { FollowerStatus, RaftStatus } from "@quorate/raft";
 import { readOpenFilesLimit } from "./open-files.ts";
 
@@ -6,7 +7,7 @@ import { readOpenFilesLimit } from "./open-files.ts";
 export function debugVariables(member: Member): Readonly<Record<string, unknown>> {
   const { heapTotal, heapUsed, rss } = process.memoryUsage();
   return {
-    cmdline: process.argv,
+    cmdline: process.argv.map(redactUrls),
     file_descriptor_limit: readOpenFilesLimit(),
     memstats: { Alloc: heapUsed, Sys: rss, HeapAlloc: heapUsed, HeapSys: heapTotal },
     "raft.status": raftStatus(member),
