@@ -1,0 +1,142 @@
+/** All programs as processes around one member. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type Client, connect } from "@quorate/client";
+import { ChildProgram } from "../support/child-program.ts";
+import { freePorts } from "../support/free-port.ts";
+
+const root = join(import.meta.dirname, "../..");
+const pem = (name: string): string => join(root, "packages/grpc/test/testdata", `${name}.pem`);
+
+/** What a client trusts, and the certificate of the user `alice`. */
+export const tls = {
+  ca: readFileSync(pem("ca")),
+  cert: readFileSync(pem("client")),
+  key: readFileSync(pem("client-key")),
+};
+
+/** The password of every user. */
+export const password = "s3cret@/:";
+
+/** How the store knows its clients. */
+export interface Setup {
+  /** `alice` may write all keys, `guest` none, and `root` may do everything. */
+  readonly hasUsers: boolean;
+  readonly hasCertificates: boolean;
+}
+
+const listeners = ["grpc", "http", "metrics", "peer", "aggregator", "rules", "exporter"] as const;
+
+/** A port of one of the programs. */
+export type Listener = (typeof listeners)[number];
+
+/** See the head of the file. The other programs are the user `alice`. */
+export class Programs implements AsyncDisposable {
+  readonly setup: Setup;
+  readonly urls: Readonly<Record<Listener, string>>;
+  /** Has the role root, if there are users. */
+  readonly client: Client;
+  readonly #directory = mkdtempSync(join(tmpdir(), "quorate-access-"));
+  readonly #children: ChildProgram[] = [];
+
+  private constructor(setup: Setup, ports: readonly number[]) {
+    this.setup = setup;
+    const urls = Object.fromEntries(
+      listeners.map((name, at) => {
+        const isSecure = setup.hasCertificates && /^(grpc|http|peer)$/.test(name);
+        // Without certificates, gRPC and HTTP share their port, as is the default.
+        const port = ports[name === "http" && !isSecure ? 0 : at];
+        return [name, isSecure ? `https://localhost:${port}` : `http://127.0.0.1:${port}`];
+      }),
+    );
+    this.urls = urls as Record<Listener, string>;
+    this.client = connect({
+      endpoints: this.urls.grpc,
+      auth: { user: "root", password },
+      defaultDeadlineMillis: 120_000,
+      ...(setup.hasCertificates && { tls }),
+    });
+    writeFileSync(join(this.#directory, "password"), password);
+  }
+
+  static async start(setup: Setup): Promise<Programs> {
+    const programs = new Programs(setup, await freePorts(listeners.length));
+    const { urls, storeFlags } = programs;
+    await programs.#startMember();
+    if (setup.hasUsers) await programs.#enableUsers();
+    const [exporter, rules] = [new URL(urls.exporter).host, new URL(urls.rules).host];
+    await Promise.all([
+      programs.startAggregator("a1", urls.aggregator),
+      programs
+        .run("quorate-exporter", [...storeFlags, `--listen-address=${exporter}`])
+        .errorOutput(/"serving"/),
+      programs
+        .run("quoratectl", [...storeFlags, "rules", "serve", `--listen=${rules}`])
+        .errorOutput(/Serving/),
+    ]);
+    return programs;
+  }
+
+  /** Flags with which a program is `alice`: by her certificate, or else by her password. */
+  get storeFlags(): readonly string[] {
+    const identity = this.setup.hasCertificates
+      ? [`--cacert=${pem("ca")}`, `--cert=${pem("client")}`, `--key=${pem("client-key")}`]
+      : ["--user=alice", `--password-file=${this.#directory}/password`];
+    return [`--endpoints=${this.urls.grpc}`, ...identity];
+  }
+
+  run(name: string, words: readonly string[]): ChildProgram {
+    const program = join(root, "node_modules/.bin", name);
+    const child = new ChildProgram(process.execPath, [program, ...words], {
+      timeoutMillis: 120_000,
+    });
+    this.#children.push(child);
+    return child;
+  }
+
+  /** Returns when it has its state. */
+  async startAggregator(id: string, url: string): Promise<void> {
+    await this.run("quorate-aggregator", [
+      ...this.storeFlags,
+      ...[`--id=${id}`, `--listen-url=${url}`, `--data-dir=${this.#directory}/${id}`],
+      ...["--remote-write-url=none", "--lateness=100ms"],
+    ]).errorOutput(/"serving"/);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.client.close();
+    await Promise.all(this.#children.map((child) => child[Symbol.asyncDispose]()));
+    rmSync(this.#directory, { recursive: true });
+  }
+
+  async #startMember(): Promise<void> {
+    const { grpc, http, metrics, peer } = this.urls;
+    const secure = ["", "peer-"].flatMap((side) => [
+      ...[`--${side}cert-file=${pem("server")}`, `--${side}key-file=${pem("server-key")}`],
+      ...[`--${side}trusted-ca-file=${pem("ca")}`, `--${side}client-cert-auth`],
+    ]);
+    await this.run("quorate", [
+      ...[`--data-dir=${this.#directory}/member`, "--bcrypt-cost=4"],
+      ...[`--listen-client-urls=${grpc}`, `--advertise-client-urls=${grpc}`],
+      ...[`--listen-peer-urls=${peer}`, `--listen-metrics-urls=${metrics}`],
+      "--host-whitelist=127.0.0.1",
+      ...(this.setup.hasCertificates ? [...secure, `--listen-client-http-urls=${http}`] : []),
+    ]).errorOutput(/ready to serve client requests/);
+  }
+
+  async #enableUsers(): Promise<void> {
+    const { auth } = this.client;
+    for (const name of ["root", "alice", "guest"]) {
+      await auth.userAdd({ name, password });
+      await auth.roleAdd({ name });
+      await auth.userGrantRole({ user: name, role: name });
+    }
+    const all = Uint8Array.of(0);
+    await auth.roleGrantPermission({
+      name: "alice",
+      perm: { permType: 2, key: all, rangeEnd: all },
+    });
+    await auth.authEnable({});
+  }
+}

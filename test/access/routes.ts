@@ -1,0 +1,50 @@
+/** The routes of all programs, from the tables that they serve. */
+import { services } from "@quorate/api";
+import { connect } from "@quorate/client";
+import { createMemberMetrics } from "@quorate/exporter";
+import type { Route, Router } from "@quorate/http";
+import { NodeClock, NodeFileSystem, noopLogger as logger } from "@quorate/platform";
+import { ruleApi, RuleStore } from "@quorate/rule-store";
+import { AggregatorProcess } from "../../packages/aggregator/src/aggregator-process.ts";
+import { parseCommand as parseAggregator } from "../../packages/aggregator/src/options.ts";
+import { parseCommand as parseExporter } from "../../packages/exporter/src/standalone/exporter-options.ts";
+import { ExporterProcess } from "../../packages/exporter/src/standalone/exporter-process.ts";
+import type { RoutedMethod } from "../../packages/gateway/src/json/json-routes.ts";
+import { createHttpServer } from "../../packages/server/src/http.ts";
+
+/** All methods of gRPC, by their paths. */
+export const rpcMethods: ReadonlyMap<string, RoutedMethod> = new Map(
+  Object.values(services)
+    .flatMap((service): RoutedMethod[] => Object.values(service))
+    .flatMap((method) => [
+      method,
+      { ...method, path: method.path.replace("reflection.v1", "$&alpha") },
+    ])
+    .map((method) => [method.path, method]),
+);
+
+/** By the names of their listeners in the table. Nothing is started, and nothing connects. */
+export function httpRoutes(): Readonly<Record<string, readonly Route[]>> {
+  const client = connect({ endpoints: "127.0.0.1:1" });
+  const aggregator = parseAggregator(["--remote-write-url=none"], {});
+  const exporter = parseExporter([], {});
+  if (aggregator.kind !== "run" || exporter.kind !== "run") throw new Error("Invalid flags");
+  // Only the handlers use the member.
+  const [context, metrics, options] = [
+    { options: {} },
+    createMemberMetrics({ rpcMethods: [], hasProcessMetrics: false }),
+    { hasJsonGateway: true },
+  ] as unknown as Parameters<typeof createHttpServer>;
+  const { server, metricsServer } = createHttpServer(context, metrics, options);
+  const files = new NodeFileSystem();
+  const routes = {
+    http: (server.listeners("request")[0] as Router).routes,
+    metrics: (metricsServer.listeners("request")[0] as Router).routes,
+    aggregator: new AggregatorProcess(aggregator.options, { client, files, logger }).routes,
+    rules: ruleApi(new RuleStore(client)).routes,
+    exporter: new ExporterProcess(exporter.options, { client, clock: new NodeClock(), logger })
+      .routes,
+  };
+  client.close();
+  return routes;
+}
