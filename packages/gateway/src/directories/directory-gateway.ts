@@ -9,7 +9,7 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import { posix } from "node:path";
 import { services } from "@quorate/api";
-import { respondWithText } from "@quorate/http";
+import { HttpError, readBody, respondWithText } from "@quorate/http";
 import type { Logger } from "@quorate/platform";
 import { HttpCaller } from "../json/http-caller.ts";
 import type { RpcClient } from "../json/json-call.ts";
@@ -61,7 +61,7 @@ async function serve(
     ) ?? [];
   const caller = new HttpCaller(request, response, () => undefined);
   const calls = new StoreCalls(client, caller);
-  const body = request.method === "GET" ? "" : await readBody(request, maxRequestBytes);
+  const body = request.method === "GET" ? "" : await readText(request, maxRequestBytes);
   const credentials = credentialsOf(request);
   // They are no token.
   if (credentials !== undefined) caller.token = "";
@@ -227,15 +227,10 @@ function credentialsOf({ headers }: IncomingMessage): Credentials | undefined {
   return { name, password };
 }
 
-async function readBody(request: IncomingMessage, maxBytes: number): Promise<string> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  // The connection is still needed for the answer.
-  const received: AsyncIterable<Buffer> = request.iterator({ destroyOnReturn: false });
-  for await (const chunk of received) {
-    size += chunk.length;
-    if (size > 2 * maxBytes) throw DirectoryError.tooLarge();
-    chunks.push(chunk);
+async function readText(request: IncomingMessage, maxBytes: number): Promise<string> {
+  try {
+    return Buffer.from(await readBody(request, 2 * maxBytes)).toString();
+  } catch (error) {
+    throw error instanceof HttpError ? DirectoryError.tooLarge() : error;
   }
-  return Buffer.concat(chunks).toString();
 }
