@@ -370,17 +370,17 @@ export class Aggregator {
       if (part.kind === "state") {
         if (part.state.part === "head") this.#shardSet = part.state.shardSet;
         this.#aggregation.restore(part.state, outputs);
-      } else if (part.kind === "input") this.#add(part.input);
+      } else if (part.kind === "input") this.#add(part.input, { isConfirmed: true });
       else await this.#closeWindow(part.windowMillis, part.endMillis);
     }
   }
 
-  #add(input: Input): InputCounts {
+  #add(input: Input, options?: { readonly isConfirmed: boolean }): InputCounts {
     const { source, receivedMillis, format } = input;
     const aggregation = this.#aggregation;
     aggregation.begin(receivedMillis, format !== "statsd", receivedMillis < this.#lostUntilMillis);
     const seriesBefore = aggregation.seriesCount;
-    const counts = readInput(input, aggregation);
+    const counts = readInput(input, aggregation, options);
     for (const { reason, count } of counts.skipped)
       this.#skipped.set(reason, (this.#skipped.get(reason) ?? 0) + count);
     this.#countSource(source, counts, aggregation.seriesCount - seriesBefore);

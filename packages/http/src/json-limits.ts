@@ -4,16 +4,20 @@ export interface JsonLimits {
   readonly maxDepth: number;
   /** Array elements and object members, in the whole text. */
   readonly maxValues: number;
+  /** Members of one object. Large objects are far slower to parse than arrays. @default any */
+  readonly maxMembers?: number;
 }
 
 /**
- * Checks a JSON text before it is parsed, in one pass and without allocating. It does not check the
+ * Checks a JSON text before it is parsed, in one pass that builds nothing. It does not check the
  * syntax.
  *
  * @returns The limit that is exceeded, such as `more than 64 levels of nesting`.
  */
 export function jsonLimitProblem(bytes: Uint8Array, limits: JsonLimits): string | undefined {
-  const { maxDepth, maxValues } = limits;
+  const { maxDepth, maxValues, maxMembers = Infinity } = limits;
+  /** Of the objects that are open, by their depth. */
+  const members = [0];
   let depth = 0;
   let values = 0;
   for (let at = 0; at < bytes.length; at++) {
@@ -23,11 +27,19 @@ export function jsonLimitProblem(bytes: Uint8Array, limits: JsonLimits): string 
         continue;
       case 0x5d: // ]
       case 0x7d: // }
-        depth--;
+        if (depth > 0) depth--;
         continue;
+      case 0x3a: {
+        // :
+        const count = (members[depth] ?? 0) + 1;
+        if (count > maxMembers) return `more than ${maxMembers} members in one JSON object`;
+        members[depth] = count;
+        continue;
+      }
       case 0x5b: // [
       case 0x7b: // {
         if (++depth > maxDepth) return `more than ${maxDepth} levels of nesting`;
+        members[depth] = 0;
         break;
       case 0x2c: // ,
         break;

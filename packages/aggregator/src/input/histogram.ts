@@ -6,6 +6,7 @@ import {
   schemaMin,
   toSchema,
 } from "../native-histogram.ts";
+import type { InputBudget } from "./input-limits.ts";
 import type { SampleBuffer } from "./sample-buffer.ts";
 import { isStaleMarker, staleMarker } from "./stale-marker.ts";
 
@@ -31,8 +32,13 @@ import { isStaleMarker, staleMarker } from "./stale-marker.ts";
  * One whose sum is the stale marker ends its series, as a sample with that value does.
  */
 export function readHistogram(reader: Reader, view: DataView, taken: SampleBuffer): void {
+  const { budget } = taken;
+  budget.spend("native histograms");
   const outerEnd = reader.enter();
-  const [positive, negative] = [new SideReader(reader, view), new SideReader(reader, view)];
+  const [positive, negative] = [
+    new SideReader(reader, view, budget),
+    new SideReader(reader, view, budget),
+  ];
   let [count, sum, schema, zeroThreshold, zeroCount] = [0, 0, 0, 0, 0];
   let [resetHint, timestampMillis] = [0, 0];
   while (reader.offset < reader.end) {
@@ -113,13 +119,15 @@ export class BucketList {
 class SideReader {
   readonly #reader: Reader;
   readonly #view: DataView;
+  readonly #budget: InputBudget;
   /** Gap and length of each in turn. */
   readonly #spans: number[] = [];
   readonly #counts: number[] = [];
   /** The last count that was read as a difference. */
   #last = 0;
 
-  constructor(reader: Reader, view: DataView) {
+  constructor(reader: Reader, view: DataView, budget: InputBudget) {
+    this.#budget = budget;
     this.#reader = reader;
     this.#view = view;
   }
@@ -157,6 +165,7 @@ class SideReader {
   }
 
   #readSpan(): void {
+    this.#budget.spend(bucketLimit);
     const reader = this.#reader;
     const outerEnd = reader.enter();
     let [gap, length] = [0, 0];
@@ -174,14 +183,20 @@ class SideReader {
   #readAll(type: number, read: () => number): void {
     const reader = this.#reader;
     if (type !== WireType.BYTES) {
+      this.#budget.spend(bucketLimit);
       this.#counts.push(read());
       return;
     }
     const outerEnd = reader.enterPacked();
-    while (reader.offset < reader.end) this.#counts.push(read());
+    const before = this.#counts.length;
+    const max = this.#budget.max(bucketLimit);
+    while (reader.offset < reader.end && this.#counts.length <= max) this.#counts.push(read());
+    this.#budget.spend(bucketLimit, this.#counts.length - before);
     reader.leave(outerEnd);
   }
 }
+
+const bucketLimit = "buckets and spans of native histograms";
 
 /** SDKs of OpenTelemetry begin with this one. Prometheus stores histograms of up to `schemaMax`. */
 const finestSchema = 20;

@@ -1,10 +1,18 @@
+import { jsonLimitProblem } from "@quorate/http";
 import { InputError } from "./input-error.ts";
+import type { InputBudget } from "./input-limits.ts";
 
 /** @param what - What the text should be, for errors. */
-export function parseJson(bytes: Uint8Array, what: string): JsonNode {
+export function parseJson(bytes: Uint8Array, what: string, budget: InputBudget): JsonNode {
+  const excess = jsonLimitProblem(bytes, {
+    maxDepth: budget.max("levels of nesting"),
+    maxValues: budget.max("JSON values"),
+    maxMembers: budget.max("members in one JSON object"),
+  });
+  if (excess !== undefined) budget.refuse(excess);
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
   try {
-    return new JsonNode(JSON.parse(text), what);
+    return new JsonNode(JSON.parse(text.replace(/^\ufeff/, "")), what);
   } catch (cause) {
     const problem = cause instanceof Error ? cause.message : String(cause);
     throw new InputError(what, `they are not JSON: ${problem}`, { cause });
@@ -31,6 +39,11 @@ export class JsonNode {
 
   get isList(): boolean {
     return Array.isArray(this.#value);
+  }
+
+  /** Of a list; 0 for anything else. */
+  get length(): number {
+    return Array.isArray(this.#value) ? this.#value.length : 0;
   }
 
   /** A field of an object. */
@@ -87,13 +100,13 @@ export class JsonNode {
       : number;
   }
 
-  /** A whole number of any size; 0 if there is no value. */
+  /** A whole number, also one of 64 bits; 0 if there is no value. */
   integer(): bigint {
     const value = this.#value;
     if (!this.exists) return 0n;
     if (typeof value === "bigint") return value;
     if (typeof value === "number" && Number.isInteger(value)) return BigInt(value);
-    return typeof value === "string" && /^-?\d+$/.test(value)
+    return typeof value === "string" && /^-?\d{1,40}$/.test(value)
       ? BigInt(value)
       : this.fail("a whole number");
   }
@@ -109,13 +122,19 @@ export class JsonNode {
     let path = "";
     let node: JsonNode = this;
     while (typeof node.#outer !== "string") {
-      path = (typeof node.#name === "number" ? `[${node.#name}]` : `.${node.#name}`) + path;
+      path =
+        (typeof node.#name === "number" ? `[${node.#name}]` : `.${node.#name.slice(0, 100)}`) +
+        path;
       node = node.#outer;
     }
+    // Only the beginning is shown.
+    let left = 50;
     const text =
-      JSON.stringify(this.#value, (_, value) =>
-        typeof value === "bigint" ? String(value) : value,
-      ) ?? "missing";
+      JSON.stringify(this.#value, (_, value: unknown) => {
+        if (left-- < 0) return undefined;
+        if (typeof value === "string" || Array.isArray(value)) return value.slice(0, 50);
+        return typeof value === "bigint" ? String(value) : value;
+      }) ?? "missing";
     const found = text.length > 50 ? `${text.slice(0, 50)}…` : text;
     const place = path.replace(/^\./, "") || "the whole";
     throw new InputError(node.#outer, `${place} is ${found}, expected ${expected}`);

@@ -1,7 +1,7 @@
 import type { JsonNode } from "./json-node.ts";
 import { kindOfName } from "./label-scanner.ts";
 import type { SampleBuffer } from "./sample-buffer.ts";
-import { endSeries, nameOf } from "./series-key.ts";
+import { endSeries, nameOf, sizeOf } from "./series-key.ts";
 
 /**
  * Reads samples as M3's coordinator takes them, one or a list:
@@ -11,6 +11,7 @@ import { endSeries, nameOf } from "./series-key.ts";
  * ```
  */
 export function readM3(request: JsonNode, taken: SampleBuffer): void {
+  taken.budget.check("series", request.length);
   for (const sample of request.isList ? request.list() : [request]) {
     const value = sample.get("value");
     taken.sample(
@@ -19,6 +20,7 @@ export function readM3(request: JsonNode, taken: SampleBuffer): void {
     );
     const tags = sample.get("tags").entries();
     const labels = tags.map(([name, text]) => ({ name, value: text.text() }));
+    taken.budget.spend("bytes of labels", sizeOf(labels));
     endSeries(labels, kindOfName(nameOf(labels)), taken);
   }
 }

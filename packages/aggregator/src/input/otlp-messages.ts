@@ -1,4 +1,5 @@
 import { DecodeError, Reader, WireType } from "@quorate/api";
+import type { InputBudget } from "./input-limits.ts";
 
 type Scalar = keyof typeof wireTypes;
 type Field = readonly [name: string, type: Scalar | Message, isRepeated?: "repeated"];
@@ -121,16 +122,23 @@ const exportRequest: Message = { 1: ["resourceMetrics", resourceMetrics, "repeat
  * Decodes a request of OTLP to what its JSON form would give, except that 64-bit integers are bigints.
  *
  * @throws DecodeError if it is not protobuf, or is another message.
+ * @throws {@link InputError} if it has too many messages.
  */
-export function decodeOtlp(bytes: Uint8Array): Readonly<Record<string, unknown>> {
-  return new Decoder(bytes).message(exportRequest);
+export function decodeOtlp(
+  bytes: Uint8Array,
+  budget: InputBudget,
+): Readonly<Record<string, unknown>> {
+  return new Decoder(bytes, budget).message(exportRequest);
 }
 
 class Decoder {
   readonly #reader: Reader;
   readonly #view: DataView;
+  readonly #budget: InputBudget;
+  #count = 0;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Uint8Array, budget: InputBudget) {
+    this.#budget = budget;
     this.#reader = new Reader(bytes);
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
@@ -143,8 +151,11 @@ class Decoder {
       const tag = reader.tag();
       const field = fields[tag >>> 3];
       if (field === undefined) reader.skip(tag);
-      else if (field[2] === undefined) message[field[0]] = this.#value(field[1], tag);
-      else {
+      else if (field[2] === undefined) {
+        // A field may come any number of times; the last one counts.
+        if (typeof field[1] === "string" && field[0] in message) this.#spend();
+        message[field[0]] = this.#value(field[1], tag);
+      } else {
         const before = message[field[0]];
         const list: unknown[] = Array.isArray(before) ? before : (message[field[0]] = []);
         this.#append(list, field[1], tag);
@@ -158,12 +169,20 @@ class Decoder {
     const reader = this.#reader;
     const isPacked = typeof type === "string" && wireTypes[type] !== (tag & 7);
     if (!isPacked || (tag & 7) !== WireType.BYTES) {
+      if (typeof type === "string") this.#spend();
       list.push(this.#value(type, tag));
       return;
     }
     const outerEnd = reader.enterPacked();
-    while (reader.offset < reader.end) list.push(this.#scalar(type));
+    do {
+      this.#spend();
+      if (reader.offset < reader.end) list.push(this.#scalar(type));
+    } while (reader.offset < reader.end);
     reader.leave(outerEnd);
+  }
+
+  #spend(): void {
+    this.#budget.check("protobuf messages and numbers", ++this.#count);
   }
 
   #value(type: Scalar | Message, tag: number): unknown {
@@ -171,6 +190,7 @@ class Decoder {
     const expected = typeof type === "string" ? wireTypes[type] : WireType.BYTES;
     if ((tag & 7) !== expected) reader.skipUnknown(tag, true);
     if (typeof type === "string") return this.#scalar(type);
+    this.#spend();
     const outerEnd = reader.enter();
     const message = this.message(type);
     reader.leave(outerEnd);

@@ -1,11 +1,13 @@
 import type { Tag } from "@quorate/rules";
 import type { Buckets } from "../native-histogram.ts";
 import { BucketList, takeHistogram } from "./histogram.ts";
+import type { InputBudget } from "./input-limits.ts";
 import type { JsonNode } from "./json-node.ts";
+import { attributesOf } from "./otlp-attributes.ts";
 import { otlpMetricName, type OtlpType } from "./otlp-names.ts";
 import type { SampleBuffer } from "./sample-buffer.ts";
 import type { SeriesKind } from "./sample-sink.ts";
-import { endSeries } from "./series-key.ts";
+import { endSeries, sizeOf } from "./series-key.ts";
 import { staleMarker } from "./stale-marker.ts";
 import { validLabels } from "./valid-names.ts";
 
@@ -26,16 +28,44 @@ import { validLabels } from "./valid-names.ts";
  * @param receivedMillis - Time of points that have none.
  */
 export function readOtlp(request: JsonNode, receivedMillis: number, taken: SampleBuffer): void {
+  const metrics: (readonly [metric: JsonNode, resource: readonly Tag[]])[] = [];
   for (const resourceMetrics of request.get("resourceMetrics").list()) {
-    const resource = resourceLabels(resourceMetrics.get("resource"));
-    for (const scope of resourceMetrics.get("scopeMetrics").list())
-      for (const metric of scope.get("metrics").list())
-        new MetricReader(metric, resource, receivedMillis, taken).read();
+    const resource = resourceLabels(resourceMetrics.get("resource"), taken.budget);
+    for (const scope of resourceMetrics.get("scopeMetrics").list()) {
+      taken.budget.spend("OTLP metrics", scope.get("metrics").length);
+      for (const metric of scope.get("metrics").list()) metrics.push([metric, resource]);
+    }
+  }
+  // Making series takes far longer than counting them.
+  for (const [metric, resource] of metrics) measure(metric, resource, taken.budget);
+  for (const [metric, resource] of metrics)
+    new MetricReader(metric, resource, receivedMillis, taken).read();
+}
+
+/** Spends what the series of a metric will have: each repeats the labels of its point. */
+function measure(metric: JsonNode, resource: readonly Tag[], budget: InputBudget): void {
+  const texts = [metric.get("name"), metric.get("unit")];
+  const nameBytes = texts.reduce((sum, text) => sum + Buffer.byteLength(text.text()), 0);
+  budget.check("bytes in the name and unit of a metric", nameBytes);
+  for (const type of ["gauge", "sum", "histogram", "summary", "exponentialHistogram"]) {
+    const points = metric.get(type).get("dataPoints");
+    budget.spend("series", points.length);
+    if (type === "exponentialHistogram") budget.spend("native histograms", points.length);
+    for (const point of points.list()) {
+      let series = 1;
+      if (type === "histogram") series = 2 + Math.max(1, point.get("bucketCounts").length);
+      if (type === "summary") series = 2 + point.get("quantileValues").length;
+      const labels = [...attributesOf(point, budget), ...resource];
+      budget.spend("series", series - 1);
+      budget.spend("labels", series * (labels.length + 1));
+      budget.spend("bytes of labels", series * (sizeOf(labels) + nameBytes));
+    }
   }
 }
 
-function resourceLabels(resource: JsonNode): readonly Tag[] {
-  const attributes = new Map(attributesOf(resource).map(({ name, value }) => [name, value]));
+function resourceLabels(resource: JsonNode, budget: InputBudget): readonly Tag[] {
+  const all = attributesOf(resource, budget);
+  const attributes = new Map(all.map(({ name, value }) => [name, value]));
   const namespace = attributes.get("service.namespace");
   const service = attributes.get("service.name");
   const instance = attributes.get("service.instance.id");
@@ -77,7 +107,10 @@ class MetricReader {
     const metric = this.#metric;
     const [gauge, sum] = [metric.get("gauge"), metric.get("sum")];
     const [histogram, summary] = [metric.get("histogram"), metric.get("summary")];
-    for (const point of this.#points(gauge)) this.#number(point, this.#name("gauge"), "gauge");
+    if (gauge.get("dataPoints").length > 0) {
+      const name = this.#name("gauge");
+      for (const point of this.#points(gauge)) this.#number(point, name, "gauge");
+    }
     if (sum.exists) {
       const isMonotonic = sum.get("isMonotonic").boolean();
       const name = this.#name(isMonotonic ? "monotonic sum" : "other");
@@ -89,7 +122,10 @@ class MetricReader {
       const kind = this.#kindOf(histogram, "counter");
       for (const point of this.#points(histogram)) this.#histogram(point, name, kind);
     }
-    for (const point of this.#points(summary)) this.#summary(point, this.#name("other"));
+    if (summary.get("dataPoints").length > 0) {
+      const name = this.#name("other");
+      for (const point of this.#points(summary)) this.#summary(point, name);
+    }
     const exponential = metric.get("exponentialHistogram");
     if (exponential.exists) {
       const name = this.#name("other");
@@ -122,14 +158,14 @@ class MetricReader {
   /** Gives the points one by one, with their labels and time in the fields of this reader. */
   *#points(data: JsonNode): Generator<JsonNode, void, undefined> {
     for (const point of data.get("dataPoints").list()) {
-      const labels = validLabels(attributesOf(point));
+      const labels = validLabels(attributesOf(point, this.#taken.budget));
       for (const { name, value } of this.#resource) labels.set(name, value);
       this.#labels = labels;
       const nanos = point.get("timeUnixNano").integer();
       this.#timestampMillis = nanos === 0n ? this.#receivedMillis : Number(nanos / 1_000_000n);
       // The flag "no recorded value".
       this.#isStale = (point.get("flags").number() & 1) !== 0;
-      this.#taken.exemplars += point.get("exemplars").list().length;
+      this.#taken.exemplars += point.get("exemplars").length;
       yield point;
     }
   }
@@ -208,49 +244,6 @@ function bucketsOf(side: JsonNode): Buckets | undefined {
 
 /** As Prometheus has it, whatever the point says. */
 const zeroThreshold = 1e-128;
-
-function attributesOf(node: JsonNode): readonly Tag[] {
-  return node
-    .get("attributes")
-    .list()
-    .map((attribute) => ({
-      name: attribute.get("key").text(),
-      value: printValue(attribute.get("value")),
-    }));
-}
-
-/** A value of an attribute as a text; those that hold others become JSON. */
-function printValue(value: JsonNode): string {
-  const plain = plainValue(value);
-  return typeof plain === "object" ? JSON.stringify(plain) : String(plain);
-}
-
-function plainValue(value: JsonNode): unknown {
-  const [type, content] = value.entries().find(([, each]) => each.exists) ?? ["", value];
-  switch (type) {
-    case "":
-      return "";
-    case "arrayValue":
-      return content.get("values").list().map(plainValue);
-    case "kvlistValue":
-      return Object.fromEntries(
-        content
-          .get("values")
-          .list()
-          .map((each) => [each.get("key").text(), plainValue(each.get("value"))]),
-      );
-    case "intValue": {
-      const number = content.integer();
-      return Number.isSafeInteger(Number(number)) ? Number(number) : String(number);
-    }
-    case "doubleValue":
-      return content.number();
-    case "boolValue":
-      return content.boolean();
-    default:
-      return content.text();
-  }
-}
 
 /** A number as Prometheus has it in `le` and `quantile`: never with an exponent. */
 function printNumber(value: number): string {

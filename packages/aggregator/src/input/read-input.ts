@@ -2,6 +2,7 @@ import { DecodeError } from "@quorate/api";
 import { assertNever } from "@quorate/encoding";
 import type { InputCounts } from "./input-counts.ts";
 import { InputError } from "./input-error.ts";
+import { InputBudget } from "./input-limits.ts";
 import { JsonNode, parseJson } from "./json-node.ts";
 import { readM3 } from "./m3.ts";
 import { decodeOtlp } from "./otlp-messages.ts";
@@ -27,11 +28,18 @@ const titles: Readonly<Record<InputFormat, string>> = {
  * the time nor other inputs matter.
  *
  * @param sink - Called only once the whole input has been read.
- * @throws {@link InputError} if the input is damaged. Then nothing of it has been passed on.
+ * @param options - `isConfirmed`: the input was taken before, and no limit applies to it.
+ * @throws {@link InputError} if the input is damaged or past a limit. Then nothing of it has been
+ *   passed on.
  */
-export function readInput(input: Input, sink: SampleSink): InputCounts {
+export function readInput(
+  input: Input,
+  sink: SampleSink,
+  options: { readonly isConfirmed?: boolean } = {},
+): InputCounts {
+  const budget = new InputBudget(titles[input.format], options.isConfirmed !== true);
   // Samples of Prometheus have some 200 bytes with their labels.
-  const taken = new SampleBuffer(input.bytes.length >>> 7);
+  const taken = new SampleBuffer(budget, input.bytes.length >>> 7);
   try {
     read(input, taken);
   } catch (error) {
@@ -46,19 +54,20 @@ export function readInput(input: Input, sink: SampleSink): InputCounts {
 }
 
 function read({ format, bytes, receivedMillis }: Input, taken: SampleBuffer): void {
+  const { budget } = taken;
   switch (format) {
     case "prometheus-1":
       return readRemoteWrite(bytes, taken);
     case "prometheus-2":
       return readRemoteWrite2(bytes, taken);
     case "otlp":
-      return readOtlp(new JsonNode(decodeOtlp(bytes), titles.otlp), receivedMillis, taken);
+      return readOtlp(new JsonNode(decodeOtlp(bytes, budget), titles.otlp), receivedMillis, taken);
     case "otlp-json":
-      return readOtlp(parseJson(bytes, titles[format]), receivedMillis, taken);
+      return readOtlp(parseJson(bytes, titles[format], budget), receivedMillis, taken);
     case "statsd":
       return readStatsd(bytes, receivedMillis, taken);
     case "m3":
-      return readM3(parseJson(bytes, titles.m3), taken);
+      return readM3(parseJson(bytes, titles.m3, budget), taken);
     default:
       return assertNever(format);
   }

@@ -29,7 +29,8 @@ export function readRemoteWrite2(bytes: Uint8Array, taken: SampleBuffer): void {
   const symbols: Uint8Array[] = [];
   while (reader.offset < reader.end) {
     const tag = reader.tag();
-    if (tag === 0x22) symbols.push(reader.view());
+    if (tag === 0x2a) taken.budget.spend("series");
+    if (tag === 0x22) taken.budget.check("symbols", symbols.push(reader.view()));
     else if (tag >>> 3 === 1) {
       const right = 'content-type "application/x-protobuf" without "proto"';
       throw new InputError("remote write 2.0", `it is a request of version 1.0, expected ${right}`);
@@ -68,6 +69,9 @@ class SeriesReader {
   readonly #encoded = new Map<number, SeriesKey>();
   /** The present series: numbers of the symbols of names and values, in turn. */
   readonly #labels: number[] = [];
+  /** Of the symbols of the present series. */
+  #labelBytes = 0;
+  readonly #maxSymbols: number;
 
   constructor(reader: Reader, symbols: readonly Uint8Array[], taken: SampleBuffer) {
     const { buffer, byteOffset, length } = reader.bytes;
@@ -75,6 +79,7 @@ class SeriesReader {
     this.#view = new DataView(buffer, byteOffset, length);
     this.#symbols = symbols;
     this.#taken = taken;
+    this.#maxSymbols = 2 * taken.budget.max("labels in one series");
   }
 
   read(): void {
@@ -82,14 +87,15 @@ class SeriesReader {
     const taken = this.#taken;
     const outerEnd = reader.enter();
     this.#labels.length = 0;
+    this.#labelBytes = 0;
     let type = 0;
     while (reader.offset < reader.end) {
       const tag = reader.tag();
       if (tag === 0x0a) {
         const end = reader.enterPacked();
-        while (reader.offset < reader.end) this.#labels.push(this.#symbol());
+        while (reader.offset < reader.end) this.#readSymbol();
         reader.leave(end);
-      } else if (tag === 0x08) this.#labels.push(this.#symbol());
+      } else if (tag === 0x08) this.#readSymbol();
       else if (tag === 0x12) readSample(reader, this.#view, taken);
       else if (tag === 0x1a) readHistogram(reader, this.#view, taken);
       else if (tag === 0x2a) type = readType(reader);
@@ -101,16 +107,23 @@ class SeriesReader {
     if (this.#labels.length % 2 !== 0) {
       throw new DecodeError("a label has no value, expected two labels_refs for each", reader.end);
     }
+    taken.budget.spend("labels", this.#labels.length / 2);
+    taken.budget.spend("bytes of labels", this.#labelBytes);
     this.#endSeries(kinds[type]);
     reader.leave(outerEnd);
   }
 
-  /** Reads the number of a symbol. */
-  #symbol(): number {
+  /** Reads the number of a symbol of the present series. */
+  #readSymbol(): void {
     const symbol = this.#reader.uint32();
-    if (symbol < this.#symbols.length) return symbol;
-    const problem = `a label refers to symbol ${symbol} of ${this.#symbols.length}`;
-    throw new DecodeError(problem, this.#reader.offset);
+    const bytes = this.#symbols[symbol];
+    if (bytes === undefined) {
+      const problem = `a label refers to symbol ${symbol} of ${this.#symbols.length}`;
+      throw new DecodeError(problem, this.#reader.offset);
+    }
+    this.#labelBytes += bytes.length;
+    const count = this.#labels.push(symbol);
+    if (count > this.#maxSymbols) this.#taken.budget.check("labels in one series", count / 2);
   }
 
   /** Gives the samples read last to the present series. */
@@ -133,6 +146,7 @@ class SeriesReader {
 
   /** Does the same if the labels are not as they should be. */
   #endUnordered(type: SeriesKind | "by name" | undefined): void {
+    this.#taken.budget.spend("labels that are not sorted", this.#labels.length / 2);
     const texts = this.#labels.map((symbol) => this.#text(symbol));
     const labels: Tag[] = [];
     for (let at = 0; at < texts.length; at += 2)
@@ -145,6 +159,7 @@ class SeriesReader {
     const place = nameSymbol * this.#symbols.length + valueSymbol;
     let encoded = this.#encoded.get(place);
     if (encoded === undefined) {
+      this.#taken.budget.check("different labels", this.#encoded.size + 1);
       encoded = encodeLabels([{ name, value }]);
       this.#encoded.set(place, encoded);
     }

@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import { Reader } from "@quorate/api";
+import { emptyBytes, Reader } from "@quorate/api";
 import type { Tag } from "@quorate/rules";
 import { readHistogram } from "./histogram.ts";
 import { InputError } from "./input-error.ts";
@@ -28,9 +28,12 @@ export function readRemoteWrite(bytes: Uint8Array, taken: SampleBuffer): void {
   const reader = new Reader(bytes);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const labels = new LabelScanner(bytes);
+  const maxSeries = taken.budget.max("series");
+  let series = 0;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === 0x0a) {
+      if (++series > maxSeries) taken.budget.check("series", series);
       const outerEnd = reader.enter();
       readSeries(reader, view, labels, taken);
       reader.leave(outerEnd);
@@ -78,8 +81,7 @@ function readLabels(reader: Reader, begin: number, taken: SampleBuffer): void {
   reader.offset = begin;
   const labels: Tag[] = [];
   let isText = true;
-  const text = (): string => {
-    const bytes = reader.view();
+  const text = (bytes: Uint8Array): string => {
     isText &&= isUtf8(bytes);
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
   };
@@ -89,15 +91,18 @@ function readLabels(reader: Reader, begin: number, taken: SampleBuffer): void {
       reader.skip(tag);
       continue;
     }
+    taken.budget.check("labels in one series", labels.length + 1);
+    taken.budget.spend("labels that are not sorted");
     const outerEnd = reader.enter();
-    let [name, value] = ["", ""];
+    let name: Uint8Array = emptyBytes;
+    let value: Uint8Array = emptyBytes;
     while (reader.offset < reader.end) {
       const field = reader.tag();
-      if (field === 0x0a) name = text();
-      else if (field === 0x12) value = text();
+      if (field === 0x0a) name = reader.view();
+      else if (field === 0x12) value = reader.view();
       else reader.skipUnknown(field, field >>> 3 <= 2);
     }
-    labels.push({ name, value });
+    labels.push({ name: text(name), value: text(value) });
     reader.leave(outerEnd);
   }
   if (isText) endSeries(labels, kindOfName(nameOf(labels)), taken);

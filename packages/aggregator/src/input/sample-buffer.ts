@@ -1,6 +1,7 @@
 import type { SeriesKey } from "../labels.ts";
 import type { NativeHistogram } from "../native-histogram.ts";
 import type { InputCounts, Skipped, SkipReason } from "./input-counts.ts";
+import type { InputBudget } from "./input-limits.ts";
 import type { SampleSink, SeriesKind } from "./sample-sink.ts";
 
 /**
@@ -10,6 +11,7 @@ import type { SampleSink, SeriesKind } from "./sample-sink.ts";
 // Hot: every sample passes here.
 export class SampleBuffer {
   exemplars = 0;
+  readonly budget: InputBudget;
   readonly #keys: SeriesKey[] = [];
   readonly #kinds: (SeriesKind | undefined)[] = [];
   /** For each series, the end of its samples in `#numbers`. */
@@ -24,14 +26,16 @@ export class SampleBuffer {
   readonly #skipped = new Map<SkipReason, { count: number; readonly example: string }>();
 
   /** @param expected - Samples to have room for at first. */
-  constructor(expected = 16) {
-    this.#numbers = new Float64Array(2 * Math.max(expected, 1));
+  constructor(budget: InputBudget, expected: number) {
+    this.budget = budget;
+    this.#numbers = new Float64Array(2 * Math.min(Math.max(expected, 1), budget.max("samples")));
   }
 
   sample(timestampMillis: number, value: number): void {
     const at = this.#length;
     if (at === this.#numbers.length) {
-      const larger = new Float64Array(2 * at);
+      this.budget.check("samples", at / 2 + 1);
+      const larger = new Float64Array(2 * Math.min(at, this.budget.max("samples")));
       larger.set(this.#numbers);
       this.#numbers = larger;
     }
@@ -43,6 +47,11 @@ export class SampleBuffer {
   histogram(timestampMillis: number, histogram: NativeHistogram): void {
     this.#histograms.set(this.#length, histogram);
     this.sample(timestampMillis, 0);
+  }
+
+  /** Samples and histograms so far. */
+  get size(): number {
+    return this.#length / 2;
   }
 
   /** Gives the samples since the last call to a series. */
@@ -57,7 +66,8 @@ export class SampleBuffer {
   /** Leaves out the samples since the last series. */
   skipSeries(reason: SkipReason, example: string): void {
     const count = (this.#length - this.#begin) / 2;
-    for (const at of this.#histograms.keys()) if (at >= this.#begin) this.#histograms.delete(at);
+    if (this.#histograms.size > 0)
+      for (let at = this.#begin; at < this.#length; at += 2) this.#histograms.delete(at);
     this.#length = this.#begin;
     if (count > 0) this.skip(reason, example, count);
   }

@@ -14,6 +14,13 @@ export function endSeries(
   else taken.skipSeries("invalid-labels", found.problem);
 }
 
+/** The bytes of labels in UTF-8. */
+export function sizeOf(labels: readonly Tag[]): number {
+  let size = 0;
+  for (const { name, value } of labels) size += Buffer.byteLength(name) + Buffer.byteLength(value);
+  return size;
+}
+
 /** Name of the metric; empty if there is none. */
 export function nameOf(labels: readonly Tag[]): string {
   return labels.find(({ name }) => name === "__name__")?.value ?? "";
@@ -21,7 +28,7 @@ export function nameOf(labels: readonly Tag[]): string {
 
 /** What is wrong with a series that has other bytes than UTF-8 in its labels. */
 export function notText(labels: readonly Tag[]): string {
-  return `Series "${nameOf(labels)}" has labels that are not UTF-8`;
+  return `Series "${shorten(nameOf(labels))}" has labels that are not UTF-8`;
 }
 
 /** Key of the series with these labels, or what is wrong with them. */
@@ -35,7 +42,7 @@ function seriesKey(
   let hasName = false;
   for (const { name } of sorted) {
     if (name === "") return { problem: `${print(sorted)} has a label without a name` };
-    if (name === before) return { problem: `${print(sorted)} has label "${name}" twice` };
+    if (name === before) return { problem: `${print(sorted)} has label "${shorten(name)}" twice` };
     if (name === "__name__") hasName = true;
     before = name;
   }
@@ -59,6 +66,14 @@ function placeOf(unit: number): number {
 }
 
 function print(labels: readonly Tag[]): string {
-  const text = labels.map(({ name, value }) => `${name}=${JSON.stringify(value)}`).join(",");
-  return `Series {${text.length > 200 ? `${text.slice(0, 200)}…` : text}}`;
+  let text = "";
+  for (const { name, value } of labels) {
+    if (text.length > 200) break;
+    text += `${text === "" ? "" : ","}${shorten(name)}=${JSON.stringify(shorten(value))}`;
+  }
+  return `Series {${shorten(text)}}`;
+}
+
+function shorten(text: string): string {
+  return text.length > 200 ? `${text.slice(0, 200)}…` : text;
 }

@@ -3,6 +3,7 @@ import { endSeries } from "./series-key.ts";
 import type { SampleBuffer } from "./sample-buffer.ts";
 import type { SeriesKind } from "./sample-sink.ts";
 import type { SkipReason } from "./input-counts.ts";
+import { inputLimits } from "./input-limits.ts";
 import { validLabels, validMetricName } from "./valid-names.ts";
 
 /**
@@ -37,7 +38,7 @@ const kinds: Readonly<Record<string, SeriesKind>> = {
 /** A sampled timer counts as often as it was measured, up to this. */
 const repeatsMax = 1_000;
 
-const numberPattern = /^[-+]?(\d+\.?\d*|\.\d+)(e[-+]?\d+)?$/i;
+const numberPattern = /^[-+]?(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?$/i;
 
 function readLine(line: string, receivedMillis: number, taken: SampleBuffer): void {
   const skip = (reason: SkipReason, problem: string): void => {
@@ -69,6 +70,18 @@ function readLine(line: string, receivedMillis: number, taken: SampleBuffer): vo
   const repeats = kind === "timer" ? Math.round(1 / share) : 1;
   if (repeats > repeatsMax) {
     return skip("invalid-line", `has the rate "${rate}", expected at least ${1 / repeatsMax}`);
+  }
+  // One line must not take the room of all others in its batch. The batch is taken, so this must
+  // hold when it is read again, too.
+  const room = Math.min(
+    inputLimits["samples in one StatsD line"],
+    inputLimits.samples - taken.size,
+  );
+  if (values.length * repeats > room) {
+    return skip(
+      "invalid-line",
+      `stands for ${values.length * repeats} samples, expected up to ${room}`,
+    );
   }
   const time = option("T");
   if (time !== undefined && !/^\d{1,12}$/.test(time)) {

@@ -64,8 +64,9 @@ export function judgeParts(
   if (!isRead || typeof written !== "string" || isInFuture(text)) return undefined;
   const refused = new Map<RefusalCause, number>();
   let left = samples - Number(written) - Number(histograms);
-  // One line for each sample.
-  for (const line of text.split("\n")) {
+  if (!Number.isInteger(left) || left > samples) return undefined;
+  // One line for each sample, and a few for the receiver's own words.
+  for (const line of text.split("\n", samples + 100)) {
     const cause = causeIn(line);
     if (cause === undefined || left <= 0) continue;
     refused.set(cause, (refused.get(cause) ?? 0) + 1);

@@ -1,4 +1,4 @@
-import { placementProblems, settingProblems } from "./check-placement.ts";
+import { placementProblems, settingProblems, weightProblems } from "./check-placement.ts";
 import { InstanceNotPlacedError, InvalidPlacementError } from "./errors.ts";
 import { groupInstances } from "./group-instances.ts";
 import { layoutAt, switchTo, type Layout } from "./layout.ts";
@@ -123,6 +123,7 @@ export function replaceInstances(
     const candidate = candidates[at];
     if (candidate === undefined) continue;
     const { weight = instances.find((each) => each.id === id)?.weight ?? 1 } = candidate;
+    problems.push(...weightProblems(candidate.id, weight));
     const known = instances.findIndex((each) => each.id === candidate.id);
     if (known >= 0 && instances[known]?.shardSet !== shardSet) {
       problems.push(`"${candidate.id}" is in shard set ${instances[known]?.shardSet}`);
@@ -168,6 +169,7 @@ function addTo(draft: Draft, added: readonly NewInstance[], doing: string): Plac
   for (const [at, { weight = 1, ...rest }] of added.entries()) {
     if (added.findIndex(({ id }) => id === rest.id) < at)
       problems.push(`"${rest.id}" is named twice`);
+    problems.push(...weightProblems(rest.id, weight));
     const known = instances.find(({ id }) => id === rest.id);
     if (known === undefined) fresh.push({ ...rest, weight });
     else if (members.get(known.shardSet)?.includes(rest.id) === true) {

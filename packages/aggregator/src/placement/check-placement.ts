@@ -1,3 +1,4 @@
+import { redactUrl } from "@quorate/platform";
 import { formatRanges } from "./id-ranges.ts";
 import { isOwnedAt, type Instance, type Placement } from "./placement.ts";
 
@@ -19,7 +20,11 @@ export function placementProblems(placement: Placement): readonly string[] {
       instants.add(cutoverMillis).add(cutoffMillis);
     }
   }
-  return [...new Set([...instants].flatMap((atMillis) => problemsAt(placement, atMillis)))];
+  for (const atMillis of instants) {
+    const found = problemsAt(placement, atMillis);
+    if (found.length > 0) return found;
+  }
+  return [];
 }
 
 /** What is wrong with the numbers that a placement is created with. */
@@ -29,6 +34,11 @@ export function settingProblems({ shardCount, replicas, windowMillis }: Settings
     ...countProblem("number of replicas", replicas, maxReplicas),
     ...countProblem("largest window in milliseconds", windowMillis, Number.MAX_SAFE_INTEGER),
   ];
+}
+
+/** What is wrong with the weight of an instance. */
+export function weightProblems(id: string, weight: number): string[] {
+  return countProblem(`weight of "${id.slice(0, 200)}"`, weight, maxWeight);
 }
 
 function countProblem(what: string, value: number, max: number): string[] {
@@ -41,16 +51,19 @@ function instanceProblems({ instances, shardCount, lastShardSet }: Placement): s
   const problems = instances.length === 0 ? ["there are no instances"] : [];
   const seen = new Set<string>();
   for (const { id, url, isolationGroup, weight, shardSet, shards } of instances) {
-    const say = (problem: string): number => problems.push(`instance "${id}" ${problem}`);
+    const name = id.slice(0, 200);
+    const say = (problem: string): number => problems.push(`instance "${name}" ${problem}`);
     if (!/^[^\s/]{1,200}$/.test(id)) say("has an id with spaces or slashes, or none");
     if (seen.has(id)) say("is there twice");
     seen.add(id);
     if (!URL.canParse(url) || !/^https?:/.test(url)) {
-      say(`has the URL "${url}", expected one such as http://10.0.0.7:7203`);
+      say(
+        `has the URL "${redactUrl(url).slice(0, 200)}", expected one such as http://10.0.0.7:7203`,
+      );
     }
     if (isolationGroup === "") say("has no isolation group");
-    problems.push(...countProblem(`weight of "${id}"`, weight, maxWeight));
-    problems.push(...countProblem(`shard set of "${id}"`, shardSet, lastShardSet));
+    problems.push(...weightProblems(id, weight));
+    problems.push(...countProblem(`shard set of "${name}"`, shardSet, lastShardSet));
     if (shards.length === 0) say("has no shards");
     for (const { id: shard, cutoverMillis: begin, cutoffMillis: end } of shards) {
       if (!Number.isInteger(shard) || shard < 0 || shard >= shardCount) {
@@ -96,17 +109,20 @@ function problemsAt({ instances, shardCount, replicas }: Placement, atMillis: nu
 }
 
 function replicaProblems(shardSet: number, members: readonly Instance[]): string[] {
-  return members.flatMap((one, at) =>
-    members.slice(at + 1).flatMap((other) => {
-      const pair = `"${one.id}" and "${other.id}" are replicas in shard set ${shardSet}`;
-      return [
-        ...(one.isolationGroup === other.isolationGroup
-          ? [`${pair}, but both are in isolation group "${one.isolationGroup}"`]
-          : []),
-        ...(one.weight === other.weight
-          ? []
-          : [`${pair}, but have the weights ${one.weight} and ${other.weight}`]),
-      ];
-    }),
-  );
+  const problems: string[] = [];
+  const groups = new Map<string, Instance>();
+  const say = (one: Instance, other: Instance, problem: string): number =>
+    problems.push(
+      `"${one.id}" and "${other.id}" are replicas in shard set ${shardSet}, but ${problem}`,
+    );
+  for (const member of members) {
+    const { isolationGroup: group, weight } = member;
+    const [first = member] = members;
+    const neighbour = groups.get(group);
+    if (neighbour === undefined) groups.set(group, member);
+    else say(neighbour, member, `both are in isolation group "${group}"`);
+    if (first.weight !== weight)
+      say(first, member, `have the weights ${first.weight} and ${weight}`);
+  }
+  return problems;
 }

@@ -12,7 +12,11 @@ export class InvalidPlacementError extends PlacementError {
 
   /** @param doing - Such as `add instances`. */
   constructor(doing: string, problems: readonly string[]) {
-    super(`Cannot ${doing}: ${problems.join("; ")}`);
+    const more = problems.length > shownMax ? `; and ${problems.length - shownMax} more` : "";
+    const shown = problems
+      .slice(0, shownMax)
+      .map((each) => (each.length > 900 ? `${each.slice(0, 900)}…` : each));
+    super(`Cannot ${doing}: ${shown.join("; ")}${more}`);
     this.problems = problems;
   }
 }
@@ -99,3 +103,6 @@ export class UnreadablePlacementError extends PlacementError {
     this.key = key;
   }
 }
+
+/** Problems that a message lists. */
+const shownMax = 20;

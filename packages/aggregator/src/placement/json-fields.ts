@@ -36,6 +36,11 @@ export class JsonFields {
     return isNumber ? Number(value) : Number.NaN;
   }
 
+  /** The number of elements of a list, or of values of an object. */
+  count(name: string): number {
+    return this.#values(name).length;
+  }
+
   /** The objects of a list, or those that are the values of an object. */
   objects(name: string): readonly JsonFields[] {
     return this.#values(name).map((each) => new JsonFields(each));
@@ -43,7 +48,9 @@ export class JsonFields {
 
   /** The texts of a list. */
   texts(name: string): readonly string[] {
-    return this.#values(name).map(String);
+    return this.#values(name).map((each) =>
+      typeof each === "object" ? JSON.stringify(each) : String(each),
+    );
   }
 
   #values(name: string): readonly unknown[] {

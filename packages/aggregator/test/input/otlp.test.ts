@@ -1,7 +1,5 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { fuzz, fuzzBytes } from "../../../../test/support/fuzz.ts";
-import { fc } from "../../../../test/support/property.ts";
 import { InputError } from "../../src/input/input-error.ts";
 import { otlpMetricName } from "../../src/input/otlp-names.ts";
 import { encode } from "./messages.ts";
@@ -214,24 +212,6 @@ describe("readInput of OTLP", () => {
           return true;
         },
       );
-      assert.deepEqual(series, []);
-    }
-  });
-
-  const sound = Object.values(cases).map(([given]) => encode("ExportMetricsServiceRequest", given));
-  const inputs = fc.tuple(fc.constantFrom(...sound), fc.nat(1_000), fuzzBytes(10));
-  fuzz("a damaged request of OTLP is refused or read", { inputs, runs: 2_000 }, (drawn) => {
-    const [bytes, place, damage] = drawn;
-    const damaged = Uint8Array.from(bytes);
-    damaged.set(
-      damage.subarray(0, damaged.length),
-      place % (damaged.length - Math.min(damage.length, damaged.length) + 1),
-    );
-    const series: string[] = [];
-    try {
-      read("otlp", damaged, series);
-    } catch (error) {
-      assert.ok(error instanceof InputError, String(error));
       assert.deepEqual(series, []);
     }
   });

@@ -1,4 +1,5 @@
 /** Placements and instances as M3's coordinator has them in JSON. */
+import { HttpError } from "@quorate/http";
 import type { JsonFields } from "../json-fields.ts";
 import type { Instance, NewInstance, Placement, Shard, ShardState } from "../placement.ts";
 
@@ -7,6 +8,20 @@ const states: Readonly<Record<ShardState, string>> = {
   available: "AVAILABLE",
   leaving: "LEAVING",
 };
+
+/** Of one list in a request. */
+const maxInstances = 1_024;
+/** The owners of all shards are checked for each of them. */
+const maxInstants = 100;
+
+/** @returns The fields. @throws {@link HttpError} 413 if one of their lists names too many instances. */
+export function withinLimits(fields: JsonFields): JsonFields {
+  for (const name of ["instances", "candidates", "instanceIds", "leavingInstanceIDs"]) {
+    if (fields.count(name) <= maxInstances) continue;
+    throw new HttpError(413, `The list "${name}" has more than ${maxInstances} instances`);
+  }
+  return fields;
+}
 
 /** @param zone - M3's name for where instances are; they are all in one. */
 export function toM3Placement(placement: Placement, zone: string): object {
@@ -47,7 +62,7 @@ function toM3Instance(instance: Instance, zone: string): object {
 
 /** Reads an instance to be added. M3 writes endpoints without a scheme, too. */
 export function readM3Instance(fields: JsonFields): NewInstance {
-  const endpoint = fields.text("endpoint") || `${fields.text("hostname")}:${fields.get("port")}`;
+  const endpoint = fields.text("endpoint") || `${fields.text("hostname")}:${fields.number("port")}`;
   return {
     id: fields.text("id"),
     url: endpoint.includes("://") ? endpoint : `http://${endpoint}`,
@@ -58,12 +73,23 @@ export function readM3Instance(fields: JsonFields): NewInstance {
 
 /** Reads a whole placement, which may be invalid. M3 has no largest window in it. */
 export function readM3Placement(fields: JsonFields, windowMillis: number): Placement {
-  const instances = fields.objects("instances").map((each): Instance => {
-    const { weight = 1, ...instance } = readM3Instance(each);
-    const shards = each.objects("shards").map(readM3Shard);
-    shards.sort((one, other) => one.id - other.id || one.cutoverMillis - other.cutoverMillis);
-    return { ...instance, weight, shardSet: each.number("shardSetId"), shards };
-  });
+  const instances = withinLimits(fields)
+    .objects("instances")
+    .map((each): Instance => {
+      const { weight = 1, ...instance } = readM3Instance(each);
+      const shards = each.objects("shards").map(readM3Shard);
+      shards.sort((one, other) => one.id - other.id || one.cutoverMillis - other.cutoverMillis);
+      return { ...instance, weight, shardSet: each.number("shardSetId"), shards };
+    });
+  const instants = instances.flatMap(({ shards }) =>
+    shards.flatMap(({ cutoverMillis, cutoffMillis = 0 }) => [cutoverMillis, cutoffMillis]),
+  );
+  if (new Set(instants).size > maxInstants) {
+    throw new HttpError(
+      413,
+      `The shards have more than ${maxInstants} different cutover and cutoff times`,
+    );
+  }
   return {
     shardCount: fields.number("numShards"),
     replicas: fields.number("replicaFactor"),

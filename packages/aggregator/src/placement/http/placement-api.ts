@@ -27,7 +27,7 @@ import {
 import { JsonFields } from "../json-fields.ts";
 import { settle } from "../placement.ts";
 import type { PlacementStore, StoredPlacement } from "../placement-store.ts";
-import { readM3Instance, readM3Placement, toM3Placement } from "./m3-form.ts";
+import { readM3Instance, readM3Placement, toM3Placement, withinLimits } from "./m3-form.ts";
 
 /** Options of {@link placementApi}. */
 export interface PlacementApiOptions {
@@ -183,8 +183,8 @@ export function placementRoutes(
   };
 }
 
-/** A body of the largest size, all shards as M3 writes them, has some 400,000 values. */
-const jsonLimits = { maxDepth: 64, maxValues: 500_000 };
+/** 8 MiB of shards as M3 writes them have some 400,000 values. */
+const jsonLimits = { maxDepth: 64, maxValues: 500_000, maxMembers: 10_000 };
 
 function toApiCall(
   store: PlacementStore,
@@ -203,7 +203,8 @@ function toApiCall(
     id: parameters["id"] ?? "",
     zone: String(headers["cluster-zone-name"] ?? "embedded"),
     isDryRun: headers["dry-run"] === "true",
-    body: async () => new JsonFields(await readJson(request, { ...jsonLimits, maxBytes })),
+    body: async () =>
+      withinLimits(new JsonFields(await readJson(request, { ...jsonLimits, maxBytes }))),
   };
 }
 

@@ -1,0 +1,55 @@
+import { IncomingMessage, ServerResponse } from "node:http";
+import { Socket } from "node:net";
+
+import { placementApi, PlacementStore } from "@quorate/aggregator/placement";
+
+import { SimulatedStore } from "../../../rule-store/test/simulated-store.ts";
+
+interface Answer {
+  readonly status: number;
+  /** Whatever parts of it there are. */
+  readonly body: {
+    readonly status?: string;
+    readonly error?: string;
+    readonly version?: number;
+    readonly dryRun?: boolean;
+    readonly deleted?: boolean;
+    readonly placement?: { readonly instances: Readonly<Record<string, object>> };
+  };
+}
+
+/** An API on an empty store, and a way to ask it without a connection. */
+export function start(maxBodyBytes = 100_000) {
+  const world = new SimulatedStore();
+  const handle = placementApi(new PlacementStore(world.connect()), { maxBodyBytes });
+  return async (
+    line: string,
+    body?: unknown,
+    headers: Readonly<Record<string, string>> = {},
+  ): Promise<Answer> => {
+    const request = new IncomingMessage(new Socket());
+    const [method = "", path = ""] = line.split(" ");
+    const isWhole = path.startsWith("/api") || path.startsWith("http:");
+    const url = isWhole ? path : `/api/v1/services/m3aggregator/placement${path}`;
+    Object.assign(request, { method, url, headers });
+    if (body !== undefined) request.push(typeof body === "string" ? body : JSON.stringify(body));
+    request.push(null);
+    const response = new ServerResponse(request);
+    const answered = new Promise<Answer>((resolve) => {
+      response.end = (text: unknown) => {
+        resolve({ status: response.statusCode, body: JSON.parse(String(text)) });
+        return response;
+      };
+    });
+    handle(request, response);
+    return await world.settle(answered);
+  };
+}
+
+/** As M3's documentation has them. */
+export function instances(...names: readonly string[]): readonly object[] {
+  return names.map((name) => ({
+    ...{ id: name, isolation_group: name, zone: "embedded", weight: 100 },
+    ...{ endpoint: `${name}:6000`, hostname: name, port: 6000 },
+  }));
+}

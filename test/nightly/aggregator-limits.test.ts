@@ -1,0 +1,59 @@
+/** An aggregator with a heap of 512 MiB survives the hardest inputs, and refuses within a second. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { gzipSync } from "node:zlib";
+import { shapes } from "../../packages/aggregator/test/input/shapes.ts";
+import { ChildProgram } from "../support/child-program.ts";
+import { ClusterProcesses } from "../support/cluster-processes.ts";
+
+const main = fileURLToPath(new URL("../../node_modules/.bin/quorate-aggregator", import.meta.url));
+const protobuf = "application/x-protobuf";
+const formats = [
+  ["prometheus-1", "/api/v1/write", protobuf],
+  ["prometheus-2", "/api/v1/write", `${protobuf};proto=io.prometheus.write.v2.Request`],
+  ["otlp", "/v1/metrics", protobuf],
+  ["otlp-json", "/v1/metrics", "application/json"],
+  ["m3", "/api/v1/json/write", "application/json"],
+] as const;
+
+/** Just within the limits on series and on messages, and nearly the most that is unpacked. */
+const sizes = [490_000, 2_900_000, 3_990_000, 60_000_000];
+
+for (const [format, path, type] of formats) {
+  test(`${format}: each shape is taken or refused while another sender is served`, async (context) => {
+    await using store = await ClusterProcesses.start(1);
+    await using aggregator = new ChildProgram(process.execPath, [
+      ...["--max-old-space-size=512", main, `--endpoints=${store.endpoints.join()}`],
+      ...[
+        "--listen-url=http://127.0.0.1:0",
+        "--remote-write-url=none",
+        `--data-dir=${store.directory}/a`,
+      ],
+    ]);
+    const [, url] = /"url":"([^"]+)"/.exec(await aggregator.errorOutput(/"serving".*\n/)) ?? [];
+    const post = async (to: string, body: Uint8Array | string, headers = {}) => {
+      const began = performance.now();
+      const response = await fetch(url + to, { method: "POST", body, headers });
+      const text = await response.text();
+      return { status: response.status, text, millis: Math.round(performance.now() - began) };
+    };
+    const slow: string[] = [];
+    for (const [shape, make] of Object.entries(shapes[format])) {
+      for (const size of sizes) {
+        const body = gzipSync(make(size), { level: 1 });
+        const sample = { tags: { __name__: "up" }, timestamp: Date.now() / 1_000, value: 1 };
+        const [{ status, text, millis }, other] = await Promise.all([
+          post(path, body, { "content-type": type, "content-encoding": "gzip" }),
+          post("/api/v1/json/write", JSON.stringify(sample)),
+        ]);
+        const what = `${shape}, ${size} bytes: ${status} after ${millis} ms`;
+        context.diagnostic(what);
+        assert.ok([200, 204, 400, 413].includes(status), `${what}: ${text}`);
+        assert.equal(other.status, 200, `${what}: ${other.text}`);
+        if (status === 413 && Math.max(millis, other.millis) > 1_000) slow.push(what);
+      }
+    }
+    assert.deepEqual(slow, []);
+  });
+}
