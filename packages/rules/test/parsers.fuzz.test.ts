@@ -29,7 +29,7 @@ import {
 import { damage, fuzz, fuzzDamage } from "../../../test/support/fuzz.ts";
 import { growsLinearly } from "../../../test/support/growth.ts";
 import { fc } from "../../../test/support/property.ts";
-import { readTrees } from "../src/document/tree.ts";
+import { readTrees } from "../src/document/read-trees.ts";
 
 const isRefusal = (error: unknown): boolean =>
   [RuleDocumentError, StoredFormError, FilterError, MetricError].some(

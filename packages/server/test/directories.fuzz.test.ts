@@ -80,8 +80,8 @@ test("a plain listing has all entries around large subdirectories", async () => 
     entries,
   );
   assert.deepEqual(
-    recursive.map(({ nodes: _, ...node }) => node),
-    plain,
+    recursive.map((node) => ({ ...node, nodes: [] })),
+    plain.map((node) => ({ ...node, nodes: [] })),
   );
   assert.deepEqual(
     recursive.flatMap(({ nodes }) => nodes?.length ?? []),

@@ -6,6 +6,7 @@
  * ranges between these subdirectories at one revision, so changes during the first pass do no harm.
  */
 import { services, toWireErrorCode, type KeyValue } from "@quorate/api";
+import { checkHeap, heapPerKey } from "../json/response-limit.ts";
 import { DirectoryError } from "./directory-error.ts";
 import { rangeBelow, type KeyRange } from "./node.ts";
 import type { StoreCalls } from "./store-calls.ts";
@@ -70,11 +71,15 @@ async function readAtOneRevision(
   ranges: readonly KeyRange[],
 ): Promise<Children> {
   const parts: KeyValue[][] = [];
-  let revision = 0;
+  let [revision, count, sizeBytes] = [0, 0, 0];
   for (const each of ranges) {
     const { kvs, header } = await calls.call(range, { ...each, revision });
     revision ||= header?.revision ?? 0;
     parts.push(kvs);
+    count += kvs.length;
+    for (const { key, value } of kvs) sizeBytes += key.length + value.length;
+    const refusal = checkHeap(sizeBytes, count * heapPerKey.directories);
+    if (refusal !== undefined) throw DirectoryError.of(refusal);
   }
   return { kvs: parts.flat(), revision };
 }

@@ -9,7 +9,7 @@ import {
 } from "@quorate/api";
 import type { HttpCaller } from "../json/http-caller.ts";
 import type { RpcClient } from "../json/json-call.ts";
-import { checkResponseSize } from "../json/response-limit.ts";
+import { checkResponse, heapPerKey } from "../json/response-limit.ts";
 import { DirectoryError } from "./directory-error.ts";
 
 interface Headed {
@@ -82,7 +82,7 @@ export class StoreCalls {
     return await new Promise((resolve, reject) => {
       const requests = this.#client.open(method.path, this.#caller, {
         receive: (message) => {
-          const refusal = checkResponseSize(message.length);
+          const refusal = checkResponse(method.responseType, message, heapPerKey.directories);
           if (refusal !== undefined) {
             reject(DirectoryError.of(refusal));
             return true;

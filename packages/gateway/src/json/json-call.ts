@@ -6,7 +6,7 @@ import type { HttpCaller } from "./http-caller.ts";
 import { jsonRoutes, type RoutedMethod } from "./json-routes.ts";
 import { JsonSplitter } from "./json-splitter.ts";
 import { JsonError, parseJson } from "./parse-json.ts";
-import { checkResponseSize } from "./response-limit.ts";
+import { checkResponse, heapPerKey } from "./response-limit.ts";
 
 /** After this many requests of one stream, other clients get their turn. */
 const requestsPerTurn = 1_000;
@@ -239,7 +239,7 @@ export class JsonCall {
   }
 
   #receive(message: Uint8Array): boolean {
-    const refusal = checkResponseSize(message.length);
+    const refusal = checkResponse(this.#method.responseType, message, heapPerKey.json);
     if (refusal !== undefined) this.#abort(refusal);
     if (this.#isEnded) return true;
     const json = decodeJson(this.#method.responseType, message);

@@ -1,16 +1,49 @@
+/**
+ * gRPC sends stored bytes as they are, but the HTTP APIs turn a response into objects and then into
+ * text, all on the heap. One that would take more than half of the heap is refused.
+ */
 import { getHeapStatistics } from "node:v8";
-import type { WireError } from "@quorate/api";
+import { messageFields, Reader, type WireError } from "@quorate/api";
 
-/** As objects and then as text, a response of tiny keys takes about twelve times its bytes. */
-const heapPerByte = 16;
+/** Bytes of heap that each key of a response takes on its way, apart from its content. */
+export const heapPerKey = { json: 400, directories: 1_200 } as const;
+/** Base64, the JSON text, and a copy of it. */
+const heapPerByte = 4;
 /** Fits into any heap in which a member runs. */
-const smallBytes = 2 ** 20;
+const smallBytes = 2 ** 18;
 
-/** The error for a response that would exhaust the heap on its way to JSON; else undefined. */
-export function checkResponseSize(sizeBytes: number): WireError | undefined {
-  if (sizeBytes <= smallBytes) return undefined;
-  const maxBytes = Math.floor(getHeapStatistics().heap_size_limit / heapPerByte);
-  if (sizeBytes <= maxBytes) return undefined;
-  const limit = `${sizeBytes} vs. ${maxBytes} bytes`;
-  return { code: 8, message: `the response is too large for JSON (${limit}): read fewer keys` };
+/** The error for an encoded response that is too large; else undefined. */
+export function checkResponse(
+  typeName: string,
+  message: Uint8Array,
+  perKey: number,
+): WireError | undefined {
+  if (message.length <= smallBytes) return undefined;
+  return checkHeap(message.length, countMessages(typeName, new Reader(message)) * perKey);
+}
+
+/** The same for content of a known size, and the heap that its objects take. */
+export function checkHeap(contentBytes: number, objectBytes: number): WireError | undefined {
+  const needed = Math.ceil((heapPerByte * contentBytes + objectBytes) / 2 ** 20);
+  const allowed = Math.floor(getHeapStatistics().heap_size_limit / 2 / 2 ** 20);
+  if (needed <= allowed) return undefined;
+  const limit = `it needs ${needed} MiB of memory, and may have ${allowed}`;
+  return { code: 8, message: `the response is too large for JSON: ${limit}; read fewer keys` };
+}
+
+function countMessages(typeName: string, reader: Reader): number {
+  const fields = messageFields[typeName] ?? [];
+  let count = 1;
+  while (reader.offset < reader.end) {
+    const tag = reader.tag();
+    const { type, cardinality } = fields.find(({ number }) => number === tag >>> 3) ?? {};
+    if (typeof type === "object" && "message" in type && cardinality !== "map") {
+      const outerEnd = reader.enter();
+      count += countMessages(type.message, reader);
+      reader.leave(outerEnd);
+    } else {
+      reader.skip(tag);
+    }
+  }
+  return count;
 }

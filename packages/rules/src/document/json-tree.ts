@@ -1,6 +1,5 @@
 import { checkDepth, checkValues, SyntaxFailure } from "./limits.ts";
-import { type TreeOffsets } from "./tree-offsets.ts";
-import { type Tree } from "./tree.ts";
+import { type Tree, type TreeOffsets } from "./tree.ts";
 
 /**
  * Reads JSON to the same tree as the YAML parser would, in a fraction of its time: the bodies of the

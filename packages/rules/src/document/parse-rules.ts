@@ -5,7 +5,8 @@ import { documentLimits } from "./limits.ts";
 import { ObjectReader, type Report } from "./object-reader.ts";
 import { readMappingRule, readRollupRule } from "./read-rules.ts";
 import { type SyntaxProblem } from "./parse-yaml.ts";
-import { readTrees, type Tree, type TreeDocument } from "./tree.ts";
+import { readTrees, type TreeDocument } from "./read-trees.ts";
+import { type Tree } from "./tree.ts";
 
 /** A text that does not hold rules, with all that is wrong. */
 export class RuleDocumentError extends Error {
