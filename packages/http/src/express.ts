@@ -26,7 +26,10 @@ export function createApp(table: RouteTable, options: RouterOptions): Express {
     throw new HttpError(404, notFound);
   });
   app.use(((error, request, response, _next) => {
-    fail(table, { request, response, path: request.path }, error, logger);
+    // Express throws it for a parameter that it cannot decode.
+    const told: unknown =
+      error instanceof URIError ? new HttpError(400, "The path is not URL-encoded") : error;
+    fail(table, { request, response, path: request.path }, told, logger);
   }) satisfies express.ErrorRequestHandler);
   return app;
 }
