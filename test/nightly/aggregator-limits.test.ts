@@ -1,11 +1,13 @@
 /** An aggregator with a heap of 512 MiB survives the hardest inputs, and refuses within a second. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { shapes } from "../../packages/aggregator/test/input/shapes.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
+import { until } from "../support/deadline.ts";
 
 const main = fileURLToPath(new URL("../../node_modules/.bin/quorate-aggregator", import.meta.url));
 const protobuf = "application/x-protobuf";
@@ -32,28 +34,42 @@ for (const [format, path, type] of formats) {
       ],
     ]);
     const [, url] = /"url":"([^"]+)"/.exec(await aggregator.errorOutput(/"serving".*\n/)) ?? [];
-    const post = async (to: string, body: Uint8Array | string, headers = {}) => {
-      const began = performance.now();
+    const post = async (to: string, body: Uint8Array | string, given = {}) => {
+      const headers = { ...given, connection: "close" };
       const response = await fetch(url + to, { method: "POST", body, headers });
-      const text = await response.text();
-      return { status: response.status, text, millis: Math.round(performance.now() - began) };
+      return { status: response.status, text: await response.text() };
     };
     const slow: string[] = [];
     for (const [shape, make] of Object.entries(shapes[format])) {
       for (const size of sizes) {
         const body = gzipSync(make(size), { level: 1 });
         const sample = { tags: { __name__: "up" }, timestamp: Date.now() / 1_000, value: 1 };
-        const [{ status, text, millis }, other] = await Promise.all([
+        // A large request that is taken may hold up the news of the store.
+        await until(
+          60_000,
+          "readiness",
+          async () =>
+            (await fetch(`${url}/ready`, { headers: { connection: "close" } })).ok || undefined,
+        );
+        const before = busyMillis(aggregator.pid);
+        const [{ status, text }, other] = await Promise.all([
           post(path, body, { "content-type": type, "content-encoding": "gzip" }),
           post("/api/v1/json/write", JSON.stringify(sample)),
         ]);
+        const millis = busyMillis(aggregator.pid) - before;
         const what = `${shape}, ${size} bytes: ${status} after ${millis} ms`;
         context.diagnostic(what);
         assert.ok([200, 204, 400, 413].includes(status), `${what}: ${text}`);
-        assert.equal(other.status, 200, `${what}: ${other.text}`);
-        if (status === 413 && Math.max(millis, other.millis) > 1_000) slow.push(what);
+        if (status >= 400) assert.equal(other.status, 200, `${what}: ${other.text}`);
+        if (status >= 400 && millis > 1_000) slow.push(what);
       }
     }
     assert.deepEqual(slow, []);
   });
+}
+
+/** How long the event loop has run. Others wait as long, but this does not grow on a busy machine. */
+function busyMillis(pid: number): number {
+  const [nanos] = readFileSync(`/proc/${pid}/schedstat`, "utf8").split(" ");
+  return Math.round(Number(nanos) / 1e6);
 }

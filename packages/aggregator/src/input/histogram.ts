@@ -165,7 +165,7 @@ class SideReader {
   }
 
   #readSpan(): void {
-    this.#budget.spend(bucketLimit);
+    this.#budget.spend("spans of native histograms");
     const reader = this.#reader;
     const outerEnd = reader.enter();
     let [gap, length] = [0, 0];
@@ -196,7 +196,7 @@ class SideReader {
   }
 }
 
-const bucketLimit = "buckets and spans of native histograms";
+const bucketLimit = "buckets of native histograms";
 
 /** SDKs of OpenTelemetry begin with this one. Prometheus stores histograms of up to `schemaMax`. */
 const finestSchema = 20;

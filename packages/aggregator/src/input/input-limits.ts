@@ -12,10 +12,11 @@ export const inputLimits = {
   samples: 2_000_000,
   "samples in one StatsD line": 100_000,
   "native histograms": 100_000,
-  "buckets and spans of native histograms": 4_000_000,
+  "buckets of native histograms": 4_000_000,
+  "spans of native histograms": 1_000_000,
   symbols: 1_000_000,
   "protobuf messages and numbers": 2_000_000,
-  "OTLP metrics": 250_000,
+  "OTLP resources, scopes and metrics": 250_000,
   "bytes in the name and unit of a metric": 65_536,
   "JSON values": 2_000_000,
   "members in one JSON object": 10_000,
@@ -25,7 +26,7 @@ export const inputLimits = {
   /** Of all series together, as are the next three. */
   labels: 4_000_000,
   "different labels": 500_000,
-  "labels that are not sorted": 250_000,
+  "labels that are not sorted": 150_000,
   "bytes of labels": 67_108_864,
 } as const;
 

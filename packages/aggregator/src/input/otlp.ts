@@ -29,12 +29,14 @@ import { validLabels } from "./valid-names.ts";
  */
 export function readOtlp(request: JsonNode, receivedMillis: number, taken: SampleBuffer): void {
   const metrics: (readonly [metric: JsonNode, resource: readonly Tag[]])[] = [];
-  for (const resourceMetrics of request.get("resourceMetrics").list()) {
+  const listOf = (node: JsonNode): readonly JsonNode[] => {
+    taken.budget.spend("OTLP resources, scopes and metrics", node.length);
+    return node.list();
+  };
+  for (const resourceMetrics of listOf(request.get("resourceMetrics"))) {
     const resource = resourceLabels(resourceMetrics.get("resource"), taken.budget);
-    for (const scope of resourceMetrics.get("scopeMetrics").list()) {
-      taken.budget.spend("OTLP metrics", scope.get("metrics").length);
-      for (const metric of scope.get("metrics").list()) metrics.push([metric, resource]);
-    }
+    for (const scope of listOf(resourceMetrics.get("scopeMetrics")))
+      for (const metric of listOf(scope.get("metrics"))) metrics.push([metric, resource]);
   }
   // Making series takes far longer than counting them.
   for (const [metric, resource] of metrics) measure(metric, resource, taken.budget);

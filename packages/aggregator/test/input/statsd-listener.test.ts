@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
+import { once } from "node:events";
 import { connect } from "node:net";
 import { describe, test } from "node:test";
 import { NodeClock, NodeTimers } from "@quorate/platform";
@@ -38,6 +39,17 @@ describe("StatsdListener", () => {
     assert.deepEqual(lines(inputs).toSorted(), expected);
     assert.equal(inputs[0]?.format, "statsd");
     assert.equal(listener.droppedLines, 0);
+  });
+
+  test("takes no lines from a request of a web page", async () => {
+    const inputs: Input[] = [];
+    const take = async (input: Input): Promise<void> => void inputs.push(input);
+    const dependencies = { clock: new NodeClock(), timers: new NodeTimers(), take };
+    const listener = new StatsdListener({ host: "127.0.0.1", port: 0 }, dependencies);
+    const tcp = connect((await listener.start()).tcpPort, "127.0.0.1");
+    await once(tcp.resume().end("POST / HTTP/1.1\r\n\r\na:1|c\n"), "close");
+    await listener.close();
+    assert.deepEqual(inputs, []);
   });
 
   test("rejects if the port is in use", async () => {
