@@ -10,6 +10,14 @@ tests:
       - { series: 'up{job="quorate", instance="two"}', values: "0x120" }
       - { series: 'etcd_server_has_leader{instance="one"}', values: "1x120" }
       - { series: 'etcd_server_has_leader{instance="two"}', values: "0x120" }
+      - {
+          series: 'etcd_debugging_server_alarms{instance="one", alarm_type="CORRUPT"}',
+          values: "0x120",
+        }
+      - {
+          series: 'etcd_debugging_server_alarms{instance="two", alarm_type="CORRUPT"}',
+          values: "1x120",
+        }
       - series: 'etcd_disk_wal_fsync_duration_seconds_bucket{instance="one", le="0.008"}'
         values: "0+100x120"
       - series: 'etcd_disk_wal_fsync_duration_seconds_bucket{instance="one", le="+Inf"}'
@@ -106,6 +114,7 @@ tests:
         eval_time: 30m
         exp_samples:
           - { labels: '{alertname="QuorateMemberDown", instance="two"}', value: 1 }
+          - { labels: '{alertname="QuorateMemberCorrupt", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateNoLeader", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateDiskSlow", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateDatabaseNearQuota", instance="two"}', value: 1 }

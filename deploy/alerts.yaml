@@ -16,6 +16,12 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} has no leader"
           description: It refuses writes. Either a majority is down, or it cannot reach the others.
+      - alert: QuorateMemberCorrupt
+        expr: etcd_debugging_server_alarms{alarm_type="CORRUPT"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: "The data of member {{ $labels.instance }} differ from those of the others"
+          description: The store refuses writes. Remove the member and disarm the alarm; its log has the steps.
       - alert: QuorateDiskSlow
         expr: >-
           histogram_quantile(0.99, sum by (job, instance, le)

@@ -20,6 +20,9 @@ jobs:
           - env QUORATE_FUZZ_SECONDS=60 npm test -- fuzz
     steps:
       - uses: actions/checkout@v4
+        with:
+          # The upgrade test builds earlier releases.
+          fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
           node-version: "24"

@@ -282,3 +282,12 @@ const httpStatuses: Readonly<Record<WireStatusCode, number>> = {
 export function toHttpStatus(code: WireStatusCode): number {
   return httpStatuses[code];
 }
+
+/**
+ * The error of a member whose data differ from the others'. etcd has no such error; the code
+ * UNAVAILABLE makes its clients try another member.
+ */
+export const memberQuarantined: WireError = {
+  code: 14,
+  message: "etcdserver: corrupt cluster: this member's data differ from the others'; see its log",
+};

@@ -8,6 +8,7 @@ export {
   toWireErrorCode,
   unknownMethod,
   unknownService,
+  memberQuarantined,
   unmarshalFailure,
   watchCancelReasons,
   wireErrors,

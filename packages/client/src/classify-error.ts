@@ -12,7 +12,7 @@
  * etcd reports errors as texts, and its clients match them. So the text decides first, then the
  * gRPC code.
  */
-import { wireErrors, type WireErrorCode } from "@quorate/api";
+import { memberQuarantined, wireErrors, type WireErrorCode } from "@quorate/api";
 
 import { ServerError, TransportError, type EtcdError, type TransportErrorCode } from "./errors.ts";
 import type { MethodSafety } from "./method-safety.ts";
@@ -48,6 +48,7 @@ const refusedTexts: ReadonlySet<string> = new Set([
   text("too-many-requests"),
   text("not-supported-for-learner"),
   text("not-capable"),
+  memberQuarantined.message,
   text("proposal-dropped"),
 ]);
 

@@ -8,7 +8,13 @@ export { FrameKind } from "./frame-kind.ts";
 export { LeaseRenewal, type RenewalOwner } from "./leases/lease-renewal.ts";
 export { appendRestoreEntry } from "./log/log-start.ts";
 export type { MemberMeter, SnapshotMeter } from "./member-meter.ts";
-export { defaultMemberLimits, type MemberLimits, type MemberTiming } from "./member-timing.ts";
+export type { Feature } from "./comparison/report-exchange.ts";
+export {
+  type CorruptionCheckTiming,
+  defaultMemberLimits,
+  type MemberLimits,
+  type MemberTiming,
+} from "./member-timing.ts";
 export { forceNewCluster } from "./membership/force-new-cluster.ts";
 export type { MemberChangeEnd, WantedMemberChange } from "./membership/membership.ts";
 export type {

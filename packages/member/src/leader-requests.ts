@@ -1,6 +1,6 @@
 /**
  * Requests that only the leader can answer, sent by the other members: renewals, remaining times,
- * changes of members. A lost response is not asked for again here; the caller does that if
+ * changes of members. Reports, which any member takes, travel the same way. A lost response is not asked for again here; the caller does that if
  * repeating the request does no harm.
  */
 import type { Clock, Random } from "@quorate/platform";
@@ -14,6 +14,7 @@ export const LeaderRequestKind = {
   leaseRenew: 1,
   leaseTimeToLive: 2,
   memberChange: 3,
+  report: 4,
 } as const;
 
 /** One of the numbers of {@link LeaderRequestKind}. */
@@ -32,6 +33,7 @@ export type LeaderResponse =
 export type LeaderRequestHandler = (
   kind: number,
   payload: Uint8Array,
+  from: MemberId,
 ) => Promise<Uint8Array | undefined>;
 
 const headBytes = 5;
@@ -107,7 +109,7 @@ export class LeaderRequests implements MemberPart {
       this.#transport.send(from, FrameKind.response, [responseHead, body]);
     };
     const nothing = new Uint8Array(0);
-    this.#handle(head[4] ?? 0, payload.subarray(headBytes)).then(
+    this.#handle(head[4] ?? 0, payload.subarray(headBytes), from).then(
       (body) => {
         if (body === undefined) respond(statusNotLeader, nothing);
         else respond(statusOk, body);

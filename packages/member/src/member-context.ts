@@ -22,6 +22,10 @@ export interface MemberContext extends MemberDependencies {
   readonly remoteLeader: () => MemberId | undefined;
   /** The term in which this member leads; undefined when it does not. */
   readonly leadingTerm: () => number | undefined;
+  /** Whether the state is being replaced by a snapshot, so that nothing can be read. */
+  readonly isRestoring: () => boolean;
+  /** Whether this member's state differs from the others', so that it must not be passed on. */
+  readonly isQuarantined: () => boolean;
   /** Consensus may have work to do: it is looked at when this turn of the event loop ends. */
   readonly schedule: () => void;
 }

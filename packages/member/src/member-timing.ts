@@ -24,6 +24,18 @@ export interface MemberTiming {
   readonly learnersMax?: number;
   /** @default defaultMemberLimits */
   readonly limits?: MemberLimits;
+  /** @default only when another member asks for it */
+  readonly corruptionCheck?: CorruptionCheckTiming | undefined;
+}
+
+/** When a member has all members compare their states. */
+export interface CorruptionCheckTiming {
+  /** When it has started, and when it has installed a snapshot. */
+  readonly isInitial: boolean;
+  /** As leader, this long after the last comparison; 0: never. */
+  readonly periodMillis: number;
+  /** The same, but only if a compaction came since. */
+  readonly afterCompactionMillis: number;
 }
 
 /** Bounds of queues and slices. Simulators make them tiny, to reach the paths beyond them. */

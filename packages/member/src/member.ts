@@ -13,10 +13,23 @@
  * three disks have it, a later `#flush` applies the entry and all hundred clients get their
  * answers.
  */
-import { type MemberId, type RaftStatus, type SoftState, type TransferResult } from "@quorate/raft";
-import { firstSequence, type RequestOutcome, type StateMachine } from "@quorate/state-machine";
+import {
+  toMemberId,
+  type MemberId,
+  type RaftStatus,
+  type SoftState,
+  type TransferResult,
+} from "@quorate/raft";
+import {
+  firstSequence,
+  type MemberRecord,
+  type RequestOutcome,
+  type StateMachine,
+} from "@quorate/state-machine";
 import { Applier } from "./apply/applier.ts";
 import { EntryDispatcher } from "./apply/entry-dispatcher.ts";
+import { CorruptionCheck } from "./comparison/corruption-check.ts";
+import { ReportExchange, type Feature } from "./comparison/report-exchange.ts";
 import { createRaft } from "./consensus/create-raft.ts";
 import { LeaderHealth } from "./consensus/leader-health.ts";
 import { LeaderState } from "./consensus/leader-state.ts";
@@ -62,6 +75,8 @@ export class Member {
   readonly #membership: Membership;
   readonly #joining: Joining;
   readonly #logCompactor: LogCompactor;
+  readonly #reports: ReportExchange;
+  readonly #corruptionCheck: CorruptionCheck;
   /** In the order in which they are closed. */
   readonly #parts: readonly MemberPart[];
   /**
@@ -88,6 +103,8 @@ export class Member {
       read: (read) => this.read(read),
       remoteLeader: () => (this.leader === memberId ? undefined : this.leader),
       leadingTerm: () => (this.isLeader ? raft.term : undefined),
+      isRestoring: () => this.isRestoring,
+      isQuarantined: () => this.isQuarantined,
       schedule: () => this.#schedule.request(),
     };
     this.#context = context;
@@ -112,11 +129,11 @@ export class Member {
     this.#router = new ProposalRouter(context, this.#proposals);
     this.#reads = new ReadQueue(context, () => (this.isRestoring ? undefined : state.appliedIndex));
 
-    const leaderRequests = new LeaderRequests(context, (kind, payload) =>
-      kind === LeaderRequestKind.memberChange
-        ? this.#membership.respond(payload)
-        : this.leases.respond(kind, payload),
+    const leaderRequests = new LeaderRequests(context, (kind, payload, from) =>
+      this.#respond(kind, payload, from),
     );
+    this.#reports = new ReportExchange(leaderRequests, () => this.#corruptionCheck.handleReport());
+    this.#corruptionCheck = new CorruptionCheck(context, this, this.#reports);
     this.#membership = new Membership(context, leaderRequests);
     this.#joining = new Joining(memberId, state, (listener) => this.readIndex(listener));
     const lessor = new Lessor(context, (ids, term, onEnd) => {
@@ -133,6 +150,7 @@ export class Member {
       membership: this.#membership,
       joining: this.#joining,
       logCompactor: this.#logCompactor,
+      corruptionCheck: this.#corruptionCheck,
       onConfiguration: () => this.#handleConfiguration(),
     });
     this.#applier = new Applier(context, this.#proposals, dispatcher, (mark) =>
@@ -157,6 +175,8 @@ export class Member {
       staleDataCheck,
       this.#router,
       new LeaderHealth(context),
+      this.#reports,
+      this.#corruptionCheck,
       // Last, so that its listeners find the other parts up to date.
       this.#leaderState,
     ];
@@ -221,6 +241,33 @@ export class Member {
   /** Whether the state is being replaced by a snapshot, so that nothing can be read. */
   get isRestoring(): boolean {
     return this.#applier.isRestoring;
+  }
+
+  /** Whether this member's state differs from the others', so that it must not serve clients. */
+  get isQuarantined(): boolean {
+    return this.#corruptionCheck.isQuarantined;
+  }
+
+  /** Calls back whenever {@link Member.isQuarantined} becomes true. */
+  onQuarantine(listener: () => void): void {
+    this.#corruptionCheck.onQuarantine(listener);
+  }
+
+  /**
+   * The other members that are not known to have a feature. One that has never started is left out:
+   * it has no release yet.
+   *
+   * @returns With each, whether it has said so; otherwise this process has not heard from it.
+   */
+  membersLacking(feature: Feature): readonly (MemberRecord & { readonly isOlder: boolean })[] {
+    return this.state.members.members.flatMap((member) => {
+      const report = this.#reports.of(toMemberId(member.id));
+      const isLacking =
+        report === undefined ? member.name !== "" : !report.features.includes(feature);
+      return isLacking && member.id !== this.memberId
+        ? [{ ...member, isOlder: report !== undefined }]
+        : [];
+    });
   }
 
   /** Requests on their way through the log. */
@@ -353,6 +400,13 @@ export class Member {
     else this.#applier.run();
     // Applying may have released requests of a lost term, or made a new read round possible.
     if (this.#context.raft.hasReady()) this.#schedule.request();
+  }
+
+  #respond(kind: number, payload: Uint8Array, from: MemberId): Promise<Uint8Array | undefined> {
+    if (kind === LeaderRequestKind.report)
+      return Promise.resolve(this.#reports.respond(from, payload));
+    if (kind === LeaderRequestKind.memberChange) return this.#membership.respond(payload);
+    return this.leases.respond(kind, payload);
   }
 
   #startReadRound(): void {

@@ -96,8 +96,9 @@ test("a restarted member never shows an older state than before", async () => {
   assert.equal(revisions.length, 1, "at once where its log holds nothing that is not applied");
   // It stops after it has applied more than its log records as committed.
   for (let count = 0; count < 5; count += 1) {
+    const before = follower.state.store.currentRevision;
     cluster.write(leaderNode);
-    await cluster.advance(50);
+    while (follower.state.store.currentRevision === before) await cluster.advance(1);
   }
   const shown = follower.state.store.currentRevision;
   followerNode.crash(false);
@@ -215,9 +216,9 @@ test("a learner that is far behind receives the state, and is promoted once it h
   assert.ok(cluster.network.snapshotsInto(node.id) > 0);
   assert.equal(await change(cluster, follower, { kind: "promote", id }), "changed");
   assert.equal(leader.status().configuration.voters.length, 4);
-  assert.equal(node.member?.isLearner, false);
   // Followers learn of the last commit a moment later.
   await cluster.advance(100);
+  assert.equal(node.member?.isLearner, false);
   cluster.check();
 });
 

@@ -152,7 +152,7 @@ async function startOn(
     runtime.peerSockets,
   );
   findPeerUrls = () => address.peerUrls(knownPeerUrls() ?? []);
-  collectMember(metrics, member, options.member.quotaBytes);
+  collectMember(metrics, member, options.member);
   const context = contextOf(member, options, runtime);
   const listeners = await ClientListeners.open(context, options, runtime);
   member.start();
@@ -275,6 +275,7 @@ function timingOf({ cluster, member }: ServerOptions): MemberTiming {
     warningApplyMillis: member.warningApplyMillis,
     isStrictReconfigCheck: cluster.isStrictReconfigCheck,
     learnersMax: cluster.learnersMax,
+    corruptionCheck: member.corruptionCheck,
   };
 }
 

@@ -103,6 +103,34 @@ test("a new token is good at a follower that has not heard of it yet", async () 
   assert.deepEqual({ created, canceled }, { created: true, canceled: false });
 });
 
+test("a follower that has not heard that users are enabled catches up first", async () => {
+  const setting = await ServiceSetting.start();
+  const { cluster } = setting;
+  const follower = new ServiceSetting(cluster, cluster.roles().follower);
+  await change(
+    setting,
+    { method: "userAdd", request: { name: "root", ...noPassword } },
+    { method: "userGrantRole", request: { user: "root", role: "root" } },
+  );
+  cluster.network.cut(setting.member.memberId, follower.member.memberId);
+  await change(
+    setting,
+    { method: "authEnable", request: {} },
+    { method: "authenticate", request: { name: "root", password: hashOfToken("new") } },
+  );
+  const put = follower.call(kv.put, kv.put.encodeRequest({ key: Buffer.from("a") }), {
+    token: "new",
+  });
+  const hash = follower.call(services.maintenance.hashKv, empty);
+  const signIn = follower.call(services.auth.authenticate, empty);
+  cluster.network.healAll();
+  while ([put, hash, signIn].some(({ status }) => status === undefined)) await cluster.advance(100);
+  assert.deepEqual(
+    [put.status, hash.status, signIn.status],
+    ["ok", wireErrors["user-empty"], wireErrors["authentication-failed"]],
+  );
+});
+
 test("a watch ends when its user may no longer read what it watches", async () => {
   const setting = await startWithUsers();
   const stream = setting.open(watch.watch, { token: "ann" });

@@ -367,7 +367,7 @@ test("a Defragment without disk space fails as if the database were out of space
   const error = new DiskFullError("defragment the database", new Error("ENOSPC"));
   setting.member.state.store.backend.defragment = () => Promise.reject(error);
   const stream = setting.call(maintenance.defragment, new Uint8Array(0));
-  await new Promise(setImmediate);
+  await setting.cluster.advance(100);
   const message = "etcdserver: mvcc: database space exceeded";
   assert.deepEqual(stream.status, { code: 8, message });
 });

@@ -78,7 +78,8 @@ export interface ResponseMessages {
   "lease-grant": LeaseGrantResponseInit;
   "lease-revoke": LeaseRevokeResponseInit;
   "lease-expire": LeaseExpireResponse;
-  "lease-checkpoint": LeaseCheckpointResponseInit;
+  /** One without leases marks the place at which members compare their states. */
+  "lease-checkpoint": LeaseCheckpointResponseInit & { readonly isMarker?: boolean };
   alarm: AlarmResponseInit;
   "member-attributes": MemberAttributesResponse;
   "cluster-version": ClusterVersionRequest;

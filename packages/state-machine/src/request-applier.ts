@@ -136,7 +136,13 @@ export class RequestApplier {
       case "lease-expire":
         return { kind, message: this.#leaseExpire(message, term) };
       case "lease-checkpoint":
-        return { kind, message: this.#leaseCheckpoint(message) };
+        return {
+          kind,
+          message: {
+            ...this.#leaseCheckpoint(message),
+            isMarker: message.checkpoints.length === 0,
+          },
+        };
       case "alarm":
         return { kind, message: this.#alarm(message) };
       case "member-attributes":

@@ -1,5 +1,5 @@
-import { createHash } from "node:crypto";
 import { metaKeys, type Backend, type BucketName, type MvccStore } from "@quorate/mvcc";
+import { RowHash } from "./row-hash.ts";
 
 const buckets: readonly BucketName[] = [
   "lease",
@@ -38,34 +38,4 @@ export function computeStateHash(state: {
     });
   }
   return hash.digest();
-}
-
-/** SHA-256 over rows, each behind its length, so that they cannot run into one another. */
-class RowHash {
-  readonly #hash = createHash("sha256");
-  // Many small rows are handed over at once: each time costs a microsecond.
-  readonly #waiting = Buffer.allocUnsafe(16_384);
-  #length = 0;
-
-  add(row: Uint8Array): void {
-    if (this.#length + 4 + row.length > this.#waiting.length) this.#flush();
-    this.#length = this.#waiting.writeUInt32BE(row.length, this.#length);
-    if (this.#length + row.length > this.#waiting.length) {
-      this.#flush();
-      this.#hash.update(row);
-    } else {
-      this.#waiting.set(row, this.#length);
-      this.#length += row.length;
-    }
-  }
-
-  digest(): string {
-    this.#flush();
-    return this.#hash.digest("hex");
-  }
-
-  #flush(): void {
-    this.#hash.update(this.#waiting.subarray(0, this.#length));
-    this.#length = 0;
-  }
 }

@@ -42,6 +42,7 @@ import { toRangeQuery } from "./range-query.ts";
 import { clusterVersionKey, RequestApplier } from "./request-applier.ts";
 import type { AppliedTxn, RequestOutcome } from "./outcome.ts";
 import { decodeRequest, type DecodedRequest } from "./request.ts";
+import { digestSteps, type DigestSteps } from "./state-digest.ts";
 import { computeStateHash } from "./state-hash.ts";
 import { preparePath, readPath } from "./txn.ts";
 
@@ -317,6 +318,17 @@ export class StateMachine {
       store: this.#store,
       applied: [this.#appliedIndex, this.#appliedTerm],
     });
+  }
+
+  /**
+   * Begins a digest of the state as it is now. Further entries may be applied between its steps,
+   * but no snapshot may be installed.
+   *
+   * @remarks O(users + leases) now, a few milliseconds for each step.
+   */
+  beginDigest(): DigestSteps {
+    this.#checkUsable();
+    return digestSteps(this);
   }
 
   /**

@@ -1,3 +1,4 @@
+import { AlarmType } from "@quorate/api";
 import type { Entry } from "@quorate/raft";
 import type { Coverage } from "../coverage.ts";
 import type { ObservedProcess, WorldObserver } from "../world/observer.ts";
@@ -8,7 +9,7 @@ import { check } from "./check-failure.ts";
  * goes back (P7).
  *
  * Hashes are taken after entries, and wherever a state did not come from applying them: after an
- * install and after a restart.
+ * install and after a restart. So the members' own comparison must never raise the CORRUPT alarm.
  */
 export class StateHashChecker implements WorldObserver {
   readonly #coverage: Coverage;
@@ -23,6 +24,9 @@ export class StateHashChecker implements WorldObserver {
   applied(process: ObservedProcess, { index }: Entry): void {
     this.#compareRevision(process, index);
     this.#compareHash(process, index);
+    check(!process.state.alarms.isRaised(AlarmType.CORRUPT), "P8", () => {
+      return `members with the same state have raised the CORRUPT alarm by entry ${index}`;
+    });
   }
 
   restored(process: ObservedProcess): void {

@@ -86,6 +86,7 @@ function drawTiming(random: SeededRandom, network: LinkFaults): Plan["timing"] {
     requestTimeoutMillis: 5_000 + 2 * electionTicks * tickMillis,
     snapshotCount: isSnapshotEager ? random.between(10, 100) : 10_000,
     catchupEntries: isSnapshotEager ? random.pick([1, 5, 20]) : 5_000,
+    corruptionCheck: { isInitial: true, periodMillis: 3_000, afterCompactionMillis: 500 },
     logBytesMax: random.chance(0.9) ? 64 * 1024 * 1024 : 8_192,
     warningApplyMillis: 100,
     limits: drawLimits(random.split("limits")),

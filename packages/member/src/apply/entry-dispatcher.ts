@@ -1,5 +1,6 @@
 import { toLogIndex, type Entry, type SnapshotMark } from "@quorate/raft";
 import type { AppliedEntry, RequestOutcome } from "@quorate/state-machine";
+import type { CorruptionCheck } from "../comparison/corruption-check.ts";
 import type { Lessor } from "../leases/lessor.ts";
 import type { LogCompactor } from "../log/log-compactor.ts";
 import type { MemberContext } from "../member-context.ts";
@@ -22,6 +23,7 @@ export interface ApplyingParts {
   readonly membership: Membership;
   readonly joining: Joining;
   readonly logCompactor: LogCompactor;
+  readonly corruptionCheck: Pick<CorruptionCheck, "handleMarker">;
   /** The members may have changed. */
   readonly onConfiguration: () => void;
 }
@@ -107,6 +109,9 @@ export class EntryDispatcher implements ApplierEvents {
       case "lease-expire":
         meter.leasesRevoked.add(outcome.message.expired.length);
         return true;
+      case "lease-checkpoint":
+        if (outcome.message.isMarker === true) this.#parts.corruptionCheck.handleMarker();
+        return false;
       default:
         return false;
     }

@@ -48,6 +48,7 @@ type Dependencies = Pick<
   | "meter"
   | "schedule"
   | "onFatal"
+  | "isQuarantined"
 >;
 
 /** See the head of the file. */
@@ -240,6 +241,7 @@ export class LogCompactor implements MemberPart {
     let isOk = false;
     try {
       if (transport.connectedSince(message.to) === undefined) throw new Error("not connected");
+      if (this.#dependencies.isQuarantined()) throw new Error("this member is quarantined");
       await sendState(message, {
         fileSystem: this.#fileSystem,
         directory: this.#storage.snapshotDirectory,

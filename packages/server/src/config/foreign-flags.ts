@@ -27,20 +27,22 @@ export interface ForeignFlag {
 /** One of etcd's feature gates. */
 export interface FeatureGate {
   readonly stage: "ALPHA" | "BETA";
-  /** Whether a member has this behaviour. */
+  /** Whether a member has this behaviour by default. */
   readonly isOn: boolean;
+  /** The flag that the gate stands for. Without one, `--feature-gates` cannot switch it. */
+  readonly flag?: string;
 }
 
 const offAlpha: FeatureGate = { stage: "ALPHA", isOn: false };
 const onBeta: FeatureGate = { stage: "BETA", isOn: true };
 
-/** By name. They are fixed here: `--feature-gates` does not switch them. */
+/** By name. */
 export const featureGates: ReadonlyMap<string, FeatureGate> = new Map([
   ["AllAlpha", offAlpha],
   ["AllBeta", { stage: "BETA", isOn: false }],
   ["StopGRPCServiceOnDefrag", offAlpha],
-  ["InitialCorruptCheck", offAlpha],
-  ["CompactHashCheck", offAlpha],
+  ["InitialCorruptCheck", { stage: "ALPHA", isOn: true, flag: "initial-corrupt-check" }],
+  ["CompactHashCheck", { ...offAlpha, flag: "compact-hash-check-enabled" }],
   ["TxnModeWriteWithSharedBuffer", onBeta],
   ["LeaseCheckpoint", offAlpha],
   ["LeaseCheckpointPersist", offAlpha],
@@ -65,7 +67,7 @@ export const foreignFlags: ReadonlyMap<string, ForeignFlag> = new Map<string, Fo
     ...["discovery-insecure-transport"],
     ...["discovery-insecure-skip-tls-verify"],
     // From etcd 3.4 to 3.6: features that have a gate today, and flags that were removed.
-    ...["initial-corrupt-check", "compact-hash-check-enabled", "enable-lease-checkpoint"],
+    ...["enable-lease-checkpoint"],
     ...["enable-lease-checkpoint-persist", "txn-mode-write-with-shared-buffer"],
     ...["stop-grpc-service-on-defrag", "set-member-localaddr", "enable-v2", "debug"],
   ]),
@@ -74,7 +76,7 @@ export const foreignFlags: ReadonlyMap<string, ForeignFlag> = new Map<string, Fo
     ...["proxy-dial-timeout", "proxy-write-timeout", "proxy-read-timeout"],
   ]),
   ...all({ kind: "duration", handling: "warned" }, [
-    ...["corrupt-check-time", "compact-hash-check-time", "downgrade-check-time"],
+    ...["downgrade-check-time"],
     ...["discovery-dial-timeout", "discovery-request-timeout", "discovery-keepalive-time"],
     ...["discovery-keepalive-timeout", "wait-cluster-ready-timeout"],
   ]),

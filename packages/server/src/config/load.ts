@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import { systemReason } from "@quorate/platform";
 import { flagsByName } from "./flags.ts";
-import { foreignFlags } from "./foreign-flags.ts";
+import { parseFeatureGates } from "./corruption-check.ts";
+import { featureGates, foreignFlags } from "./foreign-flags.ts";
 import { completeSettings, readOptions, type ServerOptions } from "./options.ts";
 import type { Setting } from "./setting.ts";
 import { readArguments, readEnvironment, SettingsSource } from "./sources.ts";
@@ -110,6 +111,12 @@ function checkForeignFlags(
       continue;
     }
     reader.check(name, flag);
-    if (flag.handling === "warned") warnings.push(`${label} has no effect in this version`);
+    if (name === "feature-gates") {
+      const fixed = [...parseFeatureGates(text).keys()].filter(
+        (gate) => !featureGates.get(gate)?.flag,
+      );
+      if (fixed.length > 0)
+        warnings.push(`${label}: ${fixed.join(", ")} cannot be switched in this version`);
+    } else if (flag.handling === "warned") warnings.push(`${label} has no effect in this version`);
   }
 }

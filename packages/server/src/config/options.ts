@@ -1,12 +1,13 @@
 /**
  * The settings of a member, typed and checked. All problems are collected before any is reported.
  */
-import type { AutoCompaction } from "@quorate/member";
+import type { AutoCompaction, CorruptionCheckTiming } from "@quorate/member";
 import { parseDuration, type LogLevel } from "@quorate/platform";
 import type { BackupOptions } from "../snapshot/scheduled-backups.ts";
 import { readTls, type TlsSettings } from "../tls/tls-settings.ts";
 import type { AccessOptions } from "../services/access.ts";
 import { readAccess } from "./access.ts";
+import { readCorruptionCheck } from "./corruption-check.ts";
 import { flags } from "./flags.ts";
 import { parseInitialCluster } from "./initial-cluster.ts";
 import type { Problems } from "./problems.ts";
@@ -75,6 +76,8 @@ export interface MemberOptions {
   readonly peerTls?: TlsSettings | undefined;
   /** @default none */
   readonly backups?: BackupOptions | undefined;
+  /** @default only when another member asks for it */
+  readonly corruptionCheck?: CorruptionCheckTiming;
   /** How users are known. @default as etcd */
   readonly access?: AccessOptions;
   readonly logLevel: LogLevel;
@@ -200,6 +203,7 @@ function readMember(reader: TextReader): MemberOptions {
     }),
     peerTls: readTls(reader, "peer-", { "listen-peer-urls": listenPeerUrls }),
     access: readAccess(reader),
+    corruptionCheck: readCorruptionCheck(reader),
     backups: readBackups(reader),
     hasJsonGateway: reader.boolean("enable-grpc-gateway"),
     logLevel: readLogLevel(reader),

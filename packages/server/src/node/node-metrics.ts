@@ -13,6 +13,7 @@ import type { BackendMeter, StoreInstruments, StoreStats } from "@quorate/mvcc";
 import type { MemberId } from "@quorate/raft";
 import type { WalInstruments } from "@quorate/wal";
 import { featureGates } from "../config/foreign-flags.ts";
+import type { MemberOptions } from "../config/options.ts";
 import type { PeerTransportMeter } from "../peer/socket-peer-transport.ts";
 import { alarmName } from "../services/maintenance-service.ts";
 import type { ServiceMeter } from "../services/service-meter.ts";
@@ -207,22 +208,25 @@ function createPeerMeter(i: MemberInstruments, local: string): PeerTransportMete
 export function collectMember(
   { registry, instruments: i }: NodeMetrics,
   member: Member,
-  quotaBytes: number | undefined,
+  { quotaBytes, corruptionCheck }: MemberOptions,
 ): void {
   const local = member.memberId.toString(16);
   i.etcd_server_version.with({ server_version: protocolVersion }).set(1);
   i.etcd_server_id.with({ server_id: local }).set(1);
   i.etcd_server_go_version.with({ server_go_version: process.version }).set(1);
   i.etcd_server_quota_backend_bytes.set(quotaBytes ?? -1);
-  // There are no users and permissions; an etcd without any reports this revision.
-  i.etcd_debugging_auth_revision.set(1);
+  const switched = new Map([
+    ["InitialCorruptCheck", corruptionCheck?.isInitial === true],
+    ["CompactHashCheck", (corruptionCheck?.afterCompactionMillis ?? 0) > 0],
+  ]);
   for (const [name, { stage, isOn }] of featureGates) {
-    i.etcd_server_feature_enabled.with({ name, stage }).set(isOn ? 1 : 0);
+    i.etcd_server_feature_enabled.with({ name, stage }).set((switched.get(name) ?? isOn) ? 1 : 0);
   }
   const countStore = createStoreCounter(i);
   registry.onCollect(() => {
     const { log } = member.status();
     const { store, members, clusterVersion } = member.state;
+    i.etcd_debugging_auth_revision.set(member.state.auth.revision);
     i.etcd_server_has_leader.set(member.leader === undefined ? 0 : 1);
     i.etcd_server_is_leader.set(member.isLeader ? 1 : 0);
     i.etcd_server_is_learner.set(member.isLearner ? 1 : 0);

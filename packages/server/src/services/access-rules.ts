@@ -65,7 +65,9 @@ function guardMethod(access: Access, method: RpcMethod): RpcMethod {
       return toStatus(error);
     }
   };
-  // The caller may have signed in at another member a moment ago, and this one not know of it yet.
+  // Users may have been enabled, or the caller have signed in, at another member a moment ago.
+  const isSure = (call: RpcCall): boolean =>
+    access.isEnabled ? refusalOf(call) === undefined : rule !== "root" && !access.hasToken(call);
   const checkAgain = (call: RpcCall, serve: () => void): void => {
     access.catchUp(() => {
       if (call.isCancelled) return;
@@ -81,21 +83,21 @@ function guardMethod(access: Access, method: RpcMethod): RpcMethod {
   switch (method.kind) {
     case "unary": {
       const handle: UnaryHandler = (bytes, call) => {
-        if (refusalOf(call) === undefined) method.handle(bytes, call);
+        if (isSure(call)) method.handle(bytes, call);
         else checkAgain(call, method.handle.bind(method, bytes, call));
       };
       return { ...method, handle };
     }
     case "server-stream": {
       const handle: ServerStreamHandler = (bytes, stream) => {
-        if (refusalOf(stream) === undefined) method.handle(bytes, stream);
+        if (isSure(stream)) method.handle(bytes, stream);
         else checkAgain(stream, method.handle.bind(method, bytes, stream));
       };
       return { ...method, handle };
     }
     case "bidi-stream": {
       const handle: BidiStreamHandler = (stream) => {
-        if (refusalOf(stream) === undefined) {
+        if (isSure(stream)) {
           method.handle(stream);
           return;
         }

@@ -96,6 +96,11 @@ export class Access implements AuthListener {
     else this.#member.readIndex(listener);
   }
 
+  /** Whether a call carries a token, valid or not. */
+  hasToken(call: RpcCall): boolean {
+    return Boolean(call.header("token") ?? call.header("authorization"));
+  }
+
   /** Who makes a call. @throws ServiceError if nobody is signed in, or not any more. */
   identify(call: RpcCall): Identity {
     const { revision } = this.#member.state.auth;

@@ -15,6 +15,7 @@ import {
 import type { RpcMethod } from "@quorate/grpc";
 import { encodeAuthChange, rootName, type AuthChange } from "@quorate/state-machine";
 import { propose, unary, whenLinearizable, type Reply } from "./calls.ts";
+import { whenSupported } from "./features.ts";
 import { headerOf, type ServiceContext } from "./service-context.ts";
 import { ServiceError } from "./status.ts";
 
@@ -26,14 +27,19 @@ export function authMethods(context: ServiceContext): readonly RpcMethod[] {
   const { auth } = services;
   return [
     unary(context, auth.authenticate, (request, reply: Reply<AuthenticateResponseInit>) => {
-      if (!context.access.isEnabled) throw new ServiceError("auth-not-enabled");
-      signIn(context, request, reply, signInAttempts).catch((error: unknown) => reply.fail(error));
+      const fail = (error: unknown): void => reply.fail(error);
+      const begin = (): void => {
+        if (context.access.isEnabled) signIn(context, request, reply, signInAttempts).catch(fail);
+        else fail(new ServiceError("auth-not-enabled"));
+      };
+      // Clients that are told that there are no users go on without a token.
+      if (context.access.isEnabled) begin();
+      else context.access.catchUp(begin);
     }),
     unary(context, auth.authStatus, (_request, reply: Reply<AuthStatusResponseInit>) => {
       const { call } = reply;
       // Anybody may ask, but whoever shows a token learns that it is not valid.
-      const token = call.header("token") ?? call.header("authorization");
-      if (context.access.isEnabled && token) context.access.identify(call);
+      if (context.access.isEnabled && context.access.hasToken(call)) context.access.identify(call);
       const { isEnabled: enabled, revision } = context.member.state.auth;
       reply.ok({ header: headerOf(context), enabled, authRevision: revision });
     }),
@@ -82,7 +88,7 @@ function changing<Request, RequestInit, Response>(
     context,
     method,
     (request, reply: Reply<{ readonly header: ResponseHeaderInit }>) => {
-      Promise.resolve()
+      whenUsersAreSupported(context)
         .then(() => toChange(request))
         .then((message) => {
           propose(context, {
@@ -96,6 +102,11 @@ function changing<Request, RequestInit, Response>(
         .catch((error: unknown) => reply.fail(error));
     },
   );
+}
+
+/** Once the log has a change of users or roles, every member has had to apply one. */
+async function whenUsersAreSupported(context: ServiceContext): Promise<void> {
+  if (context.member.state.auth.revision === 1) await whenSupported(context, "users");
 }
 
 /** bcrypt's hash, which a client may also have made itself. Without either nobody can sign in. */

@@ -1,7 +1,7 @@
 /**
  * What all methods share: decoding, the checks before a request, and turning errors into statuses.
  */
-import type { Method, RangeRequest } from "@quorate/api";
+import { memberQuarantined, type Method, type RangeRequest } from "@quorate/api";
 import type { RpcCall, RpcMethod, UnaryCall } from "@quorate/grpc";
 import { ListenedRead, type ReadListener, toProposal } from "@quorate/member";
 import { keyFromBytes } from "@quorate/mvcc";
@@ -31,6 +31,8 @@ export type UnaryBody<Request, Response> = (
 export interface CallRules {
   /** Whether a learner serves the call, too. @default false */
   readonly isServedByLearner?: boolean;
+  /** Whether a quarantined member serves it; only for what helps to examine one. @default false */
+  readonly isDiagnostic?: boolean;
 }
 
 /**
@@ -45,7 +47,16 @@ export function checkCall(
   isServedByLearner: boolean,
   hasLeader: boolean = context.member.leader !== undefined,
 ): void {
-  const { member } = context;
+  if (context.member.isQuarantined) throw new ServiceError("corrupt", memberQuarantined);
+  checkDiagnosticCall(context, call, isServedByLearner, hasLeader);
+}
+
+function checkDiagnosticCall(
+  { member }: ServiceContext,
+  call: RpcCall,
+  isServedByLearner: boolean,
+  hasLeader: boolean = member.leader !== undefined,
+): void {
   if (!isServedByLearner && member.isLearner) throw learnerError(call);
   if (call.header("hasleader") === "true" && !hasLeader) throw new ServiceError("no-leader");
   if (member.isRestoring) throw new ServiceError("timeout-applied-index");
@@ -72,15 +83,16 @@ export function unary<Request, RequestInit, Response, ResponseInit>(
   context: ServiceContext,
   method: Method<"unary", Request, RequestInit, Response, ResponseInit>,
   body: UnaryBody<Request, ResponseInit>,
-  { isServedByLearner = false }: CallRules = {},
+  { isServedByLearner = false, isDiagnostic = false }: CallRules = {},
 ): RpcMethod {
+  const check = isDiagnostic ? checkDiagnosticCall : checkCall;
   return {
     kind: "unary",
     path: method.path,
     handle: (bytes, call) => {
       const reply = new UnaryReply(context, call, method.encodeResponse);
       try {
-        checkCall(context, call, isServedByLearner);
+        check(context, call, isServedByLearner);
         body(method.decodeRequest(bytes), reply, bytes);
       } catch (error) {
         reply.fail(error);

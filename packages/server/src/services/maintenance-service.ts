@@ -34,7 +34,7 @@ export function maintenanceMethods(context: ServiceContext): readonly RpcMethod[
       context,
       status,
       (_request, reply: Reply<StatusResponseInit>) => reply.ok(statusOf(context)),
-      { isServedByLearner: true },
+      { isServedByLearner: true, isDiagnostic: true },
     ),
     unary(context, defragment, (_request, reply: Reply<DefragmentResponseInit>) => {
       context.logger.info("starting defragment", { sizeBytes: store.backend.sizeBytes });
@@ -49,14 +49,19 @@ export function maintenanceMethods(context: ServiceContext): readonly RpcMethod[
         },
       );
     }),
-    unary(context, hashKv, (request, reply: Reply<HashKVResponseInit>) => {
-      store.hashKv(request.revision).then(
-        ({ hash, hashRevision, compactRevision, revision }) => {
-          reply.ok({ header: headerOf(context, revision), hash, hashRevision, compactRevision });
-        },
-        (error: unknown) => reply.fail(error),
-      );
-    }),
+    unary(
+      context,
+      hashKv,
+      (request, reply: Reply<HashKVResponseInit>) => {
+        store.hashKv(request.revision).then(
+          ({ hash, hashRevision, compactRevision, revision }) => {
+            reply.ok({ header: headerOf(context, revision), hash, hashRevision, compactRevision });
+          },
+          (error: unknown) => reply.fail(error),
+        );
+      },
+      { isDiagnostic: true },
+    ),
     unary(context, moveLeader, (request, reply: Reply<MoveLeaderResponseInit>) => {
       if (!context.member.isLeader) throw new ServiceError("not-leader");
       if (request.targetId === 0n) throw new ServiceError("bad-leader-transferee");

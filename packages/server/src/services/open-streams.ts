@@ -1,8 +1,8 @@
-import type { RpcStream } from "@quorate/grpc";
+import { memberQuarantined, wireErrors } from "@quorate/api";
+import type { RpcStatus, RpcStream } from "@quorate/grpc";
 import type { Timer } from "@quorate/platform";
 import { checkCall, type CallRules } from "./calls.ts";
 import type { ServiceContext } from "./service-context.ts";
-import { ServiceError, toStatus } from "./status.ts";
 
 /**
  * For how many election timeouts a lost leader still counts as known. Members of etcd notice a dead
@@ -13,7 +13,8 @@ const leaderLossElections = 2;
 const leaderlessElections = 3;
 
 /**
- * Streams that stay open until somebody ends them. The server ends them when it closes. It also
+ * Streams that stay open until somebody ends them. The server ends them when it closes or is
+ * quarantined. It also
  * ends those with the header `hasleader` when the cluster has lost its leader: their watches cannot
  * receive anything, and the client may try another member.
  */
@@ -30,6 +31,7 @@ export class OpenStreams {
   constructor(context: ServiceContext) {
     this.#context = context;
     this.#isLeaderKnown = context.member.leader !== undefined;
+    context.member.onQuarantine(() => this.#endAll(memberQuarantined));
     context.member.onSoftState(({ leader }) => {
       if (leader === undefined) {
         // Failed elections report this again; the time counts from the loss of the leader.
@@ -102,7 +104,11 @@ export class OpenStreams {
   /** Ends all streams because the server stops. */
   close(): void {
     this.#timer?.cancel();
-    for (const stream of this.#streams.keys()) this.#end(stream, "stopped");
+    this.#endAll(wireErrors.stopped);
+  }
+
+  #endAll(status: RpcStatus): void {
+    for (const stream of this.#streams.keys()) this.#end(stream, status);
   }
 
   #waitForLeader(): Timer {
@@ -116,14 +122,14 @@ export class OpenStreams {
 
   #endLeaderless(): void {
     for (const stream of this.#streams.keys()) {
-      if (stream.header("hasleader") === "true") this.#end(stream, "no-leader");
+      if (stream.header("hasleader") === "true") this.#end(stream, wireErrors["no-leader"]);
     }
   }
 
-  #end(stream: RpcStream, reason: "stopped" | "no-leader"): void {
+  #end(stream: RpcStream, status: RpcStatus): void {
     const onEnd = this.#streams.get(stream);
     this.#streams.delete(stream);
     onEnd?.();
-    stream.fail(toStatus(new ServiceError(reason)));
+    stream.fail(status);
   }
 }

@@ -1,0 +1,135 @@
+/**
+ * What members tell each other about themselves: what their release can do, and their last digest.
+ *
+ * Two members exchange reports when a connection comes up and when one of them has a new digest.
+ * The exchange is a request of `leader-requests.ts`, because releases from before reports answer a
+ * request that they do not know with "not the leader". That identifies them, and harms nothing.
+ */
+import type { MemberId } from "@quorate/raft";
+import { digestParts, type StateDigest } from "@quorate/state-machine";
+import { LeaderRequestKind, type LeaderRequests } from "../leader-requests.ts";
+import type { MemberPart } from "../member-part.ts";
+
+/**
+ * What this release can do that an older one cannot. A new kind of log entry needs a name here, and
+ * must not be proposed until `Member.membersLacking` is empty for it.
+ */
+const ownFeatures = ["users", "digest-1"] as const;
+
+/** One of the things that a member can report. */
+export type Feature = (typeof ownFeatures)[number];
+
+/** What a member has last said. */
+export interface PeerReport {
+  /** Empty for a release from before reports. A newer release may name unknown ones. */
+  readonly features: readonly string[];
+  readonly digest?: StateDigest;
+}
+
+/** An exchange without a response is repeated after this. */
+const timeoutMillis = 1_000;
+
+/** See the head of the file. */
+export class ReportExchange implements MemberPart {
+  readonly #requests: Pick<LeaderRequests, "ask">;
+  readonly #onReport: () => void;
+  readonly #reports = new Map<MemberId, PeerReport>();
+  readonly #connected = new Set<MemberId>();
+  /** Peers that may lack this member's current report. */
+  readonly #due = new Set<MemberId>();
+  readonly #asking = new Set<MemberId>();
+  #own: PeerReport = { features: ownFeatures };
+
+  constructor(requests: Pick<LeaderRequests, "ask">, onReport: () => void) {
+    this.#requests = requests;
+    this.#onReport = onReport;
+  }
+
+  /** The last report of a peer, also if it is down now; undefined if this process has had none. */
+  of(peer: MemberId): PeerReport | undefined {
+    return this.#reports.get(peer);
+  }
+
+  /** Sends a new digest of this member to all peers. */
+  publish(digest: StateDigest): void {
+    this.#own = { features: ownFeatures, digest };
+    for (const peer of this.#connected) this.#due.add(peer);
+    this.tick();
+  }
+
+  /** Takes the report of a peer, and returns this member's. */
+  respond(from: MemberId, payload: Uint8Array): Uint8Array {
+    this.#take(from, decodeReport(payload));
+    return encodeReport(this.#own);
+  }
+
+  handleConnected(peer: MemberId): void {
+    this.#connected.add(peer);
+    this.#due.add(peer);
+  }
+
+  handleDisconnected(peer: MemberId): void {
+    this.#connected.delete(peer);
+    this.#due.delete(peer);
+  }
+
+  tick(): void {
+    for (const peer of this.#due) if (!this.#asking.has(peer)) void this.#exchange(peer);
+  }
+
+  async #exchange(peer: MemberId): Promise<void> {
+    this.#due.delete(peer);
+    this.#asking.add(peer);
+    const payload = encodeReport(this.#own);
+    const response = await this.#requests.ask(
+      peer,
+      LeaderRequestKind.report,
+      payload,
+      timeoutMillis,
+    );
+    this.#asking.delete(peer);
+    if (response.kind === "ok") this.#take(peer, decodeReport(response.payload));
+    else if (response.kind === "not-leader") this.#take(peer, { features: [] });
+    else if (this.#connected.has(peer)) this.#due.add(peer);
+  }
+
+  #take(peer: MemberId, report: PeerReport | undefined): void {
+    if (report === undefined) return;
+    // A response can arrive after a later request of the same peer.
+    const known = this.#reports.get(peer)?.digest?.index ?? 0;
+    if ((report.digest?.index ?? known) < known) return;
+    this.#reports.set(peer, report);
+    this.#onReport();
+  }
+}
+
+function encodeReport(report: PeerReport): Uint8Array {
+  return Buffer.from(JSON.stringify(report));
+}
+
+/** Reads a report; undefined if it is malformed. Unknown fields are ignored. */
+function decodeReport(payload: Uint8Array): PeerReport | undefined {
+  let report: unknown;
+  try {
+    report = JSON.parse(Buffer.from(payload).toString("utf8"));
+  } catch {
+    return undefined;
+  }
+  const [features, digest] = [fieldOf(report, "features"), fieldOf(report, "digest")];
+  if (!Array.isArray(features)) return undefined;
+  const names = features.filter((name) => typeof name === "string");
+  const isComparable = names.includes("digest-1") && isDigest(digest);
+  return isComparable ? { features: names, digest } : { features: names };
+}
+
+function isDigest(value: unknown): value is StateDigest {
+  const numbers = ["index", "revision", "authRevision", "keyCount"];
+  return (
+    numbers.every((name) => Number.isSafeInteger(fieldOf(value, name))) &&
+    digestParts.every((name) => typeof fieldOf(value, name) === "string")
+  );
+}
+
+function fieldOf(value: unknown, name: string): unknown {
+  return typeof value === "object" && value !== null ? Reflect.get(value, name) : undefined;
+}

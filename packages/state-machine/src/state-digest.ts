@@ -1,0 +1,98 @@
+// What members compare to find out whether they have the same state.
+//
+// A false difference stops all writes, so a digest covers only what every release stores alike
+// after the same entries. It leaves out history, which members remove at different times, and the
+// awaited voters, which the first release does not record. Members of different releases compare
+// digests: a change to what is hashed, or how, needs a new feature name in `member`.
+import type { BucketName, MvccStore, RangeCursor } from "@quorate/mvcc";
+import { encodeConfiguration, type MemberConfiguration } from "./configuration.ts";
+import type { LeaseRecord } from "./lease-table.ts";
+import { RowHash } from "./row-hash.ts";
+
+/** The parts of the state that are hashed separately, so that a report can say which differ. */
+export const digestParts = ["keys", "leases", "users", "membership"] as const;
+
+/** The state after one log entry, in brief. Hashes are hexadecimal. */
+export interface StateDigest extends Readonly<Record<(typeof digestParts)[number], string>> {
+  readonly index: number;
+  readonly revision: number;
+  readonly authRevision: number;
+  readonly keyCount: number;
+}
+
+/**
+ * Computes a digest one step at a time.
+ *
+ * `next` throws CompactedError if a compaction has passed the revision meanwhile.
+ */
+export type DigestSteps = Iterator<undefined, StateDigest>;
+
+interface DigestSource {
+  readonly appliedIndex: number;
+  readonly store: MvccStore;
+  readonly leases: { records(): Iterable<LeaseRecord> };
+  readonly auth: { readonly revision: number };
+  readonly members: { readonly configuration: MemberConfiguration };
+}
+
+const stepKeys = 1_000;
+const stepBytes = 1024 * 1024;
+const stepLeases = 10_000;
+
+/** Captures the state now; the steps read the keys at this revision. */
+export function digestSteps(state: DigestSource): DigestSteps {
+  const { appliedIndex, store } = state;
+  const cursor = store.openRange({ key: "\0", rangeEnd: "\0" });
+  const membership = hashBuckets(store, ["members"]);
+  membership.add(encodeConfiguration(state.members.configuration));
+  const known = {
+    index: appliedIndex,
+    revision: store.currentRevision,
+    authRevision: state.auth.revision,
+    keyCount: cursor.count,
+    users: hashBuckets(store, ["auth", "authUsers", "authRoles"]).digest(),
+    membership: membership.digest(),
+  };
+  return hashTheRest(known, cursor, [...state.leases.records()]);
+}
+
+function* hashTheRest(
+  known: Omit<StateDigest, "keys" | "leases">,
+  cursor: RangeCursor,
+  leases: readonly LeaseRecord[],
+): DigestSteps {
+  const keys = new RowHash();
+  keys.add(Buffer.from(String(known.revision)));
+  while (!cursor.isDone) {
+    for (const stored of cursor.next(stepKeys, stepBytes)) keys.add(stored);
+    yield;
+  }
+  // Leases come in no particular order, so their hashes are summed.
+  let sum = 0n;
+  for (const [at, { id, ttlSeconds }] of leases.entries()) {
+    sum += mix(mix(id) + BigInt(ttlSeconds));
+    if (at % stepLeases === stepLeases - 1) yield;
+  }
+  return { ...known, keys: keys.digest(), leases: BigInt.asUintN(64, sum).toString(16) };
+}
+
+function hashBuckets({ backend }: MvccStore, buckets: readonly BucketName[]): RowHash {
+  const hash = new RowHash();
+  for (const bucket of buckets) {
+    hash.add(Buffer.from(bucket));
+    backend.scan(bucket, { begin: "" }, (key, value) => {
+      hash.add(Buffer.from(key, "latin1"));
+      hash.add(value);
+      return true;
+    });
+  }
+  return hash;
+}
+
+/** The finalizer of SplitMix64. */
+function mix(value: bigint): bigint {
+  let bits = BigInt.asUintN(64, value);
+  bits = BigInt.asUintN(64, (bits ^ (bits >> 30n)) * 0xbf58476d1ce4e5b9n);
+  bits = BigInt.asUintN(64, (bits ^ (bits >> 27n)) * 0x94d049bb133111ebn);
+  return bits ^ (bits >> 31n);
+}
