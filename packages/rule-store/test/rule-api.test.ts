@@ -158,6 +158,7 @@ test("validate takes long bodies only as JSON, and names at most 100 problems", 
     [yaml.status, /more than 65536 bytes must be JSON/.test(yaml.body.message ?? "")],
     [400, true],
   );
+  assert.equal((await ask(validate, "[".repeat(100_000))).status, 413);
   const mappingRules = Array.from({ length: 3_000 }, (_, index) => ({
     name: `r${index}`,
     filter: "a:b",

@@ -18,6 +18,7 @@ export interface Selector {
   readonly neededLabels: readonly string[];
 }
 
+const strictParser = parser.configure({ strict: true });
 const maxExpressionLength = 100_000;
 /** Levels of the syntax tree. Each operand of `a or b or c` adds one. */
 const maxExpressionDepth = 500;
@@ -39,11 +40,22 @@ export type SyntaxNode = ReturnType<typeof parser.parse>["topNode"];
 export function selectorsOf(expression: string): readonly Selector[] | undefined {
   if (expression.length > maxExpressionLength) return undefined;
   const text = replaceVariables(expression);
-  const { topNode } = parser.parse(text);
+  const topNode = parseStrictly(text);
+  if (topNode === undefined) return undefined;
   const found: Selector[] = [];
   const reader = new SelectorReader(text, found);
   reader.read(topNode, []);
   return reader.hasErrors ? undefined : found;
+}
+
+/** Stops at the first error: recovering from errors can take more than linear time. */
+function parseStrictly(text: string): SyntaxNode | undefined {
+  try {
+    return strictParser.parse(text).topNode;
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
 }
 
 class SelectorReader {

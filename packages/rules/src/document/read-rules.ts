@@ -21,12 +21,12 @@ import { type Tree } from "./tree.ts";
 /** Reads a mapping rule of a document or of M3's API. */
 export function readMappingRule(tree: Tree, path: string, report: Report): MappingDefinition {
   const rule = new ObjectReader(tree, path, "a rule", report);
-  const definition = {
-    ...readRule(rule),
+  // Hot: a spread here takes a third of the time for a large document.
+  const definition = Object.assign(readRule(rule), {
     aggregations: sortAggregationTypes(rule.texts("aggregation", parseAggregationType)),
     storagePolicies: rule.texts("storagePolicies", parseStoragePolicy),
     dropPolicy: rule.parsed("dropPolicy", parseDropPolicy) ?? "none",
-  };
+  });
   rule.finish();
   return definition;
 }
@@ -34,11 +34,10 @@ export function readMappingRule(tree: Tree, path: string, report: Report): Mappi
 /** Reads a rollup rule of a document or of M3's API. */
 export function readRollupRule(tree: Tree, path: string, report: Report): RollupDefinition {
   const rule = new ObjectReader(tree, path, "a rule", report);
-  const definition = {
-    ...readRule(rule),
+  const definition = Object.assign(readRule(rule), {
     targets: rule.list("targets", (target, at) => readTarget(target, at, report)),
     keepOriginal: rule.flag("keepOriginal"),
-  };
+  });
   if (!rule.has("targets")) report(path, '"targets" is missing: what the rule makes');
   rule.finish();
   return definition;

@@ -34,8 +34,8 @@ export function decodeRuleSet(bytes: Uint8Array): RuleSet {
     lastUpdatedAtNanos: message.integer(4),
     tombstoned: message.flag(5),
     cutoverNanos: message.integer(6),
-    mappingRules: message.messages(7, "mapping rule").map(readMappingRule),
-    rollupRules: message.messages(8, "rollup rule").map(readRollupRule),
+    mappingRules: message.messages(7, "mapping rule", readMappingRule),
+    rollupRules: message.messages(8, "rollup rule", readRollupRule),
     lastUpdatedBy: message.text(9),
   });
   return unsupported.length === 0 ? ruleSet : { ...ruleSet, unsupported };
@@ -44,7 +44,7 @@ export function decodeRuleSet(bytes: Uint8Array): RuleSet {
 function readMappingRule(message: MessageReader): MappingRule {
   return message.finish({
     uuid: message.text(1),
-    snapshots: message.messages(2, "snapshot").map(readMappingSnapshot),
+    snapshots: message.messages(2, "snapshot", readMappingSnapshot),
   });
 }
 
@@ -63,14 +63,14 @@ function readMappingSnapshot(message: MessageReader): MappingSnapshot {
 function readRollupRule(message: MessageReader): RollupRule {
   return message.finish({
     uuid: message.text(1),
-    snapshots: message.messages(2, "snapshot").map(readRollupSnapshot),
+    snapshots: message.messages(2, "snapshot", readRollupSnapshot),
   });
 }
 
 function readRollupSnapshot(message: MessageReader): RollupSnapshot {
   const common = readCommon(message, 10);
-  const legacy = message.messages(5, "target").map(readLegacyTarget);
-  const targets = message.messages(8, "target").map(readTarget);
+  const legacy = message.messages(5, "target", readLegacyTarget);
+  const targets = message.messages(8, "target", readTarget);
   return message.finish({
     ...common,
     targets: targets.length === 0 ? legacy : targets,
@@ -89,7 +89,7 @@ function readCommon(message: MessageReader, tagsField: number): RuleSnapshot {
     filter: message.text(4),
     lastUpdatedAtNanos: message.integer(6),
     lastUpdatedBy: message.text(7),
-    tags: message.messages(tagsField, "tag").map(readTag),
+    tags: message.messages(tagsField, "tag", readTag),
   };
 }
 
@@ -100,7 +100,7 @@ function readTag(message: MessageReader): Tag {
 function readTarget(message: MessageReader): RollupTarget {
   const pipeline = message.message(1, "pipeline");
   return message.finish({
-    pipeline: pipeline.finish(pipeline.messages(1, "step").map(readPipelineOp)),
+    pipeline: pipeline.finish(pipeline.messages(1, "step", readPipelineOp)),
     storagePolicies: readStoragePolicies(message, 2),
     resendEnabled: message.flag(3),
   });
@@ -131,7 +131,7 @@ function readPipelineOp(message: MessageReader): PipelineOp {
 }
 
 function readStoragePolicies(message: MessageReader, field: number): StoragePolicy[] {
-  return message.messages(field, "storage policy").map(readStoragePolicy);
+  return message.messages(field, "storage policy", readStoragePolicy);
 }
 
 function readStoragePolicy(message: MessageReader): StoragePolicy {
@@ -153,7 +153,7 @@ interface LegacyPolicies {
 }
 
 function readLegacyPolicies(message: MessageReader, field: number): LegacyPolicies | undefined {
-  const policies = message.messages(field, "policy").map((policy) =>
+  const policies = message.messages(field, "policy", (policy) =>
     policy.finish({
       storagePolicy: readStoragePolicy(policy.message(1, "storage policy")),
       aggregations: policy.choices(2, aggregationTypes),

@@ -89,12 +89,15 @@ export class MessageReader {
 
   /** Reads a message within this one; an empty one if it is absent. */
   message(number: number, name: string): MessageReader {
-    return this.messages(number, name).at(-1) ?? this.#nested(new Uint8Array(), name);
+    return (
+      this.messages(number, name, (each) => each).at(-1) ?? this.#nested(new Uint8Array(), name)
+    );
   }
 
-  messages(number: number, name: string): MessageReader[] {
+  /** Reads a list of messages, one at a time. */
+  messages<Model>(number: number, name: string, read: (message: MessageReader) => Model): Model[] {
     const all = this.#bytes(number);
-    return all.map((bytes, index) => this.#nested(bytes, `${name} ${index + 1}`));
+    return all.map((bytes, index) => read(this.#nested(bytes, `${name} ${index + 1}`)));
   }
 
   /** Lists the fields that were not read, and returns `model`. Call it after reading them all. */

@@ -11,7 +11,7 @@ import { refuseUnsupported } from "./unsupported.ts";
 export function decodeNamespaces(bytes: Uint8Array): Namespaces {
   const unsupported: string[] = [];
   const message = new MessageReader(bytes, "namespaces", unsupported);
-  const namespaces = message.finish(message.messages(1, "namespace").map(readNamespace));
+  const namespaces = message.finish(message.messages(1, "namespace", readNamespace));
   return unsupported.length === 0 ? { namespaces } : { namespaces, unsupported };
 }
 
@@ -28,7 +28,7 @@ export function encodeNamespaces(all: Namespaces): Uint8Array {
 function readNamespace(message: MessageReader): Namespace {
   return message.finish({
     name: message.text(1),
-    snapshots: message.messages(2, "snapshot").map(readSnapshot),
+    snapshots: message.messages(2, "snapshot", readSnapshot),
   });
 }
 
