@@ -5,7 +5,7 @@ import { Matcher, type RuleKeys } from "@quorate/rule-store";
 
 import type { PassedState } from "../../../packages/aggregator/src/aggregate/saved-state.ts";
 import type { AggregatorOptions } from "../../../packages/aggregator/src/aggregator.ts";
-import { decodeState, encodeState } from "../../../packages/aggregator/src/replica/journal.ts";
+import { decodeState, encodeState } from "../../../packages/aggregator/src/replica/state-format.ts";
 import { Replica } from "../../../packages/aggregator/src/replica/replica.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
 import { Disk } from "../world/disk.ts";

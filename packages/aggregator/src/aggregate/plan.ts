@@ -151,10 +151,16 @@ function identified(plan: Omit<Plan, "id" | "lastKey">): Plan {
   const { key, windowMillis, mode, aggregations, steps } = plan;
   const last = steps.findLast((step) => step.type === "rollup");
   const lastKey = last === undefined ? key : keyOf(last.id);
+  // Ids are stored with the state, so they must not depend on how the fields of a step are named.
+  const stored = steps.map((step) =>
+    step.type === "rollup"
+      ? { type: "rollup", id: step.id, aggregations: step.aggregations }
+      : { type: "transformation", transformation: step.transformation },
+  );
   return {
     ...plan,
     lastKey,
-    id: `${key}${JSON.stringify([windowMillis, mode, aggregations, steps])}`,
+    id: `${key}${JSON.stringify([windowMillis, mode, aggregations, stored])}`,
   };
 }
 

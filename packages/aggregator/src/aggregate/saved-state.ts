@@ -48,7 +48,7 @@ export interface SavedSeries {
   readonly lastMillis: readonly number[];
   readonly lastValues: readonly number[];
   /** Of those that have one. States of earlier versions have none. */
-  readonly lastHistograms?: ReadonlyMap<SeriesKey, NativeHistogram>;
+  readonly lastHistograms?: ReadonlyMap<SeriesKey, NativeHistogram> | undefined;
   readonly contributions: readonly (readonly SavedContribution[])[];
 }
 

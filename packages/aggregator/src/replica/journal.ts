@@ -12,17 +12,17 @@
  * Inputs are written before they are confirmed to their sender, but not synced: they survive the
  * process, not the machine. For that there are replicas.
  */
-import { deserialize, serialize } from "node:v8";
 import type { FileLock, FileSystem, Logger } from "@quorate/platform";
-import { compressSync, uncompressSync } from "snappy";
-import type { PassedState, SavedState } from "../aggregate/saved-state.ts";
-import type { Input } from "../input/sample-sink.ts";
+import type { SavedState } from "../aggregate/saved-state.ts";
 import { readRecords, RecordWriter } from "./record-file.ts";
-
-/** One step in the life of an instance. */
-export type JournalEntry =
-  | { readonly kind: "input"; readonly input: Input }
-  | { readonly kind: "close"; readonly windowMillis: number; readonly endMillis: number };
+import {
+  decodeEntry,
+  decodeState,
+  encodeEntry,
+  encodeState,
+  StateFormatError,
+  type JournalEntry,
+} from "./state-format.ts";
 
 /** What happened before, in order. */
 export type JournalPart = { readonly kind: "state"; readonly state: SavedState } | JournalEntry;
@@ -59,12 +59,25 @@ export class Journal {
     return new Journal(files, directory, lock, Math.max(0, ...numbersOf(names, "state")));
   }
 
-  /** Everything since the last saved state; nothing in a new directory. */
+  /**
+   * Everything since the last saved state; nothing in a new directory.
+   *
+   * @throws {@link StateFormatError} for a damaged state, or records of a later version.
+   */
   async *read(): AsyncGenerator<JournalPart> {
     const statePath = this.#path("state", this.#number);
     if ((await this.#files.stat(statePath)) !== undefined) {
-      for await (const record of readRecords(this.#files, statePath))
-        yield { kind: "state", state: decodeState<SavedState>(record) };
+      // It was synced before it got its name, so no crash explains an incomplete record.
+      const onRest = (offset: number): never => {
+        throw new StateFormatError(
+          `Cannot read "${statePath}": it is damaged at byte ${offset}; remove the data ` +
+            "directory, and this instance takes the state of a replica",
+        );
+      };
+      for await (const record of readRecords(this.#files, statePath, onRest)) {
+        const state = decodeState(record);
+        if (state.part !== "results" && state.part !== "waiting") yield { kind: "state", state };
+      }
     }
     const numbers = numbersOf(await this.#files.list(this.#directory), "journal");
     for (const number of numbers.filter((each) => each >= this.#number).sort((a, b) => a - b)) {
@@ -138,38 +151,6 @@ export class Journal {
 
 /** Ends the name of a state that is being written. */
 const partSuffix = ".part";
-
-/** One part of a state, as it is stored and sent to other instances. */
-export function encodeState(state: PassedState): Uint8Array {
-  return compressSync(serialize(state));
-}
-
-/** The opposite of {@link encodeState}. */
-export function decodeState<State extends PassedState>(bytes: Uint8Array): State {
-  return toValue<State>(uncompressSync(Buffer.from(bytes), { asBuffer: true }));
-}
-
-function encodeEntry(entry: JournalEntry): Uint8Array {
-  if (entry.kind === "close") return serialize(entry);
-  const { input } = entry;
-  return serialize({
-    ...entry,
-    input: { ...input, bytes: compressSync(Buffer.from(input.bytes)) },
-  });
-}
-
-function decodeEntry(record: Uint8Array): JournalEntry {
-  const entry = toValue<JournalEntry>(record);
-  if (entry.kind === "close") return entry;
-  const { input } = entry;
-  const bytes = uncompressSync(Buffer.from(input.bytes), { asBuffer: true });
-  return { kind: "input", input: { ...input, bytes: Buffer.from(bytes) } };
-}
-
-/** What this program has written itself, with a checksum. */
-function toValue<T>(bytes: Uint8Array | string): T {
-  return deserialize(Buffer.from(bytes)) as T;
-}
 
 function numbersOf(names: readonly string[], kind: string): readonly number[] {
   return names.flatMap((name) => {

@@ -48,8 +48,16 @@ export class RecordWriter {
   }
 }
 
-/** Reads all records that are whole, up to the first that is not. */
-export async function* readRecords(files: FileSystem, path: string): AsyncGenerator<Uint8Array> {
+/**
+ * Reads all records that are whole, up to the first that is not.
+ *
+ * @param onRest - Called with the offset of that one.
+ */
+export async function* readRecords(
+  files: FileSystem,
+  path: string,
+  onRest?: (offset: number) => void,
+): AsyncGenerator<Uint8Array> {
   const handle = await files.open(path, "read");
   try {
     let position = 0;
@@ -68,12 +76,14 @@ export async function* readRecords(files: FileSystem, path: string): AsyncGenera
     while (await fill(headBytes)) {
       const head = Buffer.from(buffered.buffer, buffered.byteOffset, headBytes);
       const [length, crc] = [head.readUInt32LE(0), head.readUInt32LE(4)];
-      if (length > sizeBytes || !(await fill(headBytes + length))) return;
+      // No record is empty. After a power cut, a file may end with zeros, whose checksum fits.
+      if (length === 0 || length > sizeBytes || !(await fill(headBytes + length))) break;
       const record = buffered.subarray(headBytes, headBytes + length);
-      if (crc32c(record) !== crc) return;
+      if (crc32c(record) !== crc) break;
       buffered = buffered.subarray(headBytes + length);
       yield record;
     }
+    if (buffered.length > 0) onRest?.(position - buffered.length);
   } finally {
     await handle.close();
   }

@@ -9,7 +9,7 @@
  */
 import { get } from "node:http";
 import type { PassedState } from "../aggregate/saved-state.ts";
-import { decodeState, encodeState } from "./journal.ts";
+import { decodeState, encodeState } from "./state-format.ts";
 
 /** Where an instance serves its state. */
 export const statePath = "/api/v1/state";
@@ -39,18 +39,38 @@ export async function* fetchState(
   authorization?: string,
 ): AsyncGenerator<PassedState> {
   const chunks = await open(new URL(statePath, url), signal, authorization);
-  let buffered = Buffer.alloc(0);
+  if (yield* decodeTransfer(chunks)) return;
+  throw new Error(`Cannot take over the state of ${new URL(url).origin}: the response was cut`);
+}
+
+/**
+ * The opposite of {@link encodeTransfer}.
+ *
+ * @returns Whether the state was complete.
+ * @throws StateFormatError for a part that cannot be read.
+ */
+export async function* decodeTransfer(
+  chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
+): AsyncGenerator<PassedState, boolean> {
+  let pending: Buffer[] = [];
+  let missingBytes = 4;
   for await (const chunk of chunks) {
-    buffered = Buffer.concat([buffered, chunk]);
-    while (buffered.length >= 4) {
-      const length = buffered.readUInt32LE(0);
-      if (length === 0) return;
-      if (buffered.length < 4 + length) break;
+    pending.push(chunk);
+    missingBytes -= chunk.length;
+    // Joining the chunks of a part only once keeps the time linear.
+    if (missingBytes > 0) continue;
+    let buffered = Buffer.concat(pending);
+    for (;;) {
+      const length = buffered.length < 4 ? undefined : buffered.readUInt32LE(0);
+      if (length === 0) return true;
+      missingBytes = 4 + (length ?? 0) - buffered.length;
+      if (length === undefined || missingBytes > 0) break;
       yield decodeState(buffered.subarray(4, 4 + length));
       buffered = buffered.subarray(4 + length);
     }
+    pending = [buffered];
   }
-  throw new Error(`Cannot take over the state of ${new URL(url).origin}: the response was cut`);
+  return false;
 }
 
 function open(
