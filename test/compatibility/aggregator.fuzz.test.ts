@@ -1,0 +1,131 @@
+/** The aggregator reads what bcf8506 wrote, writes what it reads, and cleanly refuses damage. */
+import assert from "node:assert/strict";
+import { appendFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { deserialize, serialize } from "node:v8";
+import { NodeFileSystem } from "@quorate/platform";
+import fc from "fast-check";
+import { compressSync, uncompressSync } from "snappy";
+import { readRecords } from "../../packages/aggregator/src/replica/record-file.ts";
+import {
+  decodeEntry,
+  decodeState,
+  encodeEntry,
+  encodeState,
+  StateFormatError,
+} from "../../packages/aggregator/src/replica/state-format.ts";
+import { decodeTransfer } from "../../packages/aggregator/src/replica/state-transfer.ts";
+import { damage, fuzz, fuzzDamage } from "../support/fuzz.ts";
+import { growsLinearly } from "../support/growth.ts";
+import { unpackFixture } from "./fixture.ts";
+import { resume } from "./resume-aggregator.ts";
+
+const fixture = unpackFixture("bcf8506.tgz");
+const transfer = readFileSync(join(fixture, "transfer"));
+const expected = (name: string): string => readFileSync(join(fixture, `${name}.results`), "utf8");
+const uncompress = (bytes: Uint8Array): Buffer => Buffer.from(uncompressSync(Buffer.from(bytes)));
+const isRefusal = (error: unknown): boolean => error instanceof StateFormatError;
+
+function pathOf(kind: "state" | "journal", folder = fixture): string {
+  const name = readdirSync(join(folder, "aggregator")).find((each) => each.startsWith(kind));
+  return join(folder, "aggregator", name ?? "");
+}
+
+async function all<T>(source: AsyncIterable<T>): Promise<T[]> {
+  const found: T[] = [];
+  for await (const each of source) found.push(each);
+  return found;
+}
+
+function chunksOf(bytes: Buffer, size: number): Buffer[] {
+  const length = Math.ceil(bytes.length / size);
+  return Array.from({ length }, (_, index) => bytes.subarray(index * size, (index + 1) * size));
+}
+
+function framed(part: Uint8Array): Buffer {
+  const length = Buffer.alloc(4);
+  length.writeUInt32LE(part.length);
+  return Buffer.concat([length, part]);
+}
+
+const entries = await all(readRecords(new NodeFileSystem(), pathOf("journal")));
+const parts = await all(readRecords(new NodeFileSystem(), pathOf("state")));
+for (let at = 0; transfer.readUInt32LE(at) > 0; at += 4 + transfer.readUInt32LE(at)) {
+  parts.push(transfer.subarray(at + 4, at + 4 + transfer.readUInt32LE(at)));
+}
+
+test("from a directory of bcf8506, the results are those that it would have sent", async () => {
+  assert.equal(await resume(fixture), expected("directory"));
+});
+
+test("so they are from the state of a replica of bcf8506", async () => {
+  assert.equal(await resume(fixture, decodeTransfer(chunksOf(transfer, 3))), expected("transfer"));
+});
+
+test("records have all that bcf8506 wrote, under the same names, so that it can read them", () => {
+  for (const entry of entries) {
+    const written: unknown = deserialize(encodeEntry(decodeEntry(entry)));
+    assert.deepEqual(written, { version: 1, ...deserialize(entry) });
+  }
+  for (const part of parts) {
+    const written: unknown = deserialize(uncompress(encodeState(decodeState(part))));
+    const old = deserialize(uncompress(part));
+    const absent = old.part === "head" ? { shardSet: undefined } : {};
+    assert.deepEqual(written, { version: 1, ...absent, ...old });
+  }
+});
+
+test("a later version and a damaged state are refused; zeros after the journal are not", async () => {
+  const later = compressSync(serialize({ version: 2, part: "head" }));
+  assert.throws(() => decodeState(later), /has version 2, expected 1/);
+  const folder = unpackFixture("bcf8506.tgz");
+  appendFileSync(pathOf("journal", folder), Buffer.alloc(4_096));
+  assert.equal(await resume(folder), expected("directory"));
+  const state = pathOf("state", folder);
+  writeFileSync(state, readFileSync(state).subarray(0, -1));
+  await assert.rejects(resume(folder), /state-\d+": it is damaged at byte \d+/);
+});
+
+const damages = fc.array(fuzzDamage, { minLength: 1, maxLength: 3 });
+/** Damage goes below the compression as well, where it reaches the fields. */
+const readers = [
+  ...entries.map((bytes) => ({ bytes, read: decodeEntry })),
+  ...parts.map((bytes) => ({
+    bytes: uncompress(bytes),
+    read: (damaged: Buffer) => encodeState(decodeState(compressSync(damaged))),
+  })),
+  ...parts.map(() => ({
+    bytes: transfer,
+    read: (damaged: Buffer) => all(decodeTransfer([damaged])),
+  })),
+];
+
+fuzz(
+  "damaged records and transfers are read or cleanly refused",
+  { inputs: fc.tuple(fc.constantFrom(...readers), damages), runs: 2_000 },
+  async ([{ bytes, read }, hows]) => {
+    try {
+      await read(hows.reduce<Buffer>(damage, Buffer.from(bytes)));
+    } catch (error) {
+      if (!isRefusal(error)) throw error;
+    }
+  },
+);
+
+const packed = (value: unknown): Buffer => framed(compressSync(serialize(value)));
+
+growsLinearly("a transfer is read in linear time", {
+  shapes: {
+    "one long part": (size) => framed(Buffer.alloc(size, 0xff)),
+    "many tiny parts": (size) => Buffer.alloc(size, packed({ part: "waiting" })),
+    "a long list": (size) =>
+      packed({ part: "series", keys: Array.from({ length: size / 8 }, (_, at) => String(at)) }),
+    "a list of holes": () =>
+      packed({ part: "head", beganMillis: 0, closed: Object.assign([], { length: 2 ** 32 - 1 }) }),
+    "deep nesting": (size) =>
+      framed(compressSync(Buffer.concat([Buffer.of(0xff, 15), Buffer.alloc(size, "A\u0001")]))),
+  },
+  read: (bytes) => all(decodeTransfer(chunksOf(bytes, 256))),
+  isRefusal,
+});

@@ -1,0 +1,26 @@
+/**
+ * Data that released programs wrote. They are never written again: a later release adds an archive.
+ *
+ * `bcf8506.tgz` is from processes that were killed:
+ *
+ * ```text
+ * member/, backup.db   users, rules with their history, a placement
+ * keys.json            what that member returned for all keys
+ * rules.yaml           the rules, which the aggregator had as well
+ * aggregator/          a state, a journal, and results that no receiver had accepted
+ * transfer             its response to GET /api/v1/state
+ * *.results            what the aggregator of bcf8506 made of those two in resume-aggregator.ts
+ * ```
+ */
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+/** Unpacks an archive into a folder that is removed when the process ends. */
+export function unpackFixture(archive: string): string {
+  const folder = mkdtempSync(join(tmpdir(), "quorate-compatibility-"));
+  process.once("exit", () => rmSync(folder, { recursive: true }));
+  execFileSync("tar", ["xzf", join(import.meta.dirname, archive), "-C", folder]);
+  return folder;
+}

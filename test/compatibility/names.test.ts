@@ -1,0 +1,157 @@
+/** The names that commits c800079 and bcf8506 offered go on working. The lists only grow. */
+import assert from "node:assert/strict";
+import { execFile } from "node:child_process";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { promisify } from "node:util";
+import { memberCatalogue } from "@quorate/exporter";
+import { loadOptions } from "@quorate/server";
+import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
+import { parseCommand as parseAggregator } from "../../packages/aggregator/src/options.ts";
+import { program } from "../../packages/ctl/src/commands.ts";
+import type { Node } from "../../packages/ctl/src/program/command.ts";
+import { globalFlags, withEnvironment } from "../../packages/ctl/src/program/global-flags.ts";
+import { exporterCatalogue } from "../../packages/exporter/src/standalone/exporter-catalogue.ts";
+import { parseCommand as parseExporter } from "../../packages/exporter/src/standalone/exporter-options.ts";
+import { jsonRoutes } from "../../packages/gateway/src/json/json-routes.ts";
+import { httpRoutes, rpcMethods } from "../access/routes.ts";
+
+const run = promisify(execFile);
+const root = join(import.meta.dirname, "../..");
+
+/** Names by where they are offered. */
+const names = readNames("names.txt");
+/** Members by the types that have them, such as `@quorate/wal WalOptions, typeof defaultWalOptions`. */
+const members = readNames("members.txt");
+
+function readNames(file: string): ReadonlyMap<string, readonly string[]> {
+  const lines = readFileSync(join(import.meta.dirname, file), "utf8")
+    .trim()
+    .split("\n");
+  return new Map(
+    lines.map((line) => {
+      const [place = "", list = ""] = line.split(": ");
+      return [place, list.split(" ")];
+    }),
+  );
+}
+
+test("every entry point exports the names that programs import, with their members", async () => {
+  const folder = join(root, ".cache/compatibility");
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  const entries = [...names].filter(([place]) => place.startsWith("@"));
+  for (const [place, exported] of entries) {
+    const file = `${place.replace(/[^a-z]+/g, "-")}.ts`;
+    writeFileSync(join(folder, file), `export type { ${exported.join(", ")} } from "${place}";\n`);
+  }
+  writeFileSync(join(folder, "members.ts"), `${useMembers()}\nexport {};\n`);
+  const compilerOptions = { rootDir: "../..", incremental: false };
+  const config = { extends: "../../test/tsconfig.json", include: ["*.ts"], compilerOptions };
+  writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(config));
+  const compiler = join(root, "node_modules/typescript/bin/tsc");
+  await run(process.execPath, [compiler, "-p", folder]).catch(({ stdout }) => assert.fail(stdout));
+});
+
+/**
+ * A program that compiles if the types have their members. A union has those of all its types.
+ *
+ *     null as unknown as [Members<import("@quorate/mvcc").Backend>["close"], …];
+ */
+function useMembers(): string {
+  const lines = ["type Members<T> = { [Name in T extends unknown ? keyof T : never]: unknown };"];
+  for (const [place, list] of members) {
+    const [entry = "", types = ""] = place.split(/ (.*)/);
+    const keys = list.map((name) => (name.startsWith("Symbol.") ? `typeof ${name}` : `"${name}"`));
+    for (const type of types.split(", ")) {
+      const path = type.replace(/^(typeof )?/, `$1import("${entry}").`);
+      const uses = keys.map((key) => `Members<${path}>[${key}]`);
+      lines.push(`null as unknown as [${uses.join(", ")}];`);
+    }
+  }
+  return lines.join("\n");
+}
+
+function listed(place: string): readonly string[] {
+  return names.get(place) ?? assert.fail(`names.txt has no ${place}`);
+}
+
+function assertOffers(place: string, offered: Iterable<string>): void {
+  const all = new Set(offered);
+  assert.deepEqual(
+    listed(place).filter((name) => !all.has(name)),
+    [],
+    place,
+  );
+}
+
+const variableOf = (prefix: string, flag: string): string =>
+  prefix + flag.toUpperCase().replaceAll("-", "_");
+
+test("a member, the aggregator and the exporter take their flags and variables", async () => {
+  type Parse = (words: string[], variables: Record<string, string>) => unknown;
+  const programs: readonly (readonly [string, Parse, ...string[]])[] = [
+    ["quorate", loadOptions, "ETCD_", "QUORATE_"],
+    ["quorate-aggregator", parseAggregator, "QUORATE_AGGREGATOR_"],
+    ["quorate-exporter", parseExporter, "QUORATE_EXPORTER_"],
+  ];
+  for (const [name, parse, ...prefixes] of programs) {
+    // A value may be refused, but not with the words that an unknown name gets.
+    const outcome = async (flag: string, prefix?: string): Promise<string> => {
+      const variable = variableOf(prefix ?? "", flag);
+      const needed = name === "quorate-aggregator" ? ["--remote-write-url=none"] : [];
+      const parsed = await (prefix === undefined
+        ? parse([`--${flag}=1`], {})
+        : parse(needed, { [variable]: "1" }));
+      return JSON.stringify(parsed);
+    };
+    const unknown = /unrecognized|unknown|not known|not defined|not supported/i;
+    for (const prefix of [undefined, ...prefixes]) {
+      assert.match(await outcome("zzzz", prefix), unknown, `${name} ${prefix}`);
+      for (const flag of listed(`flags of ${name}`)) {
+        if (flag === "help" || flag === "version") continue;
+        assert.doesNotMatch(await outcome(flag, prefix), unknown, `${name} ${prefix} ${flag}`);
+      }
+    }
+  }
+});
+
+test("quoratectl has its commands, flags and variables", () => {
+  const offered = new Map([["flags of quoratectl", Object.keys(globalFlags)]]);
+  const visit = (node: Node, place: string): void => {
+    if ("flags" in node) offered.set(place, ["help", ...Object.keys(node.flags)]);
+    else for (const each of node.commands) visit(each, `${place} ${each.name}`);
+  };
+  visit(program, "flags of quoratectl");
+  for (const place of names.keys()) {
+    if (place.startsWith("flags of quoratectl")) assertOffers(place, offered.get(place) ?? []);
+  }
+  for (const variable of listed("variables of quoratectl")) {
+    const [flag = ""] = withEnvironment(new Map(), { [variable]: "1" }).keys();
+    assert.equal(variableOf("", flag), variable.replace(/^[A-Z]+_/, ""));
+  }
+});
+
+test("every metric has its name", () => {
+  assertOffers("metrics of a member", Object.keys(memberCatalogue));
+  assertOffers("metrics of the exporter", Object.keys(exporterCatalogue));
+  assertOffers("metrics of the aggregator", Object.keys(aggregatorCatalogue));
+});
+
+test("every route is served", () => {
+  assertOffers("methods of gRPC", rpcMethods.keys());
+  assertOffers("routes of the JSON API", jsonRoutes.keys());
+  const tables = httpRoutes();
+  for (const listener of ["http", "aggregator", "rules", "exporter"]) {
+    const missing = listed(`routes of ${listener}`).filter((line) => {
+      const [method, path = ""] = line.split(",");
+      return !tables[listener]?.some(
+        (route) =>
+          (route.methods === "any" || route.methods.some((each) => each === method)) &&
+          new RegExp(`^${route.path.replace(/:\w+/g, "[^/]+").replace("*", ".*")}$`).test(path),
+      );
+    });
+    assert.deepEqual(missing, [], listener);
+  }
+});

@@ -1,0 +1,121 @@
+/** Runs an aggregator on from the fixture of bcf8506, in virtual time. */
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { connect } from "@quorate/client";
+import { noopLogger as logger, type FileSystem } from "@quorate/platform";
+import {
+  SeededRandom,
+  SimClock,
+  SimFileSystem,
+  SimScheduler,
+  SimTimers,
+} from "@quorate/platform/sim";
+import type { PassedState } from "../../packages/aggregator/src/aggregate/saved-state.ts";
+import { Aggregator } from "../../packages/aggregator/src/aggregator.ts";
+import { readInput } from "../../packages/aggregator/src/input/read-input.ts";
+import { decodeLabels, encodeLabels } from "../../packages/aggregator/src/labels.ts";
+import { FlushQueue } from "../../packages/aggregator/src/output/flush-queue.ts";
+import { RemoteWriteFlushBuilder } from "../../packages/aggregator/src/output/remote-write-flush-builder.ts";
+import { Ownership } from "../../packages/aggregator/src/replica/ownership.ts";
+import { rulesOf } from "../../packages/aggregator/test/aggregate/rules-of.ts";
+
+/** When the process that wrote the fixture was killed. */
+const killedMillis = 1_798_267_550_563;
+
+/**
+ * Starts from the directory, or from a replica's state if one is given, and takes one more sample of
+ * some series.
+ *
+ * @returns All results, old and new, as sorted lines.
+ */
+export async function resume(fixture: string, state?: AsyncIterable<PassedState>): Promise<string> {
+  const scheduler = new SimScheduler();
+  const clock = new SimClock(scheduler, { wallMillis: killedMillis });
+  const runtime = { clock, timers: new SimTimers(scheduler), random: new SeededRandom(1n) };
+  await using client = connect({ endpoints: "127.0.0.1:1", runtime });
+  const files = new SimFileSystem();
+  if (state === undefined) await copy(join(fixture, "aggregator"), files, "/data");
+  const queue = await FlushQueue.open({ directory: "/data/results" }, { files, clock, logger });
+  const rules = rulesOf(readFileSync(join(fixture, "rules.yaml"), "utf8"));
+  const aggregator = new Aggregator(
+    {
+      ...{ dataDirectory: "/data", latenessMillis: 1_000, maxSeries: 100 },
+      ...{ seriesTtlMillis: 3_600_000, settlingMillis: 1_000, passesOriginals: false },
+    },
+    {
+      ...{ client, files, queue, logger, ownership: new Ownership("a"), isInformed: () => true },
+      matcher: { match: (metric, atMillis = 0) => rules.match(metric, atMillis) },
+    },
+  );
+  await settle(scheduler, aggregator.start());
+  await settle(
+    scheduler,
+    aggregator.join(0, () => Promise.resolve(state)),
+  );
+  const input = {
+    format: "prometheus-1",
+    source: "127.0.0.1",
+    receivedMillis: killedMillis,
+  } as const;
+  await settle(scheduler, aggregator.write({ ...input, bytes: nextSamples() }));
+  for (let seconds = 0; seconds < 120; seconds++) await scheduler.advanceAndDrain(1_000);
+  const lines: string[] = [];
+  let series = "";
+  const add = (millis: number, value: unknown): void =>
+    void lines.push(`${series} ${millis} ${JSON.stringify(value)}`);
+  for await (const { requests } of queue.all()) {
+    for (const bytes of requests) {
+      readInput(
+        { ...input, bytes },
+        {
+          series: (key) =>
+            (series = decodeLabels(key)
+              .map(({ value }) => value)
+              .join()),
+          sample: add,
+          histogram: (millis, { count, sum, positive, negative }) =>
+            add(millis, [count, sum, positive.indexes, positive.counts, negative.counts]),
+        },
+      );
+    }
+  }
+  await settle(scheduler, aggregator.close());
+  return `${lines.sort().join("\n")}\n`;
+}
+
+/** Lets time pass until the work is done. */
+async function settle(scheduler: SimScheduler, work: Promise<unknown>): Promise<void> {
+  const done = work.then(() => true);
+  while (!(await Promise.race([done, scheduler.advanceAndDrain(1).then(() => false)])));
+}
+
+function nextSamples(): Uint8Array {
+  const builder = new RemoteWriteFlushBuilder({ windowMillis: 0, endMillis: 0 });
+  const keyOf = (metric: string): string =>
+    encodeLabels([
+      { name: "__name__", value: metric },
+      { name: "pod", value: "a" },
+      { name: "zone", value: "east" },
+    ]);
+  builder.add(keyOf("requests_total"), killedMillis, 1_000);
+  builder.add(keyOf("load"), killedMillis, 50);
+  builder.add(keyOf("size"), killedMillis, {
+    ...{ kind: "counter", hasReset: false, count: 400, sum: 900, schema: 0 },
+    ...{ zeroThreshold: 0.001, zeroCount: 100, negative: { indexes: [0], counts: [100] } },
+    positive: { indexes: [1, 3], counts: [100, 100] },
+  });
+  return builder.finish().requests[0] ?? new Uint8Array();
+}
+
+async function copy(from: string, files: FileSystem, to: string): Promise<void> {
+  await files.makeDirectory(to);
+  for (const entry of readdirSync(from, { withFileTypes: true })) {
+    const [source, target] = [join(from, entry.name), `${to}/${entry.name}`];
+    if (entry.isDirectory()) await copy(source, files, target);
+    else {
+      const handle = await files.open(target, "create-or-truncate");
+      handle.writeSync([readFileSync(source)], 0);
+      await handle.close();
+    }
+  }
+}
