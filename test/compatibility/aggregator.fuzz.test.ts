@@ -120,7 +120,12 @@ growsLinearly("a transfer is read in linear time", {
     "one long part": (size) => framed(Buffer.alloc(size, 0xff)),
     "many tiny parts": (size) => Buffer.alloc(size, packed({ part: "waiting" })),
     "a long list": (size) =>
-      packed({ part: "series", keys: Array.from({ length: size / 8 }, (_, at) => String(at)) }),
+      packed({
+        part: "series",
+        keys: [],
+        kinds: [],
+        lastMillis: Array.from({ length: size / 16 }, (_, at) => at / 3),
+      }),
     "a list of holes": () =>
       packed({ part: "head", beganMillis: 0, closed: Object.assign([], { length: 2 ** 32 - 1 }) }),
     "deep nesting": (size) =>
@@ -128,4 +133,5 @@ growsLinearly("a transfer is read in linear time", {
   },
   read: (bytes) => all(decodeTransfer(chunksOf(bytes, 256))),
   isRefusal,
+  size: 2 ** 19,
 });

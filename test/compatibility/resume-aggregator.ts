@@ -37,6 +37,8 @@ export async function resume(fixture: string, state?: AsyncIterable<PassedState>
   if (state === undefined) await copy(join(fixture, "aggregator"), files, "/data");
   const queue = await FlushQueue.open({ directory: "/data/results" }, { files, clock, logger });
   const rules = rulesOf(readFileSync(join(fixture, "rules.yaml"), "utf8"));
+  const match = (metric: Parameters<typeof rules.match>[0], atMillis: number = 0) =>
+    rules.match(metric, atMillis);
   const aggregator = new Aggregator(
     {
       ...{ dataDirectory: "/data", latenessMillis: 1_000, maxSeries: 100 },
@@ -44,7 +46,7 @@ export async function resume(fixture: string, state?: AsyncIterable<PassedState>
     },
     {
       ...{ client, files, queue, logger, ownership: new Ownership("a"), isInformed: () => true },
-      matcher: { match: (metric, atMillis = 0) => rules.match(metric, atMillis) },
+      matcher: { match },
     },
   );
   await settle(scheduler, aggregator.start());

@@ -96,7 +96,7 @@ export function map<K, V>(
 
 /** An object. Adding or renaming a field of `T` does not compile until `fields` has it. */
 export function record<T extends object>(fields: NoInfer<Fields<T>>): Codec<T> {
-  const all = Object.entries(fields) as [keyof T, [string, Codec<T[keyof T]>]][];
+  const all = toEntries<T>(fields);
   return {
     write: (value) => {
       const stored: Record<string, unknown> = {};
@@ -106,7 +106,7 @@ export function record<T extends object>(fields: NoInfer<Fields<T>>): Codec<T> {
     read: (stored) => {
       const value: Partial<T> = {};
       for (const [key, [name, codec]] of all) value[key] = codec.read(fieldOf(stored, name));
-      return value as T;
+      return toComplete(value);
     },
   };
 }
@@ -116,7 +116,7 @@ export function union<Tag extends string, T extends Readonly<Record<Tag, string>
   tag: Tag,
   kinds: { readonly [Kind in T[Tag]]: Codec<Extract<T, Readonly<Record<Tag, Kind>>>> },
 ): Codec<T> {
-  const codecs = new Map<unknown, unknown>(Object.entries(kinds)) as Map<unknown, Codec<T>>;
+  const codecs = toCodecs<T>(kinds);
   const codecOf = (kind: unknown): Codec<T> => codecs.get(kind) ?? fail(`a known "${tag}"`);
   return {
     write: (value) => codecOf(value[tag]).write(value),
@@ -128,6 +128,21 @@ export function union<Tag extends string, T extends Readonly<Record<Tag, string>
 export function fieldOf(stored: unknown, name: string): unknown {
   if (typeof stored !== "object" || stored === null) return fail(`a record with "${name}"`);
   return Reflect.get(stored, name);
+}
+
+/** `Object.entries` forgets the type of the keys. */
+function toEntries<T>(fields: Fields<T>): [keyof T, [string, Codec<T[keyof T]>]][] {
+  return Object.entries(fields) as [keyof T, [string, Codec<T[keyof T]>]][];
+}
+
+/** For an object that got every field of its {@link Fields}, each checked by its codec. */
+function toComplete<T>(value: Partial<T>): T {
+  return value as T;
+}
+
+/** Each codec only gets values of its own kind. */
+function toCodecs<T>(kinds: object): ReadonlyMap<unknown, Codec<T>> {
+  return new Map(Object.entries(kinds)) as Map<unknown, Codec<T>>;
 }
 
 function fail(expected: string): never {
