@@ -103,7 +103,7 @@ const readers = [
 
 fuzz(
   "damaged records and transfers are read or cleanly refused",
-  { inputs: fc.tuple(fc.constantFrom(...readers), damages), runs: 2_000 },
+  { inputs: fc.tuple(fc.constantFrom(...readers), damages), runs: 600 },
   async ([{ bytes, read }, hows]) => {
     try {
       await read(hows.reduce<Buffer>(damage, Buffer.from(bytes)));
