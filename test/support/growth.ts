@@ -32,8 +32,10 @@ export function growsLinearly<Input>(title: string, growth: Growth<Input>): void
   const { shapes, size = 2 ** 20 } = growth;
   test(title, async () => {
     for (const [shape, make] of Object.entries(shapes)) {
-      const large = await costOf(make(size), shape, growth);
+      // The first reading also pays for compiling the parser and growing the heap.
+      await costOf(make(size), shape, growth);
       if (process.env["QUORATE_FUZZ_SECONDS"] === undefined) continue;
+      const large = await costOf(make(size), shape, growth);
       const small = await costOf(make(size / step), shape, growth);
       for (const unit of ["millis", "bytes"] as const)
         assert.ok(
