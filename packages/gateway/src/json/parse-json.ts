@@ -1,5 +1,5 @@
 /** Levels of objects and lists. A transaction takes three for each of its 32 levels. */
-export const maxJsonDepth = 128;
+const maxJsonDepth = 128;
 
 /** JSON that is not the form of a message. */
 export class JsonError extends Error {
