@@ -65,5 +65,10 @@ for (const [name, command, peerRequest, skip] of [
     ] as const) {
       assert.equal(await isServed(peerPort, [certificate], peerRequest), isAccepted, title);
     }
+    // The flag has no such name in etcd 3.4.
+    if (name === "etcd") return;
+    await cluster.member(0).kill();
+    await cluster.member(0).start({ flags: ["--peer-skip-client-san-verification"] });
+    assert.ok(await isServed(peerPort, [peer("member", ["192.0.2.1"])], peerRequest));
   });
 }
