@@ -366,3 +366,18 @@ test("peek sees the value of an installed snapshot, not the one read before", as
   await follower.restoreFrom(path);
   assert.deepEqual([...(follower.peek("a") ?? [])], [...(leader.get("a") ?? [0])]);
 });
+
+test("N1 holdVersions puts off removal, but readers that overlap do not starve it", async () => {
+  const { store, scheduler } = await openSimStore();
+  for (const value of ["1", "2", "3"]) put(store, "a", value);
+  const removed = (): number => store.stats().compactionKeysTotal;
+  let second: Promise<number> | undefined;
+  await store.holdVersions(async () => {
+    void store.scheduleCompaction(4);
+    await scheduler.advanceAndDrain(1_000);
+    assert.deepEqual([store.compactRevision, removed()], [4, 0]);
+    second = store.holdVersions(() => Promise.resolve(removed()));
+  });
+  await scheduler.advanceAndDrain(1_000);
+  assert.equal(await second, 2);
+});

@@ -1,16 +1,15 @@
-import { MemoryBackend } from "@quorate/mvcc";
 import { noopLogger } from "@quorate/platform";
 import type { Timer, Timers } from "@quorate/platform";
 import { SimClock, SimFileSystem, SimTimers } from "@quorate/platform/sim";
 import type { SeededRandom, SimScheduler } from "@quorate/platform/sim";
 import { toMemberId, type MemberId } from "@quorate/raft";
-import { StateMachine, type InitialCluster } from "@quorate/state-machine";
-import { WriteAheadLog } from "@quorate/wal";
+import type { InitialCluster } from "@quorate/state-machine";
 import { noopMemberMeter } from "../../../../test/support/noop-member-meter.ts";
+import { openSimStorage } from "../../../../test/support/sim-storage.ts";
 import { forceNewCluster } from "../../src/membership/force-new-cluster.ts";
 import { Member } from "../../src/member.ts";
 import type { MemberTiming } from "../../src/member-timing.ts";
-import { openStorage, type OpenedStorage } from "../../src/storage.ts";
+import type { OpenedStorage } from "../../src/storage.ts";
 import type { SimNetwork } from "./sim-network.ts";
 
 /** What all nodes of a simulation share. */
@@ -101,10 +100,7 @@ export class SimNode {
     const fail = (error: unknown): void => {
       if (this.lives === life && this.#life !== undefined) onFatal(this, error);
     };
-    const fileSystem = this.files;
-    const wal = { files: fileSystem, clock, random, onFailure: fail };
-    const segmentBytes = 16 * 1024;
-    const opened = await openStorage(
+    const opened = await openSimStorage(
       {
         dataDirectory: "/data",
         walDirectory: undefined,
@@ -115,23 +111,8 @@ export class SimNode {
         },
       },
       {
-        fileSystem,
-        logger: noopLogger,
-        openBackend: (path) =>
-          MemoryBackend.open(
-            path,
-            { commitIntervalMillis: 300, onFailure: fail },
-            { timers, fileSystem },
-          ),
-        openState: (backend) => StateMachine.open({}, { backend, timers, clock }),
-        hasWal: (directory) => WriteAheadLog.exists(directory, wal),
-        openWal: (directory) => WriteAheadLog.open(directory, {}, { segmentBytes }, wal),
-        createWal: async (directory, metadata) => {
-          const creation = { metadata };
-          const created = await WriteAheadLog.create(directory, creation, { segmentBytes }, wal);
-          const nothing = { hardState: undefined, snapshot: undefined, entries: [] };
-          return { wal: created, recovered: { metadata, ...nothing } };
-        },
+        ...{ fileSystem: this.files, clock, timers, random, logger: noopLogger, onFailure: fail },
+        ...{ segmentBytes: 16 * 1024, commitIntervalMillis: 300 },
       },
     );
     const storage = isNewClusterForced ? await forceNewCluster(opened) : opened;

@@ -77,7 +77,7 @@ export class BoltReader {
 
   /** The elements of all leaves of a tree. */
   *#leaves(root: Buffer): Generator<Element> {
-    const path = [elementsOf(root)];
+    const path = [elementsOf(root, true)];
     /** The last key seen, in a branch or a leaf. A branch's key may come again below it. */
     let last: Element | undefined;
     for (let level = path.at(-1); level !== undefined; level = path.at(-1)) {
@@ -93,7 +93,7 @@ export class BoltReader {
       last = element;
       if (element.child === undefined) yield element;
       else if (path.length >= maxDepth) throw damaged(`it has more than ${maxDepth} levels`);
-      else path.push(elementsOf(this.#page(element.child)));
+      else path.push(elementsOf(this.#page(element.child), false));
     }
   }
 
@@ -131,13 +131,14 @@ interface Element {
   readonly child: number | undefined;
 }
 
-function* elementsOf(page: Buffer): Generator<Element, void> {
+function* elementsOf(page: Buffer, isRoot: boolean): Generator<Element, void> {
   if (page.length < headerSize) throw damaged("a bucket is too short");
   const fail = (what: string): BoltError => damaged(`page ${page.readBigUInt64LE()} ${what}`);
   const type = page.readUInt16LE(8);
   const count = page.readUInt16LE(10);
   const isLeaf = type === leafPage;
-  if (!isLeaf && (type !== branchPage || count === 0)) throw fail("is neither leaf nor branch");
+  if (!isLeaf && type !== branchPage) throw fail("is neither leaf nor branch");
+  if (count === 0 && !(isLeaf && isRoot)) throw fail("is empty");
   let begin = headerSize + count * elementSize;
   if (begin > page.length) throw fail("has too many elements");
   for (let at = headerSize; at < headerSize + count * elementSize; at += elementSize) {
@@ -155,7 +156,9 @@ function* elementsOf(page: Buffer): Generator<Element, void> {
     begin = end;
   }
   // Pages are padded with zeros. Anything else means that a count or the last length has shrunk.
-  if (page.subarray(begin, begin + elementSize).some((byte) => byte !== 0))
+  if (
+    page.subarray(begin, count === 0 ? undefined : begin + elementSize).some((byte) => byte !== 0)
+  )
     throw fail("has data after its last element");
 }
 

@@ -90,8 +90,14 @@ async function checkEmpty(target: Directories, fileSystem: FileSystem): Promise<
       throw new RestoreError(`Cannot restore to "${path}": expected an empty directory`);
   };
   // A new volume has lost+found, and a restore that was killed has left its directory.
-  await check(target.dataDirectory, ["lost+found", restoringName]);
-  if (target.walDirectory !== undefined) await check(target.walDirectory, []);
+  const allowed = ["lost+found", restoringName];
+  if (target.walDirectory !== undefined) {
+    await check(target.walDirectory, []);
+    // The log and its lock may be inside the data directory.
+    const name = relative(target.dataDirectory, target.walDirectory);
+    allowed.push(name, `${name}.lock`);
+  }
+  await check(target.dataDirectory, allowed);
 }
 
 /** etcd's tools put a SHA-256 after the database. */
