@@ -10,6 +10,7 @@ const promises: readonly string[] = [
   ...["W1", "W2", "W3", "W4", "W5", "W6", "W7", "W8", "W9", "W10", "W11"],
   ...["L1", "L2", "L3", "L4", "L5", "L6", "L7", "K1", "K2", "K3", "K4"],
   ...["M1", "M2", "M3", "M4", "V1", "V2", "R1", "R2", "R4", "R5", "S3", "B3", "B14", "B17"],
+  ...["N1", "N2", "N3"],
   ...["C1", "C11", "C12", "C33", "C35"],
   ...["D8 acknowledgements", "D8 bounds", "D8 campaigns", "D8 votes"],
   ...["election safety", "leader completeness", "log matching", "state machine safety", "votes"],

@@ -3,6 +3,7 @@
  * gets: a hole is seen (D12).
  */
 export const rarePaths = [
+  "a first member was not restored",
   "a learner was promoted",
   "a removed member ran on",
   "a log was cut because of its bytes",

@@ -6,6 +6,7 @@ import { Coverage, type CoverageJson } from "./coverage.ts";
 import { Injector } from "./faults/injector.ts";
 import { heal, whyNotConverged } from "./healing.ts";
 import type { Plan } from "./plan/plan.ts";
+import { restoreAndChange, worldAfter } from "./restored-cluster.ts";
 import { Stage } from "./schedules/stage.ts";
 import { isSpaceOut, keepSpace } from "./workloads/space-operator.ts";
 import { runWorkloads } from "./workloads/workload.ts";
@@ -51,23 +52,31 @@ const scriptMillis = 300_000;
 /** Plays a plan to its end or its first broken promise. Never throws for what it finds. */
 export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
   const coverage = new Coverage();
-  const world = new World(plan, coverage, createCheckers(plan, coverage), options);
+  const first = new World(plan, coverage, createCheckers(plan, coverage), options);
+  let world = first;
   const onRejection = (error: unknown): void => {
     if (!isOfTheDead(error)) world.fail(new Error("unhandled rejection", { cause: error }));
   };
   process.on("unhandledRejection", onRejection);
   try {
-    await withGuardedGlobals(() => play(world, options));
+    await withGuardedGlobals(async () => {
+      await play(first, options);
+      const { backup } = first;
+      if (backup === undefined || first.hasFailed()) return;
+      world = worldAfter(first, options);
+      await follow(world, restoreAndChange(world, backup));
+    });
   } catch (error) {
     world.fail(error);
   } finally {
     process.off("unhandledRejection", onRejection);
   }
+  const worlds = [...new Set([first, world])];
   return {
     failure: world.hasFailed() ? toFailure(world) : undefined,
-    virtualMillis: world.scheduler.nowMillis,
+    virtualMillis: worlds.reduce((sum, { scheduler }) => sum + scheduler.nowMillis, 0),
     coverage: coverage.toJson(),
-    traceHash: world.traceHash.digest(world.scheduler),
+    traceHash: worlds.map(({ traceHash, scheduler }) => traceHash.digest(scheduler)).join(""),
   };
 }
 
@@ -82,7 +91,7 @@ async function play(world: World, { script }: RunOptions): Promise<void> {
   const isSpaceKept = plan.machine.quotaBytes > 0;
   if (isSpaceKept) keepSpace(world).catch((error: unknown) => world.fail(error));
   if (script === undefined) await world.advance(plan.faultyMillis);
-  else await follow(world, script);
+  else await follow(world, act(new Stage(world), script));
   if (world.hasFailed()) return;
 
   world.trace("heals");
@@ -100,17 +109,19 @@ async function play(world: World, { script }: RunOptions): Promise<void> {
   if (!world.hasFailed()) workloads.judge();
 }
 
+async function act(stage: Stage, script: (stage: Stage) => Promise<void>): Promise<void> {
+  // Calls of scripts need not expect that nobody leads yet.
+  await stage.settled();
+  await script(stage);
+}
+
 /** Lets time pass until a script has ended; one that does not end is broken. */
-async function follow(world: World, script: (stage: Stage) => Promise<void>): Promise<void> {
+async function follow(world: World, script: Promise<void>): Promise<void> {
   let isOver = false;
-  const act = async (): Promise<void> => {
-    const stage = new Stage(world);
-    // Calls of scripts need not expect that nobody leads yet.
-    await stage.settled();
-    await script(stage);
-    isOver = true;
-  };
-  act().catch((error: unknown) => world.fail(error));
+  script.then(
+    () => (isOver = true),
+    (error: unknown) => world.fail(error),
+  );
   await waitFor(world, "script", scriptMillis, () => (isOver ? "" : "it still waits"));
 }
 

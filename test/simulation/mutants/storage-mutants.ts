@@ -3,6 +3,24 @@ import type { Mutant } from "./mutant.ts";
 /** Bugs in the log's files, the store and the state machine. */
 export const storageMutants: readonly Mutant[] = [
   {
+    name: "snapshot-during-removal",
+    focus: "backups",
+    row: "N1",
+    fault: "lets a compaction remove versions while a snapshot is written",
+    file: "packages/mvcc/src/compactor.ts",
+    find: "if (this.#holds > 0) this.#isHeldUp = true;",
+    replace: "if (this.#holds < 0) this.#isHeldUp = true;",
+  },
+  {
+    name: "restored-log-not-compacted",
+    focus: "backups",
+    row: "N3",
+    fault: "lets a new member of a restored cluster replay the log from entry 1",
+    file: "packages/member/src/log/log-start.ts",
+    find: "if (log.snapshot !== undefined || isEmpty(backend)) return log;",
+    replace: "if (log.entries.length >= 0) return log;",
+  },
+  {
     name: "log-not-synced",
     focus: "disks",
     row: "C7",

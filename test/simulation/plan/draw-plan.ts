@@ -60,15 +60,16 @@ function drawBroadPlan(seed: bigint): Plan {
   };
 }
 
-/** Where users must sign in, only those of their own workload do. */
+/** Where users must sign in, only those of their own workload and backups do. */
 function drawWorkloads(root: SeededRandom, random: SeededRandom): readonly WorkloadKind[] {
   const kinds = workloadKinds.filter((kind) => {
-    if (kind === "users") return false;
+    if (kind === "users" || kind === "backup") return false;
     if (kind === "rules") return root.split("rules").chance(0.3);
     if (kind === "aggregator") return root.split("aggregator").chance(0.2);
     return kind === "kv" || random.chance(0.4);
   });
-  return root.split("users").chance(0.1) ? ["users"] : kinds;
+  const backup: readonly WorkloadKind[] = root.split("backup").chance(0.1) ? ["backup"] : [];
+  return root.split("users").chance(0.1) ? ["users", ...backup] : [...kinds, ...backup];
 }
 
 function drawTiming(random: SeededRandom, network: LinkFaults): Plan["timing"] {

@@ -17,6 +17,7 @@ export const focuses = [
   "rules",
   "users",
   "aggregator",
+  "backups",
 ] as const;
 
 /** One of {@link focuses}. */
@@ -70,6 +71,15 @@ const themes: Readonly<Record<Focus, Theme>> = {
     workloads: ["kv", "watch"],
     members: [3, 3, 5],
     gapMillis: 700,
+    change: ({ timing }, random) => ({
+      timing: { ...timing, snapshotCount: random.between(5, 20), catchupEntries: 1 },
+    }),
+  },
+  backups: {
+    faults: [...disturbances, "pause", "clog", "restart", "add-member"],
+    workloads: ["kv", "lease", "maintenance", "backup"],
+    members: [1, 3, 3],
+    gapMillis: 900,
     change: ({ timing }, random) => ({
       timing: { ...timing, snapshotCount: random.between(5, 20), catchupEntries: 1 },
     }),

@@ -14,6 +14,7 @@ import type { Fault } from "./fault.ts";
 /** Kinds of workloads that a plan can have. */
 export const workloadKinds = [
   "aggregator",
+  "backup",
   "kv",
   "election",
   "lease",

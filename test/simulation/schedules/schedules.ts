@@ -1,3 +1,4 @@
+import { backupSchedules } from "./backup-schedules.ts";
 import { consensusSchedules } from "./consensus-schedules.ts";
 import type { Schedule } from "./schedule.ts";
 import { recoverySchedules } from "./recovery-schedules.ts";
@@ -12,4 +13,5 @@ export const schedules: readonly Schedule[] = [
   ...watchSchedules,
   ...serviceSchedules,
   ...recoverySchedules,
+  ...backupSchedules,
 ];

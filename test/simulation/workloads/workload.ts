@@ -5,6 +5,7 @@ import type { WorkloadKind } from "../plan/plan.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
 import type { World } from "../world/world.ts";
 import { aggregatorWorkload } from "./aggregator-workload.ts";
+import { backupWorkload } from "./backup-workload.ts";
 import { electionWorkload, mutexWorkload } from "./ownership-workload.ts";
 import { kvWorkload } from "./kv-workload.ts";
 import { leaseWorkload } from "./lease-workload.ts";
@@ -39,6 +40,7 @@ export type Workload = (surroundings: Surroundings) => Promise<(truth: Truth) =>
 
 const workloads: Readonly<Record<WorkloadKind, Workload>> = {
   aggregator: aggregatorWorkload,
+  backup: backupWorkload,
   kv: kvWorkload,
   election: electionWorkload,
   lease: leaseWorkload,

@@ -1,6 +1,5 @@
 /** One life of a member's process: everything that the real one starts, on simulated ground. */
 import type { RpcMethod, RpcStatus, UnaryCall } from "@quorate/grpc";
-import { MemoryBackend } from "@quorate/mvcc";
 import type { FileSystem } from "@quorate/platform";
 import type { MemberId, RaftStatus } from "@quorate/raft";
 import { SimCrashedError, type SeededRandom, type SimFileSystem } from "@quorate/platform/sim";
@@ -11,7 +10,6 @@ import {
   createHeaderEncoder,
   createMethods,
   Member,
-  openStorage,
   OpenStreams,
   Publisher,
   SliceScheduler,
@@ -19,12 +17,13 @@ import {
   type OpenedStorage,
   type ServiceContext,
 } from "@quorate/server/member";
-import { StateMachine } from "@quorate/state-machine";
-import { WriteAheadLog } from "@quorate/wal";
+import type { StateMachine } from "@quorate/state-machine";
 import { noopMemberMeter } from "../../support/noop-member-meter.ts";
+import { openSimStorage } from "../../support/sim-storage.ts";
 import type { Machine } from "./machine.ts";
 import type { EndKind, ObservedProcess } from "./observer.ts";
 import { ProcessTimers } from "./process-timers.ts";
+import { ScratchFiles } from "./scratch-files.ts";
 import type { ServerLife } from "./server-life.ts";
 import type { World } from "./world.ts";
 
@@ -214,23 +213,18 @@ export class MemberProcess implements ObservedProcess {
     const timers = this.#timers;
     const fileSystem = this.#ownFiles;
     const onFailure = (error: unknown): void => this.#fail(error);
-    const wal = { files: fileSystem, clock, random, onFailure };
-    return openStorage(
+    return openSimStorage(
       { dataDirectory, walDirectory: undefined, bootstrap },
       {
-        ...{ fileSystem, logger },
-        openBackend: (path) => {
-          const options = { commitIntervalMillis, onFailure };
-          return MemoryBackend.open(path, options, { timers, fileSystem, logger });
-        },
-        openState: (backend) => StateMachine.open({ store }, { backend, timers, clock, logger }),
-        hasWal: (directory) => WriteAheadLog.exists(directory, wal),
-        openWal: (directory) => WriteAheadLog.open(directory, {}, { segmentBytes }, wal),
-        createWal: async (directory, metadata) => {
-          const log = await WriteAheadLog.create(directory, { metadata }, { segmentBytes }, wal);
-          const nothing = { hardState: undefined, snapshot: undefined, entries: [] };
-          return { wal: log, recovered: { metadata, ...nothing } };
-        },
+        fileSystem,
+        clock,
+        timers,
+        random,
+        logger,
+        onFailure,
+        segmentBytes,
+        commitIntervalMillis,
+        store,
       },
     );
   }
@@ -308,12 +302,13 @@ export class MemberProcess implements ObservedProcess {
     const logger = this.#world.story.logger(name);
     return {
       ...{ member, clock, timers, logger, random: this.#options.random },
+      fileSystem: new ScratchFiles(timers),
       headers: createHeaderEncoder(member),
       access: new Access(member, { clock, random: this.#options.random }, accessOptions),
       slices: new SliceScheduler(clock, timers),
       options: {
-        // Nobody asks for a snapshot here.
-        snapshotDirectory: "",
+        snapshotDirectory: "/",
+        snapshotSliceBytes: 1_000,
         requestBytesMax: 1.5 * 1024 * 1024,
         transactionOperationsMax: 128,
         quotaBytes: machine.quotaBytes === 0 ? undefined : machine.quotaBytes,

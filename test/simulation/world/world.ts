@@ -12,6 +12,7 @@ import {
   quorumLookMillis,
   type AskedMember,
 } from "../checkers/minority-checker.ts";
+import type { Backup } from "../checkers/backup-checker.ts";
 import type { Coverage } from "../coverage.ts";
 import type { Plan } from "../plan/plan.ts";
 import { ClientMachine } from "./client-machine.ts";
@@ -76,6 +77,8 @@ export class World {
   isShrinking = false;
   /** Faults of the plan that last. */
   activeFaults = 0;
+  /** A snapshot that was saved in the run; a new cluster is restored from it afterwards. */
+  backup: Backup | undefined;
   #operator: ClientMachine | undefined;
   #nextPlace: number;
   #operations = 0;

@@ -38,6 +38,7 @@ export {
   type ServiceContext,
   type ServiceOptions,
 } from "../services/service-context.ts";
+export { BoltReader } from "../snapshot/bolt-reader.ts";
 export { restoreDirectory } from "../snapshot/restore-directory.ts";
 /** @deprecated Use SliceScheduler. */
 export { SliceScheduler as SliceTurns, SliceScheduler } from "../services/slice-scheduler.ts";

@@ -1,0 +1,71 @@
+import { op, type Client } from "@quorate/client";
+import { checkBackup } from "../checkers/backup-checker.ts";
+import { saveSnapshot } from "../workloads/backup-workload.ts";
+import { attempt } from "../workloads/pacing.ts";
+import { shortLog, type Schedule } from "./schedule.ts";
+
+/** Snapshots that operators save, and the clusters that are restored from them. */
+export const backupSchedules: readonly Schedule[] = [
+  {
+    name: "a compaction and a defragmentation run while a snapshot is written",
+    rows: ["N1"],
+    plan: { workloads: [] },
+    script: async (stage) => {
+      const { leader, client } = await stage.cast();
+      await client.put("gone", "soon");
+      await fill(client);
+      await client.delete("gone");
+      const { revision } = await client.put("last", "");
+      const saving = saveSnapshot(client, leader.address);
+      await stage.wait(10);
+      await Promise.all([
+        client.compact(revision, { physical: true }),
+        client.maintenance.defragment({}, { endpoint: leader.address }),
+        client.put("later", ""),
+      ]);
+      checkBackup(await saving, stage.world.truth, stage.world.coverage);
+    },
+  },
+  {
+    name: "a member gets its leader's state while it writes a snapshot",
+    rows: ["N1"],
+    plan: shortLog,
+    script: async (stage) => {
+      const { away, client } = await stage.cast();
+      await client.put("gone", "soon");
+      await fill(client);
+      await stage.settled();
+      stage.isolate(away);
+      const { revision } = await client.delete("gone");
+      await stage.ledger.writeMany(client, 60);
+      await client.compact(revision + 1, { physical: true });
+      const own = stage.client(away).client;
+      const { state } = stage.memberOf(away);
+      stage.healLinks();
+      let failures = 0;
+      while (state.store.currentRevision < revision) {
+        const saved = await attempt(() => saveSnapshot(own, away.address));
+        if (saved.kind === "failed") failures += 1;
+        else checkBackup(saved.answer, stage.world.truth, stage.world.coverage);
+      }
+      stage.expect(failures > 0, "schedule: no snapshot was being written at that time");
+    },
+  },
+  {
+    name: "a cluster with users is restored, and then grows, shrinks and replaces members",
+    rows: ["N2", "N3"],
+    plan: { workloads: ["users", "backup"], clientsMax: 2 },
+    script: (stage) => stage.wait(500),
+  },
+];
+
+/** Enough for a snapshot to take 200 ms. */
+async function fill(client: Client): Promise<void> {
+  for (let txn = 0; txn < 2; txn += 1) {
+    const puts = Array.from({ length: 100 }, (_, at) => op.put(`${txn}/${at}`, "x".repeat(1_000)));
+    await client
+      .txn()
+      .then(...puts)
+      .commit();
+  }
+}

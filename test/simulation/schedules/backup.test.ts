@@ -1,0 +1,4 @@
+import { backupSchedules } from "./backup-schedules.ts";
+import { playSchedules } from "./play-schedules.ts";
+
+playSchedules(backupSchedules);
