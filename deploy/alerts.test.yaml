@@ -34,6 +34,18 @@ tests:
       - { series: 'etcd_server_quota_backend_bytes{instance="one"}', values: "100x120" }
       - { series: 'etcd_server_quota_backend_bytes{instance="two"}', values: "100x120" }
       - { series: 'etcd_server_quota_backend_bytes{instance="no-limit"}', values: "-1x120" }
+      # The first has failed once, the second fails all the time, the third saves no backups.
+      - { series: 'quorate_backup_failures_total{instance="one"}', values: "0x110 1x9" }
+      - { series: 'quorate_backup_failures_total{instance="two"}', values: "0+1x120" }
+      - { series: 'quorate_backup_interval_seconds{instance="one"}', values: "60x120" }
+      - { series: 'quorate_backup_interval_seconds{instance="two"}', values: "60x120" }
+      - { series: 'quorate_backup_interval_seconds{instance="none"}', values: "0x120" }
+      - series: 'quorate_backup_last_success_timestamp_seconds{instance="one"}'
+        values: "0+15x120"
+      - series: 'quorate_backup_last_success_timestamp_seconds{instance="two"}'
+        values: "0x120"
+      - series: 'quorate_backup_last_success_timestamp_seconds{instance="none"}'
+        values: "0x120"
 
       - { series: 'up{job="quorate-aggregator", instance="a1"}', values: "1x120" }
       - { series: 'up{job="quorate-aggregator", instance="a4"}', values: "0x120" }
@@ -118,6 +130,8 @@ tests:
           - { labels: '{alertname="QuorateNoLeader", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateDiskSlow", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateDatabaseNearQuota", instance="two"}', value: 1 }
+          - { labels: '{alertname="QuorateBackupFailing", instance="two"}', value: 1 }
+          - { labels: '{alertname="QuorateBackupOverdue", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorDown", instance="a4"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorNoLeader", shard_set="1"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorSeveralLeaders", shard_set="2"}', value: 1 }

@@ -52,6 +52,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot load its new certificates for {{ $labels.listener }}s"
           description: The old certificates and revocations stay in use until it restarts. Its log says why.
+      - alert: QuorateBackupFailing
+        expr: increase(quorate_backup_failures_total[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Member {{ $labels.instance }} cannot save its backups"
+          description: Its log gives the reason. Check the free space and the permissions of --backup-dir.
+      - alert: QuorateBackupOverdue
+        expr: >-
+          time() - quorate_backup_last_success_timestamp_seconds
+          > 2 * (quorate_backup_interval_seconds > 0) + 60
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "Member {{ $labels.instance }} has saved no backup for two intervals"
+          description: Check its log and its clock, and save a backup with etcdctl snapshot save meanwhile.
 
   - name: quorate-aggregator
     rules:
