@@ -35,20 +35,25 @@ export const backupSchedules: readonly Schedule[] = [
       await client.put("gone", "soon");
       await fill(client);
       await stage.settled();
+      const saving = attempt(() => saveSnapshot(stage.client(away).client, away.address));
+      await stage.wait(20);
+      away.process?.pause();
       stage.isolate(away);
       const { revision } = await client.delete("gone");
       await stage.ledger.writeMany(client, 60);
       await client.compact(revision + 1, { physical: true });
-      const own = stage.client(away).client;
-      const { state } = stage.memberOf(away);
       stage.healLinks();
-      let failures = 0;
-      while (state.store.currentRevision < revision) {
-        const saved = await attempt(() => saveSnapshot(own, away.address));
-        if (saved.kind === "failed") failures += 1;
-        else checkBackup(saved.answer, stage.world.truth, stage.world.coverage);
-      }
-      stage.expect(failures > 0, "schedule: no snapshot was being written at that time");
+      await stage.wait(300);
+      away.process?.goOn();
+      const saved = await saving;
+      const outcome = saved.kind === "done" ? "is saved" : saved.error.code;
+      stage.expect(
+        outcome === "timeout-applied-index",
+        `N1: the snapshot of two states: ${outcome}`,
+      );
+      await stage.settled();
+      const file = await saveSnapshot(stage.client(away).client, away.address);
+      checkBackup(file, stage.world.truth, stage.world.coverage);
     },
   },
   {

@@ -13,7 +13,6 @@
  */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
-import { AlarmType } from "@quorate/api";
 import type { Member } from "@quorate/member";
 import type { Clock, Counter, FileSystem, Gauge, Logger, Timer, Timers } from "@quorate/platform";
 import { chunksOf, writeAt, writeEtcdDatabase, type SnapshotSource } from "./etcd-database.ts";
@@ -42,7 +41,7 @@ export interface BackupRuntime {
   readonly meter: BackupMeter;
 }
 
-type BackupSource = SnapshotSource & Pick<Member, "hasJoined" | "memberId">;
+type BackupSource = SnapshotSource & Pick<Member, "hasJoined" | "isQuarantined">;
 
 interface BackupFile {
   readonly path: string;
@@ -126,8 +125,8 @@ export class ScheduledBackups {
     const { signal } = this.#closed;
     const member = this.#member;
     // Its backups would displace those from before the damage.
-    if (member.state.alarms.list(AlarmType.CORRUPT).some((one) => one.memberId === member.memberId))
-      throw new Error("Cannot write a snapshot: this member has the alarm CORRUPT");
+    if (member.isQuarantined)
+      throw new Error("Cannot write a snapshot: the data of this member differ from the others'");
     const unfinished = `${path}.part`;
     const file = await fileSystem.open(unfinished, "create");
     try {

@@ -1,11 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AlarmRequestAlarmAction, AlarmType, encodeAlarmRequest } from "@quorate/api";
 import { MemoryBackend } from "@quorate/mvcc";
 import { noopLogger } from "@quorate/platform";
 import { SimFileSystem, SimScheduler, SimTimers } from "@quorate/platform/sim";
-import { toMemberId } from "@quorate/raft";
-import { encodeBatch, StateMachine } from "@quorate/state-machine";
+import { StateMachine } from "@quorate/state-machine";
 import { ScheduledBackups } from "../../src/snapshot/scheduled-backups.ts";
 import { readerOf } from "../support/snapshot-setting.ts";
 
@@ -31,11 +29,11 @@ async function startBackups(names: readonly string[]) {
     failures: { add: () => (seen.failures += 1) },
   };
   const logger = { ...noopLogger, warn: () => (seen.warnings += 1) };
-  const member = { state, term: 2, isRestoring: false, hasJoined: true, memberId: toMemberId(1n) };
+  const member = { state, term: 2, isRestoring: false, hasJoined: true, isQuarantined: false };
   const options = { directory: "/backups", intervalMillis: hour, count: 2 };
   const runtime = { clock, timers, logger, fileSystem, meter };
   const backups = new ScheduledBackups(options, "one", member, runtime);
-  return { backups, fileSystem, state, seen, pass: (ms: number) => scheduler.advanceAndDrain(ms) };
+  return { backups, fileSystem, member, seen, pass: (ms: number) => scheduler.advanceAndDrain(ms) };
 }
 
 test("backups go on beside a file from the future, and unfinished ones are deleted", async () => {
@@ -83,15 +81,9 @@ test("a failure is counted, deletes nothing, and is tried again after a minute",
   assert.deepEqual([seen.failures, seen.lastSuccess], [2, start + 2 * hour + 120_000]);
 });
 
-test("a member with the alarm CORRUPT saves no backup", async () => {
-  const { fileSystem, state, seen, pass } = await startBackups([]);
-  const bytes = encodeAlarmRequest({
-    action: AlarmRequestAlarmAction.ACTIVATE,
-    memberId: 1n,
-    alarm: AlarmType.CORRUPT,
-  });
-  const data = encodeBatch(1n, [{ sequence: 1, kind: "alarm", authRevision: 0, bytes }]);
-  state.apply({ kind: "normal", index: 1, term: 1, data });
+test("a quarantined member saves no backup", async () => {
+  const { fileSystem, member, seen, pass } = await startBackups([]);
+  member.isQuarantined = true;
   await pass(1);
   assert.deepEqual([seen.failures, fileSystem.names("/backups")], [1, []]);
 });
