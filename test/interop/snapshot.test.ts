@@ -140,7 +140,8 @@ test("a snapshot of etcd is restored, or refused if it is damaged", async () => 
   assert.equal((await other.put("next", "1")).revision, revision + 1);
   await restored.close();
 
-  assert.equal((await restore(file, "ahead", "--bump-revision=1000")).code, 0);
+  const asEtcdutl = ["--mark-compacted", "--initial-memory-map-size=0", "--timeout=5s", "-wsimple"];
+  assert.equal((await restore(file, "ahead", "--bump-revision=1000", ...asEtcdutl)).code, 0);
   const ahead = await startStore("quorate", 1, { flags: [`--data-dir=${join(scratch, "ahead")}`] });
   const later = connect({ endpoints: ahead.endpoints });
   assert.equal((await later.put("next", "1")).revision, revision + 1_001);
@@ -166,5 +167,9 @@ test("a snapshot of etcd is restored, or refused if it is damaged", async () => 
   const { stderr } = await restore(file, "same");
   assert.match(stderr, /^Cannot restore to ".*\/same": expected an empty directory\n$/);
   for (const each of [client, other, later]) each.close();
+  await store.member(0).stop();
+  const database = join(store.member(0).dataDirectory, "member/snap/db");
+  const copied = await restore(database, "copied", "--skip-hash-check");
+  assert.equal(copied.stdout, stdout.replace("/same", "/copied"));
   await Promise.all([store.close(), ahead.close()]);
 });

@@ -45,7 +45,8 @@ export function parseCommandLine(program: Group, words: readonly string[]): Comm
       if (!(name in common)) problems.push(unknownFlag(token.rawName, flags, node));
       continue;
     }
-    const value = token.value ?? "";
+    // etcd's tools call their default format "simple".
+    const value = name === "output" && token.value === "simple" ? "table" : (token.value ?? "");
     const isMissing =
       token.value === undefined || (!token.inlineValue && /^--?[a-z]/.test(token.value));
     if (flag.placeholder !== undefined && isMissing) {
