@@ -41,7 +41,7 @@ export interface BackupRuntime {
   readonly meter: BackupMeter;
 }
 
-type BackupSource = SnapshotSource & Pick<Member, "hasJoined" | "isQuarantined">;
+type BackupSource = SnapshotSource & Pick<Member, "hasJoined" | "isQuarantined" | "readIndex">;
 
 interface BackupFile {
   readonly path: string;
@@ -127,6 +127,7 @@ export class ScheduledBackups {
     // Its backups would displace those from before the damage.
     if (member.isQuarantined)
       throw new Error("Cannot write a snapshot: the data of this member differ from the others'");
+    await whenCurrent(member, signal);
     const unfinished = `${path}.part`;
     const file = await fileSystem.open(unfinished, "create");
     try {
@@ -170,4 +171,17 @@ const namePattern = /^(\d{4}-\d\d-\d\d)T(\d\d-\d\d-\d\d)Z\.db(\.part)?$/;
 /** `2026-12-20T03-00-00Z`: no file system objects to it. */
 function nameOfTime(millis: number): string {
   return `${new Date(millis).toISOString().slice(0, 19).replaceAll(":", "-")}Z`;
+}
+
+/** A member that is cut off would save the same old data every day, as if all were well. */
+function whenCurrent(member: BackupSource, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(new Error("Cannot write a snapshot: the member is stopping"));
+    signal.addEventListener("abort", abort);
+    member.readIndex((failure) => {
+      signal.removeEventListener("abort", abort);
+      if (failure === undefined) resolve();
+      else reject(new Error(`Cannot write a snapshot: no quorum confirms the data (${failure})`));
+    });
+  });
 }

@@ -29,7 +29,15 @@ async function startBackups(names: readonly string[]) {
     failures: { add: () => (seen.failures += 1) },
   };
   const logger = { ...noopLogger, warn: () => (seen.warnings += 1) };
-  const member = { state, term: 2, isRestoring: false, hasJoined: true, isQuarantined: false };
+  const readIndex = (listener: (failure: "no-leader" | undefined) => void) => listener(undefined);
+  const member = {
+    state,
+    term: 2,
+    isRestoring: false,
+    hasJoined: true,
+    isQuarantined: false,
+    readIndex,
+  };
   const options = { directory: "/backups", intervalMillis: hour, count: 2 };
   const runtime = { clock, timers, logger, fileSystem, meter };
   const backups = new ScheduledBackups(options, "one", member, runtime);
@@ -86,4 +94,12 @@ test("a quarantined member saves no backup", async () => {
   member.isQuarantined = true;
   await pass(1);
   assert.deepEqual([seen.failures, fileSystem.names("/backups")], [1, []]);
+});
+
+test("a member that is cut off counts failures, and keeps its old backups", async () => {
+  const { fileSystem, member, seen, pass } = await startBackups([nameAt(0)]);
+  member.readIndex = (listener) => listener("no-leader");
+  await pass(3 * hour);
+  assert.deepEqual(fileSystem.names("/backups"), [nameAt(0)]);
+  assert.ok(seen.failures > 0);
 });
