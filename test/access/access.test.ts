@@ -5,6 +5,7 @@ import { connect as connectPlain } from "node:net";
 import { describe, test } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { createTicket } from "@quorate/aggregator/placement";
+import { jsonPrefixes } from "@quorate/gateway";
 import { FrameKind } from "@quorate/member";
 import { jsonRoutes } from "../../packages/gateway/src/json/json-routes.ts";
 import { encodeFrame } from "../../packages/server/src/peer/frame.ts";
@@ -56,7 +57,7 @@ test("every route has a row, and every row a route", () => {
     const left = new Set(rowsOf(listener));
     for (const { methods, path, access } of routes) {
       // The rows of gRPC stand for these.
-      if (/^\/v3\w*\/\*$/.test(path)) continue;
+      if (jsonPrefixes.some((prefix) => path === `${prefix}*`)) continue;
       for (const method of methods === "any" ? [undefined] : methods) {
         const found = rowsOf(listener).filter(
           (row) =>
@@ -144,7 +145,9 @@ async function tryRows(programs: Programs, caller: Caller): Promise<readonly str
     };
     await attempt("grpc", row.path, call(urls.grpc, method, token));
     for (const [path] of [...jsonRoutes].filter(([, each]) => each.path === row.path)) {
-      await attempt("http", `POST ${path}`, ask(`${urls.http}/v3/${path}`, "POST", token, body()));
+      // All prefixes have the same handler.
+      for (const prefix of path === "kv/put" ? jsonPrefixes : ["/v3/"])
+        await attempt("http", prefix + path, ask(urls.http + prefix + path, "POST", token, body()));
       await attempt(
         "http",
         `WebSocket ${path}`,
@@ -158,7 +161,10 @@ async function tryRows(programs: Programs, caller: Caller): Promise<readonly str
       // One route of each API shows that tokens count as passwords do.
       const takesTokens = /\/(resign|placement|namespaces)$/.test(row.path);
       for (const proof of takesTokens ? [basic, token] : [basic]) {
-        const got = await ask(urls[listener] + row.path, row.method, proof);
+        const [, kind] = /^PUT \/v2\/auth\/(user|role)s/.exec(`${row.method} ${row.path}`) ?? [];
+        const body =
+          kind && JSON.stringify({ [kind]: "none", ...(kind === "user" && { password }) });
+        const got = await ask(urls[listener] + row.path, row.method, proof, body);
         check(listener, row, `${row.method} ${row.path}`, got);
       }
     }
