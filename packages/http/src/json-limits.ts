@@ -6,6 +6,8 @@ export interface JsonLimits {
   readonly maxValues: number;
   /** Members of one object. Large objects are far slower to parse than arrays. @default any */
   readonly maxMembers?: number;
+  /** Digits of one number. @default any */
+  readonly maxDigits?: number;
 }
 
 /**
@@ -15,13 +17,15 @@ export interface JsonLimits {
  * @returns The limit that is exceeded, such as `more than 64 levels of nesting`.
  */
 export function jsonLimitProblem(bytes: Uint8Array, limits: JsonLimits): string | undefined {
-  const { maxDepth, maxValues, maxMembers = Infinity } = limits;
+  const { maxDepth, maxValues, maxMembers = Infinity, maxDigits = Infinity } = limits;
   /** Of the objects that are open, by their depth. */
   const members = [0];
   let depth = 0;
   let values = 0;
+  let digits = 0;
   for (let at = 0; at < bytes.length; at++) {
-    switch (bytes[at] ?? 0) {
+    const byte = bytes[at] ?? 0;
+    switch (byte) {
       case 0x22: // "
         for (at++; at < bytes.length && bytes[at] !== 0x22; at++) if (bytes[at] === 0x5c) at++;
         continue;
@@ -44,8 +48,12 @@ export function jsonLimitProblem(bytes: Uint8Array, limits: JsonLimits): string 
       case 0x2c: // ,
         break;
       default:
+        if (byte >= 0x30 && byte <= 0x39 && ++digits > maxDigits) {
+          return `more than ${maxDigits} digits in one number`;
+        }
         continue;
     }
+    digits = 0;
     if (++values > maxValues) return `more than ${maxValues} JSON values`;
   }
   return undefined;

@@ -20,6 +20,7 @@ export const inputLimits = {
   "bytes in the name and unit of a metric": 65_536,
   "JSON values": 2_000_000,
   "members in one JSON object": 10_000,
+  "digits in one number": 1_000,
   "levels of nesting": 100,
   /** More do not fit into the 64 KiB that a series may have. */
   "labels in one series": 10_000,

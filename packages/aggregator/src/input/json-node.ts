@@ -8,6 +8,7 @@ export function parseJson(bytes: Uint8Array, what: string, budget: InputBudget):
     maxDepth: budget.max("levels of nesting"),
     maxValues: budget.max("JSON values"),
     maxMembers: budget.max("members in one JSON object"),
+    maxDigits: budget.max("digits in one number"),
   });
   if (excess !== undefined) budget.refuse(excess);
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
@@ -93,7 +94,8 @@ export class JsonNode {
     if (typeof value === "number") return value;
     if (typeof value === "bigint") return Number(value);
     const isNumber =
-      typeof value === "string" && /^(NaN|-?(Infinity|[\d.]+(e[-+]?\d+)?))$/i.test(value);
+      typeof value === "string" &&
+      /^(NaN|-?(Infinity|[\d.]{1,1000}(e[-+]?\d{1,9})?))$/i.test(value);
     const number = isNumber ? Number(value) : undefined;
     return number === undefined || (Number.isNaN(number) && value !== "NaN")
       ? this.fail("a number")

@@ -29,10 +29,12 @@ export function readM3(request: JsonNode, taken: SampleBuffer): void {
 function timestampOf(node: JsonNode): number {
   const value = node.scalar();
   const seconds =
-    typeof value === "string" && !/^-?\d+(\.\d+)?$/.test(value) ? undefined : Number(value);
+    typeof value === "string" && !/^-?\d{1,999}(\.\d{1,999})?$/.test(value)
+      ? undefined
+      : Number(value);
   const isTime =
     typeof value === "string" &&
-    /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[-+]\d\d:\d\d)$/i.test(value);
+    /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d{1,999})?(Z|[-+]\d\d:\d\d)$/i.test(value);
   const millis =
     seconds === undefined
       ? isTime

@@ -60,13 +60,16 @@ function readSeries(
   const begin = reader.offset;
   let isInOrder = labels.scan(begin, reader.end);
   reader.offset = labels.end;
+  let unsorted = 0;
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === 0x12) readSample(reader, view, taken);
     else if (tag === 0x22) readHistogram(reader, view, taken);
     else {
-      if (tag === 0x0a) isInOrder = false;
-      else if (tag === 0x1a) taken.exemplars++;
+      if (tag === 0x0a) {
+        isInOrder = false;
+        taken.budget.check("labels in one series", ++unsorted);
+      } else if (tag === 0x1a) taken.exemplars++;
       reader.skipUnknown(tag, tag >>> 3 <= 4 && (tag & 7) !== 2);
     }
   }
