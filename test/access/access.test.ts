@@ -148,6 +148,8 @@ async function tryRows(programs: Programs, caller: Caller): Promise<readonly str
       // All prefixes have the same handler.
       for (const prefix of path === "kv/put" ? jsonPrefixes : ["/v3/"])
         await attempt("http", prefix + path, ask(urls.http + prefix + path, "POST", token, body()));
+      // Each needs a connection of its own. One setup shows them all.
+      if (path !== "kv/put" && (setup.hasCertificates || !setup.hasUsers)) continue;
       await attempt(
         "http",
         `WebSocket ${path}`,
@@ -213,9 +215,9 @@ async function checkMetricsPort(programs: Programs): Promise<void> {
   const root = await proofOf(programs, "root", "token");
   for (const { method, path } of rows.filter(({ listener }) => listener === "http"))
     assert.equal((await ask(metrics + path, method, root))?.status, 404, path);
+  assert.equal((await askSocket(`${metrics}/v3/watch`, root, "{}"))?.status, 404);
   for (const [path, method] of jsonRoutes) {
     assert.equal((await ask(`${metrics}/v3/${path}`, "POST", root, "{}"))?.status, 404, path);
-    assert.equal((await askSocket(`${metrics}/v3/${path}`, root, "{}"))?.status, 404, path);
     assert.equal(await call(metrics, method, root), undefined, method.path);
   }
 }

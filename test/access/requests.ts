@@ -1,7 +1,7 @@
 /** Requests by each protocol, and what became of them. */
 import { randomUUID } from "node:crypto";
 import * as http from "node:http";
-import { connect } from "node:http2";
+import { type ClientHttp2Session, connect, constants } from "node:http2";
 import * as https from "node:https";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { WebSocket } from "ws";
@@ -84,21 +84,19 @@ export function call(
   const message = encodeJson(method.requestType, messageOf(method));
   const head = Buffer.alloc(5);
   head.writeUInt32BE(message.length, 1);
-  const session = connect(url, tlsOf(proof));
+  const headers = { ":method": "POST", ":path": method.path, "content-type": "application/grpc" };
+  const stream = sessionOf(url, proof).request({ ...headers, te: "trailers", ...proof.headers });
   return responseOf(method.path, (resolve) => {
     const onHeaders = (headers: http.IncomingHttpHeaders): void => {
       if (headers["grpc-status"] === undefined) return;
       const status = headers["grpc-status"] === "12" ? 404 : 200;
       resolve({ status, text: decodeURIComponent(String(headers["grpc-message"])) });
     };
-    session.on("error", () => resolve(undefined));
-    const headers = { ":method": "POST", ":path": method.path, "content-type": "application/grpc" };
-    const stream = session.request({ ...headers, te: "trailers", ...proof.headers });
     stream.on("response", onHeaders).on("trailers", onHeaders);
     stream.once("data", (bytes) => resolve({ status: 200, text: String(bytes) }));
     stream.on("error", () => resolve(undefined)).on("close", () => resolve(undefined));
     stream.end(Buffer.concat([head, message]));
-  }).finally(() => session.destroy());
+  }).finally(() => stream.close(constants.NGHTTP2_CANCEL));
 }
 
 /** Streams report a refusal in a message. */
@@ -117,6 +115,18 @@ function tlsOf({ hasCertificate }: Proof): { readonly secureContext: SecureConte
 
 /** Connections are kept: handshakes would take most of the time. */
 const agents = new Map<string, http.Agent>();
+const sessions = new Map<string, ClientHttp2Session>();
+
+function sessionOf(url: string, proof: Proof): ClientHttp2Session {
+  const name = `${url} ${proof.hasCertificate}`;
+  let session = sessions.get(name);
+  if (session === undefined || session.closed || session.destroyed) {
+    // Its streams fail with it.
+    session = connect(url, tlsOf(proof)).on("error", () => undefined);
+    sessions.set(name, session);
+  }
+  return session;
+}
 
 function agentOf(url: string, proof: Proof): http.Agent {
   const name = `${new URL(url).origin} ${proof.hasCertificate}`;
