@@ -170,6 +170,7 @@ class Decoder {
     const isPacked = typeof type === "string" && wireTypes[type] !== (tag & 7);
     if (!isPacked || (tag & 7) !== WireType.BYTES) {
       if (typeof type === "string") this.#spend();
+      else this.#budget.check("messages in one list", list.length + 1);
       list.push(this.#value(type, tag));
       return;
     }
@@ -200,8 +201,12 @@ class Decoder {
   #scalar(type: Scalar): unknown {
     const reader = this.#reader;
     switch (type) {
-      case "text":
+      case "text": {
+        const { offset } = reader;
+        this.#budget.check("bytes in one string", reader.uint32());
+        reader.offset = offset;
         return reader.string();
+      }
       case "bytes":
         return Buffer.from(reader.view()).toString("base64");
       case "bool":
