@@ -85,7 +85,9 @@ test("findReference follows the majority, unless only newcomers are behind a fou
     ["5a 5a 9b", [1n, 2n, 3n], [1n, 2n]],
     ["9a 2b 2b", [1n], [1n]],
     ["9a 2b 2b", [], []],
-    ["9a 2b", [], [1n]],
+    ["9a 2b", [1n], [1n]],
+    ["9a 2b", [1n, 2n], []],
+    ["9a 2b", [2n], []],
     ["5a 5b", [1n], []],
     ["5a 5b 5c", [1n, 2n, 3n], []],
   ];

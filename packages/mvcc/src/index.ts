@@ -64,3 +64,4 @@ export {
   type MemoryBackendDependencies,
   type MemoryBackendOptions,
 } from "./backend/memory-backend.ts";
+export { maxRowKeyBytes } from "./backend/memory-rows.ts";

@@ -6,14 +6,22 @@ export type DecodedText = { readonly text: string } | { readonly wrongLine: numb
  * various Unicode spaces by plain ones.
  */
 export function decodeText(bytes: Uint8Array): DecodedText {
-  const [first, second] = bytes;
-  const isLittle = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
-  const isBig = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0);
-  const encoding = isLittle ? "utf-16le" : isBig ? "utf-16be" : "utf-8";
-  const text = new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, "\n");
+  const text = decodeUnicode(bytes).replace(/\r\n?/g, "\n");
   const wrong = text.search(/[\ufffd\0]/);
   if (wrong >= 0) return { wrongLine: text.slice(0, wrong).split("\n").length };
   return {
     text: text.replace(/[\u00a0\u2000-\u200a\u202f\u3000]/g, " ").replace(/[\u200b\ufeff]/g, ""),
   };
+}
+
+/** The password or token in a file, without a byte order mark and the white space at its end. */
+export function decodeSecret(bytes: Uint8Array): string {
+  return decodeUnicode(bytes).trimEnd();
+}
+
+function decodeUnicode(bytes: Uint8Array): string {
+  const [first, second] = bytes;
+  const isLittle = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
+  const isBig = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0);
+  return new TextDecoder(isLittle ? "utf-16le" : isBig ? "utf-16be" : "utf-8").decode(bytes);
 }

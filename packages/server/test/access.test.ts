@@ -17,6 +17,7 @@ import { propose } from "../src/services/calls.ts";
 import { jwtMethods, JwtTokens } from "../src/services/jwt.ts";
 import { hashOfToken, SimpleTokens } from "../src/services/tokens.ts";
 import { ServiceSetting } from "./support/service-setting.ts";
+import { Passwords } from "../src/services/passwords.ts";
 
 const { kv, watch } = services;
 const noPassword = { options: { noPassword: true }, password: "", hashedPassword: "" };
@@ -129,6 +130,28 @@ test("a follower that has not heard that users are enabled catches up first", as
     [put.status, hash.status, signIn.status],
     ["ok", wireErrors["user-empty"], wireErrors["authentication-failed"]],
   );
+});
+
+test("a name that is too long for a row is refused, also if it is in the log", async () => {
+  const setting = await ServiceSetting.start();
+  const request = { name: "r".repeat(1_979) };
+  const call = setting.call(services.auth.roleAdd, services.auth.roleAdd.encodeRequest(request));
+  const message = { method: "roleAdd", request } as const;
+  let refusal: unknown;
+  propose(setting.context, {
+    decoded: { kind: "auth", message },
+    bytes: encodeAuthChange(message),
+    onError: (error) => (refusal = error),
+    onResponse: () => assert.fail("applied"),
+  });
+  await setting.cluster.advance(1_000);
+  assert.match(JSON.stringify(call.status), /1979 bytes, expected at most 1978/);
+  assert.ok(refusal);
+});
+
+test("a password that etcd 3.4 cut at 72 bytes works in its full length", async () => {
+  const passwords = new Passwords(new SeededRandom(1n), 4);
+  assert.ok(await passwords.isRight("p".repeat(80), await passwords.hash("p".repeat(72))));
 });
 
 test("a watch ends when its user may no longer read what it watches", async () => {

@@ -23,7 +23,7 @@ import {
   type Role,
   type User,
 } from "@quorate/api";
-import { keyFromBytes, rangeEndNone, type Backend, type Key } from "@quorate/mvcc";
+import { keyFromBytes, rangeEndNone, type Backend, type Key, maxRowKeyBytes } from "@quorate/mvcc";
 import type { AuthChange } from "./auth-request.ts";
 import { RequestError, type RequestErrorCode } from "./errors.ts";
 import { intervalOf, KeyIntervals, type KeyInterval } from "./key-interval.ts";
@@ -190,6 +190,7 @@ export class AuthTable {
 
   #addUser({ name, hashedPassword, options }: RequestOf<"userAdd">): () => void {
     if (name === "") throw refusal("user-empty");
+    checkLength(name);
     if (this.#users.has(name)) throw refusal("user-exists");
     const user = { name: bytesOf(name), password: bytesOf(hashedPassword), roles: [], options };
     return () => this.#putUser(name, user);
@@ -232,6 +233,7 @@ export class AuthTable {
 
   #addRole(name: string): () => void {
     if (name === "") throw refusal("role-empty");
+    checkLength(name);
     if (this.#roles.has(name)) throw refusal("role-exists");
     return () => this.#putRole(name, []);
   }
@@ -358,4 +360,9 @@ type PermissionRange = Pick<Permission, "key" | "rangeEnd">;
 function isSameRange(one: PermissionRange, other: PermissionRange): boolean {
   const { key, rangeEnd } = one;
   return Buffer.compare(key, other.key) === 0 && Buffer.compare(rangeEnd, other.rangeEnd) === 0;
+}
+
+/** A name is the key of its row. Earlier releases let longer ones into the log. */
+function checkLength(name: string): void {
+  if (Buffer.byteLength(name) > maxRowKeyBytes) throw refusal("invalid-auth-management");
 }

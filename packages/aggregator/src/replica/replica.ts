@@ -127,7 +127,7 @@ export class Replica {
     const { signal } = this.#closed;
     const store = new PlacementStore(client, { prefix });
     const age = store.watchAge();
-    const placements = store.watch({ signal, age });
+    const placements = this.#watchPlacement(store, age);
     this.#placementAge = age;
     void age.keepAsking(signal);
     const first = await placements.next();
@@ -182,6 +182,23 @@ export class Replica {
     const { silentMillis } = this.#dependencies.matcher;
     const millis = Math.max(silentMillis, this.#placementAge?.millis ?? 0);
     return millis < informedMillis || millis > patienceMillis;
+  }
+
+  /** A permission can be taken away and given back while this instance runs. */
+  async *#watchPlacement(
+    store: PlacementStore,
+    age: WatchAge,
+  ): AsyncGenerator<StoredPlacement | undefined, void, undefined> {
+    const { client, logger } = this.#dependencies;
+    const { signal } = this.#closed;
+    while (!signal.aborted && !client.closed.aborted) {
+      try {
+        yield* store.watch({ signal, age });
+      } catch (error) {
+        logger.warn("Cannot follow the placement", { reason: String(error) });
+        await pause(client, retryMillis, signal);
+      }
+    }
   }
 
   async #followPlacement(

@@ -1,4 +1,5 @@
 import type { Client, ClientOptions } from "@quorate/client";
+import { decodeSecret } from "@quorate/platform";
 import type { Host } from "./context.ts";
 import { Failure } from "./failure.ts";
 import type { GlobalValues } from "./global-flags.ts";
@@ -34,13 +35,7 @@ export async function credentialsOf(
   if (globals.user === undefined) return undefined;
   const [, user = "", own] = /^([^:]*)(?::(.*))?$/s.exec(globals.user) ?? [];
   const file = globals["password-file"];
-  const password =
-    own ??
-    globals.password ??
-    (file &&
-      Buffer.from(await readBytes(file))
-        .toString()
-        .trimEnd());
+  const password = own ?? globals.password ?? (file && decodeSecret(await readBytes(file)));
   return { user, password: password ?? (await host.askSecret(`Password of ${user}: `)) };
 }
 

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { type Client, connect, type ClientOptions } from "@quorate/client";
+import { decodeSecret } from "@quorate/platform";
 
 /** How a program reaches the store. Files are read at the start. */
 export interface StoreConnection {
@@ -36,7 +37,7 @@ export function connectToStore(
     ...(Object.keys(tls).length > 0 && { tls }),
     ...(user !== undefined &&
       passwordFile !== undefined && {
-        auth: { user, password: readFileSync(passwordFile, "utf8").trimEnd() },
+        auth: { user, password: decodeSecret(readFileSync(passwordFile)) },
       }),
   });
 }

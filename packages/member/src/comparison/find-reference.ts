@@ -7,8 +7,9 @@
  * member that is ahead of the largest group is overruled only if that group has a founder, one of
  * the members that the cluster was created with.
  *
- * Between groups of the same size, the one that is ahead is right. Where none of this decides, no
- * member is trusted.
+ * Between groups of the same size, only that same pattern decides: the one that is ahead has a
+ * founder, and the others have none. Being ahead is not enough, as a restore can raise the
+ * revision. Where nothing decides, no member is trusted.
  */
 import { computeClusterId, digestParts, type StateDigest } from "@quorate/state-machine";
 
@@ -32,12 +33,15 @@ export function findReference(
     else group.push(each);
   }
   const largest = greatest(groups, (a, b) => a.length - b.length);
-  const ahead = greatest(groups, compareProgress);
-  const both = largest.filter((group) => ahead.includes(group));
-  if (both.length > 0) return only(both);
+  const ahead = only(greatest(groups, compareProgress));
+  const majority = only(largest);
+  if (majority.length > 0 && groups.every((group) => compareProgress(majority, group) >= 0))
+    return majority;
   const founders = findFounders();
   const hasFounder = (group: Group): boolean => group.some(({ id }) => founders.includes(id));
-  return largest.some(hasFounder) ? only(largest) : only(ahead.filter(hasFounder));
+  const isContested = largest.some((group) => group !== ahead && hasFounder(group));
+  if (isContested) return majority;
+  return hasFounder(ahead) ? ahead : [];
 }
 
 /** The parts in which two digests differ. */

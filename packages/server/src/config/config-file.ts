@@ -84,7 +84,10 @@ function parseDocuments(
   lineCounter: LineCounter,
 ): readonly Document.Parsed[] | undefined {
   try {
-    return parseAllDocuments(text, { lineCounter, prettyErrors: false, uniqueKeys: false });
+    const options = { lineCounter, prettyErrors: false, uniqueKeys: false };
+    const documents = parseAllDocuments(text, options);
+    const errors = documents.flatMap((each) => each.errors);
+    return errors.some(({ code }) => code === "RESOURCE_EXHAUSTION") ? undefined : documents;
   } catch (error) {
     if (error instanceof RangeError) return undefined;
     throw error;

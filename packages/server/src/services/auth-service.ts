@@ -12,8 +12,9 @@ import {
   type Method,
   type ResponseHeaderInit,
 } from "@quorate/api";
-import type { RpcMethod } from "@quorate/grpc";
+import { type RpcMethod, StatusCode } from "@quorate/grpc";
 import { encodeAuthChange, rootName, type AuthChange } from "@quorate/state-machine";
+import { maxRowKeyBytes } from "@quorate/mvcc";
 import { propose, unary, whenLinearizable, type Reply } from "./calls.ts";
 import { whenSupported } from "./features.ts";
 import { headerOf, type ServiceContext } from "./service-context.ts";
@@ -49,6 +50,7 @@ export function authMethods(context: ServiceContext): readonly RpcMethod[] {
     changing(context, auth.userAdd, async (request) => {
       const { options, name, password } = request;
       if (name === "") throw new ServiceError("user-empty");
+      checkLength(name);
       const { passwords } = context.access;
       const hashedPassword = options?.noPassword === true ? "" : await passwords.hash(password);
       return { method: "userAdd", request: { name, password: "", options, hashedPassword } };
@@ -61,7 +63,10 @@ export function authMethods(context: ServiceContext): readonly RpcMethod[] {
     changing(context, auth.userDelete, (request) => ({ method: "userDelete", request })),
     changing(context, auth.userGrantRole, (request) => ({ method: "userGrantRole", request })),
     changing(context, auth.userRevokeRole, (request) => ({ method: "userRevokeRole", request })),
-    changing(context, auth.roleAdd, (request) => ({ method: "roleAdd", request })),
+    changing(context, auth.roleAdd, (request) => {
+      checkLength(request.name);
+      return { method: "roleAdd", request };
+    }),
     changing(context, auth.roleDelete, (request) => ({ method: "roleDelete", request })),
     changing(context, auth.roleGrantPermission, (request) => {
       return { method: "roleGrantPermission", request };
@@ -102,6 +107,16 @@ function changing<Request, RequestInit, Response>(
         .catch((error: unknown) => reply.fail(error));
     },
   );
+}
+
+/** Checked before the log, too: a member of an earlier release would stop at a longer name. */
+function checkLength(name: string): void {
+  const bytes = Buffer.byteLength(name);
+  if (bytes <= maxRowKeyBytes) return;
+  throw new ServiceError("invalid-auth-management", {
+    code: StatusCode.INVALID_ARGUMENT,
+    message: `etcdserver: the name has ${bytes} bytes, expected at most ${maxRowKeyBytes}`,
+  });
 }
 
 /** Once the log has a change of users or roles, every member has had to apply one. */

@@ -42,15 +42,17 @@ export class Passwords {
 
   /**
    * Whether a password has this hash. If that is empty the answer is no, but takes as long: nobody
-   * learns which users there are.
+   * learns which users there are. As in etcd, only the first 72 bytes count: etcd 3.4 let users set
+   * longer passwords.
    */
   async isRight(password: string, hash: string): Promise<boolean> {
-    if (Buffer.byteLength(password) > maxPasswordBytes) return false;
     const known = createHmac("sha256", this.#key).update(`${hash}\0${password}`).digest("base64");
     if (this.#right.has(known)) return true;
     const bcrypt = await import("@node-rs/bcrypt");
     const compared = hash === "" ? await (this.#decoy ??= this.hash("decoy")) : hash;
-    const isRight = await this.#run(() => bcrypt.verify(password, compared));
+    const isRight = await this.#run(() =>
+      bcrypt.verify(Buffer.from(password).subarray(0, maxPasswordBytes), compared),
+    );
     if (!isRight || hash === "") return false;
     if (this.#right.size >= maxRemembered) this.#right.clear();
     this.#right.add(known);

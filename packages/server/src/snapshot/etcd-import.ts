@@ -14,6 +14,7 @@ import {
   metaKeys,
   subOf,
   type Backend,
+  maxRowKeyBytes,
 } from "@quorate/mvcc";
 import type { Timers } from "@quorate/platform";
 import { LeaseTable, maxLeaseTtlSeconds } from "@quorate/state-machine";
@@ -41,8 +42,6 @@ export interface Restored {
 /** Bytes of rows that are copied in one turn of the event loop. */
 const sliceBytes = 1024 * 1024;
 const maxStagedBytes = 64 * 1024 * 1024;
-/** The longest row key of a backend. */
-const maxNameBytes = 1_978;
 
 /** See the head of the file. @throws {@link BoltError}, the signal's reason, the backend's errors */
 export async function importEtcdDatabase(
@@ -152,8 +151,8 @@ function copyAuth(source: BoltReader, backend: Backend): void {
   for (const bucket of authBuckets) {
     for (const [key, row] of source.rows(bucket)) {
       if (!isAuthRow(bucket, [key, row])) throw invalidRow(bucket);
-      if (key.length > maxNameBytes)
-        throw new BoltError(`the name of a user or role is longer than ${maxNameBytes} bytes`);
+      if (key.length > maxRowKeyBytes)
+        throw new BoltError(`the name of a user or role is longer than ${maxRowKeyBytes} bytes`);
       backend.put(bucket, key.toString("latin1"), Uint8Array.from(row));
     }
   }
