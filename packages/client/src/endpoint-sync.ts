@@ -1,7 +1,7 @@
 import { services } from "@quorate/api";
+import { sleep } from "@quorate/platform";
 
 import { parseEndpoint } from "./endpoint-address.ts";
-import { sleep } from "./runtime.ts";
 import type { Transport } from "./transport.ts";
 
 /**

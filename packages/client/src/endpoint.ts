@@ -1,4 +1,5 @@
 import { services } from "@quorate/api";
+import { backoffMillis } from "@quorate/platform";
 
 import { CallError, type CallSettings, type Channel, type ChannelCall } from "./channel.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
@@ -76,10 +77,10 @@ export class Endpoint {
   }
 
   noteFailure(): void {
-    const penalty = Math.min(
-      penaltyFirstMillis * 2 ** Math.min(this.#failures, 10),
-      penaltyLastMillis,
-    );
+    const penalty = backoffMillis(this.#failures, {
+      firstMillis: penaltyFirstMillis,
+      lastMillis: penaltyLastMillis,
+    });
     this.#failures += 1;
     this.#penaltyUntilMillis = this.#runtime.clock.monotonicMillis() + penalty;
   }

@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 import * as grpc from "@grpc/grpc-js";
 import { services } from "@quorate/api";
-import type { Clock } from "@quorate/platform";
+import { type Clock, onAbort } from "@quorate/platform";
 import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
 
 import {
@@ -16,7 +16,6 @@ import {
   type ServerStreamCall,
 } from "./channel.ts";
 import { parseEndpoint } from "./endpoint-address.ts";
-import { onAbort } from "./on-abort.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
 import type { Runtime } from "./runtime.ts";
 

@@ -29,6 +29,13 @@ export {
   type TxnResult,
 } from "./txn.ts";
 export type { Watcher, WatchBatch, WatchEvent, WatchOptions } from "./watcher.ts";
+export {
+  Mirror,
+  type MirrorChange,
+  type MirrorListener,
+  type MirrorOptions,
+  type MirrorUpdate,
+} from "./mirror.ts";
 export type { HoldOptions, LeaseClient, LeaseGrant, LeaseTimeToLive } from "./lease.ts";
 export type { Lease } from "./lease-holder.ts";
 export type {
@@ -58,8 +65,12 @@ export {
   type TransportErrorCode,
 } from "./errors.ts";
 export { toBytes, toText } from "./bytes.ts";
-// For other packages: abort listeners, and the rows of the service registry.
-export { onAbort } from "./on-abort.ts";
+// For other packages: the age of a watch, and the rows of the service registry.
+export {
+  /** @deprecated Import it from `@quorate/platform`. */
+  onAbort,
+} from "@quorate/platform";
+export { WatchAge } from "./watch-age.ts";
 export {
   formatInstance,
   instanceProblems,

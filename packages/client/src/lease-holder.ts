@@ -1,10 +1,9 @@
 import { setMaxListeners } from "node:events";
 
-import type { Timer } from "@quorate/platform";
+import { type Timer, onAbort } from "@quorate/platform";
 
 import { LeaseLostError, type LeaseLossReason } from "./errors.ts";
 import type { KeptLease, LeaseKeeper } from "./lease-keeper.ts";
-import { onAbort } from "./on-abort.ts";
 import type { CallOptions } from "./options.ts";
 import type { Runtime } from "./runtime.ts";
 

@@ -1,14 +1,13 @@
 import { services } from "@quorate/api";
+import { onAbort, Backoff, sleep } from "@quorate/platform";
 
-import { Backoff } from "./backoff.ts";
 import { CallError, type ChannelCall } from "./channel.ts";
 import { InvalidArgumentError, LeaseLostError, ServerError, TransportError } from "./errors.ts";
 import { toHeader, type Header } from "./key-value.ts";
 import { LeaseHolder, type Lease } from "./lease-holder.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
-import { onAbort } from "./on-abort.ts";
 import { checkDeadline, type CallOptions } from "./options.ts";
-import { deferred, sleep } from "./runtime.ts";
+import { deferred } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
 import type { OpenStream, Transport } from "./transport.ts";
 import { classifyError } from "./classify-error.ts";

@@ -1,8 +1,7 @@
-import type { Clock, Logger, Random, Timers } from "@quorate/platform";
+import { type Clock, type Logger, type Random, type Timers, onAbort } from "@quorate/platform";
 import type { Tracer } from "@opentelemetry/api";
 
 import type { Channel } from "./channel.ts";
-import { onAbort } from "./on-abort.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
 
 /** What the client needs from its environment. @internal */
@@ -26,29 +25,6 @@ export type ChannelFactory = (
   options: ResolvedOptions,
   runtime: Runtime,
 ) => Channel;
-
-/**
- * Waits until the delay has passed or the signal aborts. Never rejects.
- *
- * @returns Whether the whole delay passed.
- */
-export function sleep(
-  timers: Timers,
-  delayMillis: number,
-  signal: AbortSignal | undefined,
-): Promise<boolean> {
-  if (signal?.aborted === true) return Promise.resolve(false);
-  return new Promise((resolve) => {
-    const timer = timers.setTimer(delayMillis, () => {
-      stopWaiting();
-      resolve(true);
-    });
-    const stopWaiting = onAbort(signal, () => {
-      timer.cancel();
-      resolve(false);
-    });
-  });
-}
 
 /**
  * Waits for a promise that never rejects, but no longer than a time or a signal allows.

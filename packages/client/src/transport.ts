@@ -1,6 +1,6 @@
 import { setMaxListeners } from "node:events";
+import { onAbort, Backoff, sleep } from "@quorate/platform";
 
-import { Backoff } from "./backoff.ts";
 import { CallError } from "./channel.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { EndpointSet } from "./endpoint-set.ts";
@@ -14,8 +14,7 @@ import { KnownStore } from "./known-store.ts";
 import { checkDeadline, type CallOptions } from "./options.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
 import { safetyOf, type CallableMethod, type MethodSafety } from "./method-safety.ts";
-import { onAbort } from "./on-abort.ts";
-import { sleep, type Runtime } from "./runtime.ts";
+import { type Runtime } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
 import { TokenSource } from "./token-source.ts";
 import { endCallSpan, injectSpan, startCallSpan } from "./tracing.ts";

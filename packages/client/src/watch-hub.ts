@@ -22,8 +22,9 @@ import {
   type WatchCreateRequestInit,
   type WatchResponse,
 } from "@quorate/api";
+import { sleep } from "@quorate/platform";
 
-import { RoundBackoff } from "./backoff.ts";
+import { RoundBackoff } from "./round-backoff.ts";
 import { CallError } from "./channel.ts";
 import {
   ClientClosedError,
@@ -34,7 +35,6 @@ import {
   WatchCompactedError,
 } from "./errors.ts";
 import { isOtherCluster, type StoreState } from "./known-store.ts";
-import { sleep } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
 import type { OpenStream, Transport } from "./transport.ts";
 import { classifyError } from "./classify-error.ts";

@@ -6,8 +6,8 @@ import { services, wireErrors, type WireErrorCode } from "@quorate/api";
 import { connect, type ClientOptions } from "@quorate/client";
 import { CallError, type Channel } from "@quorate/client/sim";
 import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { Backoff } from "@quorate/platform";
 
-import { Backoff } from "../src/backoff.ts";
 import { EndpointSet } from "../src/endpoint-set.ts";
 import { ServerError, TransportError } from "../src/errors.ts";
 import { createGrpcJsChannel } from "../src/grpc-js-channel.ts";

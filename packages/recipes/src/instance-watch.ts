@@ -1,27 +1,15 @@
-/**
- * Follows the rows of a registry and keeps a local copy of them.
- *
- * It reads all rows at one revision and watches from the next one. If a compaction ends the watch,
- * or the store was replaced by an older copy, it reads the rows again and reports the differences,
- * so that no deletion is missed:
- *
- *   read at revision 40      web/a, web/b       reports a snapshot with both
- *   connection lost          web/a is deleted at 50, the history up to 60 is compacted
- *   read at revision 70      web/b              reports web/a as down
- */
 import {
+  EtcdError,
   isSameInstance,
-  ServerError,
-  WatchCompactedError,
-  type CallOptions,
+  Mirror,
   type Client,
   type KeyValue,
-  type WatchEvent,
+  type MirrorUpdate,
+  ClientClosedError,
 } from "@quorate/client";
 
 import { WaitCancelledError } from "./errors.ts";
-import type { ForeignRow, RegisteredInstance, Resolved } from "./instance.ts";
-import { LinkedSignal, untilAvailable } from "./signals.ts";
+import type { ForeignRow, RegisteredInstance } from "./instance.ts";
 
 /** Options of {@link Registry.watch}. */
 export interface InstanceWatchOptions {
@@ -61,20 +49,23 @@ export interface InstanceSource {
   readonly client: Client;
   readonly prefix: string;
   readonly read: (kv: KeyValue) => RegisteredInstance | ForeignRow;
-  readonly resolve: (options: CallOptions) => Promise<Resolved>;
 }
+
+type Row = RegisteredInstance | ForeignRow;
 
 /** A watch of a registry. Iterate it once; leaving the loop ends it. */
 export class InstanceWatch implements AsyncIterable<InstanceEvent>, AsyncDisposable {
   readonly #source: InstanceSource;
   readonly #options: InstanceWatchOptions;
-  readonly #closed = new AbortController();
+  readonly #mirror: Mirror<Row>;
   readonly #rows = new Map<string, RegisteredInstance>();
 
   /** @internal */
   constructor(source: InstanceSource, options: InstanceWatchOptions) {
     this.#source = source;
     this.#options = options;
+    const { client, prefix, read: parse } = source;
+    this.#mirror = new Mirror(client, { prefix }, { ...options, parse, verifyMillis: Infinity });
   }
 
   /** The instances by row key, as of the last event that was read. */
@@ -83,41 +74,23 @@ export class InstanceWatch implements AsyncIterable<InstanceEvent>, AsyncDisposa
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<InstanceEvent, void, undefined> {
-    const { signal: outer } = this.#options;
-    using linked = new LinkedSignal(outer, this.#closed.signal);
-    const { signal } = linked;
-    try {
-      let isFirst = true;
-      for (;;) {
-        try {
-          const resolve = (): Promise<Resolved> => this.#source.resolve({ signal });
-          const resolved = await (isFirst
-            ? resolve()
-            : untilAvailable(this.#source.client, resolve, signal));
-          yield* this.#reload(resolved, isFirst);
-          isFirst = false;
-          const watcher = this.#source.client.watch(
-            { prefix: this.#source.prefix },
-            { startRevision: resolved.revision + 1, signal },
-          );
-          for await (const event of watcher) yield* this.#apply(event);
-          return;
-        } catch (error) {
-          if (!isHistoryGone(error)) throw error;
-        }
-      }
-    } catch (error) {
-      if (this.#closed.signal.aborted) return;
-      if (outer?.aborted === true) {
-        throw new WaitCancelledError(`watch "${this.#source.prefix}"`, outer.reason);
-      }
-      throw error;
+    const { client, prefix } = this.#source;
+    let isFirst = true;
+    const onError = (error: unknown): void => {
+      if (isFirst || !(error instanceof EtcdError && error.isTransient)) throw error;
+    };
+    for await (const update of this.#mirror.updates(onError)) {
+      yield* isFirst ? this.#begin(update) : this.#apply(update);
+      isFirst = false;
     }
+    const { signal } = this.#options;
+    if (signal?.aborted === true) throw new WaitCancelledError(`watch "${prefix}"`, signal.reason);
+    if (client.closed.aborted) throw new ClientClosedError();
   }
 
   /** Ends the watch and the loop that reads it. Idempotent. */
   close(): void {
-    this.#closed.abort();
+    this.#mirror.close();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -125,37 +98,24 @@ export class InstanceWatch implements AsyncIterable<InstanceEvent>, AsyncDisposa
     await Promise.resolve();
   }
 
-  *#apply(event: WatchEvent): Generator<InstanceEvent, void, undefined> {
-    const key = event.kv.keyText();
-    const revision = event.kv.modRevision;
-    if (event.type === "delete") {
-      yield* this.#remove(key, revision);
-      return;
-    }
-    const row = this.#source.read(event.kv);
-    if ("problem" in row) {
-      // An instance whose row has become invalid must no longer be used.
-      yield* this.#remove(key, revision);
-      yield { kind: "foreign", revision, row };
-      return;
-    }
-    yield* this.#set(row, revision);
+  *#begin({ revision, changes }: MirrorUpdate<Row>): Generator<InstanceEvent, void, undefined> {
+    const rows = changes.flatMap(({ row }) => row ?? []);
+    for (const row of rows) if (!("problem" in row)) this.#rows.set(row.key, row);
+    yield { kind: "snapshot", revision, instances: [...this.#rows.values()] };
+    for (const row of rows) if ("problem" in row) yield { kind: "foreign", revision, row };
   }
 
-  /** Applies a full read: reports all rows the first time, afterwards only the differences. */
-  *#reload(resolved: Resolved, isFirst: boolean): Generator<InstanceEvent, void, undefined> {
-    const { revision, instances, foreign } = resolved;
-    const present = new Map(instances.map((row) => [row.key, row]));
-    if (isFirst) {
-      for (const [key, row] of present) this.#rows.set(key, row);
-      yield { kind: "snapshot", revision, instances };
-    } else {
-      for (const key of [...this.#rows.keys()]) {
-        if (!present.has(key)) yield* this.#remove(key, revision);
+  *#apply(update: MirrorUpdate<Row>): Generator<InstanceEvent, void, undefined> {
+    for (const { key, row, ...change } of update.changes) {
+      const { revision } = update.isReload ? update : change;
+      if (row !== undefined && !("problem" in row)) {
+        yield* this.#set(row, revision);
+        continue;
       }
-      for (const row of instances) yield* this.#set(row, revision);
+      // An instance whose row has become invalid must no longer be used.
+      yield* this.#remove(key, revision);
+      if (row !== undefined) yield { kind: "foreign", revision, row };
     }
-    for (const row of foreign) yield { kind: "foreign", revision, row };
   }
 
   *#set(instance: RegisteredInstance, revision: number): Generator<InstanceEvent, void, undefined> {
@@ -173,11 +133,4 @@ export class InstanceWatch implements AsyncIterable<InstanceEvent>, AsyncDisposa
     this.#rows.delete(key);
     yield { kind: "down", revision, instance };
   }
-}
-
-/** Whether the revision was compacted, or lies beyond the present revision of a restored store. */
-function isHistoryGone(error: unknown): boolean {
-  if (error instanceof WatchCompactedError) return true;
-  if (!(error instanceof ServerError)) return false;
-  return error.code === "compacted" || error.code === "future-revision";
 }

@@ -28,6 +28,7 @@ import {
   type Client,
   type KeyValue,
 } from "@quorate/client";
+import { sleep, LinkedSignal } from "@quorate/platform";
 
 import {
   AlreadyQueuedError,
@@ -38,7 +39,7 @@ import {
   WaitCancelledError,
 } from "./errors.ts";
 import type { Session } from "./session.ts";
-import { LinkedSignal, pause, untilAvailable } from "./signals.ts";
+import { untilAvailable } from "./signals.ts";
 
 /** Pause before joining the queue is retried after an unknown outcome, in milliseconds. */
 const retryPauseMillis = 100;
@@ -103,7 +104,7 @@ export async function joinQueue(
         assertWaiting(session, signal, `queue for "${name}"`);
         throw error;
       }
-      await pause(session.client, retryPauseMillis, either.signal);
+      await sleep(session.client.runtime.timers, retryPauseMillis, either.signal);
     }
   }
 }

@@ -1,11 +1,11 @@
 import { setMaxListeners } from "node:events";
 
 import { compare, type CallOptions, type Client, type Comparison, type Txn } from "@quorate/client";
+import { LinkedSignal, sleep } from "@quorate/platform";
 
 import { OwnershipLostError, type OwnershipLoss } from "./errors.ts";
 import { abandonPlace, leaveQueue, type HeadPlace } from "./owner-queue.ts";
 import type { Session } from "./session.ts";
-import { LinkedSignal, pause } from "./signals.ts";
 
 /** Pause before we check our key again when the watch on it failed. */
 const recheckMillis = 200;
@@ -132,7 +132,7 @@ export class Ownership implements AsyncDisposable {
         const deletion = await this.client.watch(this.key, options).batches().next();
         if (deletion.done !== true) this.lose("key");
       } catch {
-        await pause(this.client, recheckMillis, signal);
+        await sleep(this.client.runtime.timers, recheckMillis, signal);
         // The history was compacted or the watch was refused, so read the key itself.
         revision = (await this.#look({ signal }).catch(() => undefined)) ?? revision;
       }

@@ -27,13 +27,14 @@ import {
   type KeyValue,
   type Txn,
 } from "@quorate/client";
+import { Backoff, sleep, LinkedSignal } from "@quorate/platform";
 
 import { InstanceConflictError, SessionLostError } from "./errors.ts";
 import { checkHealth } from "./health-check.ts";
 import { toInstance, type InstanceInit } from "./instance.ts";
 import { LeaseIdRange } from "./lease-id-range.ts";
 import { Session } from "./session.ts";
-import { isAborted, LinkedSignal, pause } from "./signals.ts";
+import { isAborted } from "./signals.ts";
 
 /** The state of a registration. */
 export type RegistrationState = "registering" | "registered" | "withdrawn" | "displaced" | "closed";
@@ -67,8 +68,7 @@ export interface RegistrationOptions {
 
 /** How long the first write is retried under new leases if it takes longer than their TTL. */
 const firstWriteMillis = 10_000;
-const retryFirstMillis = 100;
-const retryLastMillis = 5_000;
+const retryBounds = { firstMillis: 100, lastMillis: 5_000 };
 /** Time between two reads of a row that may disappear with its lease. */
 const lookMillis = 1_000;
 
@@ -229,7 +229,7 @@ export class Registration implements AsyncDisposable {
     const over = linked.signal;
     let session: Session | undefined = first;
     let revision = firstRevision;
-    let waitMillis = retryFirstMillis;
+    const backoff = new Backoff(retryBounds, this.#client.runtime.random);
     while (!over.aborted) {
       try {
         if (session === undefined) {
@@ -243,11 +243,11 @@ export class Registration implements AsyncDisposable {
           this.#displace(error);
           return;
         }
-        if (this.#state !== "registering") waitMillis = retryFirstMillis;
+        if (this.#state !== "registering") backoff.reset();
         this.#enter("registering", error);
         // The store ended the lease before the session expired by its own clock.
         if (isLeaseGone(error)) session?.detach();
-        waitMillis = await this.#pauseBeforeRetry(waitMillis, over);
+        await sleep(this.#client.runtime.timers, backoff.next(), over);
       }
       revision = 0;
       if (session?.isAlive() !== true) session = undefined;
@@ -321,7 +321,7 @@ export class Registration implements AsyncDisposable {
   async #compareAndSet(session: Session, mayReplace: boolean): Promise<number> {
     using linked = new LinkedSignal(session.lost, this.#closed.signal);
     const { signal } = linked;
-    let waitMillis = retryFirstMillis;
+    const backoff = new Backoff(retryBounds, this.#client.runtime.random);
     for (;;) {
       const row = await this.#client.get(this.key, { signal });
       if (row !== undefined && !mayReplace && !this.#leaseIds.has(row.lease)) {
@@ -344,7 +344,7 @@ export class Registration implements AsyncDisposable {
       } catch (error) {
         if (!(error instanceof EtcdError) || !error.isOutcomeUnknown || signal.aborted) throw error;
         // A store without space fails at once, so pause between attempts.
-        waitMillis = await this.#pauseBeforeRetry(waitMillis, signal);
+        await sleep(this.#client.runtime.timers, backoff.next(), signal);
       }
     }
   }
@@ -374,18 +374,11 @@ export class Registration implements AsyncDisposable {
     // Twice its TTL, because a new leader gives every lease its full TTL again.
     const untilMillis = clock.monotonicMillis() + 2_000 * grantedTtlSeconds;
     do {
-      await pause(this.#client, lookMillis, signal);
+      await sleep(this.#client.runtime.timers, lookMillis, signal);
       const present = await this.#client.get(this.key, { signal });
       if (present?.modRevision !== row.modRevision) return;
     } while (clock.monotonicMillis() < untilMillis);
     throw conflict;
-  }
-
-  /** Pauses for half to all of `waitMillis`, at random. Returns the next, longer value. */
-  async #pauseBeforeRetry(waitMillis: number, signal: AbortSignal): Promise<number> {
-    const { random } = this.#client.runtime;
-    await pause(this.#client, waitMillis / 2 + random.nextInt(waitMillis / 2), signal);
-    return Math.min(waitMillis * 2, retryLastMillis);
   }
 
   /** Deletes and restores the row according to the health check. */
@@ -397,7 +390,7 @@ export class Registration implements AsyncDisposable {
     const ttlMillis = (this.#options.ttlSeconds ?? 15) * 1_000;
     const intervalMillis = this.#options.healthIntervalMillis ?? ttlMillis / 3;
     while (!over.aborted) {
-      await pause(this.#client, intervalMillis, over);
+      await sleep(this.#client.runtime.timers, intervalMillis, over);
       if (isAborted(over)) return;
       const failure = await checkHealth(health, intervalMillis, this.#client.runtime.timers);
       const isHealthy = failure === undefined;

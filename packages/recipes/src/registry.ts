@@ -107,7 +107,6 @@ export class Registry {
       client: this.client,
       prefix: this.prefix(service),
       read: (kv: KeyValue) => readRow(kv, this.root),
-      resolve: (call: CallOptions) => this.resolve(service, call),
     };
     return new InstanceWatch(source, options);
   }

@@ -298,6 +298,8 @@ export class MemoryStore {
     }
     const { requestUnion } = watch.watch.decodeRequest(bytes);
     if (requestUnion?.case === "cancelRequest") watches.delete(requestUnion.value.watchId);
+    if (requestUnion?.case === "progressRequest")
+      listener.onMessage(watch.watch.encodeResponse({ header, watchId: -1n }));
     if (requestUnion?.case !== "createRequest") return;
     const { startRevision, filters, ...range } = requestUnion.value;
     const nextRevision = startRevision === 0 ? this.#revision + 1 : startRevision;

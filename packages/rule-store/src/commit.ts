@@ -23,10 +23,10 @@ import {
   type KeyValue,
   type Operation,
 } from "@quorate/client";
+import { sleep } from "@quorate/platform";
 
 import { ChangeUnknownError, RulesTooLargeError } from "./errors.ts";
 import { documentKey, noteKey, type RuleKeys } from "./keys.ts";
-import { pause } from "./pause.ts";
 import { stateOf, type KeyState } from "./stored-rules.ts";
 
 /** The keys of one namespace, all at one revision. */
@@ -129,7 +129,7 @@ export async function commit(
       if (doubt === undefined && !error.isOutcomeUnknown) throw error;
       doubt = error;
       if (resends === maxResends || options.signal?.aborted === true) break;
-      await pause(client, resendPauseMillis, options.signal);
+      await sleep(client.runtime.timers, resendPauseMillis, options.signal);
     }
   }
   throw new ChangeUnknownError(namespace, proposal.atNanos, doubt);

@@ -18,10 +18,13 @@ export type { RuleCount } from "./rule-counts.ts";
 export type { MirroredRuleSet, RuleView, UnreadableKey } from "./rule-mirror.ts";
 export { ruleApi, ruleRoutes, type RequestHandler, type RuleApiOptions } from "./http/rule-api.ts";
 export type { SimpleAuth } from "./http/authorize.ts";
-// For other packages: to check a change without making it, and to wait and watch.
+// For other packages: to check a change without making it.
 export { checkRules } from "./check-rules.ts";
 export { pause } from "./pause.ts";
-export { WatchAge } from "./watch-age.ts";
+export {
+  /** @deprecated Use `Mirror` of `@quorate/client`. */
+  WatchAge,
+} from "@quorate/client";
 export {
   /** @deprecated Import it from `@quorate/http`. */
   HttpError,

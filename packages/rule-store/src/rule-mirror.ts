@@ -10,7 +10,7 @@
  * A value that cannot be read does not take the rules away: the last ones stay, and the problem is
  * listed until the key holds rules again or is deleted.
  */
-import type { KeyValue, WatchEvent } from "@quorate/client";
+import type { KeyValue, MirrorUpdate } from "@quorate/client";
 import { decodeNamespaces, type CompiledRules, type Namespaces } from "@quorate/rules";
 
 import { compileRules } from "./compile-rules.ts";
@@ -60,23 +60,9 @@ export class RuleMirror {
     return [...this.#problems.values()];
   }
 
-  /** Takes over all keys as they were at one revision. What is missing has been deleted. */
-  reload(revision: number, kvs: readonly KeyValue[]): void {
-    const present = new Set(kvs.map((kv) => kv.keyText()));
-    const known = [...this.#view.ruleSets.keys()].map((name) => this.#keys.ruleSetPrefix + name);
-    const gone = [this.#keys.namespaces, ...known, ...this.#problems.keys()];
-    this.#update(revision, [
-      ...gone.filter((key) => !present.has(key)).map((key) => [key, undefined] as const),
-      ...kvs.map((kv) => [kv.keyText(), kv] as const),
-    ]);
-  }
-
-  /** Takes over all changes up to a revision. */
-  apply(revision: number, events: readonly WatchEvent[]): void {
-    const last = new Map(
-      events.map(({ type, kv }) => [kv.keyText(), type === "put" ? kv : undefined]),
-    );
-    this.#update(revision, last);
+  /** Takes over all changes up to a revision. Only the last value of a key is compiled. */
+  apply({ revision, changes }: MirrorUpdate<KeyValue>): void {
+    this.#update(revision, new Map(changes.map(({ key, row }) => [key, row])));
   }
 
   /** Notes that something cannot be read, or can be read again. */

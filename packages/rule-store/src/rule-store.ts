@@ -15,6 +15,7 @@ import {
   type RuleSnapshot,
   type ValidationSettings,
 } from "@quorate/rules";
+import { sleep } from "@quorate/platform";
 
 import type { ChangeOptions, RuleEdit } from "./change-options.ts";
 import { changedRules } from "./changed-rules.ts";
@@ -29,7 +30,6 @@ import { m3Keys, notesPrefix, type RuleKeys } from "./keys.ts";
 import { longestWindow } from "./longest-window.ts";
 import { newUuid } from "./new-uuid.ts";
 import { formatNote, readNotes } from "./notes.ts";
-import { pause } from "./pause.ts";
 import {
   readNamespaces,
   readRuleSet,
@@ -312,7 +312,11 @@ export class RuleStore {
       if (result.isWritten) return result.stored;
       if (attempt >= this.#maxAttempts) refuse(`others came first ${attempt} times`);
       const longest = attempt * retryMillis;
-      await pause(this.client, this.client.runtime.random.nextInt(longest), options.signal);
+      await sleep(
+        this.client.runtime.timers,
+        this.client.runtime.random.nextInt(longest),
+        options.signal,
+      );
       known = toKnown(result.present);
     }
   }

@@ -8,7 +8,7 @@
  *   URLs.
  */
 import type { ClusterDescription, DescribedMember, Bootstrap } from "@quorate/member";
-import type { Logger, Timer, Timers } from "@quorate/platform";
+import { type Logger, type Timer, type Timers, sleep } from "@quorate/platform";
 import { normalizePeerUrls, parseInitialCluster } from "@quorate/state-machine";
 import type { ServerOptions } from "./config/options.ts";
 import { urlProblem } from "./config/text-reader.ts";
@@ -200,7 +200,7 @@ async function join(
     }
     if (attempt < maxAttempts) {
       dependencies.logger.info("joining waits for the cluster", { reason });
-      await pause(dependencies.timers);
+      await sleep(dependencies.timers, retryMillis);
     }
   }
   throw new JoinError(`Cannot join: ${reason}`);
@@ -302,10 +302,4 @@ function mismatch(
   if (setting.length === members.length) return undefined;
   const named = members.map(({ name, peerUrls }) => `${name}=${peerUrls.join(",")}`);
   return `it names ${setting.length} members of ${members.length}: ${named.join(" ")}`;
-}
-
-function pause(timers: Timers): Promise<void> {
-  return new Promise((resolve) => {
-    timers.setTimer(retryMillis, resolve);
-  });
 }

@@ -206,9 +206,9 @@ export const serviceMutants: readonly Mutant[] = [
     focus: "watches",
     row: "C44",
     fault: "keeps instances that went while its watch was compacted away",
-    file: "packages/recipes/src/instance-watch.ts",
-    find: "        if (!present.has(key)) yield* this.#remove(key, revision);\n",
-    replace: "        void present;\n",
+    file: "packages/client/src/mirror.ts",
+    find: "changes: [...gone, ...present] };",
+    replace: "changes: present };",
   },
   {
     name: "rules-overwritten",

@@ -2,8 +2,7 @@ import { readFile } from "node:fs/promises";
 import * as http from "node:http";
 import * as https from "node:https";
 import { unescape } from "node:querystring";
-import { onAbort } from "@quorate/client";
-import type { Clock, Timers } from "@quorate/platform";
+import { type Clock, type Timers, onAbort } from "@quorate/platform";
 import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
 import { type Receiver, withoutSecrets } from "./receiver.ts";
 

@@ -1,5 +1,13 @@
-import { onAbort } from "@quorate/client";
-import { systemReason, type Clock, type Logger, type Random, type Timers } from "@quorate/platform";
+import {
+  systemReason,
+  type Clock,
+  type Logger,
+  type Random,
+  type Timers,
+  backoffMillis,
+  sleep,
+  onAbort,
+} from "@quorate/platform";
 import { compress } from "snappy";
 import { redactUrl } from "@quorate/platform";
 import type { Flush } from "./flush.ts";
@@ -202,8 +210,12 @@ export class RemoteWriter {
       if (verdict.kind === "accepted" || verdict.kind === "refused") return verdict;
       this.#retries += 1;
       const atLeast = verdict.kind === "failed" ? verdict.waitMillis : 0;
-      const millis = this.#delayMillis(attempt, verdict.kind === "failed" ? delays : slowDelays);
-      await this.#pause(Math.max(millis, atLeast), signal);
+      const millis = backoffMillis(
+        attempt,
+        verdict.kind === "failed" ? delays : slowDelays,
+        this.#dependencies.random,
+      );
+      await sleep(this.#dependencies.timers, Math.max(millis, atLeast), signal);
     }
   }
 
@@ -234,29 +246,6 @@ export class RemoteWriter {
       if (!this.#isFailing) logger.warn("Cannot send results; trying again", { url, reason });
       this.#isFailing = true;
     }
-  }
-
-  /** Half of a delay is random, so that requests that failed together are not repeated together. */
-  #delayMillis(attempt: number, { first, last }: typeof delays): number {
-    const half = Math.min(first * 2 ** Math.min(attempt, 30), last) / 2;
-    return half + this.#dependencies.random.nextInt(half + 1);
-  }
-
-  #pause(millis: number, signal: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const timer = this.#dependencies.timers.setTimer(millis, () => {
-        stopWaiting();
-        resolve();
-      });
-      const stopWaiting = onAbort(signal, () => {
-        timer.cancel();
-        resolve();
-      });
-      if (signal.aborted) {
-        timer.cancel();
-        resolve();
-      }
-    });
   }
 }
 
@@ -310,9 +299,9 @@ const headersOfVersion2 = {
 };
 
 /** Milliseconds between attempts. */
-const delays = { first: 100, last: 10_000 };
+const delays = { firstMillis: 100, lastMillis: 10_000 };
 /** Where somebody must change settings first. */
-const slowDelays = { first: 5_000, last: 60_000 };
+const slowDelays = { firstMillis: 5_000, lastMillis: 60_000 };
 
 /**
  * A single refused series among 2,000 takes 29 requests, and if all are refused there are 1.14 for

@@ -6,8 +6,11 @@ import {
   type CallOptions,
   type Client,
   type KeyValue,
+  Mirror,
+  WatchAge,
 } from "@quorate/client";
-import { pause, RuleStore, WatchAge } from "@quorate/rule-store";
+import { RuleStore } from "@quorate/rule-store";
+import { sleep } from "@quorate/platform";
 
 import { createPlacement, type PlacementOptions, type SwitchOptions } from "./change-placement.ts";
 import {
@@ -20,7 +23,6 @@ import {
 } from "./errors.ts";
 import { settle, type NewInstance, type Placement } from "./placement.ts";
 import { decodePlacement, encodePlacement } from "./stored-form.ts";
-import { watchKey } from "./watch-key.ts";
 
 /** Options of {@link PlacementStore}. */
 export interface PlacementStoreOptions extends Omit<SwitchOptions, "nowMillis" | "windowMillis"> {
@@ -236,16 +238,22 @@ export class PlacementStore {
   async *watch(
     options: { readonly signal?: AbortSignal; readonly age?: WatchAge } = {},
   ): AsyncGenerator<StoredPlacement | undefined, void, undefined> {
-    for await (const kv of watchKey(this.client, this.#key, options.signal, options.age)) {
-      let stored: StoredPlacement | undefined;
-      try {
-        stored = kv && this.#read(kv);
-      } catch (error) {
-        const { logger } = this.client.runtime;
-        logger?.error("Placement is not used", { error: String(error) });
-        continue;
+    const following = { ...options, parse: (kv: KeyValue) => kv, verifyMillis: Infinity };
+    let isFirst = true;
+    for await (const { changes } of new Mirror(this.client, this.#key, following)) {
+      if (isFirst && changes.length === 0) yield undefined;
+      isFirst = false;
+      for (const { row, previous } of changes) {
+        if (row && previous && isSamePair(row, previous)) continue;
+        let stored: StoredPlacement | undefined;
+        try {
+          stored = row && this.#read(row);
+        } catch (error) {
+          this.client.runtime.logger?.error("Placement is not used", { error: String(error) });
+          continue;
+        }
+        yield stored;
       }
-      yield stored;
     }
   }
 
@@ -289,7 +297,7 @@ export class PlacementStore {
       throw new PlacementConflictError(present?.version ?? 0, problem);
     }
     const longest = attempt * retryMillis;
-    await pause(this.client, this.client.runtime.random.nextInt(longest), signal);
+    await sleep(this.client.runtime.timers, this.client.runtime.random.nextInt(longest), signal);
   }
 
   /**
@@ -336,7 +344,7 @@ export class PlacementStore {
         if (doubt === undefined && !error.isOutcomeUnknown) throw error;
         doubt = error;
         if (resends === maxResends || options.signal?.aborted === true) break;
-        await pause(this.client, resendMillis, options.signal);
+        await sleep(this.client.runtime.timers, resendMillis, options.signal);
       }
     }
     throw new PlacementChangeUnknownError(doubt);
@@ -371,4 +379,8 @@ export class PlacementStore {
       .filter((shardSet) => !after.has(shardSet))
       .map((shardSet) => shardSetPrefix(this.prefix, shardSet));
   }
+}
+
+function isSamePair(one: KeyValue, other: KeyValue): boolean {
+  return one.modRevision === other.modRevision && Buffer.compare(one.value, other.value) === 0;
 }

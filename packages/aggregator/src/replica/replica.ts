@@ -7,9 +7,9 @@
  *                                                 a3: drops what a4 has sent
  * ```
  */
-import type { Client } from "@quorate/client";
-import type { FileSystem, Logger } from "@quorate/platform";
-import { type Matcher, pause, type WatchAge } from "@quorate/rule-store";
+import { type Client, type WatchAge } from "@quorate/client";
+import { type FileSystem, type Logger, sleep } from "@quorate/platform";
+import { type Matcher } from "@quorate/rule-store";
 import type { PassedState } from "../aggregate/saved-state.ts";
 import { Aggregator, type AggregatorOptions, NotReadyError } from "../aggregator.ts";
 import type { InputCounts } from "../input/input-counts.ts";
@@ -196,7 +196,7 @@ export class Replica {
         yield* store.watch({ signal, age });
       } catch (error) {
         logger.warn("Cannot follow the placement", { reason: String(error) });
-        await pause(client, retryMillis, signal);
+        await sleep(client.runtime.timers, retryMillis, signal);
       }
     }
   }
@@ -236,7 +236,7 @@ export class Replica {
         return;
       } catch (error) {
         if (!signal.aborted) logger.warn("Cannot get the state", { reason: String(error) });
-        await pause(client, retryMillis, signal);
+        await sleep(client.runtime.timers, retryMillis, signal);
       }
     }
   }

@@ -18,8 +18,7 @@
  */
 import { EtcdError, type Client } from "@quorate/client";
 import { Election, openSession, type Leadership } from "@quorate/recipes";
-import { type Logger, redactUrl } from "@quorate/platform";
-import { pause } from "@quorate/rule-store";
+import { type Logger, redactUrl, sleep } from "@quorate/platform";
 import type { PassedOn } from "../aggregator.ts";
 import type { FlushQueue } from "../output/flush-queue.ts";
 import { originalsWindow, type Flush, type FlushWindow } from "../output/flush.ts";
@@ -136,7 +135,7 @@ export class ShardSet {
       const waitedMillis = clock.monotonicMillis() - beganMillis;
       if (ends.size === 0 || waitedMillis > predecessorMillis) return undefined;
       if (!isWaiting) logger.info("Waiting for the state of another replica");
-      await pause(client, pauseMillis, signal);
+      await sleep(client.runtime.timers, pauseMillis, signal);
     }
   }
 
@@ -182,7 +181,7 @@ export class ShardSet {
           reason: error instanceof Error ? error.message : String(error),
         });
       }
-      await pause(client, pauseMillis, this.#closed.signal);
+      await sleep(client.runtime.timers, pauseMillis, this.#closed.signal);
     }
   }
 
@@ -229,7 +228,7 @@ export class ShardSet {
           );
         }
       }
-      await pause(client, pauseMillis, leadership.lost);
+      await sleep(client.runtime.timers, pauseMillis, leadership.lost);
     }
     await Promise.allSettled(busy.values());
   }
@@ -329,7 +328,7 @@ export class ShardSet {
       while (client.runtime.clock.wallMillis() - cutoverMillis < formerOwnerMillis) {
         const { ends } = await progress.read(leadership.lost);
         if ((ends.get(id) ?? 0) >= cutoverMillis) break;
-        await pause(client, pauseMillis, leadership.lost);
+        await sleep(client.runtime.timers, pauseMillis, leadership.lost);
         if (!leadership.isHeld()) return;
       }
       this.#awaited.add(change);
@@ -350,7 +349,7 @@ export class ShardSet {
         return true;
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
-        await pause(this.#dependencies.client, pauseMillis, leadership.lost);
+        await sleep(this.#dependencies.client.runtime.timers, pauseMillis, leadership.lost);
       }
     }
     return false;

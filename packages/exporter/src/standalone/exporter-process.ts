@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { AddressInfo } from "node:net";
-import { parseInstance, type Client, type Instance } from "@quorate/client";
+import { parseInstance, type Client, type Instance, Mirror, type KeyValue } from "@quorate/client";
 import {
   anyone,
   type Call,
@@ -19,7 +19,9 @@ import { type Candidate, toCandidate, viewElection } from "./election-view.ts";
 import { exporterCatalogue } from "./exporter-catalogue.ts";
 import type { ExporterOptions } from "./exporter-options.ts";
 import { parseTargetQuery, targetGroups } from "./http-sd.ts";
-import { PrefixMirror } from "./prefix-mirror.ts";
+
+/** With more keys, a prefix is probably wrong. */
+const maxRows = 200_000;
 
 /** What an {@link ExporterProcess} needs. */
 export interface ExporterDependencies {
@@ -46,8 +48,9 @@ export class ExporterProcess {
   readonly #options: ExporterOptions;
   readonly #registry = new MetricRegistry();
   readonly #instruments: Instruments<typeof exporterCatalogue>;
-  readonly #services: PrefixMirror<Instance | undefined>;
-  readonly #elections: ReadonlyMap<string, PrefixMirror<Candidate>>;
+  readonly #services: Mirror<Instance | undefined>;
+  readonly #elections: ReadonlyMap<string, Mirror<Candidate>>;
+  readonly #logger: Logger;
   readonly #poller: ClusterPoller;
   readonly #listener: HttpListener;
 
@@ -55,26 +58,16 @@ export class ExporterProcess {
     this.#options = options;
     this.#instruments = this.#registry.add(exporterCatalogue);
     const { registryPrefix, pollMillis } = options;
-    this.#services = new PrefixMirror(
-      {
-        prefix: registryPrefix,
-        parse: (kv) => {
-          const row = parseInstance(kv.keyText().slice(registryPrefix.length), kv.text());
-          return "instance" in row ? row.instance : undefined;
-        },
-        probeMillis: pollMillis,
-      },
-      dependencies,
-    );
+    const mirror = <Row>(prefix: string, parse: (kv: KeyValue) => Row): Mirror<Row> =>
+      new Mirror(dependencies.client, { prefix }, { parse, verifyMillis: pollMillis, maxRows });
+    this.#services = mirror(registryPrefix, (kv) => {
+      const row = parseInstance(kv.keyText().slice(registryPrefix.length), kv.text());
+      return "instance" in row ? row.instance : undefined;
+    });
     this.#elections = new Map(
-      options.elections.map((name) => [
-        name,
-        new PrefixMirror(
-          { prefix: `${name}/`, parse: toCandidate, probeMillis: pollMillis },
-          dependencies,
-        ),
-      ]),
+      options.elections.map((name) => [name, mirror(`${name}/`, toCandidate)]),
     );
+    this.#logger = dependencies.logger;
     this.#poller = new ClusterPoller(pollMillis, {
       ...dependencies,
       instruments: this.#instruments,
@@ -95,8 +88,12 @@ export class ExporterProcess {
   async start(): Promise<AddressInfo> {
     const { listenHost, listenPort } = this.#options;
     const address = await this.#listener.listen(listenHost, listenPort);
-    this.#services.start();
-    for (const election of this.#elections.values()) election.start();
+    const registry = [this.#options.registryPrefix, this.#services] as const;
+    for (const [prefix, mirror] of [registry, ...this.#elections]) {
+      const onError = (error: unknown): void =>
+        this.#logger.warn("cannot follow prefix", { prefix, error: String(error) });
+      mirror.start({ onError });
+    }
     this.#poller.start();
     return address;
   }
@@ -104,8 +101,8 @@ export class ExporterProcess {
   /** Stops listening and watching. Idempotent. */
   async close(): Promise<void> {
     await this.#listener.close();
-    const mirrors = [this.#services, ...this.#elections.values()];
-    await Promise.all([this.#poller.close(), ...mirrors.map((mirror) => mirror.close())]);
+    for (const mirror of [this.#services, ...this.#elections.values()]) mirror.close();
+    await this.#poller.close();
   }
 
   #createRoutes(): readonly Route[] {
@@ -130,7 +127,7 @@ export class ExporterProcess {
 
   /** Why targets cannot be served now; undefined if they can. */
   #registryProblem(): string | undefined {
-    const ageMillis = this.#services.ageMillis();
+    const ageMillis = this.#services.ageMillis;
     if (ageMillis <= this.#options.stalenessLimitMillis) return undefined;
     if (ageMillis === Infinity) return "The registry has not been read yet.";
     return `The registry was last verified ${Math.round(ageMillis / 1_000)} s ago.`;
@@ -172,7 +169,7 @@ export class ExporterProcess {
   #collect(): void {
     const { stalenessLimitMillis } = this.#options;
     const instruments = this.#instruments;
-    const ageMillis = this.#services.ageMillis();
+    const ageMillis = this.#services.ageMillis;
     instruments.quorate_exporter_registry_up.set(ageMillis <= stalenessLimitMillis ? 1 : 0);
     instruments.quorate_exporter_registry_age_seconds.set(ageMillis / 1_000);
     const instances = instruments.quorate_exporter_registry_instances;
@@ -190,7 +187,7 @@ export class ExporterProcess {
       instruments.quorate_exporter_election_term.with({ election }).set(term);
       instruments.quorate_exporter_election_age_seconds
         .with({ election })
-        .set(mirror.ageMillis() / 1_000);
+        .set(mirror.ageMillis / 1_000);
       if (holder !== undefined) {
         instruments.quorate_exporter_election_holder_info.with({ election, holder }).set(1);
       }

@@ -13,7 +13,7 @@
  * Say C was away for an hour and needs entry 50, but the leader A has compacted its log up to 80. A
  * streams a copy of its state to C, and C continues with the entries after it.
  */
-import type { FileSystem } from "@quorate/platform";
+import { type FileSystem, backoffMillis, sleep } from "@quorate/platform";
 import type { MemberId, RaftNode, SnapshotMark, SnapshotMessage, SoftState } from "@quorate/raft";
 import { toLogIndex } from "@quorate/raft";
 import { cleanSnapshots, snapshotName } from "@quorate/wal";
@@ -33,8 +33,7 @@ const usualShare = { leader: 1 / 64, follower: 1 / 16 };
 /**
  * Pause after a failed snapshot; doubles up to the maximum, as each attempt copies the whole state.
  */
-const retryMinMillis = 250;
-const retryMaxMillis = 10_000;
+const retryBounds = { firstMillis: 250, lastMillis: 10_000 };
 
 type Dependencies = Pick<
   MemberContext,
@@ -269,15 +268,6 @@ export class LogCompactor implements MemberPart {
     if (isOk || signal.aborted) return;
     const failures = this.#failures.get(to) ?? 0;
     this.#failures.set(to, failures + 1);
-    const delayMillis = Math.min(retryMaxMillis, retryMinMillis * 2 ** failures);
-    await new Promise<void>((resolve) => {
-      const end = (): void => {
-        timer.cancel();
-        signal.removeEventListener("abort", end);
-        resolve();
-      };
-      const timer = this.#dependencies.timers.setTimer(delayMillis, end);
-      signal.addEventListener("abort", end);
-    });
+    await sleep(this.#dependencies.timers, backoffMillis(failures, retryBounds), signal);
   }
 }

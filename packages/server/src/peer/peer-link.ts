@@ -4,7 +4,14 @@
  */
 import { isIP, type Socket } from "node:net";
 import { FrameKind } from "@quorate/member";
-import type { Clock, Logger, Random, Timer, Timers } from "@quorate/platform";
+import {
+  type Clock,
+  type Logger,
+  type Random,
+  type Timer,
+  type Timers,
+  backoffMillis,
+} from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
 import { encodeFrame, FrameError, FrameReader } from "./frame.ts";
 import { decodeRefusal, encodeHello, type Hello, type Refusal } from "./handshake.ts";
@@ -273,10 +280,9 @@ export class PeerLink {
 
   #dialLater(): void {
     if (this.#isClosed) return;
-    const { minRetryMillis, maxRetryMillis } = this.#options;
-    const pause = Math.min(maxRetryMillis, minRetryMillis * 2 ** Math.min(this.#attempts, 10));
-    const jitter = this.#dependencies.random.nextInt(Math.ceil(pause / 2));
-    this.#setTimer(pause / 2 + jitter, () => {
+    const { minRetryMillis: firstMillis, maxRetryMillis: lastMillis } = this.#options;
+    const { random } = this.#dependencies;
+    this.#setTimer(backoffMillis(this.#attempts, { firstMillis, lastMillis }, random), () => {
       this.#dial();
     });
   }

@@ -1,5 +1,6 @@
 import { StatusCode } from "@quorate/grpc";
 import type { Feature } from "@quorate/member";
+import { sleep } from "@quorate/platform";
 import type { ServiceContext } from "./service-context.ts";
 import { ServiceError } from "./status.ts";
 
@@ -32,6 +33,6 @@ export async function whenSupported(context: ServiceContext, feature: Feature): 
           `${reasons.join(", ")}; upgrade and start every member, or remove it`,
       });
     }
-    await new Promise<void>((resolve) => timers.setTimer(options.heartbeatMillis, resolve));
+    await sleep(timers, options.heartbeatMillis);
   }
 }

@@ -1,0 +1,74 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Mirror, type MirrorOptions } from "@quorate/client";
+import { SimulatedStore } from "../../rule-store/test/simulated-store.ts";
+
+/** A started mirror of `a/`, which has read the row `a/1`. */
+async function start(options: Partial<MirrorOptions<string>> = {}) {
+  const world = new SimulatedStore();
+  const writer = world.connect();
+  const put = (key: string | Uint8Array, value = "") => world.settle(writer.put(key, value));
+  await put("a/1", "one");
+  const parse = (kv: { text(): string }): string => kv.text();
+  const mirror = new Mirror(world.connect(), { prefix: "a/" }, { parse, ...options });
+  const told: string[] = [];
+  assert.equal(mirror.ageMillis, Infinity);
+  mirror.start({
+    onUpdate: ({ changes }) => told.push(...changes.map(({ key, row }) => `${key}=${row}`)),
+    onError: (error) => told.push(String(error)),
+  });
+  await world.settle(mirror.sync());
+  const pass = (millis: number) => world.scheduler.advanceAndDrain(millis);
+  return { world, store: world.store, writer, put, mirror, told, pass };
+}
+
+test("a mirror reports changes, and a blocking query wakes only for them", async () => {
+  const { world, writer, put, mirror, told } = await start();
+  let isWoken = false;
+  const waiting = mirror.waitForChange(mirror.changedRevision).then(() => (isWoken = true));
+  await world.settle(mirror.waitFor((await put("b/1")).revision));
+  assert.equal(isWoken, false);
+  await world.settle(writer.delete("a/1"));
+  await world.settle(waiting);
+  assert.deepEqual(told, ["a/1=one", "a/1=undefined"]);
+  const cancelled = mirror.waitForChange(mirror.changedRevision);
+  mirror.close();
+  assert.equal(await cancelled, false);
+});
+
+test("while the store is away the rows stay, and their age grows", async () => {
+  const { store, mirror, pass } = await start();
+  await pass(10_000);
+  assert.ok(mirror.ageMillis <= 2_100);
+  store.stop();
+  await pass(60_000);
+  assert.ok(mirror.ageMillis >= 60_000);
+  assert.deepEqual([...mirror.rows], [["a/1", "one"]]);
+  store.start();
+  await pass(10_000);
+  assert.ok(mirror.ageMillis <= 2_100);
+});
+
+test("after a restore a mirror reports what is gone, even if the revision has moved on", async () => {
+  for (const revisionsAhead of [0, 100]) {
+    const { store, put, mirror, told, pass } = await start();
+    const backup = store.copy();
+    await put("a/2");
+    await pass(100);
+    store.restart({ ...backup, revision: backup.revision + revisionsAhead });
+    await pass(10_000);
+    assert.deepEqual([...mirror.rows.keys()], ["a/1"]);
+    assert.ok(told.includes("a/2=undefined"));
+  }
+});
+
+test("too many keys are an error until they are gone", async () => {
+  const { world, writer, put, mirror, told, pass } = await start({ maxRows: 2 });
+  for (const key of ["a/2", "a/3", "a/4"]) await put(key);
+  await pass(10_000);
+  assert.match(told.at(-1) ?? "", /Cannot mirror 4 keys: expected at most 2/);
+  assert.ok(mirror.ageMillis >= 10_000);
+  await world.settle(writer.delete({ begin: "a/2", end: "a/9" }));
+  await pass(10_000);
+  assert.equal(mirror.rows.size, 1);
+});
