@@ -15,7 +15,7 @@ import { createHttpServer, type HttpServer } from "./http.ts";
 import { listenAddresses } from "./listen-address.ts";
 import { logSlowCalls } from "./node/slow-calls.ts";
 import type { NodeRuntime } from "./node/node-runtime.ts";
-import { EmbeddedClient } from "./services/embedded-client.ts";
+import { EmbeddedClient } from "./services/embedded/embedded-client.ts";
 import { createMethods } from "./services/methods.ts";
 import { OpenStreams } from "./services/open-streams.ts";
 import type { ServiceContext } from "./services/service-context.ts";

@@ -14,7 +14,7 @@ import {
 import type { Member } from "@quorate/member";
 import { debugVariables } from "./node/debug-variables.ts";
 import type { NodeMetrics } from "./node/node-metrics.ts";
-import type { EmbeddedClient } from "./services/embedded-client.ts";
+import type { EmbeddedClient } from "./services/embedded/embedded-client.ts";
 import type { ServiceContext } from "./services/service-context.ts";
 import { failureError } from "./services/status.ts";
 import { protocolVersion } from "./version.ts";

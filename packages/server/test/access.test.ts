@@ -14,10 +14,10 @@ import { SeededRandom } from "@quorate/platform/sim";
 import { encodeAuthChange, type AuthChange } from "@quorate/state-machine";
 import { openMachine } from "../../state-machine/test/support/machine.ts";
 import { propose } from "../src/services/calls.ts";
-import { jwtMethods, JwtTokens } from "../src/services/jwt.ts";
-import { hashOfToken, SimpleTokens } from "../src/services/tokens.ts";
+import { jwtMethods, JwtTokens } from "../src/services/auth/jwt.ts";
+import { hashOfToken, SimpleTokens } from "../src/services/auth/tokens.ts";
 import { ServiceSetting } from "./support/service-setting.ts";
-import { Passwords } from "../src/services/passwords.ts";
+import { Passwords } from "../src/services/auth/passwords.ts";
 
 const { kv, watch } = services;
 const noPassword = { options: { noPassword: true }, password: "", hashedPassword: "" };

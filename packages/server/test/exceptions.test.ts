@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { services } from "@quorate/api";
 import type { RpcMethod, RpcStatus } from "@quorate/grpc";
 import { noopLogger } from "@quorate/platform";
-import { EmbeddedClient } from "../src/services/embedded-client.ts";
+import { EmbeddedClient } from "../src/services/embedded/embedded-client.ts";
 import { internalStatus } from "../src/services/status.ts";
 import { RecordedStream } from "./support/recorded-stream.ts";
 import { ServiceSetting } from "./support/service-setting.ts";

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { damage, fuzz, fuzzDamage } from "../../../test/support/fuzz.ts";
 import { growsLinearly } from "../../../test/support/growth.ts";
-import { JwtTokens } from "../src/services/jwt.ts";
+import { JwtTokens } from "../src/services/auth/jwt.ts";
 
 const identity = { user: "ann", authRevision: 7 };
 const pem = (key: KeyObject): Buffer =>

@@ -32,17 +32,17 @@ import {
 import { fc } from "../../../test/support/property.ts";
 import { LeaseRenewal } from "../../member/src/leases/lease-renewal.ts";
 import { HeaderEncoder } from "../src/services/header.ts";
-import { composeRenewals, RenewalReader } from "../src/services/lease-renewal-codec.ts";
-import { composePointResponse, composeRangeResponse } from "../src/services/range-response.ts";
-import { readPointRequest } from "../src/services/range-request.ts";
-import { composeWatchResponse, splitEvents } from "../src/services/watch-response.ts";
-import { WatchIds } from "../src/services/watch-ids.ts";
-import { encodeIdField, WatchMessages } from "../src/services/watch-messages.ts";
+import { composeRenewals, RenewalReader } from "../src/services/lease/lease-renewal-codec.ts";
+import { composePointResponse, composeRangeResponse } from "../src/services/kv/range-response.ts";
+import { readPointRequest } from "../src/services/kv/range-request.ts";
+import { composeWatchResponse, splitEvents } from "../src/services/watch/watch-response.ts";
+import { WatchIds } from "../src/services/watch/watch-ids.ts";
+import { encodeIdField, WatchMessages } from "../src/services/watch/watch-messages.ts";
 import {
   composeDeleteRangeResponse,
   composePutResponse,
   composeTxnResponse,
-} from "../src/services/write-response.ts";
+} from "../src/services/kv/write-response.ts";
 
 const ids = { clusterId: 2n ** 64n - 1n, memberId: 2n ** 63n + 5n };
 const headers = new HeaderEncoder(ids);

@@ -32,7 +32,7 @@ import type { Member } from "../../member/src/member.ts";
 import { logSlowCalls } from "../src/node/slow-calls.ts";
 import { Publisher } from "../src/publish.ts";
 import { propose } from "../src/services/calls.ts";
-import { compactThroughLog } from "../src/services/compaction.ts";
+import { compactThroughLog } from "../src/services/kv/compaction.ts";
 import { SliceScheduler } from "../src/services/slice-scheduler.ts";
 import { ServiceError, toStatus } from "../src/services/status.ts";
 import type { RecordedStream } from "./support/recorded-stream.ts";

@@ -166,7 +166,7 @@ export const serviceMutants: readonly Mutant[] = [
     focus: "watches",
     row: "C40",
     fault: "hands events to a transport that has enough",
-    file: "packages/server/src/services/watch-service.ts",
+    file: "packages/server/src/services/watch/watch-service.ts",
     find:
       "return !this.#isBlocked || " +
       "this.#framedBytes + this.#stream.bufferedBytes < watchBufferBytes;",
@@ -347,7 +347,7 @@ export const serviceMutants: readonly Mutant[] = [
     focus: "users",
     row: "S3",
     fault: "lets users read whatever they like",
-    file: "packages/server/src/services/access.ts",
+    file: "packages/server/src/services/auth/access.ts",
     find: '    checkRangeAccess(this.#member.state, this.identify(call).user, "read", { key, rangeEnd });\n',
     replace: "    this.identify(call);\n    void [key, rangeEnd];\n",
   },

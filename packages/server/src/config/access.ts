@@ -1,8 +1,8 @@
 /** The settings that say how users are known. */
 import { readFileSync } from "node:fs";
 import { parseDuration } from "@quorate/platform";
-import type { AccessOptions } from "../services/access.ts";
-import { jwtMethods, JwtTokens } from "../services/jwt.ts";
+import type { AccessOptions } from "../services/auth/access.ts";
+import { jwtMethods, JwtTokens } from "../services/auth/jwt.ts";
 import type { TextReader } from "./text-reader.ts";
 
 /** Reads the flags `auth-token`, `auth-token-ttl`, `bcrypt-cost` and `client-cert-auth`. */

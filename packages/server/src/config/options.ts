@@ -5,7 +5,7 @@ import type { AutoCompaction, CorruptionCheckTiming } from "@quorate/member";
 import { parseDuration, type LogLevel } from "@quorate/platform";
 import type { BackupOptions } from "../snapshot/scheduled-backups.ts";
 import { readTls, type TlsSettings } from "../tls/tls-settings.ts";
-import type { AccessOptions } from "../services/access.ts";
+import type { AccessOptions } from "../services/auth/access.ts";
 import { readAccess } from "./access.ts";
 import { readCorruptionCheck } from "./corruption-check.ts";
 import { flags } from "./flags.ts";

@@ -29,8 +29,8 @@ export {
   type WantedMemberChange,
 } from "@quorate/member";
 export { Publisher } from "../publish.ts";
-export { Access, type AccessOptions } from "../services/access.ts";
-export { compactThroughLog } from "../services/compaction.ts";
+export { Access, type AccessOptions } from "../services/auth/access.ts";
+export { compactThroughLog } from "../services/kv/compaction.ts";
 export { createMethods } from "../services/methods.ts";
 export { OpenStreams } from "../services/open-streams.ts";
 export {

@@ -15,7 +15,7 @@ import type { WalInstruments } from "@quorate/wal";
 import { featureGates } from "../config/foreign-flags.ts";
 import type { MemberOptions } from "../config/options.ts";
 import type { PeerTransportMeter } from "../peer/socket-peer-transport.ts";
-import { alarmName } from "../services/maintenance-service.ts";
+import { alarmName } from "../services/maintenance/maintenance-service.ts";
 import type { ServiceMeter } from "../services/service-meter.ts";
 import type { BackupMeter } from "../snapshot/scheduled-backups.ts";
 import { protocolVersion } from "../version.ts";

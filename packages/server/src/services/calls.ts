@@ -6,8 +6,8 @@ import type { RpcCall, RpcMethod, UnaryCall } from "@quorate/grpc";
 import { ListenedRead, type ReadListener, toProposal } from "@quorate/member";
 import { keyFromBytes } from "@quorate/mvcc";
 import type { DecodedRequest, RequestOutcome, ResponseMessages } from "@quorate/state-machine";
-import { asUser } from "./user-proposal.ts";
-import type { Identity } from "./tokens.ts";
+import { asUser } from "./auth/user-proposal.ts";
+import type { Identity } from "./auth/tokens.ts";
 import { failureError, internalStatus, learnerError, ServiceError, toStatus } from "./status.ts";
 import type { ServiceContext } from "./service-context.ts";
 

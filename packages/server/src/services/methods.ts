@@ -1,21 +1,21 @@
 import type { RpcMethod } from "@quorate/grpc";
-import { guard } from "./access-rules.ts";
-import { authMethods } from "./auth-service.ts";
-import { clusterMethods } from "./cluster-service.ts";
-import { electionMethods } from "./election-service.ts";
-import { EmbeddedClient } from "./embedded-client.ts";
-import { hashMethod } from "./hash-service.ts";
-import { healthMethods } from "./health-service.ts";
-import { kvMethods } from "./kv-service.ts";
-import { leaseMethods } from "./lease-service.ts";
-import { lockMethods } from "./lock-service.ts";
-import { maintenanceMethods } from "./maintenance-service.ts";
+import { guard } from "./auth/access-rules.ts";
+import { authMethods } from "./auth/auth-service.ts";
+import { clusterMethods } from "./cluster/cluster-service.ts";
+import { electionMethods } from "./concurrency/election-service.ts";
+import { EmbeddedClient } from "./embedded/embedded-client.ts";
+import { hashMethod } from "./maintenance/hash-service.ts";
+import { healthMethods } from "./maintenance/health-service.ts";
+import { kvMethods } from "./kv/kv-service.ts";
+import { leaseMethods } from "./lease/lease-service.ts";
+import { lockMethods } from "./concurrency/lock-service.ts";
+import { maintenanceMethods } from "./maintenance/maintenance-service.ts";
 import type { OpenStreams } from "./open-streams.ts";
-import { watchQuota } from "./quota.ts";
+import { watchQuota } from "./maintenance/quota.ts";
 import type { ServiceContext } from "./service-context.ts";
-import { reflectionMethods } from "./reflection-service.ts";
-import { snapshotMethod } from "./snapshot-service.ts";
-import { watchMethods } from "./watch-service.ts";
+import { reflectionMethods } from "./maintenance/reflection-service.ts";
+import { snapshotMethod } from "./maintenance/snapshot-service.ts";
+import { watchMethods } from "./watch/watch-service.ts";
 
 /** All RPC methods that a member serves to clients. */
 export function createMethods(context: ServiceContext, streams: OpenStreams): readonly RpcMethod[] {

@@ -1,7 +1,7 @@
 import type { ResponseHeaderInit } from "@quorate/api";
 import type { Member } from "@quorate/member";
 import type { Clock, FileSystem, Logger, Random, Timers } from "@quorate/platform";
-import type { Access } from "./access.ts";
+import type { Access } from "./auth/access.ts";
 import { HeaderEncoder } from "./header.ts";
 import type { ServiceMeter } from "./service-meter.ts";
 import type { SliceScheduler } from "./slice-scheduler.ts";

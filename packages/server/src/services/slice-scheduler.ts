@@ -11,7 +11,7 @@
  */
 import type { RpcCall } from "@quorate/grpc";
 import type { Clock, Timers } from "@quorate/platform";
-import { UnsentResponses } from "./unsent-responses.ts";
+import { UnsentResponses } from "./kv/unsent-responses.ts";
 
 /** Work that is done in slices of a few milliseconds. */
 export interface SlicedTask {

@@ -4,7 +4,7 @@ import type { RpcMethod } from "@quorate/grpc";
 import { noopLogger } from "@quorate/platform";
 import { SimClock, SimTimers } from "@quorate/platform/sim";
 import type { Member } from "../../../member/src/member.ts";
-import { Access } from "../../src/services/access.ts";
+import { Access } from "../../src/services/auth/access.ts";
 import { createMethods } from "../../src/services/methods.ts";
 import { OpenStreams } from "../../src/services/open-streams.ts";
 import { createHeaderEncoder, type ServiceContext } from "../../src/services/service-context.ts";

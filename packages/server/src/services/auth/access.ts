@@ -1,0 +1,168 @@
+/**
+ * Who makes a call, and whether that user may do it.
+ *
+ * ```text
+ * call ──► guard: does anybody need to be signed in?     access-rules.ts
+ *            ├─ read ───► permission when it is served    checkRange, checkKeys
+ *            └─ write ──► asUser ──► log ──► permission when it is applied
+ * ```
+ */
+import type { AuthenticateRequest, TxnRequest } from "@quorate/api";
+import type { RpcCall } from "@quorate/grpc";
+import type { Member } from "@quorate/member";
+import type { Key } from "@quorate/mvcc";
+import type { Clock, Random } from "@quorate/platform";
+import {
+  checkKeysAccess,
+  checkRangeAccess,
+  checkRoot,
+  checkTxnAccess,
+  type AuthListener,
+  type KeyAccess,
+} from "@quorate/state-machine";
+import type { JwtTokens } from "./jwt.ts";
+import { Passwords } from "./passwords.ts";
+import { ServiceError } from "../status.ts";
+import { hashOfToken, SimpleTokens, type Identity } from "./tokens.ts";
+
+/** How users are known. */
+export interface AccessOptions {
+  /** Undefined: simple tokens. */
+  readonly jwt: JwtTokens | undefined;
+  /** Of simple tokens that are not used. */
+  readonly tokenTtlMillis: number;
+  readonly bcryptCost: number;
+  /** Whether the common name of a client's certificate names its user. */
+  readonly hasCertificateUsers: boolean;
+}
+
+/** What counts when nothing is set. */
+const defaultAccessOptions: AccessOptions = {
+  jwt: undefined,
+  tokenTtlMillis: 300_000,
+  bcryptCost: 10,
+  hasCertificateUsers: false,
+};
+
+/** See the head of the file. */
+export class Access implements AuthListener {
+  readonly passwords: Passwords;
+  readonly #member: Member;
+  readonly #clock: Clock;
+  readonly #options: AccessOptions;
+  readonly #tokens: SimpleTokens;
+  readonly #onChange: (() => void)[] = [];
+  /** Whether users must sign in. Hot: asked for every call. */
+  isEnabled: boolean;
+
+  constructor(
+    member: Member,
+    { clock, random }: { readonly clock: Clock; readonly random: Random },
+    options: AccessOptions = defaultAccessOptions,
+  ) {
+    this.#member = member;
+    this.#clock = clock;
+    this.#options = options;
+    this.passwords = new Passwords(random, options.bcryptCost);
+    this.#tokens = new SimpleTokens(clock, random, options.tokenTtlMillis);
+    this.isEnabled = member.state.auth.isEnabled;
+    member.state.auth.listen(this);
+  }
+
+  signedIn(user: string, tokenHash: string): void {
+    this.#tokens.add(tokenHash, user);
+  }
+
+  signedOut(user: string | undefined): void {
+    this.#tokens.remove(user);
+  }
+
+  changed(): void {
+    this.isEnabled = this.#member.state.auth.isEnabled;
+    for (const listener of this.#onChange) listener();
+  }
+
+  /** @param listener - Runs while users or roles are being changed; must neither throw nor write. */
+  onChange(listener: () => void): void {
+    this.#onChange.push(listener);
+  }
+
+  /**
+   * Calls back when this member knows all sign-ins and changes of users so far, or cannot find out:
+   * at once without a leader, else after a linearizable read.
+   */
+  catchUp(listener: () => void): void {
+    if (this.#member.leader === undefined) listener();
+    else this.#member.readIndex(listener);
+  }
+
+  /** Whether a call carries a token, valid or not. */
+  hasToken(call: RpcCall): boolean {
+    return Boolean(call.header("token") ?? call.header("authorization"));
+  }
+
+  /** Who makes a call. @throws ServiceError if nobody is signed in, or not any more. */
+  identify(call: RpcCall): Identity {
+    const { revision } = this.#member.state.auth;
+    const given = call.header("token") ?? call.header("authorization");
+    // Hot: few tokens come with a scheme.
+    const token = given?.[6] === " " ? given.replace(/^Bearer /i, "") : given;
+    if (token) {
+      const user = this.#options.jwt === undefined ? this.#tokens.userOf(token) : undefined;
+      const identity =
+        user === undefined
+          ? this.#options.jwt?.identify(token, this.#clock.wallMillis())
+          : { user, authRevision: revision };
+      if (identity === undefined) throw new ServiceError("invalid-auth-token");
+      if (identity.authRevision < revision) throw new ServiceError("auth-revision-old");
+      return identity;
+    }
+    const name = this.#options.hasCertificateUsers ? call.peerCommonName : undefined;
+    if (!name) throw new ServiceError("user-empty");
+    return { user: name, authRevision: revision };
+  }
+
+  /**
+   * A token for a user who has given the right password.
+   *
+   * @returns Also what the other members must know of it; undefined if nothing.
+   */
+  createToken(identity: Identity): {
+    readonly token: string;
+    readonly announcement: AuthenticateRequest | undefined;
+  } {
+    if (this.#options.jwt === undefined) {
+      const token = this.#tokens.create();
+      return { token, announcement: { name: identity.user, password: hashOfToken(token) } };
+    }
+    const token = this.#options.jwt.issue(identity, this.#clock.wallMillis());
+    if (token === undefined) throw new ServiceError("token-key-verify-only");
+    return { token, announcement: undefined };
+  }
+
+  /** As {@link Access.identify}; undefined while nobody needs to sign in. */
+  identityOf(call: RpcCall): Identity | undefined {
+    return this.isEnabled ? this.identify(call) : undefined;
+  }
+
+  /** @throws ServiceError, RequestError unless the caller may do everything. */
+  checkRoot(call: RpcCall): void {
+    if (this.isEnabled) checkRoot(this.#member.state, this.identify(call).user);
+  }
+
+  /** @throws ServiceError, RequestError unless the caller may read the range. */
+  checkRange(call: RpcCall, key: Key, rangeEnd: Key): void {
+    if (!this.isEnabled) return;
+    checkRangeAccess(this.#member.state, this.identify(call).user, "read", { key, rangeEnd });
+  }
+
+  /** @throws ServiceError, RequestError unless the caller has access to each of the keys. */
+  checkKeys(call: RpcCall, access: KeyAccess, keys: readonly Key[]): void {
+    if (this.isEnabled) checkKeysAccess(this.#member.state, this.identify(call).user, access, keys);
+  }
+
+  /** @throws ServiceError, RequestError unless the caller may run the transaction. */
+  checkTxn(call: RpcCall, request: TxnRequest): void {
+    if (this.isEnabled) checkTxnAccess(this.#member.state, this.identify(call).user, request);
+  }
+}

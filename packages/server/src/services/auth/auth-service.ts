@@ -1,0 +1,240 @@
+/** `etcdserverpb.Auth`: users, roles and permissions. */
+import {
+  PermissionType,
+  services,
+  type AuthenticateRequest,
+  type AuthenticateResponseInit,
+  type AuthRoleGetResponseInit,
+  type AuthRoleListResponseInit,
+  type AuthStatusResponseInit,
+  type AuthUserGetResponseInit,
+  type AuthUserListResponseInit,
+  type Method,
+  type ResponseHeaderInit,
+} from "@quorate/api";
+import { type RpcMethod, StatusCode } from "@quorate/grpc";
+import { encodeAuthChange, rootName, type AuthChange } from "@quorate/state-machine";
+import { maxRowKeyBytes } from "@quorate/mvcc";
+import { propose, unary, whenLinearizable, type Reply } from "../calls.ts";
+import { whenSupported } from "../cluster/features.ts";
+import { headerOf, type ServiceContext } from "../service-context.ts";
+import { ServiceError } from "../status.ts";
+
+/** How often signing in is tried again because users or roles were changed meanwhile. */
+const signInAttempts = 5;
+
+/** The methods of the service. */
+export function authMethods(context: ServiceContext): readonly RpcMethod[] {
+  const { auth } = services;
+  return [
+    unary(context, auth.authenticate, (request, reply: Reply<AuthenticateResponseInit>) => {
+      const fail = (error: unknown): void => reply.fail(error);
+      const begin = (): void => {
+        if (context.access.isEnabled) signIn(context, request, reply, signInAttempts).catch(fail);
+        else fail(new ServiceError("auth-not-enabled"));
+      };
+      // Clients that are told that there are no users go on without a token.
+      if (context.access.isEnabled) begin();
+      else context.access.catchUp(begin);
+    }),
+    unary(context, auth.authStatus, (_request, reply: Reply<AuthStatusResponseInit>) => {
+      const { call } = reply;
+      // Anybody may ask, but whoever shows a token learns that it is not valid.
+      if (context.access.isEnabled && context.access.hasToken(call)) context.access.identify(call);
+      const { isEnabled: enabled, revision } = context.member.state.auth;
+      reply.ok({ header: headerOf(context), enabled, authRevision: revision });
+    }),
+    ...readingMethods(context),
+    changing(context, auth.authEnable, (request) => ({ method: "authEnable", request })),
+    changing(context, auth.authDisable, (request) => ({ method: "authDisable", request })),
+    changing(context, auth.userAdd, async (request) => {
+      const { options, name, password } = request;
+      if (name === "") throw new ServiceError("user-empty");
+      checkLength(name);
+      const { passwords } = context.access;
+      const hashedPassword = options?.noPassword === true ? "" : await passwords.hash(password);
+      return { method: "userAdd", request: { name, password: "", options, hashedPassword } };
+    }),
+    changing(context, auth.userChangePassword, async (request) => {
+      const hashedPassword = await newHash(context, request);
+      const { name } = request;
+      return { method: "userChangePassword", request: { name, password: "", hashedPassword } };
+    }),
+    changing(context, auth.userDelete, (request) => ({ method: "userDelete", request })),
+    changing(context, auth.userGrantRole, (request) => ({ method: "userGrantRole", request })),
+    changing(context, auth.userRevokeRole, (request) => ({ method: "userRevokeRole", request })),
+    changing(context, auth.roleAdd, (request) => {
+      checkLength(request.name);
+      return { method: "roleAdd", request };
+    }),
+    changing(context, auth.roleDelete, (request) => ({ method: "roleDelete", request })),
+    changing(context, auth.roleGrantPermission, (request) => {
+      return { method: "roleGrantPermission", request };
+    }),
+    changing(context, auth.roleRevokePermission, (request) => {
+      return { method: "roleRevokePermission", request };
+    }),
+  ];
+}
+
+/** A method that sends a change through the log; all of them respond with a header alone. */
+function changing<Request, RequestInit, Response>(
+  context: ServiceContext,
+  method: Method<
+    "unary",
+    Request,
+    RequestInit,
+    Response,
+    { readonly header?: ResponseHeaderInit | undefined }
+  >,
+  toChange: (request: Request) => AuthChange | Promise<AuthChange>,
+): RpcMethod {
+  return unary(
+    context,
+    method,
+    (request, reply: Reply<{ readonly header: ResponseHeaderInit }>) => {
+      whenUsersAreSupported(context)
+        .then(() => toChange(request))
+        .then((message) => {
+          propose(context, {
+            identity: context.access.identityOf(reply.call),
+            decoded: { kind: "auth", message },
+            bytes: encodeAuthChange(message),
+            onError: (error) => reply.fail(error),
+            onResponse: ({ header }) => reply.ok({ header: headerOf(context, header.revision) }),
+          });
+        })
+        .catch((error: unknown) => reply.fail(error));
+    },
+  );
+}
+
+/** Checked before the log, too: a member of an earlier release would stop at a longer name. */
+function checkLength(name: string): void {
+  const bytes = Buffer.byteLength(name);
+  if (bytes <= maxRowKeyBytes) return;
+  throw new ServiceError("invalid-auth-management", {
+    code: StatusCode.INVALID_ARGUMENT,
+    message: `etcdserver: the name has ${bytes} bytes, expected at most ${maxRowKeyBytes}`,
+  });
+}
+
+/** Once the log has a change of users or roles, every member has had to apply one. */
+async function whenUsersAreSupported(context: ServiceContext): Promise<void> {
+  if (context.member.state.auth.revision === 1) await whenSupported(context, "users");
+}
+
+/** bcrypt's hash, which a client may also have made itself. Without either nobody can sign in. */
+async function newHash(
+  { access }: ServiceContext,
+  { password, hashedPassword }: { readonly password: string; readonly hashedPassword: string },
+): Promise<string> {
+  if (password !== "") return await access.passwords.hash(password);
+  const hash = Buffer.from(hashedPassword, "base64");
+  if (hash.toString("base64") !== hashedPassword) throw new ServiceError("no-password-user");
+  return hash.toString("utf8");
+}
+
+async function signIn(
+  context: ServiceContext,
+  request: AuthenticateRequest,
+  reply: Reply<AuthenticateResponseInit>,
+  attempts: number,
+): Promise<void> {
+  await new Promise<void>((resolve, reject) => whenLinearizable(context, reject, resolve));
+  const { access, member } = context;
+  const { users, revision } = member.state.auth;
+  const user = users.get(request.name);
+  if (user?.options?.noPassword === true) throw new ServiceError("no-password-user");
+  const hash = Buffer.from(user?.password ?? []).toString("utf8");
+  if (!(await access.passwords.isRight(request.password, hash)))
+    throw new ServiceError("authentication-failed");
+  const identity = { user: request.name, authRevision: revision };
+  const { token, announcement } = access.createToken(identity);
+  if (announcement === undefined) {
+    reply.ok({ header: headerOf(context), token });
+    return;
+  }
+  const message = { method: "authenticate", request: announcement } as const;
+  propose(context, {
+    identity,
+    decoded: { kind: "auth", message },
+    bytes: encodeAuthChange(message),
+    onError: (error) => {
+      const isOld = error instanceof Error && "code" in error && error.code === "auth-revision-old";
+      if (!isOld || attempts <= 1) reply.fail(error);
+      else signIn(context, request, reply, attempts - 1).catch((again) => reply.fail(again));
+    },
+    onResponse: ({ header }) => {
+      reply.ok({ header: headerOf(context, header.revision), token });
+    },
+  });
+}
+
+function readingMethods(context: ServiceContext): readonly RpcMethod[] {
+  const { userGet, userList, roleGet, roleList } = services.auth;
+  const { auth } = context.member.state;
+  return [
+    unary(context, userGet, ({ name }, reply: Reply<AuthUserGetResponseInit>) => {
+      whenAllowed(
+        context,
+        reply,
+        (user) => user === name,
+        () => {
+          const roles = auth.users.get(name)?.roles;
+          if (roles === undefined) throw new ServiceError("user-not-found");
+          reply.ok({ header: headerOf(context), roles });
+        },
+      );
+    }),
+    unary(context, userList, (_request, reply: Reply<AuthUserListResponseInit>) => {
+      whenAllowed(
+        context,
+        reply,
+        () => false,
+        () => {
+          reply.ok({ header: headerOf(context), users: [...auth.users.keys()].sort() });
+        },
+      );
+    }),
+    unary(context, roleGet, ({ role }, reply: Reply<AuthRoleGetResponseInit>) => {
+      const isOwn = (user: string): boolean => auth.users.get(user)?.roles.includes(role) === true;
+      whenAllowed(context, reply, isOwn, () => {
+        const found = auth.roles.get(role);
+        if (found === undefined) throw new ServiceError("role-not-found");
+        const perm = role === rootName ? rootPermission : found.keyPermission;
+        reply.ok({ header: headerOf(context), perm });
+      });
+    }),
+    unary(context, roleList, (_request, reply: Reply<AuthRoleListResponseInit>) => {
+      whenAllowed(
+        context,
+        reply,
+        () => false,
+        () => {
+          reply.ok({ header: headerOf(context), roles: [...auth.roles.keys()].sort() });
+        },
+      );
+    }),
+  ];
+}
+
+/** What etcd shows for the role root. */
+const rootPermission = [
+  { permType: PermissionType.READWRITE, key: new Uint8Array(0), rangeEnd: Uint8Array.of(0) },
+];
+
+/** Reads as of now, if the caller may administrate or asks for what is its own. */
+function whenAllowed(
+  context: ServiceContext,
+  reply: Pick<Reply<unknown>, "call" | "fail">,
+  isOwn: (user: string) => boolean,
+  read: () => void,
+): void {
+  const fail = (error: unknown): void => reply.fail(error);
+  whenLinearizable(context, fail, () => {
+    const { access } = context;
+    if (access.isEnabled && !isOwn(access.identify(reply.call).user)) access.checkRoot(reply.call);
+    read();
+  });
+}

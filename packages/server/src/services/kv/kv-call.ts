@@ -1,0 +1,122 @@
+/**
+ * Writes to the store on their way through the log. There are many: one object each, no closures.
+ */
+import { decodeTxnRequest, type DeleteRangeRequest, type TxnRequest } from "@quorate/api";
+import type { UnaryCall } from "@quorate/grpc";
+import { notQueued, type Proposal, type ProposalFailure } from "@quorate/member";
+import type { PutCommand, RequestOutcome } from "@quorate/state-machine";
+import type { ServiceContext } from "../service-context.ts";
+import { responseTooLarge, failureError, toStatus } from "../status.ts";
+import {
+  composeDeleteRangeResponse,
+  composePutResponse,
+  composeTxnResponse,
+} from "./write-response.ts";
+
+/** What pending writes have in common. */
+abstract class WriteCall implements Proposal<RequestOutcome> {
+  abstract readonly kind: "put" | "delete-range" | "txn";
+  abstract readonly bytes: Uint8Array;
+  abstract readonly message: PutCommand | DeleteRangeRequest | TxnRequest;
+  readonly authRevision = 0;
+  sequence: number = notQueued;
+  readonly #context: ServiceContext;
+  readonly #call: UnaryCall;
+
+  constructor(context: ServiceContext, call: UnaryCall) {
+    this.#context = context;
+    this.#call = call;
+  }
+
+  settle(outcome: RequestOutcome): void {
+    respond(this.#context, this.#call, outcome);
+  }
+
+  fail({ reason }: ProposalFailure): void {
+    this.#call.fail(toStatus(failureError(reason)));
+  }
+}
+
+/** A pending `Put`. */
+export class PutCall extends WriteCall {
+  readonly kind = "put";
+  readonly message: PutCommand;
+
+  constructor(context: ServiceContext, call: UnaryCall, message: PutCommand) {
+    super(context, call);
+    this.message = message;
+  }
+
+  get bytes(): Uint8Array {
+    return this.message.bytes;
+  }
+}
+
+/** A pending `DeleteRange`. */
+export class DeleteRangeCall extends WriteCall {
+  readonly kind = "delete-range";
+  readonly message: DeleteRangeRequest;
+  readonly bytes: Uint8Array;
+
+  constructor(
+    context: ServiceContext,
+    call: UnaryCall,
+    message: DeleteRangeRequest,
+    bytes: Uint8Array,
+  ) {
+    super(context, call);
+    this.message = message;
+    this.bytes = bytes;
+  }
+}
+
+/**
+ * A pending `Txn` that writes.
+ *
+ * It keeps the bytes and not the message, which is a tree of a dozen objects. The garbage collector
+ * would have to copy each of them while the call waits, which costs more than decoding twice.
+ */
+export class TxnCall extends WriteCall {
+  readonly kind = "txn";
+  readonly bytes: Uint8Array;
+
+  /** @param bytes - A request that was decoded and checked before. */
+  constructor(context: ServiceContext, call: UnaryCall, bytes: Uint8Array) {
+    super(context, call);
+    this.bytes = bytes;
+  }
+
+  get message(): TxnRequest {
+    return decodeTxnRequest(this.bytes);
+  }
+}
+
+/** Called while applying the log: a response that cannot be encoded must not end the process. */
+function respond(
+  { headers, member, logger }: ServiceContext,
+  call: UnaryCall,
+  outcome: RequestOutcome,
+): void {
+  try {
+    switch (outcome.kind) {
+      case "put":
+        call.respond([composePutResponse(headers, outcome, member.term)]);
+        return;
+      case "delete-range":
+        call.respond([composeDeleteRangeResponse(headers, outcome, member.term)]);
+        return;
+      case "txn":
+        if (outcome.isCut) call.fail(responseTooLarge);
+        else call.respond([composeTxnResponse(headers, outcome, member.term)]);
+        return;
+      case "refused":
+        call.fail(toStatus(outcome.error));
+        return;
+      default:
+        throw new Error(`Cannot respond: got ${outcome.kind}`);
+    }
+  } catch (error) {
+    logger.error("cannot respond", { kind: outcome.kind, error: String(error) });
+    call.fail(toStatus(error));
+  }
+}

@@ -1,0 +1,116 @@
+/** `etcdserverpb.KV`: the store itself. */
+import { services, type CompactionResponseInit, type TxnRequest } from "@quorate/api";
+import type { RpcMethod, UnaryCall } from "@quorate/grpc";
+import type { MemberProposal } from "@quorate/member";
+import {
+  checkDeleteRangeRequest,
+  checkPut,
+  checkTxnRequest,
+  decodeBoundedTxn,
+  isReadOnlyTxn,
+  isSerializableTxn,
+  PutCommand,
+  putCostBytes,
+  txnCostBytes,
+} from "@quorate/state-machine";
+import {
+  propose,
+  rawUnary,
+  unary,
+  whenLinearizable,
+  whenSerializable,
+  type Reply,
+} from "../calls.ts";
+import { DeleteRangeCall, PutCall, TxnCall } from "./kv-call.ts";
+import { checkQuota } from "../maintenance/quota.ts";
+import { rangeMethod } from "./range-service.ts";
+import { rangeStreamMethod } from "./range-stream.ts";
+import { headerOf, type ServiceContext } from "../service-context.ts";
+import { responseTooLarge, ServiceError, toStatus } from "../status.ts";
+import { asUser } from "../auth/user-proposal.ts";
+import { composeTxnResponse } from "./write-response.ts";
+
+/** The methods of the service. */
+export function kvMethods(context: ServiceContext): readonly RpcMethod[] {
+  const kv = services.kv;
+  return [
+    rangeMethod(context),
+    rangeStreamMethod(context),
+    rawUnary(context, kv.put.path, (bytes, call) => {
+      const put = new PutCommand(bytes);
+      checkQuota(context, putCostBytes(put));
+      checkPut(put);
+      checkSize(context, bytes);
+      submit(context, call, new PutCall(context, call, put));
+    }),
+    rawUnary(context, kv.deleteRange.path, (bytes, call) => {
+      const request = kv.deleteRange.decodeRequest(bytes);
+      checkDeleteRangeRequest(request);
+      checkSize(context, bytes);
+      submit(context, call, new DeleteRangeCall(context, call, request, bytes));
+    }),
+    rawUnary(context, kv.txn.path, (bytes, call) => {
+      const request = decodeBoundedTxn(bytes, context.options.transactionOperationsMax);
+      checkQuota(context, txnCostBytes(request));
+      checkTxnRequest(request, context.options.transactionOperationsMax);
+      if (isReadOnlyTxn(request)) {
+        readTxn(context, request, call);
+      } else {
+        checkSize(context, bytes);
+        submit(context, call, new TxnCall(context, call, bytes));
+      }
+    }),
+    compactMethod(context),
+  ];
+}
+
+function submit({ access, member }: ServiceContext, call: UnaryCall, write: MemberProposal): void {
+  member.propose(asUser(access.identityOf(call), write));
+}
+
+function checkSize({ options }: ServiceContext, bytes: Uint8Array): void {
+  if (bytes.length > options.requestBytesMax) throw new ServiceError("request-too-large");
+}
+
+function readTxn(context: ServiceContext, request: TxnRequest, call: UnaryCall): void {
+  const { member, headers } = context;
+  const read = (): void => {
+    context.access.checkTxn(call, request);
+    const applied = member.state.readTxn(request);
+    if (applied.isCut) call.fail(responseTooLarge);
+    else call.respond([composeTxnResponse(headers, applied, member.term)]);
+  };
+  const fail = (error: unknown): void => call.fail(toStatus(error));
+  if (isSerializableTxn(request)) whenSerializable(context, fail, read);
+  else whenLinearizable(context, fail, read);
+}
+
+function compactMethod(context: ServiceContext): RpcMethod {
+  return unary(
+    context,
+    services.kv.compact,
+    (request, reply: Reply<CompactionResponseInit>, bytes) => {
+      const { store } = context.member.state;
+      const whenRemoved = (respond: () => void): void => {
+        if (!request.physical) {
+          respond();
+          return;
+        }
+        // Commits at once: callers that consider a defragmentation ask for the sizes next.
+        const committed = store.compactionFinished().then(() => store.backend.flush());
+        committed.then(respond, (error: unknown) => reply.fail(error));
+      };
+      propose(context, {
+        identity: context.access.identityOf(reply.call),
+        decoded: { kind: "compact", message: request },
+        bytes,
+        // Wait here, too: another caller may have requested the same compaction.
+        onError: (error) => whenRemoved(() => reply.fail(error)),
+        onResponse: ({ header }) => {
+          const response = { header: headerOf(context, header?.revision) };
+          whenRemoved(() => reply.ok(response));
+        },
+      });
+    },
+  );
+}

@@ -1,0 +1,171 @@
+import type { RangeRequest } from "@quorate/api";
+import { RangeRequestSortTarget } from "@quorate/api";
+import type { UnaryCall } from "@quorate/grpc";
+import { CompactedError, type RangeCursor } from "@quorate/mvcc";
+import { composeRangeResponse } from "./range-response.ts";
+import type { ServiceContext } from "../service-context.ts";
+import { recordRange } from "../service-meter.ts";
+import type { ReadList } from "./shared-lists.ts";
+import type { SlicedTask } from "../slice-scheduler.ts";
+import { ServiceError, toStatus } from "../status.ts";
+
+/** Pairs read in one slice: below 10 ms on a slow machine even if the rows are on disk. */
+const keysPerSlice = 1_000;
+/** Pages of at most this many pairs are read in one slice if their values are small. */
+const maxPageKeys = 2_000;
+const bytesPerSlice = 4 * 1024 * 1024;
+/**
+ * Size of the first slice while other responses hold too much memory. Small responses fit into it,
+ * so they need not wait for large ones.
+ */
+const firstBytesWhenFull = 64 * 1024;
+/** Keys examined in one slice, without their values and with them. */
+const scannedKeysPerSlice = 20_000;
+const scannedValuesPerSlice = 3_000;
+
+/**
+ * Reads a range in slices, so that heartbeats and other calls do not wait for a long one. All
+ * slices see the same revision. The first slice runs at once and completes small responses.
+ *
+ * @param onRead - Called before this returns with a list that needed one slice.
+ * @returns false for a single key or a count at the current revision, which need no slices.
+ */
+export function readInSlices(
+  context: ServiceContext,
+  request: RangeRequest,
+  call: UnaryCall,
+  onRead: (list: ReadList) => void,
+): boolean {
+  if (request.rangeEnd.length === 0) return false;
+  const { state } = context.member;
+  const { countOnly, revision } = request;
+  const isCurrent = revision <= 0 || revision === state.store.currentRevision;
+  if (isCurrent && countOnly) return false;
+  const range = new SlicedRange(context, request, call);
+  context.slices.begin(range);
+  if (range.read !== undefined) onRead(range.read);
+  return true;
+}
+
+/** Reads and encodes a range slice by slice. */
+class SlicedRange implements SlicedTask {
+  heldBytes = 0;
+  /** The list, if it needed one slice. */
+  read: ReadList | undefined;
+  readonly #context: ServiceContext;
+  readonly #request: RangeRequest;
+  readonly #call: UnaryCall;
+  readonly #scannedKeys: number;
+  readonly #keys: number;
+  #bytes: number;
+  readonly #beganMillis: number;
+  #cursor: RangeCursor;
+  #chunks: Uint8Array[] = [];
+
+  constructor(context: ServiceContext, request: RangeRequest, call: UnaryCall) {
+    const isPage = request.limit > 0 && request.limit <= maxPageKeys;
+    this.#context = context;
+    this.#request = request;
+    this.#call = call;
+    this.#scannedKeys = scannedKeysPerSliceOf(request);
+    this.#keys = isPage ? maxPageKeys : keysPerSlice;
+    this.#bytes = context.slices.isFull ? firstBytesWhenFull : bytesPerSlice;
+    this.#beganMillis = context.clock.monotonicMillis();
+    this.#cursor = context.member.state.openRange(request);
+  }
+
+  get isCancelled(): boolean {
+    return this.#call.isCancelled;
+  }
+
+  runSlice(): boolean {
+    try {
+      checkInstalled(this.#context);
+      const cursor = this.#cursor;
+      if (!cursor.step(this.#scannedKeys)) return true;
+      const kvs = cursor.next(this.#keys, this.#bytes);
+      this.#bytes = bytesPerSlice;
+      if (!cursor.isDone) {
+        this.#append(kvs);
+        return true;
+      }
+      this.#respond(kvs);
+      return false;
+    } catch (error) {
+      return this.#handleError(error);
+    }
+  }
+
+  #append(kvs: readonly Uint8Array[]): void {
+    if (kvs.length === 0) return;
+    const pairs = { header: undefined, kvs, more: false, count: 0 };
+    for (const chunk of composeRangeResponse(this.#context.headers, pairs)) {
+      this.#chunks.push(chunk);
+      this.heldBytes += chunk.length;
+    }
+  }
+
+  #respond(kvs: readonly Uint8Array[]): void {
+    const { headers, member } = this.#context;
+    const { revision, more, count } = this.#cursor;
+    if (this.#chunks.length === 0) {
+      const chunks = composeRangeResponse(headers, { header: undefined, kvs, more, count });
+      this.read = { chunks, pairs: kvs.length };
+      this.#call.respond([headers.field(revision, member.term), ...chunks]);
+    } else {
+      this.#append(kvs);
+      // Protobuf allows any order of fields, so the header can precede the pairs.
+      const header = { revision, raftTerm: member.term };
+      const head = composeRangeResponse(headers, { header, kvs: [], more, count });
+      this.#call.respond(head.concat(this.#chunks));
+    }
+    this.#context.slices.trackResponse(this.#call);
+    recordRange(this.#context, this.#beganMillis, true);
+  }
+
+  /**
+   * If a compaction removed the revision of a request for the current state, starts again at a
+   * newer one.
+   *
+   * @returns Whether it has started again.
+   */
+  #handleError(error: unknown): boolean {
+    try {
+      if (!(error instanceof CompactedError) || this.#request.revision > 0) throw error;
+      this.#cursor = this.#context.member.state.openRange(this.#request);
+      this.#chunks = [];
+      this.heldBytes = 0;
+      return true;
+    } catch (failure) {
+      recordRange(this.#context, this.#beganMillis, false);
+      this.#call.fail(toStatus(failure));
+      return false;
+    }
+  }
+}
+
+/** How many keys to examine in one slice of a range that is sorted or filtered. */
+export function scannedKeysPerSliceOf({ sortTarget }: RangeRequest): number {
+  return sortTarget === RangeRequestSortTarget.VALUE ? scannedValuesPerSlice : scannedKeysPerSlice;
+}
+
+/**
+ * Ends a read if a snapshot from the leader began to replace the store between two slices: the
+ * result would mix both states.
+ *
+ * @throws ServiceError, the same as for calls that arrive meanwhile.
+ */
+export function checkInstalled({ member }: ServiceContext): void {
+  if (member.isRestoring) throw new ServiceError("timeout-applied-index");
+}
+
+/** Whether a request filters pairs by their revisions. */
+export function hasFilter(request: RangeRequest): boolean {
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
+  return (
+    minModRevision !== 0 ||
+    maxModRevision !== 0 ||
+    minCreateRevision !== 0 ||
+    maxCreateRevision !== 0
+  );
+}
