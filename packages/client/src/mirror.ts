@@ -26,6 +26,11 @@ export interface MirrorOptions<Row> {
   readonly parse: (kv: KeyValue) => Row;
   /** How often a quorum is asked whether the rows are current; `Infinity`: never. @default 2000 */
   readonly verifyMillis?: number;
+  /**
+   * How often the range is read again in any case. A store that was restored unnoticed is found out
+   * by its number of keys, which does not show a changed value. @default Infinity
+   */
+  readonly reloadMillis?: number;
   /** With more keys the range is taken for a mistake, and the old rows stay. @default Infinity */
   readonly maxRows?: number;
   /** Pairs in one response of a read. @default 1000 */
@@ -228,8 +233,9 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
   /** Ends when the range has to be read again. */
   async *#readAndWatch(): AsyncGenerator<MirrorUpdate<Row>, void, undefined> {
     const { signal } = this.#closed;
-    const { maxRows = Infinity } = this.#options;
-    const askedMillis = this.#client.runtime.clock.monotonicMillis();
+    const { maxRows = Infinity, reloadMillis = Infinity } = this.#options;
+    const { clock, timers } = this.#client.runtime;
+    const askedMillis = clock.monotonicMillis();
     const update = await this.#read();
     const { revision } = update;
     yield update;
@@ -237,11 +243,17 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     await using watcher = this.#client.watch(this.#range, watching);
     this.#watcher = watcher;
     this.#age.begin(watcher, { revision, count: this.#rows.size, askedMillis });
-    for await (const batch of watcher.batches()) {
-      if (batch.kind === "events") yield this.#apply(batch.revision, batch.events);
-      this.#age.follow(batch);
-      this.#wake();
-      if (this.#rows.size > maxRows) return;
+    const reload =
+      reloadMillis < Infinity ? timers.setTimer(reloadMillis, () => watcher.close()) : undefined;
+    try {
+      for await (const batch of watcher.batches()) {
+        if (batch.kind === "events") yield this.#apply(batch.revision, batch.events);
+        this.#age.follow(batch);
+        this.#wake();
+        if (this.#rows.size > maxRows) return;
+      }
+    } finally {
+      reload?.cancel();
     }
   }
 

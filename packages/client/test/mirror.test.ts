@@ -72,3 +72,13 @@ test("too many keys are an error until they are gone", async () => {
   await pass(10_000);
   assert.equal(mirror.rows.size, 1);
 });
+
+test("a changed value that no count shows is found by the periodic reload", async () => {
+  const { store, put, mirror, pass } = await start({ reloadMillis: 60_000 });
+  const backup = store.copy();
+  await put("a/1", "lost");
+  await pass(100);
+  store.restart({ ...backup, revision: backup.revision + 100 });
+  await pass(61_000);
+  assert.equal(mirror.rows.get("a/1"), "one");
+});

@@ -22,6 +22,7 @@ import { parseTargetQuery, targetGroups } from "./http-sd.ts";
 
 /** With more keys, a prefix is probably wrong. */
 const maxRows = 200_000;
+const reloadMillis = 300_000;
 
 /** What an {@link ExporterProcess} needs. */
 export interface ExporterDependencies {
@@ -59,7 +60,11 @@ export class ExporterProcess {
     this.#instruments = this.#registry.add(exporterCatalogue);
     const { registryPrefix, pollMillis } = options;
     const mirror = <Row>(prefix: string, parse: (kv: KeyValue) => Row): Mirror<Row> =>
-      new Mirror(dependencies.client, { prefix }, { parse, verifyMillis: pollMillis, maxRows });
+      new Mirror(
+        dependencies.client,
+        { prefix },
+        { parse, verifyMillis: pollMillis, reloadMillis, maxRows },
+      );
     this.#services = mirror(registryPrefix, (kv) => {
       const row = parseInstance(kv.keyText().slice(registryPrefix.length), kv.text());
       return "instance" in row ? row.instance : undefined;
