@@ -6,7 +6,6 @@ import { createMetricsHandler, type Instruments, MetricRegistry } from "@quorate
 import {
   anyone,
   type Call,
-  createRouter,
   guardOf,
   HttpError,
   HttpListener,
@@ -14,10 +13,12 @@ import {
   type Route,
   route,
   type RouteTable,
+  healthRoutes,
 } from "@quorate/http";
 import { type FileSystem, type Logger, redactUrl } from "@quorate/platform";
 import { Matcher, ruleRoutes, RuleStore } from "@quorate/rule-store";
 import { formatDuration } from "@quorate/rules";
+import { createApp } from "@quorate/http/express";
 import type { PassedState } from "./aggregate/saved-state.ts";
 import { aggregatorCatalogue } from "./aggregator-metrics.ts";
 import { answerFailure, answerTaken, type HttpAnswer } from "./input/http-answer.ts";
@@ -56,7 +57,7 @@ export interface ProcessDependencies {
 const nobody: ResultReceiver = { name: "nobody", send: () => Promise.resolve() };
 
 const notFound =
-  "There is nothing here, expected /status, /results, /metrics, /health, /ready, POST /resign, " +
+  "There is nothing here, expected /status, /results, /metrics, /livez, /readyz, POST /resign, " +
   "samples at /api/v1/write, or rules at /r2/v1/namespaces";
 
 /** What metrics call them. */
@@ -115,7 +116,12 @@ export class AggregatorProcess {
       ruleRoutes(new RuleStore(client)),
       placementRoutes(new PlacementStore(client, { prefix: options.prefix })),
     ];
-    const router = createRouter(tables, { guard: guardOf(options), logger, notFound });
+    // The protocols report a wrong method in their own ways.
+    const inputs = inputPaths.map((path) =>
+      route({ methods: "any", path, access: anyone, handle: (call) => this.#serveInput(call) }),
+    );
+    const hot = { routes: inputs };
+    const router = createApp(tables, { guard: guardOf(options), logger, notFound, hot });
     this.routes = router.routes;
     this.#listener = new HttpListener(router, logger);
   }
@@ -129,7 +135,7 @@ export class AggregatorProcess {
   async start(): Promise<string> {
     const { listenHost, listenPort, advertiseUrl, endpoints } = this.#options;
     const address = await this.#listener.listen(listenHost, listenPort);
-    const url = advertiseUrl ?? urlOf(address);
+    const url = advertiseUrl ?? urlOf(this.#listener.scheme, address);
     // It may take long if the store is away.
     this.#dependencies.logger.info("Reading the rules in the store", { endpoints });
     await this.#replica.start(url);
@@ -152,10 +158,7 @@ export class AggregatorProcess {
     const get = (path: string, handle: (response: ServerResponse) => Promise<void> | void): Route =>
       route({ methods: ["GET"], path, access: anyone, handle: ({ response }) => handle(response) });
     const routes = [
-      // The protocols report a wrong method in their own ways.
-      ...inputPaths.map((path) =>
-        route({ methods: "any", path, access: anyone, handle: (call) => this.#serveInput(call) }),
-      ),
+      ...healthRoutes(() => (this.#replica.isReady ? undefined : this.#state())),
       route({
         methods: "any",
         path: "/metrics",
@@ -215,7 +218,8 @@ export class AggregatorProcess {
 
   async *#fetchState(url: string, signal: AbortSignal): AsyncGenerator<PassedState> {
     const { client } = this.#dependencies;
-    yield* fetchState(url, signal, await createTicket(client, this.#shardSetPrefix(), { signal }));
+    const ticket = await createTicket(client, this.#shardSetPrefix(), { signal });
+    yield* fetchState(url, signal, ticket, this.#listener.peerTls);
   }
 
   async #serveInput({ request, response, path }: Call): Promise<void> {
@@ -363,9 +367,9 @@ export class AggregatorProcess {
   }
 }
 
-function urlOf(address: AddressInfo): string {
+function urlOf(scheme: string, address: AddressInfo): string {
   const host = address.family === "IPv6" ? `[${address.address}]` : address.address;
-  return `http://${host}:${address.port}`;
+  return `${scheme}://${host}:${address.port}`;
 }
 
 function answerJson(response: ServerResponse, status: number, value: unknown): void {

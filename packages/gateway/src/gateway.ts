@@ -108,7 +108,7 @@ export function createGateway(
       routes.push(get(`/${type}/${name}`, serveChecks(type, [name], settings, dependencies)));
   }
   for (const { prefix, handle } of mounts) routes.push(mounted(`${prefix}*`, byRpc, handle));
-  return createRouter([{ routes, isStrict: true }], { guard: settings, logger });
+  return createRouter([{ routes }], { guard: settings, logger });
 }
 
 /** The handler makes RPCs with the caller's credentials, and each of those is checked. */

@@ -18,22 +18,43 @@ export async function readBody(request: IncomingMessage, maxBytes: number): Prom
   return Buffer.concat(chunks);
 }
 
+/** What {@link readJson} needs of a schema of zod. */
+export interface Schema<Value> {
+  safeParse(
+    value: unknown,
+  ):
+    | { readonly success: true; readonly data: Value }
+    | { readonly success: false; readonly error: { readonly issues: readonly SchemaIssue[] } };
+}
+
+interface SchemaIssue {
+  readonly path: readonly PropertyKey[];
+  readonly message: string;
+}
+
 /**
  * Reads a body in JSON.
  *
- * @throws {@link HttpError} 413 past a limit, 400 if it is not JSON.
+ * @throws {@link HttpError} 413 past a limit, 400 if it is not JSON or does not fit the schema.
  */
-export async function readJson(
+export async function readJson<Value>(
   request: IncomingMessage,
   limits: JsonLimits & { readonly maxBytes: number },
-): Promise<unknown> {
+  schema: Schema<Value>,
+): Promise<Value> {
   const body = await readBody(request, limits.maxBytes);
   const problem = jsonLimitProblem(body, limits);
   if (problem !== undefined) throw new HttpError(413, `The body has ${problem}`);
+  let value: unknown;
   try {
-    return JSON.parse(new TextDecoder().decode(body));
+    value = JSON.parse(new TextDecoder().decode(body));
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new HttpError(400, `The body is not JSON: ${reason}`);
   }
+  const result = schema.safeParse(value);
+  if (result.success) return result.data;
+  const issues = result.error.issues.slice(0, 10);
+  const problems = issues.map(({ path, message }) => `${path.join(".") || "body"}: ${message}`);
+  throw new HttpError(400, problems.join("; "));
 }

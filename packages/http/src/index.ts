@@ -1,9 +1,10 @@
-export { readBody, readJson } from "./body.ts";
+export { readBody, readJson, type Schema } from "./body.ts";
 export { type Credentials, credentialsOf } from "./credentials.ts";
 export { admitRequest, type GuardOptions, type GuardSettings, guardOf } from "./guard.ts";
+export { healthRoutes } from "./health-routes.ts";
 export { HttpError } from "./http-error.ts";
 export { type JsonLimits, jsonLimitProblem } from "./json-limits.ts";
-export { HttpListener } from "./listener.ts";
+export { HttpListener, type ListenTls } from "./listener.ts";
 export { respondWithJson, respondWithText } from "./respond.ts";
 export {
   type Access,

@@ -1,16 +1,54 @@
 import { once } from "node:events";
 import { createServer, type RequestListener, type Server } from "node:http";
-import type { AddressInfo } from "node:net";
-import type { Logger } from "@quorate/platform";
+import type { AddressInfo, Server as NetServer } from "node:net";
+import type { ConnectionOptions } from "node:tls";
+import { type Logger, NodeClock, noopLogger } from "@quorate/platform";
+import { Certificates, RefusalLog, TlsAcceptor } from "@quorate/platform/tls";
+
+/** The PEM files of a listener. They are read again when they change. */
+export interface ListenTls {
+  readonly certFile: string;
+  readonly keyFile: string;
+  /** Clients must have a certificate of one of these CAs. @default clients need none */
+  readonly clientCaFile?: string | undefined;
+}
 
 /** The HTTP port of a program. */
 export class HttpListener {
-  readonly #server: Server;
-  readonly #logger: Logger | undefined;
+  /** `https` if it has a certificate. */
+  readonly scheme: "http" | "https";
+  readonly #http: Server;
+  readonly #port: NetServer;
+  readonly #logger: Logger;
+  readonly #certificates: Certificates | undefined;
 
-  constructor(handler: RequestListener, logger?: Logger) {
-    this.#server = createServer(handler);
+  /** @throws CertificateError for files that cannot be used. */
+  constructor(handler: RequestListener, logger: Logger = noopLogger, tls?: ListenTls) {
+    const http = createServer(handler);
+    this.scheme = tls === undefined ? "http" : "https";
+    this.#http = http;
+    this.#port = http;
     this.#logger = logger;
+    if (tls === undefined) return;
+    const { clientCaFile: trustedCaFile } = tls;
+    const isCertificateRequired = trustedCaFile !== undefined;
+    this.#certificates = new Certificates({ ...tls, trustedCaFile, isCertificateRequired }, logger);
+    const refusals = new RefusalLog({ clock: new NodeClock(), logger });
+    const acceptor = new TlsAcceptor(this.#certificates.server, {
+      onAccepted: (socket) => http.emit("connection", socket),
+      onRefused: ({ remoteAddress, remotePort }, reason) => {
+        if (reason !== undefined) refusals.add(`${remoteAddress}:${remotePort}`, reason);
+      },
+    });
+    this.#certificates.onChange((changed) => acceptor.setSecureContext(changed));
+    this.#port = acceptor.server;
+    // A server tracks its connections, for timeouts and for closing, only from this event on.
+    this.#port.once("listening", () => http.emit("listening"));
+  }
+
+  /** For calls to other instances that have the same settings: this certificate, and these CAs. */
+  get peerTls(): ConnectionOptions | undefined {
+    return this.#certificates?.client;
   }
 
   /**
@@ -21,12 +59,12 @@ export class HttpListener {
    * @throws The system's error, such as EADDRINUSE.
    */
   async listen(host: string, port: number): Promise<AddressInfo> {
-    const server = this.#server;
+    const server = this.#port;
     server.listen({ port, ...(host !== "" && { host: host.replace(/^\[|\]$/g, "") }) });
     await once(server, "listening");
     // For example, no file descriptor is left for another connection. Existing ones are unaffected.
     server.on("error", (error) => {
-      this.#logger?.warn("cannot accept a connection", { error: error.message });
+      this.#logger.warn("cannot accept a connection", { error: error.message });
     });
     const address = server.address();
     if (address === null || typeof address === "string") throw new Error("Not listening on a port");
@@ -35,9 +73,12 @@ export class HttpListener {
 
   /** Stops listening and ends all connections. Idempotent. */
   async close(): Promise<void> {
+    this.#certificates?.close();
+    // Not waited for: a handshake that never ends would hold it up.
+    if (this.#port !== this.#http) this.#port.close();
     await new Promise<void>((resolve) => {
-      this.#server.close(() => resolve());
-      this.#server.closeAllConnections();
+      this.#http.close(() => resolve());
+      this.#http.closeAllConnections();
     });
   }
 }

@@ -37,7 +37,10 @@ export const anyone: Access<undefined> = {
 export interface RouteDefinition<Caller> {
   /** `any` leaves the choice to the handler. */
   readonly methods: readonly Method[] | "any";
-  /** Below the root of its table. `:name` stands for one part, and a final `*` for any rest. */
+  /**
+   * Below the root of its table. On express `:name` stands for one part; without it, a final `*`
+   * stands for any rest.
+   */
   readonly path: string;
   readonly access: Access<Caller>;
   /** What it throws or rejects with ends this request, and nothing else. */
@@ -66,12 +69,19 @@ export interface RouteTable {
   /** Begins all paths, without a final slash. @default none */
   readonly root?: string;
   readonly routes: readonly Route[];
-  /** Whether `/a/` differs from `/a`. @default false */
-  readonly isStrict?: boolean;
   /** The status and message for an error of a handler; undefined for an unexpected one. */
   readonly describe?: (error: unknown) => HttpError | undefined;
   /** Sends an error. @default its message as a line of text */
   readonly respondWithError?: (response: ServerResponse, error: HttpError) => void;
+}
+
+/** The routes of some tables, each with its whole path and its table. */
+export function routesOf(
+  tables: readonly RouteTable[],
+): readonly (Route & { readonly table: RouteTable })[] {
+  return tables.flatMap((table) =>
+    table.routes.map((each) => ({ ...each, path: `${table.root ?? ""}${each.path}`, table })),
+  );
 }
 
 /** Ends a request with an error. The text of an unexpected one goes to the log, never to the caller. */

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Logger } from "@quorate/platform";
 import { admitRequest, type GuardOptions } from "./guard.ts";
 import { HttpError } from "./http-error.ts";
-import { type Call, fail, type Route, type RouteTable, targetOf } from "./route.ts";
+import { fail, type Route, type RouteTable, targetOf, routesOf } from "./route.ts";
 
 /** Options of {@link createRouter}. */
 export interface RouterOptions {
@@ -20,70 +20,34 @@ export interface Router {
   readonly routes: readonly Route[];
 }
 
-/** A route with its whole path, and the table that it is from. */
-interface Entry {
-  readonly route: Route;
-  readonly table: RouteTable;
-  readonly pattern: RegExp;
-}
-
 /**
- * Serves tables of routes behind the guard. The first route that fits gets a request. The first
- * table reports paths that are below no root.
+ * Serves tables of routes behind the guard, on `node:http` alone: for hot paths, and for a member.
+ * Paths must match exactly. The first route that fits gets a request.
  */
 export function createRouter(tables: readonly RouteTable[], options: RouterOptions): Router {
   const { guard, logger, notFound = "404 page not found" } = options;
-  const entries = tables.flatMap((table) =>
-    table.routes.map((each): Entry => {
-      const route = { ...each, path: `${table.root ?? ""}${each.path}` };
-      return { route, table, pattern: patternOf(route.path, table.isStrict === true) };
-    }),
-  );
+  const routes = routesOf(tables);
   const listener = (request: IncomingMessage, response: ServerResponse, next?: () => void) => {
     const { path, query } = targetOf(request);
-    const here = entries.filter(({ pattern }) => pattern.test(path));
-    const found = here.find(({ route }) => takes(route, request.method));
-    const table =
-      (found ?? here[0])?.table ??
-      tables.find(({ root }) => root !== undefined && path.startsWith(`${root}/`));
-    if (table === undefined && next !== undefined) return next();
+    const here = routes.filter((route) =>
+      route.path.endsWith("*") ? path.startsWith(route.path.slice(0, -1)) : path === route.path,
+    );
+    if (here.length === 0 && next !== undefined) return next();
     if (!admitRequest(guard, request, response)) return;
+    const found = here.find(
+      ({ methods }) => methods === "any" || methods.some((each) => each === request.method),
+    );
     const serve = async (): Promise<void> => {
       if (here.length === 0) throw new HttpError(404, notFound);
       if (found === undefined) {
-        response.setHeader("Allow", here.flatMap(({ route }) => route.methods).join(", "));
+        response.setHeader("Allow", here.flatMap(({ methods }) => methods).join(", "));
         throw new HttpError(405, "Method Not Allowed");
       }
-      const parameters = parametersOf(found.pattern, path);
-      await found.route.serve({ request, response, path, query, parameters });
+      await found.serve({ request, response, path, query, parameters: {} });
     };
     serve().catch((error: unknown) => {
-      fail(table ?? tables[0] ?? {}, { request, response, path }, error, logger);
+      fail(here[0]?.table ?? tables[0] ?? {}, { request, response, path }, error, logger);
     });
   };
-  return Object.assign(listener, { routes: entries.map(({ route }) => route) });
-}
-
-function takes({ methods }: Route, method: string | undefined): boolean {
-  return methods === "any" || methods.some((each) => each === method);
-}
-
-function patternOf(path: string, isStrict: boolean): RegExp {
-  const source = path
-    .replace(/[.+?^${}()|[\]\\]|\*(?!$)/g, "\\$&")
-    .replace(/\/:(\w+)/g, "/(?<$1>[^/]+)");
-  if (path.endsWith("*")) return new RegExp(`^${source.slice(0, -1)}`);
-  return new RegExp(`^${source}${isStrict ? "" : "/?"}$`);
-}
-
-function parametersOf(pattern: RegExp, path: string): Call["parameters"] {
-  const parameters: Record<string, string> = {};
-  for (const [name, part] of Object.entries(pattern.exec(path)?.groups ?? {})) {
-    try {
-      parameters[name] = decodeURIComponent(part);
-    } catch {
-      throw new HttpError(400, `Cannot read "${part}" in the path: it is not URL-encoded`);
-    }
-  }
-  return parameters;
+  return Object.assign(listener, { routes });
 }

@@ -1,4 +1,7 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { get } from "node:https";
+import { join } from "node:path";
 import { IncomingMessage, request, type RequestListener } from "node:http";
 import { Socket } from "node:net";
 import { hostname } from "node:os";
@@ -7,7 +10,6 @@ import { test } from "node:test";
 import {
   type Access,
   anyone,
-  createRouter,
   credentialsOf,
   guardOf,
   type GuardSettings,
@@ -16,9 +18,11 @@ import {
   readJson,
   respondWithJson,
   route,
+  healthRoutes,
 } from "@quorate/http";
 import { createApp } from "@quorate/http/express";
 import { RecordingLogger } from "@quorate/platform/testing";
+import { z } from "zod";
 
 const nobody: Access<never> = {
   name: "nobody",
@@ -36,7 +40,11 @@ const routes = [
       respondWithJson(response, 200, [
         parameters["name"],
         query.get("q"),
-        await readJson(given, limits),
+        await readJson(
+          given,
+          limits,
+          z.unknown().refine((value) => value !== 0, "not 0"),
+        ),
       ]),
   }),
   route({ methods: ["POST"], path: "/closed", access: nobody, handle: () => assert.fail() }),
@@ -64,29 +72,46 @@ async function serve(handler: RequestListener) {
   };
 }
 
-for (const name of ["createRouter", "createApp"]) {
-  test(`${name} serves a table, and a failure ends only its request`, async () => {
-    const logger = new RecordingLogger();
-    const options = { guard: guardOf({ listenHost: "127.0.0.1" }), logger };
-    await using server = await serve(
-      name === "createApp" ? createApp({ routes }, options) : createRouter([{ routes }], options),
-    );
-    for (const [path, body, expected] of [
-      ["/throws", "", /^500 Internal Server Error$/],
-      ["/closed", "", /^401 Sign in$/],
-      ["/none", "", /^404 /],
-      ["/echo/%zz", "1", /^400 /],
-      ["/echo/a", "{", /^400 The body is not JSON/],
-      ["/echo/a", "1".repeat(21), /^413 .* 20 bytes/],
-      ["/echo/a", "[[[1]]]", /^413 .* 2 levels/],
-      ["/echo/a", "[1,2,3,4,5,6]", /^413 .* 5 JSON values/],
-      ["/echo/a%2Fb/?q=1", '"[[[\\",,,,,,"', /^200 \["a\/b","1","\[\[\[\\",,,,,,"\]$/],
-    ] as const)
-      assert.match(await server.post(path, body), expected, `${path} ${body}`);
-    assert.match(JSON.stringify(logger.records), /internals/);
-    assert.equal(logger.records.length, 1);
-  });
-}
+test("createApp serves hot routes and others, and a failure ends only its request", async () => {
+  const logger = new RecordingLogger();
+  const hot = { routes: routes.slice(1) };
+  const options = { guard: guardOf({ listenHost: "127.0.0.1" }), logger, hot };
+  await using server = await serve(
+    createApp([{ routes: [...routes.slice(0, 1), ...healthRoutes(() => "busy")] }], options),
+  );
+  for (const [path, body, expected] of [
+    ["/throws", "", /^500 Internal Server Error$/],
+    ["/closed", "", /^401 Sign in$/],
+    ["/none", "", /^404 /],
+    ["/echo/%zz", "1", /^400 /],
+    ["/readyz", "", /^405 /],
+    ["/echo/a", "0", /^400 body: not 0$/],
+    ["/echo/a", "{", /^400 The body is not JSON/],
+    ["/echo/a", "1".repeat(21), /^413 .* 20 bytes/],
+    ["/echo/a", "[[[1]]]", /^413 .* 2 levels/],
+    ["/echo/a", "[1,2,3,4,5,6]", /^413 .* 5 JSON values/],
+    ["/echo/a%2Fb/?q=1", '"[[[\\",,,,,,"', /^200 \["a\/b","1","\[\[\[\\",,,,,,"\]$/],
+  ] as const)
+    assert.match(await server.post(path, body), expected, `${path} ${body}`);
+  assert.match(JSON.stringify(logger.records), /internals/);
+  assert.equal(logger.records.length, 1);
+});
+
+test("a listener with TLS serves only clients of its CA", async () => {
+  const pem = (name: string) => join(import.meta.dirname, `../../grpc/test/testdata/${name}.pem`);
+  const tls = { certFile: pem("server"), keyFile: pem("server-key"), clientCaFile: pem("ca") };
+  const listener = new HttpListener((_request, response) => response.end("ok"), undefined, tls);
+  const { port } = await listener.listen("127.0.0.1", 0);
+  const ask = (options: object) =>
+    new Promise<IncomingMessage>((resolve, reject) => {
+      const ca = readFileSync(pem("ca"));
+      get({ host: "127.0.0.1", port, ca, ...options }, resolve).on("error", reject);
+    });
+  await assert.rejects(ask({}), /certificate required/);
+  const alice = { cert: readFileSync(pem("client")), key: readFileSync(pem("client-key")) };
+  assert.equal(await text(await ask(alice)), "ok");
+  await listener.close();
+});
 
 test("guardOf accepts a program's own names, and others only where no page can use them", async () => {
   const [local, open] = [{ listenHost: "127.0.0.1" }, { listenHost: "0.0.0.0" }];
@@ -106,7 +131,7 @@ test("guardOf accepts a program's own names, and others only where no page can u
     [{ ...open, hostAllowList: ["a1"] }, "10.0.0.7", "", 200],
   ];
   for (const [settings, host, origin, status] of cases) {
-    await using server = await serve(createRouter([{ routes }], { guard: guardOf(settings) }));
+    await using server = await serve(createApp([{ routes }], { guard: guardOf(settings) }));
     const got = await server.post("/echo/a", "1", { host, ...(origin !== "" && { origin }) });
     assert.equal(Number(got.slice(0, 3)), status, `${JSON.stringify(settings)} ${host} ${origin}`);
   }

@@ -7,7 +7,9 @@
  *
  * The 0 at the end tells a whole state from one that was cut.
  */
-import { get } from "node:http";
+import http from "node:http";
+import https from "node:https";
+import type { ConnectionOptions } from "node:tls";
 import type { PassedState } from "../aggregate/saved-state.ts";
 import { decodeState, encodeState } from "./state-format.ts";
 
@@ -37,8 +39,9 @@ export async function* fetchState(
   url: string,
   signal: AbortSignal,
   authorization?: string,
+  tls?: ConnectionOptions,
 ): AsyncGenerator<PassedState> {
-  const chunks = await open(new URL(statePath, url), signal, authorization);
+  const chunks = await open(new URL(statePath, url), signal, authorization, tls);
   if (yield* decodeTransfer(chunks)) return;
   throw new Error(`Cannot take over the state of ${new URL(url).origin}: the response was cut`);
 }
@@ -77,18 +80,24 @@ function open(
   url: URL,
   signal: AbortSignal,
   authorization?: string,
+  tls?: ConnectionOptions,
 ): Promise<AsyncIterable<Buffer>> {
   return new Promise((resolve, reject) => {
     const fail = (reason: string): Error =>
       new Error(`Cannot take over the state of ${url.origin}: ${reason}`);
     const headers = authorization === undefined ? {} : { authorization };
-    const request = get(url, { signal, headers, timeout: transferSilenceMillis }, (response) => {
-      if (response.statusCode === 200) resolve(response);
-      else {
-        response.resume();
-        reject(fail(`the status is ${response.statusCode}, expected 200`));
-      }
-    });
+    const { get } = url.protocol === "https:" ? https : http;
+    const request = get(
+      url,
+      { ...tls, signal, headers, timeout: transferSilenceMillis },
+      (response) => {
+        if (response.statusCode === 200) resolve(response);
+        else {
+          response.resume();
+          reject(fail(`the status is ${response.statusCode}, expected 200`));
+        }
+      },
+    );
     request.on("timeout", () => request.destroy(fail("it is silent")));
     request.on("error", reject);
   });

@@ -9,6 +9,7 @@ import {
   respondWithText,
   type Route,
   route,
+  healthRoutes,
 } from "@quorate/http";
 import { createApp } from "@quorate/http/express";
 import type { Clock, Logger } from "@quorate/platform";
@@ -80,7 +81,7 @@ export class ExporterProcess {
     this.#registry.onCollect(() => this.#collect());
     const { logger } = dependencies;
     this.routes = this.#createRoutes();
-    const app = createApp({ routes: this.routes }, { guard: guardOf(options), logger });
+    const app = createApp([{ routes: this.routes }], { guard: guardOf(options), logger });
     this.#listener = new HttpListener(app, logger);
   }
 
@@ -122,11 +123,7 @@ export class ExporterProcess {
         handle: ({ request, response }) => metrics(request, response),
       }),
       get("/sd", (call) => this.#serveTargets(call)),
-      get("/livez", ({ response }) => respondWithText(response, 200, "ok\n")),
-      get("/readyz", ({ response }) => {
-        const problem = this.#registryProblem();
-        respondWithText(response, problem === undefined ? 200 : 503, `${problem ?? "ok"}\n`);
-      }),
+      ...healthRoutes(() => this.#registryProblem()),
     ];
   }
 

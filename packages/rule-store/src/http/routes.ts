@@ -1,5 +1,5 @@
 /** What each path of M3's rule API does. */
-import { HttpError } from "@quorate/http";
+import { HttpError, type Schema } from "@quorate/http";
 import {
   parseR2Update,
   parseRules,
@@ -9,6 +9,7 @@ import {
   type RuleChange,
   type RuleKind,
 } from "@quorate/rules";
+import { z } from "zod";
 
 import type { ChangeOptions } from "../change-options.ts";
 import { InvalidRulesError } from "../errors.ts";
@@ -26,7 +27,7 @@ export interface ApiCall {
   readonly options: ChangeOptions;
   readonly body: () => Promise<Uint8Array>;
   /** The body, where it is a small object in JSON. */
-  readonly json: () => Promise<unknown>;
+  readonly json: <Value>(schema: Schema<Value>) => Promise<Value>;
 }
 
 /** What is sent as JSON. A text becomes M3's `{"code": …, "message": …}`. */
@@ -43,6 +44,11 @@ export interface Route {
   readonly status: number;
   readonly answer: (call: ApiCall) => Promise<ApiAnswer>;
 }
+
+const expectedName = "expected the name of the namespace, of up to 200 characters";
+const newNamespace = z.object({
+  id: z.string(expectedName).max(200, expectedName).regex(/\S/, expectedName),
+});
 
 const get = { method: "GET", access: "read", status: 200 } as const;
 const post = { method: "POST", access: "write", status: 201 } as const;
@@ -90,7 +96,7 @@ async function listNamespaces({ store, options }: ApiCall): Promise<ApiAnswer> {
 }
 
 async function createNamespace({ store, options, json }: ApiCall): Promise<ApiAnswer> {
-  const name = readId(await json());
+  const { id: name } = await json(newNamespace);
   await store.createNamespace(name, options);
   const { namespaces } = toR2Namespaces(await store.namespaces(options), 0);
   const created = Array.isArray(namespaces) ? namespaces : [];
@@ -160,12 +166,6 @@ function toAnswer({ ruleSet, version }: StoredRuleSet): ApiAnswer {
 function checkNamespace(path: string, body: string | undefined): void {
   if (body === undefined || body === "" || body === path) return;
   throw new HttpError(400, `The path names namespace "${path}", the body "${body}"`);
-}
-
-function readId(parsed: unknown): string {
-  const id = isObject(parsed) ? parsed["id"] : undefined;
-  if (typeof id === "string" && id.trim() !== "" && id.length <= 200) return id;
-  throw new HttpError(400, 'Expected {"id": "…"} with the name of the namespace');
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

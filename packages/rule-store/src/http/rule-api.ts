@@ -4,7 +4,6 @@ import { hostname } from "node:os";
 import { EtcdError } from "@quorate/client";
 import {
   anyone,
-  createRouter,
   type GuardOptions,
   HttpError,
   readJson,
@@ -13,8 +12,10 @@ import {
   type Router,
   type RouteTable,
   storeUser,
+  healthRoutes,
 } from "@quorate/http";
 import { RuleChangeError, RuleDocumentError } from "@quorate/rules";
+import { createApp } from "@quorate/http/express";
 
 import {
   InvalidRulesError,
@@ -78,11 +79,17 @@ export function ruleApi(store: RuleStore, options: RuleApiOptions = {}): Router 
     access: anyone,
     handle: ({ response }) => send(response, 200, health(store)),
   });
-  return createRouter([{ routes: [healthRoute], respondWithError }, ruleRoutes(store, options)], {
-    guard,
-    logger: store.client.runtime.logger,
-    notFound: `There is nothing here; the API is at ${root}`,
-  });
+  return createApp(
+    [
+      { routes: [healthRoute, ...healthRoutes(() => undefined)], respondWithError },
+      ruleRoutes(store, options),
+    ],
+    {
+      guard,
+      logger: store.client.runtime.logger,
+      notFound: `There is nothing here; the API is at ${root}`,
+    },
+  );
 }
 
 /** The routes of {@link ruleApi} without `/health`, for a program that has a router of its own. */
@@ -111,7 +118,8 @@ export function ruleRoutes(
             namespace: parameters["namespace"] ?? "",
             ruleId: parameters["rule"] ?? "",
             body: () => readDocument(request, maxBytes),
-            json: () => readJson(request, { maxBytes, maxDepth: 64, maxValues: 10_000 }),
+            json: (schema) =>
+              readJson(request, { maxBytes, maxDepth: 64, maxValues: 10_000 }, schema),
           });
           send(response, status, body);
         },

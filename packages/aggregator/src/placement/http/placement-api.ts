@@ -1,7 +1,6 @@
 import { EtcdError } from "@quorate/client";
 import {
   type Call,
-  createRouter,
   type GuardOptions,
   HttpError,
   type Method,
@@ -11,7 +10,9 @@ import {
   type Router,
   type RouteTable,
   storeUser,
+  type Schema,
 } from "@quorate/http";
+import { createApp } from "@quorate/http/express";
 
 import { addInstances, removeInstances, replaceInstances } from "../change-placement.ts";
 import { placementProblems } from "../check-placement.ts";
@@ -24,10 +25,10 @@ import {
   PlacementNotFoundError,
   PlacementVersionNotFoundError,
 } from "../errors.ts";
-import { JsonFields } from "../json-fields.ts";
 import { settle } from "../placement.ts";
 import type { PlacementStore, StoredPlacement } from "../placement-store.ts";
-import { readM3Instance, readM3Placement, toM3Placement, withinLimits } from "./m3-form.ts";
+import { toM3Placement } from "./m3-form.ts";
+import { bodies } from "./m3-bodies.ts";
 
 /** Options of {@link placementApi}. */
 export interface PlacementApiOptions {
@@ -49,7 +50,7 @@ interface ApiCall {
   readonly query: URLSearchParams;
   /** The last part of the path, where that names an instance. */
   readonly id: string;
-  readonly body: () => Promise<JsonFields>;
+  readonly body: <Value>(schema: Schema<Value>) => Promise<Value>;
 }
 
 type Answer = (call: ApiCall) => Promise<object>;
@@ -71,12 +72,8 @@ const routes: readonly (readonly [Method, string, Answer])[] = [
     "POST",
     "/init",
     async ({ store, isDryRun, zone, body }) => {
-      const fields = await body();
-      const created = await store.create(fields.objects("instances").map(readM3Instance), {
-        shards: fields.number("numShards"),
-        replicas: fields.number("replicationFactor"),
-        isDryRun,
-      });
+      const { instances, numShards: shards, replicationFactor: replicas } = await body(bodies.init);
+      const created = await store.create(instances, { shards, replicas, isDryRun });
       return toAnswer(created, zone);
     },
   ],
@@ -84,7 +81,7 @@ const routes: readonly (readonly [Method, string, Answer])[] = [
     "POST",
     "",
     async ({ store, isDryRun, zone, body }) => {
-      const instances = (await body()).objects("instances").map(readM3Instance);
+      const { instances } = await body(bodies.add);
       return toAnswer(
         await store.change((present, times) => addInstances(present, instances, times), {
           isDryRun,
@@ -93,14 +90,12 @@ const routes: readonly (readonly [Method, string, Answer])[] = [
       );
     },
   ],
-  ["POST", "/remove", async (call) => remove(call, (await call.body()).texts("instanceIds"))],
+  ["POST", "/remove", async (call) => remove(call, (await call.body(bodies.remove)).instanceIds)],
   [
     "POST",
     "/replace",
     async ({ store, isDryRun, zone, body }) => {
-      const fields = await body();
-      const leaving = fields.texts("leavingInstanceIDs");
-      const candidates = fields.objects("candidates").map(readM3Instance);
+      const { leavingInstanceIDs: leaving, candidates } = await body(bodies.replace);
       const replaced = await store.change(
         (present, times) => replaceInstances(present, leaving, candidates, times),
         { isDryRun },
@@ -148,7 +143,7 @@ const routes: readonly (readonly [Method, string, Answer])[] = [
 export function placementApi(store: PlacementStore, options: PlacementApiOptions = {}): Router {
   const { guard = { allowedHosts: ["*"], corsOrigins: [] } } = options;
   const table = placementRoutes(store, options);
-  return createRouter([table], {
+  return createApp([table], {
     guard,
     logger: store.client.runtime.logger,
     notFound: `There is nothing here; the placement is at ${table.root}`,
@@ -203,8 +198,7 @@ function toApiCall(
     id: parameters["id"] ?? "",
     zone: String(headers["cluster-zone-name"] ?? "embedded"),
     isDryRun: headers["dry-run"] === "true",
-    body: async () =>
-      withinLimits(new JsonFields(await readJson(request, { ...jsonLimits, maxBytes }))),
+    body: (schema) => readJson(request, { ...jsonLimits, maxBytes }, schema),
   };
 }
 
@@ -217,13 +211,12 @@ async function remove({ store, isDryRun, zone }: ApiCall, ids: readonly string[]
 
 /** Replaces the whole placement, if the request confirms it. */
 async function set({ store, isDryRun, zone, body }: ApiCall): Promise<object> {
-  const fields = await body();
-  const version = fields.number("version", 0);
-  const dryRun = isDryRun || fields.get("confirm") !== true;
+  const { version, confirm, placement: given } = await body(bodies.set);
+  const dryRun = isDryRun || !confirm;
   const stored = await store.put(
     (present) => {
       const { windowMillis = 60_000 } = present?.placement ?? {};
-      const placement = readM3Placement(new JsonFields(fields.get("placement")), windowMillis);
+      const placement = { ...given, windowMillis };
       const problems = placementProblems(placement);
       if (problems.length > 0) throw new InvalidPlacementError("set the placement", problems);
       return settle(placement, store.client.runtime.clock.wallMillis());

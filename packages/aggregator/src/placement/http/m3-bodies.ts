@@ -1,0 +1,135 @@
+/**
+ * The bodies of M3's placement API, in protobuf's JSON: a field may be named `num_shards` or
+ * `numShards`, null is absent, and numbers may be strings. An absent number becomes NaN, so that
+ * the checks of the placement name it together with all else that is wrong.
+ */
+import { HttpError } from "@quorate/http";
+import { z } from "zod";
+import type { Instance, NewInstance, Placement, Shard } from "../placement.ts";
+
+/** Of one list in a request. */
+const maxInstances = 1_024;
+/** The owners of all shards are checked for each of them. */
+const maxInstants = 100;
+
+function message<Shape extends z.ZodRawShape>(shape: Shape) {
+  const toCamelCase = (name: string) =>
+    name.replace(/_[a-z]/g, (part) => part.slice(1).toUpperCase());
+  return z.preprocess((value) => {
+    if (typeof value !== "object" || value === null) return value;
+    const fields = Object.entries(value).filter(([, each]) => each !== null);
+    return Object.fromEntries(fields.map(([name, each]) => [toCamelCase(name), each]));
+  }, z.object(shape));
+}
+
+/** A list, or the values of an object. It is counted before its elements are looked at. */
+function list<Element extends z.ZodType>(element: Element, maxLength = maxInstances) {
+  return z.preprocess((value = []) => {
+    const values = typeof value === "object" && value !== null ? Object.values(value) : value;
+    if (!Array.isArray(values) || values.length <= maxLength) return values;
+    throw new HttpError(413, `A list has more than ${maxLength} instances`);
+  }, z.array(element));
+}
+
+const text = z.string().default("");
+const number = z.union([z.number(), z.string().min(1).transform(Number)], "expected a number");
+const required = number.default(Number.NaN);
+
+const instanceFields = {
+  id: text,
+  endpoint: text,
+  hostname: text,
+  port: required,
+  isolationGroup: text,
+  weight: number.optional(),
+};
+
+/** M3 writes endpoints without a scheme, too. */
+function toInstance(fields: z.output<z.ZodObject<typeof instanceFields>>): NewInstance {
+  const { id, isolationGroup, weight } = fields;
+  const endpoint = fields.endpoint || `${fields.hostname}:${fields.port}`;
+  const url = endpoint.includes("://") ? endpoint : `http://${endpoint}`;
+  return { id, url, isolationGroup, ...(weight !== undefined && { weight }) };
+}
+
+/** Instants in nanoseconds are not exact as numbers, but milliseconds are. The largest is "never". */
+const instant = number
+  .default(0)
+  .transform((nanos) => (nanos >= 2 ** 63 ? 0 : Math.round(nanos / 1e6)));
+
+/** The state follows from the times; a shard that leaves without one is not owned any more. */
+const shard = message({
+  id: number.default(0),
+  state: z.unknown().optional(),
+  sourceId: text,
+  cutoverNanos: instant,
+  cutoffNanos: instant,
+}).transform(
+  ({
+    id,
+    state,
+    sourceId: source,
+    cutoverNanos: cutoverMillis,
+    cutoffNanos: cutoffMillis,
+  }): Shard => ({
+    id,
+    state: "available",
+    cutoverMillis,
+    ...((cutoffMillis > 0 || state === "LEAVING" || state === 2) && { cutoffMillis }),
+    ...(source !== "" && { source }),
+  }),
+);
+
+const placed = message({
+  ...instanceFields,
+  shardSetId: required,
+  shards: list(shard, Infinity),
+}).transform(({ shards, shardSetId: shardSet, ...fields }): Instance => ({
+  weight: 1,
+  ...toInstance(fields),
+  shardSet,
+  shards: shards.sort((one, other) => one.id - other.id || one.cutoverMillis - other.cutoverMillis),
+}));
+
+/** It may be invalid. M3 has no largest window in it. */
+const placement = message({
+  instances: list(placed),
+  numShards: required,
+  replicaFactor: required,
+  maxShardSetId: number.default(0),
+}).transform(({ instances, ...fields }) => {
+  const instants = instances.flatMap(({ shards }) =>
+    shards.flatMap(({ cutoverMillis, cutoffMillis = 0 }) => [cutoverMillis, cutoffMillis]),
+  );
+  if (new Set(instants).size > maxInstants)
+    throw new HttpError(
+      413,
+      `The shards have more than ${maxInstants} different cutover and cutoff times`,
+    );
+  const lastShardSet = Math.max(fields.maxShardSetId, ...instances.map(({ shardSet }) => shardSet));
+  return { shardCount: fields.numShards, replicas: fields.replicaFactor, lastShardSet, instances };
+});
+
+const instances = list(message(instanceFields).transform(toInstance));
+const ids = list(z.coerce.string());
+
+interface Bodies {
+  init: { instances: NewInstance[]; numShards: number; replicationFactor: number };
+  add: { instances: NewInstance[] };
+  remove: { instanceIds: string[] };
+  replace: { leavingInstanceIDs: string[]; candidates: NewInstance[] };
+  set: { version: number; confirm: boolean; placement: Omit<Placement, "windowMillis"> };
+}
+
+/** The schemas, by the last word of their paths. */
+export const bodies: { readonly [Name in keyof Bodies]: z.ZodType<Bodies[Name]> } = {
+  init: message({ instances, numShards: required, replicationFactor: required }),
+  add: message({ instances }),
+  remove: message({ instanceIds: ids }),
+  replace: message({ leavingInstanceIDs: ids, candidates: instances }),
+  set: message({
+    version: number.default(0),
+    confirm: z.boolean().default(false),
+    placement: placement.prefault({}),
+  }),
+};
