@@ -1,7 +1,7 @@
 /** The routes of all programs, from the tables that they serve. */
 import { services } from "@quorate/api";
 import { connect } from "@quorate/client";
-import { createMemberMetrics } from "@quorate/exporter";
+import { createMemberMetrics } from "@quorate/telemetry";
 import type { Route, Router } from "@quorate/http";
 import { NodeClock, NodeFileSystem, noopLogger as logger } from "@quorate/platform";
 import { ruleApi, RuleStore } from "@quorate/rule-store";

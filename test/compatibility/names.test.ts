@@ -5,7 +5,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { memberCatalogue } from "@quorate/exporter";
+import { memberCatalogue } from "@quorate/telemetry";
 import { loadOptions } from "@quorate/server";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
 import { parseCommand as parseAggregator } from "../../packages/aggregator/src/options.ts";

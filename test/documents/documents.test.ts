@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, test } from "node:test";
-import { memberCatalogue } from "@quorate/exporter";
+import { memberCatalogue } from "@quorate/telemetry";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
 import { exporterCatalogue } from "../../packages/exporter/src/standalone/exporter-catalogue.ts";
 import { root, testBlocks } from "./blocks.ts";

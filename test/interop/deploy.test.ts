@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { parse } from "yaml";
-import { memberCatalogue, type MetricDefinition } from "@quorate/exporter";
+import { memberCatalogue, type MetricDefinition } from "@quorate/telemetry";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
 import { parseCommand as parseAggregator } from "../../packages/aggregator/src/options.ts";
 import { findExpressions } from "../../packages/ctl/src/expressions/find-expressions.ts";

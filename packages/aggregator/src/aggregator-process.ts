@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { pipeline } from "node:stream/promises";
 import { type Client, EtcdError } from "@quorate/client";
-import { createMetricsHandler, type Instruments, MetricRegistry } from "@quorate/exporter";
+import { createMetricsHandler, type Instruments, MetricRegistry } from "@quorate/telemetry";
 import {
   anyone,
   type Call,

@@ -1,27 +1,34 @@
-export type { MemberInstruments, RpcHandlingInstruments } from "./member-instruments.ts";
+/** @deprecated Import these from `@quorate/telemetry`. */
 export {
+  type Buckets,
+  type Catalogue,
+  type CellOf,
   createMemberMetrics,
+  createMetricsHandler,
+  type ExposedMetric,
+  type ExpositionFormat,
+  type InstrumentOf,
+  type Instruments,
+  type LabelledMetric,
+  type LabelsOf,
+  type LabelValues,
+  type MemberCatalogue,
+  memberCatalogue,
+  type MemberInstruments,
   type MemberMetrics,
   type MemberMetricsOptions,
-} from "./member-metrics.ts";
-export {
-  createMetricsHandler,
+  type MetricDefinition,
+  MetricRegistry,
   type MetricsHandler,
   type MetricsHandlerInstruments,
-} from "./metrics-handler.ts";
-export { type ExposedMetric, type Instruments, MetricRegistry } from "./metric-registry.ts";
-export type { CellOf, InstrumentOf, LabelledMetric, Sample } from "./family.ts";
-export type {
-  Buckets,
-  Catalogue,
-  LabelsOf,
-  LabelValues,
-  MetricDefinition,
-  MetricType,
-} from "./catalogue/definition.ts";
-export { type MemberCatalogue, memberCatalogue } from "./catalogue/member-catalogue.ts";
-export type { RpcMethodName, RpcMetricsObserver } from "./rpc-metrics-observer.ts";
-export { type ExpositionFormat, negotiateFormat, renderMetrics } from "./exposition.ts";
+  type MetricType,
+  negotiateFormat,
+  renderMetrics,
+  type RpcHandlingInstruments,
+  type RpcMethodName,
+  type RpcMetricsObserver,
+  type Sample,
+} from "@quorate/telemetry";
 
 // For other programs: their settings, how they reach the store, and how they run.
 export { describeFlags, type Flag, type ProgramSettings } from "./standalone/program-settings.ts";

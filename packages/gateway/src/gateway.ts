@@ -1,5 +1,5 @@
 import type { RequestListener } from "node:http";
-import type { MemberInstruments } from "@quorate/exporter";
+import type { MemberInstruments } from "@quorate/telemetry";
 import {
   type Access,
   anyone,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer, type IncomingHttpHeaders, request as httpRequest } from "node:http";
 import { describe, it } from "node:test";
-import { createMemberMetrics, createMetricsHandler } from "@quorate/exporter";
+import { createMemberMetrics, createMetricsHandler } from "@quorate/telemetry";
 import {
   type AlarmName,
   createGateway,

@@ -1,6 +1,6 @@
 import type { Counter, Gauge, Histogram } from "@quorate/platform";
 
-/** Instruments that a member writes to. The exporter's catalogue names them. */
+/** Instruments that a member writes to. The catalogue in `telemetry` names them. */
 export interface MemberMeter {
   readonly leaderChanges: Counter;
   readonly leasesGranted: Counter;

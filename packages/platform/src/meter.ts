@@ -1,7 +1,7 @@
 /**
  * Instruments that a component writes to, without knowing who exposes them.
  *
- * The exporter's catalogue makes the real ones.
+ * The registry of `telemetry` makes the real ones.
  */
 export interface Counter {
   /** Adds a non-negative amount, 1 by default. */

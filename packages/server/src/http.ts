@@ -1,7 +1,7 @@
 /** The HTTP/1.1 server of a member: health, version, metrics. */
 import { createServer, type Server } from "node:http";
 import { AlarmType } from "@quorate/api";
-import { createMetricsHandler } from "@quorate/exporter";
+import { createMetricsHandler } from "@quorate/telemetry";
 import {
   createDirectoryGateway,
   createGateway,

@@ -1,7 +1,7 @@
 /** Assembles storage, member, peers, services and listeners into one running server. */
 import { join } from "node:path";
 import { services } from "@quorate/api";
-import type { RpcMethodName } from "@quorate/exporter";
+import type { RpcMethodName } from "@quorate/telemetry";
 import {
   AutoCompactor,
   forceNewCluster,

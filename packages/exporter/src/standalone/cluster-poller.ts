@@ -2,7 +2,7 @@ import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@quorate/client";
 import type { Logger } from "@quorate/platform";
-import type { Instruments } from "../metric-registry.ts";
+import type { Instruments } from "@quorate/telemetry";
 import type { exporterCatalogue } from "./exporter-catalogue.ts";
 
 /** What a {@link ClusterPoller} needs. */

@@ -13,8 +13,7 @@ import {
 } from "@quorate/http";
 import { createApp } from "@quorate/http/express";
 import type { Clock, Logger } from "@quorate/platform";
-import { type Instruments, MetricRegistry } from "../metric-registry.ts";
-import { createMetricsHandler } from "../metrics-handler.ts";
+import { createMetricsHandler, type Instruments, MetricRegistry } from "@quorate/telemetry";
 import { ClusterPoller } from "./cluster-poller.ts";
 import { type Candidate, toCandidate, viewElection } from "./election-view.ts";
 import { exporterCatalogue } from "./exporter-catalogue.ts";

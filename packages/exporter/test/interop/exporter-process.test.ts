@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { type Client, connect } from "@quorate/client";
-import { createMetricsHandler, MetricRegistry } from "@quorate/exporter";
+import { createMetricsHandler, MetricRegistry } from "@quorate/telemetry";
 import { NodeClock, noopLogger } from "@quorate/platform";
 import { freePorts } from "../../../../test/support/free-port.ts";
 import { type ExporterOptions, parseCommand } from "../../src/standalone/exporter-options.ts";

@@ -7,7 +7,7 @@ import {
   type MemberInstruments,
   type MemberMetrics,
   type RpcMethodName,
-} from "@quorate/exporter";
+} from "@quorate/telemetry";
 import type { Member, MemberMeter, SnapshotMeter } from "@quorate/member";
 import type { BackendMeter, StoreInstruments, StoreStats } from "@quorate/mvcc";
 import type { MemberId } from "@quorate/raft";

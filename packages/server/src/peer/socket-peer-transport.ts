@@ -25,7 +25,7 @@ export interface SocketPeerTransportOptions {
   readonly link?: Partial<PeerLinkOptions>;
 }
 
-/** Counts the traffic between members. The metrics are in the catalogue of the exporter. */
+/** Counts the traffic between members. The metrics are in the catalogue of `telemetry`. */
 export interface PeerTransportMeter {
   sentBytes(to: MemberId, bytes: number): void;
   receivedBytes(from: MemberId, bytes: number): void;

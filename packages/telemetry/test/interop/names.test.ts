@@ -6,10 +6,10 @@ import {
   memberCatalogue,
   type MetricDefinition,
   renderMetrics,
-} from "@quorate/exporter";
+} from "@quorate/telemetry";
 import { bucketBounds } from "../../src/catalogue/definition.ts";
 import { goNumber } from "../../src/number-text.ts";
-import { isInstalled, startEtcd, textOf } from "./programs.ts";
+import { isInstalled, startEtcd, textOf } from "../../../exporter/test/interop/programs.ts";
 
 const definitions: ReadonlyMap<string, MetricDefinition> = new Map(Object.entries(memberCatalogue));
 

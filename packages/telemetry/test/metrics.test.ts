@@ -17,9 +17,9 @@ import {
   MetricRegistry,
   negotiateFormat,
   renderMetrics,
-} from "@quorate/exporter";
+} from "@quorate/telemetry";
 import { goNumber } from "../src/number-text.ts";
-import { until } from "./until.ts";
+import { until } from "../../../test/support/deadline.ts";
 
 function sampleRegistry(): MetricRegistry {
   const registry = new MetricRegistry();
@@ -282,9 +282,9 @@ describe("createMemberMetrics", () => {
       "quorate_event_loop_delay_seconds_count",
     ]) {
       // Some are read from the system after they were asked for.
-      await until(name, async () => {
+      await until(60_000, name, async () => {
         const text = await renderMetrics(registry, "text-0.0.4");
-        return Number(new RegExp(`^${name} (\\S+)$`, "m").exec(text)?.[1]) > 0;
+        return Number(new RegExp(`^${name} (\\S+)$`, "m").exec(text)?.[1]) > 0 || undefined;
       });
     }
     close();
@@ -293,10 +293,10 @@ describe("createMemberMetrics", () => {
   it("says why the event loop stood still", async () => {
     const { registry, close } = createMemberMetrics({ rpcMethods: [] });
     const stalled = /^quorate_event_loop_stall_seconds_count\{cause="work"\} [1-9]/m;
-    await until("a stall", async () => {
+    await until(60_000, "a stall", async () => {
       const endMillis = performance.now() + 50;
       while (performance.now() < endMillis);
-      return stalled.test(await renderMetrics(registry, "text-0.0.4"));
+      return stalled.test(await renderMetrics(registry, "text-0.0.4")) || undefined;
     });
     close();
   });
