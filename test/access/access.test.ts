@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { connect as connectPlain } from "node:net";
 import { describe, test } from "node:test";
 import { connect as connectTls } from "node:tls";
-import { createTicket } from "@quorate/aggregator/placement";
+import { createTicket } from "@quorate/placement";
 import { jsonPrefixes } from "@quorate/gateway";
 import { FrameKind } from "@quorate/member";
 import { jsonRoutes } from "../../packages/gateway/src/json/json-routes.ts";

@@ -12,8 +12,8 @@ import {
 } from "@quorate/platform/sim";
 import type { PassedState } from "../../packages/aggregator/src/aggregate/saved-state.ts";
 import { Aggregator } from "../../packages/aggregator/src/aggregator.ts";
-import { readInput } from "../../packages/aggregator/src/input/read-input.ts";
-import { decodeLabels, encodeLabels } from "../../packages/aggregator/src/labels.ts";
+import { readInput } from "../../packages/samples/src/read-input.ts";
+import { decodeLabels, encodeLabels } from "../../packages/samples/src/labels.ts";
 import { FlushQueue } from "../../packages/aggregator/src/output/flush-queue.ts";
 import { RemoteWriteFlushBuilder } from "../../packages/aggregator/src/output/remote-write-flush-builder.ts";
 import { Ownership } from "../../packages/aggregator/src/replica/ownership.ts";

@@ -16,7 +16,7 @@ import {
   type NewInstance,
   PlacementStore,
   removeInstances,
-} from "@quorate/aggregator/placement";
+} from "@quorate/placement";
 import { type Client, connect } from "@quorate/client";
 import { RuleStore } from "@quorate/rule-store";
 import { parseRules, planChanges } from "@quorate/rules";

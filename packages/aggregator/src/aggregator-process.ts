@@ -19,21 +19,25 @@ import { type FileSystem, type Logger, redactUrl } from "@quorate/platform";
 import { Matcher, ruleRoutes, RuleStore } from "@quorate/rule-store";
 import { formatDuration } from "@quorate/rules";
 import { createApp } from "@quorate/http/express";
+import { PlacementStore, shardSetPrefix, createTicket, shardSetWriter } from "@quorate/placement";
+import {
+  answerFailure,
+  answerTaken,
+  type HttpAnswer,
+  readHttpBody,
+  type SkipReason,
+  httpInput,
+  inputPaths,
+} from "@quorate/samples";
 import type { PassedState } from "./aggregate/saved-state.ts";
 import { aggregatorCatalogue } from "./aggregator-metrics.ts";
-import { answerFailure, answerTaken, type HttpAnswer } from "./input/http-answer.ts";
-import { readHttpBody } from "./input/http-body.ts";
-import type { SkipReason } from "./input/input-counts.ts";
-import { httpInput, inputPaths } from "./input/http-input.ts";
 import { NotReadyError } from "./aggregator.ts";
 import type { ProgramOptions } from "./options.ts";
 import { SenderLimit } from "./input/sender-limit.ts";
 import { StatsdListener } from "./input/statsd-listener.ts";
 import { latestContentType, renderLatest } from "./output/render-latest.ts";
 import { RemoteWriter, type RemoteWriterStatus } from "./output/remote-writer.ts";
-import { PlacementStore, shardSetPrefix } from "./placement/placement-store.ts";
 import { placementRoutes } from "./placement/http/placement-api.ts";
-import { createTicket, shardSetWriter } from "./placement/ticket.ts";
 import { Replica } from "./replica/replica.ts";
 import type { ResultReceiver } from "./replica/shard-set.ts";
 import {

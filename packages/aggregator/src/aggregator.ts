@@ -12,18 +12,21 @@ import type { Client } from "@quorate/client";
 import type { FileSystem, Logger, Timer } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import type { StoragePolicy } from "@quorate/rules";
+import {
+  type InputCounts,
+  type SkipReason,
+  readInput,
+  type Input,
+  type SeriesKey,
+} from "@quorate/samples";
 import { Aggregation } from "./aggregate/aggregation.ts";
 import type { Output } from "./aggregate/output.ts";
 import type { PassedState, SavedState } from "./aggregate/saved-state.ts";
 import { ClosingTimes } from "./closing-times.ts";
-import type { InputCounts, SkipReason } from "./input/input-counts.ts";
-import { readInput } from "./input/read-input.ts";
-import type { Input } from "./input/sample-sink.ts";
 import { originalsWindow, type Flush } from "./output/flush.ts";
 import type { FlushQueue } from "./output/flush-queue.ts";
 import { RemoteWriteFlushBuilder } from "./output/remote-write-flush-builder.ts";
 import { countSamples, withSeries } from "./output/write-request.ts";
-import type { SeriesKey } from "./labels.ts";
 import { Journal, type JournalPart } from "./replica/journal.ts";
 import type { Ownership } from "./replica/ownership.ts";
 

@@ -1,5 +1,12 @@
-export { decodeLabels, encodeLabels, type SeriesKey } from "./labels.ts";
-export type { Input, InputFormat, SampleSink, SeriesKind } from "./input/sample-sink.ts";
+export {
+  decodeLabels,
+  encodeLabels,
+  type SeriesKey,
+  type Input,
+  type InputFormat,
+  type SampleSink,
+  type SeriesKind,
+} from "@quorate/samples";
 export type { Flush, FlushBuilder, FlushWindow } from "./output/flush.ts";
 export {
   FlushQueue,

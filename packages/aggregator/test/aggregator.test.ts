@@ -11,10 +11,10 @@ import {
   SimTimers,
 } from "@quorate/platform/sim";
 import { Aggregator } from "../src/aggregator.ts";
-import { encodeLabels } from "../src/labels.ts";
+import { encodeLabels } from "../../samples/src/labels.ts";
 import { FlushQueue } from "../src/output/flush-queue.ts";
 import { RemoteWriteFlushBuilder } from "../src/output/remote-write-flush-builder.ts";
-import type { Instance } from "../src/placement/placement.ts";
+import type { Instance } from "../../placement/src/placement.ts";
 import { Ownership } from "../src/replica/ownership.ts";
 import { rulesOf } from "./aggregate/rules-of.ts";
 

@@ -4,7 +4,7 @@
  */
 import { decodeRuleSet, type AggregationType, type RuleSet } from "@quorate/rules";
 
-import { decodePlacement } from "../../../packages/aggregator/src/placement/stored-form.ts";
+import { decodePlacement } from "../../../packages/placement/src/stored-form.ts";
 import type { Coverage } from "../coverage.ts";
 import type {
   AggregatorTiming,

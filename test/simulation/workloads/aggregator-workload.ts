@@ -13,12 +13,12 @@ import {
   replaceInstances,
   shardSetPrefix,
   type SwitchOptions,
-} from "@quorate/aggregator/placement";
+} from "@quorate/placement";
 import { SimClock, type SeededRandom } from "@quorate/platform/sim";
 import { ChangeUnknownError, m3Keys, RuleStore, RuleStoreError } from "@quorate/rule-store";
 import { parseRules, planChanges, RuleChangeError } from "@quorate/rules";
 
-import { layoutAt } from "../../../packages/aggregator/src/placement/layout.ts";
+import { layoutAt } from "../../../packages/placement/src/layout.ts";
 import { checkAggregator, expectedResults, idOf } from "../checkers/aggregator-checker.ts";
 import type { GivenSample } from "../history/aggregator-history.ts";
 import type { ClientMachine } from "../world/client-machine.ts";

@@ -17,9 +17,13 @@
  * on together with its state.
  */
 import { prometheusMetric, type MatchResult, type Metric } from "@quorate/rules";
-import type { SampleSink, SeriesKind } from "../input/sample-sink.ts";
-import { decodeLabels, type SeriesKey } from "../labels.ts";
-import type { NativeHistogram } from "../native-histogram.ts";
+import {
+  type SampleSink,
+  type SeriesKind,
+  decodeLabels,
+  type SeriesKey,
+  type NativeHistogram,
+} from "@quorate/samples";
 import type { Ownership } from "../replica/ownership.ts";
 import { contributeHistogram, growthOf, histogramType } from "./histogram-results.ts";
 import { InputSeries } from "./input-series.ts";

@@ -2,13 +2,13 @@
  * Native histograms in outputs. They are added up: as counters, with what each series has grown by,
  * or as gauges, with the last one of each. Nothing else that rules can ask for has a meaning for them.
  */
-import type { SeriesKey } from "../labels.ts";
 import {
+  type SeriesKey,
   increaseOfHistogram,
   type NativeHistogram,
   noBuckets,
   sumOfHistograms,
-} from "../native-histogram.ts";
+} from "@quorate/samples";
 import type { Plan } from "./plan.ts";
 
 /** What an output has for them. */

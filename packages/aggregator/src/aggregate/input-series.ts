@@ -1,6 +1,4 @@
-import type { SeriesKind } from "../input/sample-sink.ts";
-import type { SeriesKey } from "../labels.ts";
-import type { NativeHistogram } from "../native-histogram.ts";
+import type { SeriesKind, SeriesKey, NativeHistogram } from "@quorate/samples";
 import type { Contribution } from "./output.ts";
 
 /** A series that comes in, with what is needed to understand its next sample. */

@@ -1,6 +1,5 @@
 import type { AggregationType, Transformation } from "@quorate/rules";
-import { type SeriesKey, withType } from "../labels.ts";
-import type { NativeHistogram } from "../native-histogram.ts";
+import { type SeriesKey, withType, type NativeHistogram } from "@quorate/samples";
 import {
   beginningOf,
   finishHistograms,

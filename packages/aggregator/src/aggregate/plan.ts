@@ -9,8 +9,7 @@ import {
   type Stage,
   type StoragePolicy,
 } from "@quorate/rules";
-import type { SeriesKind } from "../input/sample-sink.ts";
-import { encodeLabels, type SeriesKey } from "../labels.ts";
+import { type SeriesKind, encodeLabels, type SeriesKey } from "@quorate/samples";
 
 /**
  * What the samples of a series count as, before they are aggregated:

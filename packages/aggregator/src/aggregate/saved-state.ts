@@ -1,7 +1,5 @@
-import type { SeriesKind } from "../input/sample-sink.ts";
-import type { SeriesKey } from "../labels.ts";
+import type { SeriesKind, SeriesKey, NativeHistogram } from "@quorate/samples";
 import type { Flush } from "../output/flush.ts";
-import type { NativeHistogram } from "../native-histogram.ts";
 import type { Output } from "./output.ts";
 
 /** What an aggregation consists of, in parts of plain data. Outputs come before the series. */

@@ -1,6 +1,14 @@
-/** Reads samples as HTTP servers get them, in all formats that the aggregator takes. */
-export { answerFailure, answerTaken, type HttpAnswer } from "./http-answer.ts";
-export { httpInput, inputProtocol, maxInputBytes, type HttpRequest } from "./http-input.ts";
-export { readHttpBody } from "./http-body.ts";
-export { readInput } from "./read-input.ts";
-export { decodeLabels, type SeriesKey } from "../labels.ts";
+/** @deprecated Import these from `@quorate/samples`. */
+export {
+  answerFailure,
+  answerTaken,
+  type HttpAnswer,
+  httpInput,
+  inputProtocol,
+  maxInputBytes,
+  type HttpRequest,
+  readHttpBody,
+  readInput,
+  decodeLabels,
+  type SeriesKey,
+} from "@quorate/samples";

@@ -1,5 +1,5 @@
 import type { Clock, Timer, Timers } from "@quorate/platform";
-import type { Input } from "./sample-sink.ts";
+import type { Input } from "@quorate/samples";
 
 /** What batches need of others. */
 export interface LineBatchesDependencies {

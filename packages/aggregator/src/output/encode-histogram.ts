@@ -1,5 +1,5 @@
 import { varintSize, writeVarint } from "@quorate/encoding";
-import type { Buckets, NativeHistogram } from "../native-histogram.ts";
+import type { Buckets, NativeHistogram } from "@quorate/samples";
 
 /**
  * Encodes a native histogram as remote write has it; `input/histogram.ts` lists the fields. The

@@ -1,5 +1,4 @@
-import type { SeriesKey } from "../labels.ts";
-import type { NativeHistogram } from "../native-histogram.ts";
+import type { SeriesKey, NativeHistogram } from "@quorate/samples";
 
 /** The results of one window, as they are sent. */
 export interface Flush {

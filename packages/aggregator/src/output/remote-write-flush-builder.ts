@@ -1,5 +1,4 @@
-import type { SeriesKey } from "../labels.ts";
-import type { NativeHistogram } from "../native-histogram.ts";
+import type { SeriesKey, NativeHistogram } from "@quorate/samples";
 import type { Flush, FlushBuilder, FlushWindow } from "./flush.ts";
 import { encodeHistogram } from "./encode-histogram.ts";
 import { SeriesCursor, SeriesSamples, SeriesWriter } from "./write-request.ts";

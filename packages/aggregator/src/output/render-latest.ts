@@ -1,5 +1,5 @@
 import type { Timers } from "@quorate/platform";
-import { decodeLabels, type SeriesKey } from "../labels.ts";
+import { decodeLabels, type SeriesKey } from "@quorate/samples";
 import type { Flush } from "./flush.ts";
 import { SeriesCursor, SeriesSamples } from "./write-request.ts";
 

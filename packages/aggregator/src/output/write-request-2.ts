@@ -11,7 +11,7 @@
  */
 import { Reader } from "@quorate/api";
 import { varintSize, writeVarint } from "@quorate/encoding";
-import { decodeLabels } from "../labels.ts";
+import { decodeLabels } from "@quorate/samples";
 import { SeriesCursor } from "./write-request.ts";
 
 /** Encodes a request of version 1 in version 2. */

@@ -11,7 +11,7 @@
  * A part of a request that holds whole series is a request, too.
  */
 import { varintSize, writeVarint } from "@quorate/encoding";
-import type { SeriesKey } from "../labels.ts";
+import type { SeriesKey } from "@quorate/samples";
 
 /** The samples of one series, in the order of their times. */
 export class SeriesSamples {

@@ -1,5 +1,6 @@
-export { shardOf } from "./shard-of.ts";
+/** @deprecated Import these from `@quorate/placement`. */
 export {
+  shardOf,
   settle,
   shardsAt,
   type Instance,
@@ -7,25 +8,19 @@ export {
   type Placement,
   type Shard,
   type ShardState,
-} from "./placement.ts";
-export {
   addInstances,
   createPlacement,
   removeInstances,
   replaceInstances,
   type PlacementOptions,
   type SwitchOptions,
-} from "./change-placement.ts";
-export { placementProblems } from "./check-placement.ts";
-export {
+  placementProblems,
   PlacementStore,
   shardSetPrefix,
   type PlacementChangeOptions,
   type PlacementEdit,
   type PlacementStoreOptions,
   type StoredPlacement,
-} from "./placement-store.ts";
-export {
   InstanceNotPlacedError,
   InvalidPlacementError,
   PlacementChangeUnknownError,
@@ -35,8 +30,8 @@ export {
   PlacementNotFoundError,
   PlacementVersionNotFoundError,
   UnreadablePlacementError,
-} from "./errors.ts";
+  createTicket,
+  groupShards,
+  type ShardGroup,
+} from "@quorate/placement";
 export { placementApi, type PlacementApiOptions } from "./http/placement-api.ts";
-// For other packages: to show shards, and to prove a permission to an instance.
-export { createTicket } from "./ticket.ts";
-export { groupShards, type ShardGroup } from "./group-shards.ts";

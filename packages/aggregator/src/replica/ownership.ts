@@ -1,6 +1,5 @@
-import { type SeriesKey, withoutType } from "../labels.ts";
-import { isOwnedAt, type Instance, type Placement, type Shard } from "../placement/placement.ts";
-import { shardOf } from "../placement/shard-of.ts";
+import { isOwnedAt, type Instance, type Placement, type Shard, shardOf } from "@quorate/placement";
+import { type SeriesKey, withoutType } from "@quorate/samples";
 
 /** A shard set that has given shards away. */
 export interface FormerOwner {

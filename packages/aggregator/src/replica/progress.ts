@@ -1,6 +1,6 @@
 import { compare, op, type Client, type KeyValue } from "@quorate/client";
 import type { Leadership } from "@quorate/recipes";
-import { sentPart } from "../placement/placement-store.ts";
+import { sentPart } from "@quorate/placement";
 
 /** A receiver's progress with windows of one length: `60000/http://10.0.0.7:9090/api/v1/write`. */
 export type ProgressId = string;

@@ -10,17 +10,12 @@
 import { type Client, type WatchAge } from "@quorate/client";
 import { type FileSystem, type Logger, sleep } from "@quorate/platform";
 import { type Matcher } from "@quorate/rule-store";
+import { PlacementStore, shardSetPrefix, type StoredPlacement } from "@quorate/placement";
+import type { InputCounts, Input } from "@quorate/samples";
 import type { PassedState } from "../aggregate/saved-state.ts";
 import { Aggregator, type AggregatorOptions, NotReadyError } from "../aggregator.ts";
-import type { InputCounts } from "../input/input-counts.ts";
-import type { Input } from "../input/sample-sink.ts";
 import { originalsWindow } from "../output/flush.ts";
 import { FlushQueue } from "../output/flush-queue.ts";
-import {
-  PlacementStore,
-  shardSetPrefix,
-  type StoredPlacement,
-} from "../placement/placement-store.ts";
 import { Ownership } from "./ownership.ts";
 import { type ResultReceiver, ShardSet } from "./shard-set.ts";
 

@@ -12,15 +12,13 @@
 import { deserialize, serialize } from "node:v8";
 import { aggregationTypes, transformations, type AppliedOp } from "@quorate/rules";
 import { compressSync } from "snappy";
+import { type Input, unpack, type Buckets, type NativeHistogram } from "@quorate/samples";
 import type { ExactSum } from "../aggregate/exact-sum.ts";
 import type { Output, Window } from "../aggregate/output.ts";
 import type { Plan } from "../aggregate/plan.ts";
 import type { QuantileSketch } from "../aggregate/quantile-sketch.ts";
 import type { PassedState, SavedContribution } from "../aggregate/saved-state.ts";
 import type { Statistics } from "../aggregate/statistics.ts";
-import type { Input } from "../input/sample-sink.ts";
-import { unpack } from "../input/unpack.ts";
-import type { Buckets, NativeHistogram } from "../native-histogram.ts";
 import type { Flush } from "../output/flush.ts";
 import {
   boolean,

@@ -4,10 +4,10 @@ import { deserialize, serialize } from "node:v8";
 import { parseMetric } from "@quorate/rules";
 import { Aggregation, type AggregationOptions } from "../../src/aggregate/aggregation.ts";
 import type { Output } from "../../src/aggregate/output.ts";
-import type { SeriesKind } from "../../src/input/sample-sink.ts";
-import { decodeLabels, encodeLabels } from "../../src/labels.ts";
-import type { NativeHistogram } from "../../src/native-histogram.ts";
-import { observe } from "../observe.ts";
+import type { SeriesKind } from "../../../samples/src/sample-sink.ts";
+import { decodeLabels, encodeLabels } from "../../../samples/src/labels.ts";
+import type { NativeHistogram } from "../../../samples/src/native-histogram.ts";
+import { observe } from "../../../samples/test/observe.ts";
 import { rulesOf } from "./rules-of.ts";
 
 const minute = 60_000;

@@ -6,7 +6,7 @@ import { describe, test } from "node:test";
 import { NodeClock, NodeTimers } from "@quorate/platform";
 import { until } from "../../../../test/support/deadline.ts";
 import { LineBatches } from "../../src/input/line-batches.ts";
-import type { Input } from "../../src/input/sample-sink.ts";
+import type { Input } from "../../../samples/src/sample-sink.ts";
 import { StatsdListener } from "../../src/input/statsd-listener.ts";
 
 const lines = (inputs: readonly Input[]): readonly string[] =>

@@ -17,10 +17,10 @@ import {
   RemoteWriteFlushBuilder,
   RemoteWriter,
 } from "../../src/index.ts";
-import { httpInput } from "../../src/input/http-input.ts";
-import { readInput } from "../../src/input/read-input.ts";
+import { httpInput } from "../../../samples/src/http-input.ts";
+import { readInput } from "../../../samples/src/read-input.ts";
 import { rulesOf } from "../aggregate/rules-of.ts";
-import { observe } from "../observe.ts";
+import { observe } from "../../../samples/test/observe.ts";
 import { dependencies, minute } from "../output/harness.ts";
 
 const rules = rulesOf(`

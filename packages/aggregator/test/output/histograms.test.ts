@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../../test/support/property.ts";
-import { readInput } from "../../src/input/read-input.ts";
-import type { NativeHistogram } from "../../src/native-histogram.ts";
+import { readInput } from "../../../samples/src/read-input.ts";
+import type { NativeHistogram } from "../../../samples/src/native-histogram.ts";
 import { RemoteWriteFlushBuilder } from "../../src/output/remote-write-flush-builder.ts";
 import { toVersion2 } from "../../src/output/write-request-2.ts";
 import { countSamples, splitRequest } from "../../src/output/write-request.ts";
-import { observe } from "../observe.ts";
+import { observe } from "../../../samples/test/observe.ts";
 import { key, minute } from "./harness.ts";
 
 const end = 1_800_000_000_000;

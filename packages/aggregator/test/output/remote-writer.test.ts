@@ -6,7 +6,7 @@ import { after, afterEach, beforeEach, describe, test } from "node:test";
 import { RemoteWriteFlushBuilder } from "../../src/output/remote-write-flush-builder.ts";
 import { RemoteWriter } from "../../src/output/remote-writer.ts";
 import { until, within } from "../../../../test/support/deadline.ts";
-import { observe } from "../observe.ts";
+import { observe } from "../../../samples/test/observe.ts";
 import { dependencies, flushOf, key, minute, MockReceiver } from "./harness.ts";
 
 const never = new AbortController().signal;

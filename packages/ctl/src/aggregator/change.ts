@@ -5,7 +5,7 @@ import {
   type PlacementChangeOptions,
   type PlacementEdit,
   type StoredPlacement,
-} from "@quorate/aggregator/placement";
+} from "@quorate/placement";
 import type { Context } from "../program/context.ts";
 import { movesOf, moveTable } from "./moves.ts";
 import { openPlacement, readInstances, type PlacementFlags } from "./placement-access.ts";

@@ -1,4 +1,4 @@
-import { groupShards, type Placement } from "@quorate/aggregator/placement";
+import { groupShards, type Placement } from "@quorate/placement";
 import { formatInstant } from "../program/instant.ts";
 import { formatTable } from "../program/table.ts";
 

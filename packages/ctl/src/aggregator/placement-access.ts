@@ -1,4 +1,4 @@
-import type { NewInstance, PlacementStore } from "@quorate/aggregator/placement";
+import type { NewInstance, PlacementStore } from "@quorate/placement";
 import { CommandLineError } from "../program/command.ts";
 import type { Context } from "../program/context.ts";
 
@@ -13,7 +13,7 @@ export async function openPlacement(
   context: Context,
   { prefix, window }: PlacementFlags,
 ): Promise<PlacementStore> {
-  const { PlacementStore: Store } = await import("@quorate/aggregator/placement");
+  const { PlacementStore: Store } = await import("@quorate/placement");
   return new Store(await context.client(), {
     ...(prefix !== undefined && { prefix }),
     ...(window !== undefined && { windowMillis: window }),

@@ -61,7 +61,7 @@ async function authorizationOf(
 ): Promise<string | undefined> {
   const { cacert, cert, endpoints = "" } = context.globals;
   if (cacert !== undefined || cert !== undefined || endpoints.includes("https:")) {
-    const { createTicket, shardSetPrefix } = await import("@quorate/aggregator/placement");
+    const { createTicket, shardSetPrefix } = await import("@quorate/placement");
     const store = await openPlacement(context, { prefix });
     return await createTicket(store.client, shardSetPrefix(store.prefix, shardSet));
   }

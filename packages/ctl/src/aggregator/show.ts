@@ -1,4 +1,4 @@
-import { groupShards, shardsAt, type StoredPlacement } from "@quorate/aggregator/placement";
+import { groupShards, shardsAt, type StoredPlacement } from "@quorate/placement";
 import { CommandLineError } from "../program/command.ts";
 import type { Context } from "../program/context.ts";
 import { formatTable } from "../program/table.ts";

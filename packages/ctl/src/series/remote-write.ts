@@ -8,7 +8,7 @@ import {
   inputProtocol,
   readHttpBody,
   readInput,
-} from "@quorate/aggregator/input";
+} from "@quorate/samples";
 import { anyone, createRouter, guardOf, HttpListener, route } from "@quorate/http";
 import { prometheusMetric } from "@quorate/rules";
 import { Failure } from "../program/failure.ts";

@@ -5,7 +5,7 @@
  */
 import { HttpError } from "@quorate/http";
 import { z } from "zod";
-import type { Instance, NewInstance, Placement, Shard } from "../placement.ts";
+import type { Instance, NewInstance, Placement, Shard } from "@quorate/placement";
 
 /** Of one list in a request. */
 const maxInstances = 1_024;

@@ -1,5 +1,5 @@
 /** Placements and instances as M3's coordinator has them in JSON. */
-import type { Instance, Placement, ShardState } from "../placement.ts";
+import type { Instance, Placement, ShardState } from "@quorate/placement";
 
 const states: Readonly<Record<ShardState, string>> = {
   initializing: "INITIALIZING",

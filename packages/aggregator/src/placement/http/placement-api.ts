@@ -14,9 +14,11 @@ import {
 } from "@quorate/http";
 import { createApp } from "@quorate/http/express";
 
-import { addInstances, removeInstances, replaceInstances } from "../change-placement.ts";
-import { placementProblems } from "../check-placement.ts";
 import {
+  addInstances,
+  removeInstances,
+  replaceInstances,
+  placementProblems,
   InstanceNotPlacedError,
   InvalidPlacementError,
   PlacementConflictError,
@@ -24,9 +26,10 @@ import {
   PlacementExistsError,
   PlacementNotFoundError,
   PlacementVersionNotFoundError,
-} from "../errors.ts";
-import { settle } from "../placement.ts";
-import type { PlacementStore, StoredPlacement } from "../placement-store.ts";
+  settle,
+  type PlacementStore,
+  type StoredPlacement,
+} from "@quorate/placement";
 import { toM3Placement } from "./m3-form.ts";
 import { bodies } from "./m3-bodies.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { shardOf } from "@quorate/aggregator/placement";
+import { shardOf } from "@quorate/placement";
 
 test("a series has the same shard as in M3, by its bytes or as a string", () => {
   const hashes: readonly (readonly [string, number])[] = [

@@ -12,10 +12,10 @@ import {
   type NewInstance,
   type Placement,
   type SwitchOptions,
-} from "@quorate/aggregator/placement";
+} from "@quorate/placement";
 
-import { fc } from "../../../../test/support/property.ts";
-import { layoutAt, type Layout } from "../../src/placement/layout.ts";
+import { fc } from "../../../test/support/property.ts";
+import { layoutAt, type Layout } from "../src/layout.ts";
 
 /** Instances such as `a1` and `b1`: the letter is the isolation group. */
 function instances(...ids: readonly string[]): readonly NewInstance[] {

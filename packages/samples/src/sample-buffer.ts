@@ -1,5 +1,5 @@
-import type { SeriesKey } from "../labels.ts";
-import type { NativeHistogram } from "../native-histogram.ts";
+import type { SeriesKey } from "./labels.ts";
+import type { NativeHistogram } from "./native-histogram.ts";
 import type { InputCounts, Skipped, SkipReason } from "./input-counts.ts";
 import type { InputBudget } from "./input-limits.ts";
 import type { SampleSink, SeriesKind } from "./sample-sink.ts";

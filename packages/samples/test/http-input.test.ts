@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { compressSync } from "snappy";
-import { answerFailure, answerTaken } from "../../src/input/http-answer.ts";
-import { httpInput, maxInputBytes, type HttpRequest } from "../../src/input/http-input.ts";
+import { answerFailure, answerTaken } from "../src/http-answer.ts";
+import { httpInput, maxInputBytes, type HttpRequest } from "../src/http-input.ts";
 import { receivedMillis } from "./read.ts";
 
 const hello = new Uint8Array(Buffer.from("hello ".repeat(100)));

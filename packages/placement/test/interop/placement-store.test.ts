@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { addInstances, PlacementStore } from "@quorate/aggregator/placement";
+import { addInstances, PlacementStore } from "@quorate/placement";
 import { connect } from "@quorate/client";
 
 import { startStore, storeMissing } from "../../../../test/support/store.ts";

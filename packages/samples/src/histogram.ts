@@ -5,7 +5,7 @@ import {
   schemaMax,
   schemaMin,
   toSchema,
-} from "../native-histogram.ts";
+} from "./native-histogram.ts";
 import type { InputBudget } from "./input-limits.ts";
 import type { SampleBuffer } from "./sample-buffer.ts";
 import { isStaleMarker, staleMarker } from "./stale-marker.ts";

@@ -1,9 +1,9 @@
 import { prometheusMetric } from "@quorate/rules";
-import type { InputCounts } from "../../src/input/input-counts.ts";
-import { readInput } from "../../src/input/read-input.ts";
-import type { InputFormat } from "../../src/input/sample-sink.ts";
-import { decodeLabels } from "../../src/labels.ts";
-import type { Buckets, NativeHistogram } from "../../src/native-histogram.ts";
+import type { InputCounts } from "../src/input-counts.ts";
+import { readInput } from "../src/read-input.ts";
+import type { InputFormat } from "../src/sample-sink.ts";
+import { decodeLabels } from "../src/labels.ts";
+import type { Buckets, NativeHistogram } from "../src/native-histogram.ts";
 
 /** When the inputs of tests come in. */
 export const receivedMillis = 1_767_225_600_000;

@@ -1,5 +1,5 @@
-import type { SeriesKey } from "../labels.ts";
-import type { NativeHistogram } from "../native-histogram.ts";
+import type { SeriesKey } from "./labels.ts";
+import type { NativeHistogram } from "./native-histogram.ts";
 
 /**
  * What the values of a series are:

@@ -1,5 +1,5 @@
 import type { Tag } from "@quorate/rules";
-import { encodeLabels, type SeriesKey } from "../labels.ts";
+import { encodeLabels, type SeriesKey } from "./labels.ts";
 import type { SampleBuffer } from "./sample-buffer.ts";
 import type { SeriesKind } from "./sample-sink.ts";
 

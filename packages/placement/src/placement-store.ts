@@ -85,7 +85,7 @@ export const sentPart = "sent/";
  *
  * @example
  * ```ts
- * import { addInstances, PlacementStore } from "@quorate/aggregator/placement";
+ * import { addInstances, PlacementStore } from "@quorate/placement";
  * import { connect } from "@quorate/client";
  *
  * await using client = connect({ endpoints: "127.0.0.1:2379" });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { InputError } from "../../src/input/input-error.ts";
-import { otlpMetricName } from "../../src/input/otlp-names.ts";
+import { InputError } from "../src/input-error.ts";
+import { otlpMetricName } from "../src/otlp-names.ts";
 import { encode } from "./messages.ts";
 import { read, receivedMillis } from "./read.ts";
 

@@ -1,5 +1,5 @@
 import { isUtf8 } from "node:buffer";
-import type { SeriesKey } from "../labels.ts";
+import type { SeriesKey } from "./labels.ts";
 import type { SeriesKind } from "./sample-sink.ts";
 
 /**

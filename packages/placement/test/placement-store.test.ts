@@ -7,9 +7,9 @@ import {
   PlacementStore,
   removeInstances,
   type NewInstance,
-} from "@quorate/aggregator/placement";
+} from "@quorate/placement";
 
-import { lossy, SimulatedStore } from "../../../rule-store/test/simulated-store.ts";
+import { lossy, SimulatedStore } from "../../rule-store/test/simulated-store.ts";
 
 const instance = (id: string): NewInstance => {
   return { id, url: `http://${id}:7203`, isolationGroup: id };

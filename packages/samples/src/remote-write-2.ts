@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { DecodeError, emptyBytes, Reader } from "@quorate/api";
 import type { Tag } from "@quorate/rules";
-import { encodeLabels, type SeriesKey } from "../labels.ts";
+import { encodeLabels, type SeriesKey } from "./labels.ts";
 import { readHistogram } from "./histogram.ts";
 import { InputError } from "./input-error.ts";
 import { kindOfName } from "./label-scanner.ts";

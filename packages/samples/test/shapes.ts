@@ -1,5 +1,5 @@
 /** The inputs that are hardest for each reader. Each shape makes one of about `size` bytes. */
-import type { InputFormat } from "../../src/input/sample-sink.ts";
+import type { InputFormat } from "../src/sample-sink.ts";
 
 type Part = Uint8Array | string | readonly number[];
 type Shapes = Readonly<Record<string, (size: number) => Buffer>>;

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, test } from "node:test";
 import { prometheusMetric, type Tag } from "@quorate/rules";
-import { fc } from "../../../../test/support/property.ts";
-import { InputError } from "../../src/input/input-error.ts";
-import { readInput } from "../../src/input/read-input.ts";
-import { isStaleMarker, staleMarker } from "../../src/input/stale-marker.ts";
-import { decodeLabels, encodeLabels } from "../../src/labels.ts";
+import { fc } from "../../../test/support/property.ts";
+import { InputError } from "../src/input-error.ts";
+import { readInput } from "../src/read-input.ts";
+import { isStaleMarker, staleMarker } from "../src/stale-marker.ts";
+import { decodeLabels, encodeLabels } from "../src/labels.ts";
 import { encode } from "./messages.ts";
 import { read, receivedMillis } from "./read.ts";
 
@@ -210,7 +210,7 @@ describe("readInput of remote write", () => {
   }
 
   test("takes what Prometheus 2.42 sends when a target is gone", () => {
-    const bytes = readFileSync(new URL("../testdata/remote-write.bin", import.meta.url));
+    const bytes = readFileSync(new URL("testdata/remote-write.bin", import.meta.url));
     const found: string[] = [];
     const input = { format: "prometheus-1", source: "", receivedMillis, bytes } as const;
     readInput(input, {

@@ -1,5 +1,5 @@
 import type { Tag } from "@quorate/rules";
-import type { Buckets } from "../native-histogram.ts";
+import type { Buckets } from "./native-histogram.ts";
 import { BucketList, takeHistogram } from "./histogram.ts";
 import type { InputBudget } from "./input-limits.ts";
 import type { JsonNode } from "./json-node.ts";

@@ -1,0 +1,19 @@
+/** Reads samples as HTTP servers get them, in all formats that the aggregator takes. */
+export { answerFailure, answerTaken, type HttpAnswer } from "./http-answer.ts";
+export { httpInput, inputProtocol, maxInputBytes, type HttpRequest } from "./http-input.ts";
+export { readHttpBody } from "./http-body.ts";
+export { readInput } from "./read-input.ts";
+export { decodeLabels, type SeriesKey } from "./labels.ts";
+// For other packages.
+export { inputPaths } from "./http-input.ts";
+export { type SkipReason, type InputCounts } from "./input-counts.ts";
+export { encodeLabels, withType, withoutType } from "./labels.ts";
+export {
+  type NativeHistogram,
+  increaseOfHistogram,
+  noBuckets,
+  sumOfHistograms,
+  type Buckets,
+} from "./native-histogram.ts";
+export { type Input, type InputFormat, type SampleSink, type SeriesKind } from "./sample-sink.ts";
+export { unpack } from "./unpack.ts";
