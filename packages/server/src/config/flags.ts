@@ -28,6 +28,7 @@ export type FlagGroup =
   | "Storage"
   | "Network"
   | "Logging"
+  | "Tracing"
   | "Tuning";
 
 function flag(
@@ -398,6 +399,23 @@ export const flags: readonly Flag[] = [
     "default, stderr, stdout, systemd/journal or files.",
   ),
   flag("Logging", "metrics", "text", "basic", "extensive adds latency histograms for each RPC."),
+  flag("Tracing", "enable-distributed-tracing", "boolean", "false", "Export OpenTelemetry spans."),
+  flag(
+    "Tracing",
+    "distributed-tracing-address",
+    "text",
+    "localhost:4317",
+    "Collector that accepts OTLP over gRPC; begin with https:// for TLS.",
+  ),
+  flag("Tracing", "distributed-tracing-service-name", "text", "etcd", "The same for all members."),
+  flag("Tracing", "distributed-tracing-instance-id", "text", "", "Unique for each member."),
+  flag(
+    "Tracing",
+    "distributed-tracing-sampling-rate",
+    "integer",
+    "0",
+    "Calls per million to trace, of those that bring no trace context.",
+  ),
   flag(
     "Tuning",
     "warning-apply-duration",
@@ -442,6 +460,7 @@ export function helpText(): string {
     "Storage",
     "Network",
     "Logging",
+    "Tracing",
     "Tuning",
   ];
   const lines = [

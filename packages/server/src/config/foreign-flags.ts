@@ -63,7 +63,7 @@ export const foreignFlags: ReadonlyMap<string, ForeignFlag> = new Map<string, Fo
   ...all({ kind: "duration", handling: "silent" }, ["raft-read-timeout", "raft-write-timeout"]),
   ...all({ kind: "boolean", handling: "warned" }, [
     ...["socket-reuse-port", "socket-reuse-address", "enable-pprof"],
-    ...["enable-log-rotation", "enable-distributed-tracing", "unsafe-no-fsync"],
+    ...["enable-log-rotation", "unsafe-no-fsync"],
     ...["discovery-insecure-transport"],
     ...["discovery-insecure-skip-tls-verify"],
     // From etcd 3.4 to 3.6: features that have a gate today, and flags that were removed.
@@ -72,7 +72,7 @@ export const foreignFlags: ReadonlyMap<string, ForeignFlag> = new Map<string, Fo
     ...["stop-grpc-service-on-defrag", "set-member-localaddr", "enable-v2", "debug"],
   ]),
   ...all({ kind: "integer", handling: "warned" }, [
-    ...["distributed-tracing-sampling-rate", "proxy-failure-wait", "proxy-refresh-interval"],
+    ...["proxy-failure-wait", "proxy-refresh-interval"],
     ...["proxy-dial-timeout", "proxy-write-timeout", "proxy-read-timeout"],
   ]),
   ...all({ kind: "duration", handling: "warned" }, [
@@ -81,8 +81,7 @@ export const foreignFlags: ReadonlyMap<string, ForeignFlag> = new Map<string, Fo
     ...["discovery-keepalive-timeout", "wait-cluster-ready-timeout"],
   ]),
   ...all({ kind: "text", handling: "warned" }, [
-    ...["log-rotation-config-json", "distributed-tracing-address"],
-    ...["distributed-tracing-service-name", "distributed-tracing-instance-id"],
+    ...["log-rotation-config-json"],
     ...["discovery-srv-name", "discovery-cert", "discovery-key", "discovery-cacert"],
     ...["discovery-user", "discovery-password", "discovery-proxy"],
     ...["log-package-levels", "enable-v2v3"],

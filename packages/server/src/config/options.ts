@@ -13,6 +13,7 @@ import { parseInitialCluster } from "./initial-cluster.ts";
 import type { Problems } from "./problems.ts";
 import type { Setting } from "./setting.ts";
 import type { TextReader } from "./text-reader.ts";
+import { readTracing, type TracingOptions } from "./tracing.ts";
 
 /** What all members of a cluster must agree on. */
 export interface ClusterOptions {
@@ -78,6 +79,8 @@ export interface MemberOptions {
   readonly backups?: BackupOptions | undefined;
   /** @default only when another member asks for it */
   readonly corruptionCheck?: CorruptionCheckTiming;
+  /** @default no spans */
+  readonly tracing?: TracingOptions | undefined;
   /** How users are known. @default as etcd */
   readonly access?: AccessOptions;
   readonly logLevel: LogLevel;
@@ -205,6 +208,7 @@ function readMember(reader: TextReader): MemberOptions {
     access: readAccess(reader),
     corruptionCheck: readCorruptionCheck(reader),
     backups: readBackups(reader),
+    tracing: readTracing(reader),
     hasJsonGateway: reader.boolean("enable-grpc-gateway"),
     logLevel: readLogLevel(reader),
     logFormat: reader.choice("log-format", ["json", "console"]),

@@ -1,0 +1,32 @@
+import type { TextReader } from "./text-reader.ts";
+
+/** Where a member sends its spans, and which. */
+export interface TracingOptions {
+  /** Of a collector that accepts OTLP over gRPC. */
+  readonly url: string;
+  readonly serviceName: string;
+  /** Empty for none. */
+  readonly instanceId: string;
+  /** The share of calls without a trace context that are traced, from 0 to 1. */
+  readonly samplingRatio: number;
+}
+
+/** Reads the flags of tracing; undefined if it is off. As in etcd, ranges count only if it is on. */
+export function readTracing(reader: TextReader): TracingOptions | undefined {
+  const rate = reader.integer("distributed-tracing-sampling-rate", -Infinity);
+  if (!reader.boolean("enable-distributed-tracing")) return undefined;
+  if (rate < 0 || rate > 1e6) {
+    reader.refuse("distributed-tracing-sampling-rate", "expected 0 to 1000000");
+  }
+  const address = reader.text("distributed-tracing-address");
+  const url = address.includes("://") ? address : `http://${address}`;
+  if (!/^https?:\/\/[^/@]+:\d+\/?$/.test(url) || !URL.canParse(url)) {
+    reader.refuse("distributed-tracing-address", "expected HOST:PORT or https://HOST:PORT");
+  }
+  return {
+    url,
+    serviceName: reader.text("distributed-tracing-service-name"),
+    instanceId: reader.text("distributed-tracing-instance-id"),
+    samplingRatio: rate / 1e6,
+  };
+}
