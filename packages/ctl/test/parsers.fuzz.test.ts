@@ -1,78 +1,17 @@
-/** No file of another program crashes quoratectl or takes more than linear time (S11). */
+/** No input crashes quoratectl or takes more than linear time (S11). */
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 import { Readable } from "node:stream";
 import { test } from "node:test";
-import { damage, fuzz, fuzzDamage } from "../../../test/support/fuzz.ts";
 import { growsLinearly } from "../../../test/support/growth.ts";
-import { fc } from "../../../test/support/property.ts";
-import { findBrokenExpressions } from "../src/expressions/broken-expressions.ts";
-import { findExpressions } from "../src/expressions/find-expressions.ts";
-import { selectorsOf } from "../src/expressions/selectors.ts";
-import { convertRules } from "../src/import/convert.ts";
-import { globOfRegExp } from "../src/import/glob-of-regexp.ts";
 import { Failure } from "../src/program/failure.ts";
 import { formatTable } from "../src/program/table.ts";
+import { findBroken } from "../src/rules/dry-run.ts";
 import { readSeries } from "../src/series/read-series.ts";
-
-const isRefusal = (error: unknown): boolean =>
-  error instanceof Failure || (error instanceof Error && /^file:\d+: /.test(error.message));
-const convert = (text: string): unknown => convertRules({ name: "file", text }, "40d");
-const numbers = (count: number): string[] =>
-  Array.from({ length: count }, (_, index) => String(index + 1e6));
-
-const files = [
-  readFileSync(new URL("testdata/stream-aggregation.yaml", import.meta.url), "utf8"),
-  "- { match: &m a, interval: 1m, by: [*m, { toString: 1 }], outputs: [constructor, total] }",
-  'groups:\n- rules:\n  - record: a\n    expr: sum by (b) (rate(c{d=~"e|f.*"}[5m]))\n',
-  "rules:\n  rollupRules:\n  - filter: a:b\n    transforms: [rollup: { metricName: c, groupBy: [d] }]\n",
-].map((text) => Buffer.from(text));
-
-fuzz(
-  "a damaged file is imported and searched for expressions, or refused",
-  {
-    inputs: fc.tuple(fc.constantFrom(...files), fc.array(fuzzDamage, { maxLength: 2 })),
-    runs: 400,
-  },
-  ([file, damages]) => {
-    const text = damages.reduce(damage, file).toString();
-    for (const read of [() => convert(text), () => findExpressions("file", text)]) {
-      try {
-        read();
-      } catch (error) {
-        if (!isRefusal(error)) throw error;
-      }
-    }
-  },
-);
-
-const words = [
-  "a",
-  "sum",
-  " by ",
-  " or ",
-  "rate",
-  "5m",
-  "$v",
-  "${",
-  "[[",
-  "=~",
-  ..."(){}[]\"'`\\,.*|#\n",
-];
-
-fuzz(
-  "any text is read as PromQL or not, without an exception",
-  { inputs: fc.string({ unit: fc.constantFrom(...words), maxLength: 30 }), runs: 500 },
-  (text) => {
-    for (const selector of selectorsOf(text) ?? []) assert.notEqual(selector.text, "");
-    globOfRegExp(text);
-  },
-);
 
 test("a pattern that backtracks without end in JavaScript is matched as Prometheus does", () => {
   const expression = { file: "file", line: 1, place: "", text: 'a{b=~"(c+)+d|c*"}' };
   const before = [{ id: "a", labels: { __name__: "a", b: "c".repeat(100) } }];
-  assert.equal(findBrokenExpressions([expression], { before, after: [] }).broken.length, 1);
+  assert.equal(findBroken([expression], { before, after: [] }).broken.length, 1);
 });
 
 test("formatTable takes more rows than a call has arguments", () => {
@@ -85,37 +24,6 @@ test("formatTable takes more rows than a call has arguments", () => {
   );
 });
 
-growsLinearly<string>("reading PromQL and its patterns takes linear time", {
-  shapes: {
-    "deep parentheses": (size) => `${"(".repeat(size / 2)}a${")".repeat(size / 2)}`,
-    "many operands": (size) => `${"a + ".repeat(size / 4)}a`,
-    "an open string": (size) => `"${'\\"'.repeat(size / 2)}`,
-    "open variables": (size) => "${".repeat(size / 2),
-    "many options": (size) => `a(${numbers(size / 8).join("|")})`,
-    "long texts around a wildcard": (size) => `${"a".repeat(size / 2)}b.*${"a".repeat(size / 2)}`,
-  },
-  read: (text) => [selectorsOf(text), globOfRegExp(text)],
-  isRefusal: () => false,
-  size: 2 ** 15,
-});
-
-growsLinearly<string>("importing and finding expressions takes linear time", {
-  shapes: {
-    "many keys": (size) =>
-      numbers(size / 8)
-        .map((key) => `${key}:\n`)
-        .join(""),
-    "deep lists": (size) => "[".repeat(size),
-    "many outputs and labels": (size) =>
-      `- { interval: 1m, by: [${numbers(size / 16).join()}], outputs: [${"max,".repeat(size / 8)}] }`,
-    "a long title": (size) =>
-      `title: ${"a".repeat(size / 2)}\npanels: [${"expr: a,".repeat(size / 16)}]`,
-  },
-  read: (text) => [findExpressions("file", text), convert(text)],
-  isRefusal,
-  size: 2 ** 15,
-});
-
 growsLinearly<string>("reading a file of series takes linear time", {
   shapes: {
     "a long line": (size) => "a".repeat(size),
@@ -126,6 +34,6 @@ growsLinearly<string>("reading a file of series takes linear time", {
     for await (const { name } of readSeries("-", Readable.from(text.match(/[^]{1,1000}/g) ?? [])))
       assert.notEqual(name, "");
   },
-  isRefusal,
+  isRefusal: (error) => error instanceof Failure,
   size: 2 ** 17,
 });

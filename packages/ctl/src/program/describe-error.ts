@@ -38,4 +38,5 @@ export function describeError(error: unknown): ErrorReport {
 const kinds: Readonly<Record<string, keyof typeof exitCodes>> = {
   ServerError: "serverError",
   RuleTextError: "invalidInput",
+  ImportError: "invalidInput",
 };

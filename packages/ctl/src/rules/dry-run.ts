@@ -1,12 +1,18 @@
+import { setFlagsFromString } from "node:v8";
 import { defaultNamespace, parseMetric, type Metric, type RuleSet } from "@quorate/rules";
-import type { ExpressionReport } from "../expressions/broken-expressions.ts";
+import {
+  type ExpressionReport,
+  findBrokenExpressions,
+  storedSeries,
+  effectOf,
+  type Effect,
+} from "@quorate/rule-tools";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
-import { storedSeries } from "../series/labels.ts";
 import { collectSeries, type SourceFlags } from "./collect-series.ts";
-import { effectOf, type Effect } from "./effect.ts";
 import { changedRuleSet, planFile } from "./planned-change.ts";
+import { readExpressions } from "./read-expressions.ts";
 import { openRules } from "./rule-access.ts";
 import { readRuleFile } from "./rule-file.ts";
 
@@ -63,23 +69,25 @@ function allInForceAt({ mappingRules, rollupRules }: RuleSet, nowMillis: number)
   return cutovers.reduce((latest, cutover) => Math.max(latest, cutover), nowMillis);
 }
 
+/** Matches patterns such as `(a+)+b` as Prometheus does: V8 stops backtracking when that takes too long. */
+export const findBroken: typeof findBrokenExpressions = (expressions, series) => {
+  setFlagsFromString("--enable-experimental-regexp-engine-on-excessive-backtracks");
+  return findBrokenExpressions(expressions, series);
+};
+
 async function checkExpressions(
   context: Context,
   folders: readonly string[],
   effect: Effect,
   metrics: readonly Metric[],
 ): Promise<ExpressionReport> {
-  const [{ readExpressions }, { findBrokenExpressions }] = await Promise.all([
-    import("../expressions/read-expressions.ts"),
-    import("../expressions/broken-expressions.ts"),
-  ]);
   const { expressions, problems } = await readExpressions(folders);
   for (const problem of problems) context.output.note(problem);
   const known = new Map(metrics.map((metric) => [metric.id, metric]));
   const [before, after] = [effect.before, effect.after].map((ids) =>
     Array.from(ids, (id) => storedSeries(known.get(id) ?? parseMetric(id))),
   );
-  return findBrokenExpressions(expressions, { before: before ?? [], after: after ?? [] });
+  return findBroken(expressions, { before: before ?? [], after: after ?? [] });
 }
 
 async function print(

@@ -1,5 +1,5 @@
 import { formatRules } from "@quorate/rules";
-import { convertRules } from "../import/convert.ts";
+import { convertRules } from "@quorate/rule-tools";
 import type { Context } from "../program/context.ts";
 import { readText } from "../program/text-file.ts";
 

@@ -1,8 +1,8 @@
 import { redactUrl } from "@quorate/platform";
 import { prometheusMetric } from "@quorate/rules";
+import type { Labels } from "@quorate/rule-tools";
 import { Failure } from "../program/failure.ts";
 import { request } from "../program/http-request.ts";
-import type { Labels } from "./labels.ts";
 import type { SeriesSet } from "./series-set.ts";
 
 /** Which series of a Prometheus to read. */

@@ -2,8 +2,7 @@
  * Finds the expressions that a change of the stored series would break, by looking at what they
  * select before and after it.
  */
-import { setFlagsFromString } from "node:v8";
-import { nameLabel, type Labels, type StoredSeries } from "../series/labels.ts";
+import { nameLabel, type Labels, type StoredSeries } from "../labels.ts";
 import type { PlacedExpression } from "./find-expressions.ts";
 import { selectorsOf, type Matcher, type Selector } from "./selectors.ts";
 
@@ -21,14 +20,15 @@ export interface ExpressionReport {
   readonly unreadable: readonly PlacedExpression[];
 }
 
-/** @param series - All that are stored, before and after the change. */
+/**
+ * Patterns run on JavaScript's engine, where one such as `(a+)+b` takes exponential time.
+ *
+ * @param series - All that are stored, before and after the change.
+ */
 export function findBrokenExpressions(
   expressions: readonly PlacedExpression[],
   series: { readonly before: readonly StoredSeries[]; readonly after: readonly StoredSeries[] },
 ): ExpressionReport {
-  // Patterns such as `(a+)+b` are harmless to Prometheus, which never backtracks. With this flag V8
-  // changes to such an engine, too, where backtracking takes too long.
-  setFlagsFromString("--enable-experimental-regexp-engine-on-excessive-backtracks");
   const [before, after] = [new SeriesIndex(series.before), new SeriesIndex(series.after)];
   const broken: BrokenExpression[] = [];
   const unreadable: PlacedExpression[] = [];

@@ -1,9 +1,9 @@
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeText } from "@quorate/platform";
+import { findExpressions, type PlacedExpression } from "@quorate/rule-tools";
 import { Failure } from "../program/failure.ts";
 import { readBytes, reasonOf } from "../program/text-file.ts";
-import { findExpressions, type PlacedExpression } from "./find-expressions.ts";
 
 /** What was found in some folders. */
 export interface FoundExpressions {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { parseMetric, parseRules, planChanges, type RuleSet } from "@quorate/rules";
-import { effectOf, type Effect } from "../src/rules/effect.ts";
-import { changedRuleSet, emptyRuleSet } from "../src/rules/planned-change.ts";
+import { effectOf, type Effect } from "../src/effect.ts";
+import { changedRuleSet, emptyRuleSet } from "../../ctl/src/rules/planned-change.ts";
 
 function ruleSet(text: string): RuleSet {
   const [document = {}] = parseRules(text);

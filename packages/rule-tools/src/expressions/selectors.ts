@@ -1,5 +1,5 @@
 import { parser } from "@prometheus-io/lezer-promql";
-import { nameLabel } from "../series/labels.ts";
+import { nameLabel } from "../labels.ts";
 import { hasVariable, replaceVariables, variableName } from "./variables.ts";
 
 /** One condition on a label, such as `code=~"5.."`. */

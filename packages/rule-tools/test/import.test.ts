@@ -133,8 +133,8 @@ spec:
   test("says what it expects of a file that is none of these, or broken", () => {
     assert.throws(
       () => summary("a: 1"),
-      /^Failure: Cannot import "rules\.yml": expected the section/,
+      /^ImportError: Cannot import "rules\.yml": expected the section/,
     );
-    assert.throws(() => summary("a: 1\nb: ["), /^Failure: rules\.yml:2: /);
+    assert.throws(() => summary("a: 1\nb: ["), /^ImportError: rules\.yml:2: /);
   });
 });

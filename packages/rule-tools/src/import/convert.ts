@@ -1,12 +1,16 @@
 import { parseStoragePolicy, parseYaml } from "@quorate/rules";
 import { visit } from "yaml";
-import { Failure } from "../program/failure.ts";
-import type { NamedText } from "../program/text-file.ts";
 import { Conversion } from "./conversion.ts";
 import { convertDownsampleRules } from "./downsample-rules.ts";
 import { fieldsOf } from "./fields.ts";
 import { convertRecordingRules } from "./recording-rules.ts";
 import { convertStreamAggregation } from "./stream-aggregation.ts";
+
+/** A file cannot be imported. The message names it. */
+export class ImportError extends Error {
+  override readonly name = "ImportError";
+  readonly code = "invalid-import";
+}
 
 /** The YAML library searches all earlier aliases for each one. */
 const maxAliases = 10_000;
@@ -19,9 +23,12 @@ const maxAliases = 10_000;
  * - vmagent has a list.
  *
  * @param retention - How long results are kept, where the file does not say it: `40d`.
- * @throws {@link Failure} if it is none of them.
+ * @throws {@link ImportError} if it is none of them.
  */
-export function convertRules({ name, text }: NamedText, retention: string): Conversion {
+export function convertRules(
+  { name, text }: { readonly name: string; readonly text: string },
+  retention: string,
+): Conversion {
   const content = readContent(name, text);
   const { downsample, rules, groups, spec } = fieldsOf(content);
   const policyOf = (interval: string) => parseStoragePolicy(`${interval}:${retention}`);
@@ -33,8 +40,7 @@ export function convertRules({ name, text }: NamedText, retention: string): Conv
   else if (spec !== undefined) {
     convertRecordingRules(fieldsOf(spec)["groups"], policyOf, conversion);
   } else {
-    throw new Failure(
-      "invalidInput",
+    throw new ImportError(
       `Cannot import "${name}": expected the section "downsample" of M3's coordinator, the list of ` +
         'vmagent\'s stream aggregation, or "groups" of recording rules of Prometheus',
     );
@@ -45,7 +51,7 @@ export function convertRules({ name, text }: NamedText, retention: string): Conv
 function readContent(name: string, text: string): unknown {
   const { documents, problems, placeAt } = parseYaml(text);
   const refuse = (line: number, message: string): never => {
-    throw new Failure("invalidInput", `${name}:${line}: ${message}`);
+    throw new ImportError(`${name}:${line}: ${message}`);
   };
   const [[document, second], [problem]] = [documents, problems];
   if (problem !== undefined) refuse(problem.line, problem.message);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { findBrokenExpressions } from "../src/expressions/broken-expressions.ts";
 import { findExpressions } from "../src/expressions/find-expressions.ts";
-import type { Labels, StoredSeries } from "../src/series/labels.ts";
+import type { Labels, StoredSeries } from "../src/labels.ts";
 
 describe("findExpressions", () => {
   test("finds those of a rule file, with line and names", () => {
