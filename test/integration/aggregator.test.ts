@@ -33,5 +33,5 @@ test("an aggregator signs in with a password saved on Windows, and outlives its 
   await aggregator.errorOutput(/"serving"/);
   await root.auth.userRevokeRole({ name: "aggregator", role: "root" });
   await aggregator.errorOutput(/(Cannot follow the placement.*permission denied[^]*){2}/);
-  assert.ok((await fetch(`${url}/metrics`)).ok);
+  assert.match(await (await fetch(`${url}/metrics`)).text(), /^process_cpu_seconds_total \d/m);
 });

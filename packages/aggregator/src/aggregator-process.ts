@@ -2,7 +2,12 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { pipeline } from "node:stream/promises";
 import { type Client, EtcdError } from "@quorate/client";
-import { createMetricsHandler, type Instruments, MetricRegistry } from "@quorate/telemetry";
+import {
+  collectProcessMetrics,
+  createMetricsHandler,
+  type Instruments,
+  MetricRegistry,
+} from "@quorate/telemetry";
 import {
   anyone,
   type Call,
@@ -114,6 +119,7 @@ export class AggregatorProcess {
       receivers: this.#writers.length === 0 ? [nobody] : this.#writers,
     });
     this.#instruments = this.#registry.add(aggregatorCatalogue);
+    collectProcessMetrics(this.#registry);
     this.#registry.onCollect(() => this.#collect());
     const tables = [
       this.#ownRoutes(),

@@ -151,6 +151,7 @@ describe("quorate-exporter", () => {
     assert.equal(await targets.text(), "The registry has not been read yet.\n");
     assert.equal((await fetch(`http://127.0.0.1:${port}/livez`)).status, 200);
     const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text();
+    assert.match(metrics, /^process_cpu_seconds_total \d/m);
     assert.match(metrics, /^quorate_exporter_registry_up 0$/m);
     assert.match(metrics, /^quorate_exporter_registry_age_seconds \+Inf$/m);
     child.kill("SIGTERM");

@@ -22,3 +22,4 @@ export type {
 export { type MemberCatalogue, memberCatalogue } from "./catalogue/member-catalogue.ts";
 export type { RpcMethodName, RpcMetricsObserver } from "./rpc-metrics-observer.ts";
 export { type ExpositionFormat, negotiateFormat, renderMetrics } from "./exposition.ts";
+export { collectProcessMetrics } from "./process-metrics.ts";

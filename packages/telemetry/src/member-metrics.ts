@@ -3,7 +3,7 @@ import { extensiveRpcMetrics } from "./catalogue/rpc-metrics.ts";
 import { EventLoopMonitor } from "./event-loop-monitor.ts";
 import type { MemberInstruments } from "./member-instruments.ts";
 import { MetricRegistry } from "./metric-registry.ts";
-import { collectProcessMetrics } from "./process-metrics.ts";
+import { collectProcessMetrics, countFileDescriptors } from "./process-metrics.ts";
 import {
   createRpcMetricsObserver,
   type RpcMethodName,
@@ -56,7 +56,8 @@ export function createMemberMetrics(options: MemberMetricsOptions): MemberMetric
   if (options.hasProcessMetrics === false) {
     return { registry, instruments, rpcObserver, close: () => undefined };
   }
-  collectProcessMetrics(registry, instruments);
+  collectProcessMetrics(registry);
+  countFileDescriptors(registry, instruments);
   const monitor = new EventLoopMonitor({
     delaySeconds: instruments.quorate_event_loop_delay_seconds,
     stallSeconds: (cause) => instruments.quorate_event_loop_stall_seconds.with({ cause }),

@@ -68,14 +68,18 @@ export class MetricRegistry {
    */
   async *collect(pause: () => Promise<void>): AsyncGenerator<ExposedMetric> {
     for (const collect of this.#collectors) collect();
-    const metrics = this.prometheus.getMetricsAsArray();
-    const names = metrics.map(({ name }) => name).sort();
-    for (const name of names) {
+    const exposed: ExposedMetric[] = [];
+    // In the order of registration: the first metric of a group of prom-client updates the others.
+    for (const { name } of this.prometheus.getMetricsAsArray()) {
       const metric = this.prometheus.getSingleMetric(name);
       if (metric === undefined) continue;
       const { help, type, values } = await metric.get();
-      if (values.length === 0) continue;
-      yield { name, help, type: String(type), samples: values.map((each) => toSample(name, each)) };
+      const samples = values.map((each) => toSample(name, each));
+      if (samples.length > 0) exposed.push({ name, help, type: String(type), samples });
+      await pause();
+    }
+    for (const metric of exposed.sort((a, b) => (a.name < b.name ? -1 : 1))) {
+      yield metric;
       await pause();
     }
   }

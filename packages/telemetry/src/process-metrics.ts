@@ -7,20 +7,22 @@ const refreshMillis = 10_000;
 /** prom-client's default of 10 ms would wake an idle process a hundred times a second. */
 const eventLoopSampleMillis = 100;
 
+/** Adds `process_*` and `nodejs_*`. */
+export function collectProcessMetrics({ prometheus }: MetricRegistry): void {
+  collectDefaultMetrics({
+    register: prometheus,
+    eventLoopMonitoringPrecision: eventLoopSampleMillis,
+  });
+}
+
 /**
- * Adds `process_*`, `nodejs_*` and `os_fd_*`.
- *
- * File descriptors are counted outside the scrape, at most every ten seconds, because listing
- * thousands of them takes milliseconds.
+ * Updates etcd's `os_fd_*` outside the scrape, at most every ten seconds, because listing thousands
+ * of file descriptors takes milliseconds.
  */
-export function collectProcessMetrics(
+export function countFileDescriptors(
   registry: MetricRegistry,
   instruments: Pick<Instruments<typeof processMetrics>, "os_fd_used" | "os_fd_limit">,
 ): void {
-  collectDefaultMetrics({
-    register: registry.prometheus,
-    eventLoopMonitoringPrecision: eventLoopSampleMillis,
-  });
   let refreshedMillis = Number.NEGATIVE_INFINITY;
   const refresh = (): void => {
     if (performance.now() - refreshedMillis < refreshMillis) return;

@@ -290,15 +290,43 @@ describe("createMemberMetrics", () => {
     close();
   });
 
-  it("says why the event loop stood still", async () => {
+  it("reports the processor time up to the scrape", async () => {
     const { registry, close } = createMemberMetrics({ rpcMethods: [] });
-    const stalled = /^quorate_event_loop_stall_seconds_count\{cause="work"\} [1-9]/m;
-    await until(60_000, "a stall", async () => {
-      const endMillis = performance.now() + 50;
-      while (performance.now() < endMillis);
-      return stalled.test(await renderMetrics(registry, "text-0.0.4")) || undefined;
-    });
+    const scrape = async (): Promise<number> => {
+      const text = await renderMetrics(registry, "text-0.0.4");
+      return Number(/^process_cpu_seconds_total (\S+)$/m.exec(text)?.[1]);
+    };
+    const before = await scrape();
+    const begin = process.cpuUsage();
+    for (let used = { user: 0, system: 0 }; used.user + used.system < 200_000;) {
+      used = process.cpuUsage(begin);
+    }
+    const seconds = (await scrape()) - before;
     close();
+    assert.ok(seconds >= 0.2, `${seconds} s`);
+  });
+
+  it("says why the event loop stood still", async ({ mock }) => {
+    const time = { millis: 0, user: 0, system: 0 };
+    mock.timers.enable({ apis: ["setInterval"] });
+    mock.method(performance, "now", () => time.millis);
+    mock.method(process, "cpuUsage", () => ({ ...time }));
+    const { registry, close } = createMemberMetrics({ rpcMethods: [] });
+    // The timer is due every 20 ms. A stall is explained at the tick that follows it.
+    for (const [millis, cpuMillis] of [
+      [520, 500],
+      [20, 0],
+      [270, 10],
+      [20, 0],
+    ] as const) {
+      time.millis += millis;
+      time.user += cpuMillis * 1_000;
+      mock.timers.tick(20);
+    }
+    close();
+    const text = await renderMetrics(registry, "text-0.0.4");
+    assert.match(text, /^quorate_event_loop_stall_seconds_sum\{cause="work"\} 0.5$/m);
+    assert.match(text, /^quorate_event_loop_stall_seconds_sum\{cause="waiting"\} 0.25$/m);
   });
 });
 

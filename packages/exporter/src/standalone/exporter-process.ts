@@ -13,7 +13,12 @@ import {
 } from "@quorate/http";
 import { createApp } from "@quorate/http/express";
 import type { Clock, Logger } from "@quorate/platform";
-import { createMetricsHandler, type Instruments, MetricRegistry } from "@quorate/telemetry";
+import {
+  collectProcessMetrics,
+  createMetricsHandler,
+  type Instruments,
+  MetricRegistry,
+} from "@quorate/telemetry";
 import { ClusterPoller } from "./cluster-poller.ts";
 import { type Candidate, toCandidate, viewElection } from "./election-view.ts";
 import { exporterCatalogue } from "./exporter-catalogue.ts";
@@ -58,6 +63,7 @@ export class ExporterProcess {
   constructor(options: ExporterOptions, dependencies: ExporterDependencies) {
     this.#options = options;
     this.#instruments = this.#registry.add(exporterCatalogue);
+    collectProcessMetrics(this.#registry);
     const { registryPrefix, pollMillis } = options;
     const mirror = <Row>(prefix: string, parse: (kv: KeyValue) => Row): Mirror<Row> =>
       new Mirror(
