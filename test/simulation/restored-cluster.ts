@@ -3,7 +3,8 @@
  * and each of them must hold what the snapshot stood for (N2, N3).
  */
 import { noopLogger } from "@quorate/platform";
-import { restoreDirectory, type OpenedStorage } from "@quorate/server/member";
+import type { OpenedStorage } from "@quorate/member";
+import { restoreDirectory } from "@quorate/snapshot";
 import { openSimStorage } from "../support/sim-storage.ts";
 import { checkContent, contentOf, type Backup, type Content } from "./checkers/backup-checker.ts";
 import { MembersChecker } from "./checkers/members-checker.ts";

@@ -48,3 +48,12 @@ export {
   StorageError,
   type StorageOptions,
 } from "./storage.ts";
+export {
+  bootstrapOf,
+  checkInitialCluster,
+  type FirstStart,
+  JoinError,
+  splitInitialCluster,
+  urlShapeProblem,
+} from "./first-start.ts";
+export { type NodeStorageOptions, openNodeStorage } from "./node-storage.ts";

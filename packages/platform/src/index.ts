@@ -20,6 +20,7 @@ export { LinkedSignal } from "./waiting/linked-signal.ts";
 export { onAbort } from "./waiting/on-abort.ts";
 export { sleep } from "./waiting/sleep.ts";
 export { NodeClock, NodeTimers } from "./node/node-time.ts";
+export { unexpandedProblem } from "./node/unexpanded.ts";
 export { readSocket } from "./node/read-socket.ts";
 export { NodeRandom } from "./node/node-random.ts";
 export { NodeFileSystem } from "./node/node-file-system.ts";

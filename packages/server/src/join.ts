@@ -7,11 +7,17 @@
  * - `existing`: the member was added to a running cluster, and the others know its id by its peer
  *   URLs.
  */
-import type { ClusterDescription, DescribedMember, Bootstrap } from "@quorate/member";
+import {
+  type ClusterDescription,
+  type DescribedMember,
+  type Bootstrap,
+  bootstrapOf,
+  checkInitialCluster,
+  JoinError,
+} from "@quorate/member";
 import { type Logger, type Timer, type Timers, sleep } from "@quorate/platform";
-import { normalizePeerUrls, parseInitialCluster } from "@quorate/state-machine";
+import { normalizePeerUrls } from "@quorate/state-machine";
 import type { ServerOptions } from "./config/options.ts";
-import { urlProblem } from "./config/text-reader.ts";
 import { requestClusterDescription } from "./peer/cluster-request.ts";
 import { PeerSockets } from "./peer/peer-sockets.ts";
 
@@ -21,12 +27,6 @@ export interface JoinDependencies {
   readonly logger: Logger;
   /** @default without certificates */
   readonly peerSockets?: PeerSockets;
-}
-
-/** The process may not start as this member. The message is for the operator. */
-export class JoinError extends Error {
-  override readonly name = "JoinError";
-  readonly code = "join";
 }
 
 /**
@@ -60,8 +60,7 @@ export async function identify(
         "the data directory of a member whose cluster is lost, or no such flag",
     );
   }
-  checkUrls(cluster.initialCluster);
-  checkOwnEntry({ cluster, member });
+  checkInitialCluster({ cluster, member });
   const others = [...cluster.initialCluster]
     .filter(([name]) => name !== member.name)
     .map(([, urls]) => urls);
@@ -92,60 +91,6 @@ export async function checkMajorityIsLost(
     'Cannot start with "--force-new-cluster": the cluster has a majority without this member; ' +
       "start without the flag",
   );
-}
-
-/** Refuses URLs that cannot be dialled: they would be recorded in the cluster. */
-function checkUrls(initialCluster: ReadonlyMap<string, readonly string[]>): void {
-  for (const [name, urls] of initialCluster) {
-    for (const url of urls) {
-      const problem = urlProblem(url, false);
-      if (problem === undefined) continue;
-      throw new JoinError(
-        `Cannot start as a new member: "--initial-cluster" has "${name}=${url}": ${problem}`,
-      );
-    }
-  }
-}
-
-/**
- * Checks that the settings agree on the URLs of this member. As in etcd, this applies only to new
- * members: later the URLs may have been updated, while `--initial-cluster` still describes the
- * first start.
- */
-function checkOwnEntry({ cluster, member }: ServerOptions): void {
-  const own = cluster.initialCluster.get(member.name);
-  if (own === undefined) {
-    throw new JoinError(
-      `Cannot start as a new member: "--initial-cluster" has no member "${member.name}", ` +
-        'the "--name" of this one',
-    );
-  }
-  if ([...own].sort().join() === [...member.advertisePeerUrls].sort().join()) return;
-  throw new JoinError(
-    `Cannot start as a new member: "--initial-cluster" has ${member.name}=${own.join(",")} but ` +
-      `"--initial-advertise-peer-urls" is ${member.advertisePeerUrls.join(",")}`,
-  );
-}
-
-/**
- * The ids of a member of a new cluster, by its settings alone.
- *
- * @throws {@link JoinError} if the settings do not describe one.
- */
-export function newClusterOf(options: ServerOptions): Bootstrap {
-  checkUrls(options.cluster.initialCluster);
-  checkOwnEntry(options);
-  return bootstrapOf(options);
-}
-
-function bootstrapOf({ cluster, member }: ServerOptions): Bootstrap {
-  const setting = [...cluster.initialCluster]
-    .flatMap(([name, urls]) => urls.map((url) => `${name}=${url}`))
-    .join(",");
-  const initialCluster = parseInitialCluster(setting, cluster.initialClusterToken);
-  const own = initialCluster.members.find(({ name }) => name === member.name);
-  if (own === undefined) throw new Error(`Cannot find "${member.name}" in the initial cluster`);
-  return { memberId: own.id, clusterId: initialCluster.clusterId, initialCluster };
 }
 
 /**

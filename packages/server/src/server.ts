@@ -8,17 +8,19 @@ import {
   Member,
   type MemberTiming,
   type OpenedStorage,
+  JoinError,
+  openNodeStorage,
 } from "@quorate/member";
 import { NodeClock, NodeRandom, NodeTimers, type Logger } from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
 import type { MembershipView } from "@quorate/state-machine";
+import { ScheduledBackups } from "@quorate/snapshot";
 import { ClientListeners } from "./client-listeners.ts";
 import type { ServerOptions } from "./config/options.ts";
-import { openNodeStorage } from "./node/node-storage.ts";
 import { collectMember, countLostLines, createNodeMetrics } from "./node/node-metrics.ts";
 import { maxConnectionsOf } from "./node/open-files.ts";
 import type { NodeRuntime } from "./node/node-runtime.ts";
-import { checkMajorityIsLost, identify, JoinError } from "./join.ts";
+import { checkMajorityIsLost, identify } from "./join.ts";
 import { tryToListen } from "./listen-address.ts";
 import { findOwnAddress } from "./peer/own-address.ts";
 import { PeerSockets } from "./peer/peer-sockets.ts";
@@ -27,7 +29,6 @@ import { Publisher } from "./publish.ts";
 import { Access } from "./services/auth/access.ts";
 import { compactThroughLog } from "./services/kv/compaction.ts";
 import { createHeaderEncoder, type ServiceContext } from "./services/service-context.ts";
-import { ScheduledBackups } from "./snapshot/scheduled-backups.ts";
 import { SliceScheduler } from "./services/slice-scheduler.ts";
 import { openCertificates, reportCertificates } from "./tls/member-certificates.ts";
 import { protocolVersion } from "./version.ts";

@@ -22,29 +22,20 @@ export async function restore(
   flags: RestoreFlags,
   [snapshotPath = ""]: readonly string[],
 ): Promise<void> {
-  const {
-    "skip-hash-check": isChecksumSkipped,
-    "bump-revision": revisionBump = 0,
-    "mark-compacted": _isMarked,
-    "initial-memory-map-size": _mapSize,
-    timeout: _timeout,
-    ...memberFlags
-  } = flags;
-  const given = Object.entries(memberFlags).flatMap(([name, value]) =>
-    value === undefined ? [] : [`--${name}=${value}`],
-  );
-  const { loadOptions, RestoreError, restoreSnapshot } = await import("@quorate/server");
-  // As the member itself reads them: what is wrong is said now, not when it starts.
-  const loaded = await loadOptions(given, {});
-  if (loaded.kind !== "run") {
-    const problems = loaded.kind === "invalid" ? loaded.problems : ["--help was given"];
-    throw new Failure("badArguments", problems.join("\n"));
-  }
-  const { dataDirectory } = loaded.options.member;
+  const { "skip-hash-check": isChecksumSkipped, "bump-revision": revisionBump = 0 } = flags;
+  const { newMemberOf, RestoreError, restoreSnapshot } = await import("@quorate/snapshot");
+  // What is wrong is said now, not when the member starts.
+  const server = newMemberOf(flags);
+  if (typeof server === "string") throw new Failure("badArguments", server);
+  const { dataDirectory } = server.member;
   let notedVersions = 0;
   try {
     const restored = await restoreSnapshot({
-      ...{ snapshotPath, server: loaded.options, isChecksumSkipped, revisionBump, signal },
+      snapshotPath,
+      server,
+      isChecksumSkipped,
+      revisionBump,
+      signal,
       onProgress: (versions) => {
         if (versions < notedVersions + 500_000) return;
         notedVersions = versions;

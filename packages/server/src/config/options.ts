@@ -1,15 +1,18 @@
 /**
  * The settings of a member, typed and checked. All problems are collected before any is reported.
  */
-import type { AutoCompaction, CorruptionCheckTiming } from "@quorate/member";
+import {
+  type AutoCompaction,
+  type CorruptionCheckTiming,
+  splitInitialCluster,
+} from "@quorate/member";
 import { parseDuration, type LogLevel } from "@quorate/platform";
-import type { BackupOptions } from "../snapshot/scheduled-backups.ts";
+import type { BackupOptions } from "@quorate/snapshot";
 import { readTls, type TlsSettings } from "../tls/tls-settings.ts";
 import type { AccessOptions } from "../services/auth/access.ts";
 import { readAccess } from "./access.ts";
 import { readCorruptionCheck } from "./corruption-check.ts";
 import { flags } from "./flags.ts";
-import { parseInitialCluster } from "./initial-cluster.ts";
 import type { Problems } from "./problems.ts";
 import type { Setting } from "./setting.ts";
 import type { TextReader } from "./text-reader.ts";
@@ -122,7 +125,7 @@ export function completeSettings(given: ReadonlyMap<string, Setting>): Map<strin
     derive("advertise-client-urls", dialable(textOf("listen-client-urls")));
   }
   if (!given.has("initial-advertise-peer-urls")) {
-    const cluster = parseInitialCluster(textOf("initial-cluster"));
+    const cluster = splitInitialCluster(textOf("initial-cluster"));
     const own = typeof cluster === "string" ? undefined : cluster.get(textOf("name"))?.join(",");
     derive("initial-advertise-peer-urls", own ?? dialable(textOf("listen-peer-urls")));
   }
@@ -235,7 +238,7 @@ function readBackups(reader: TextReader): BackupOptions | undefined {
 const minQuotaBytes = 16 * 1024;
 
 function readCluster(reader: TextReader, problems: Problems): ClusterOptions {
-  const initialCluster = parseInitialCluster(reader.text("initial-cluster"));
+  const initialCluster = splitInitialCluster(reader.text("initial-cluster"));
   if (/[,=]/.test(reader.text("name"))) {
     reader.refuse(
       "name",

@@ -1,5 +1,5 @@
-import { homedir } from "node:os";
-import { parseDuration } from "@quorate/platform";
+import { parseDuration, unexpandedProblem } from "@quorate/platform";
+import { urlShapeProblem } from "@quorate/member";
 import { flagsByName, type FlagKind } from "./flags.ts";
 import type { ForeignFlag } from "./foreign-flags.ts";
 import type { Problems } from "./problems.ts";
@@ -19,14 +19,8 @@ export class TextReader {
     const { text = "", origin = "default" } = this.#settings.get(name) ?? {};
     // A token may contain anything: it is only ever compared.
     if (origin === "default" || name === "initial-cluster-token") return text;
-    if (/^~(\/|$)|\$[A-Z_a-z{(]/.test(text)) {
-      const home = text.replace(/^(~|\$HOME|\$\{HOME\})(?=\/|$)/, homedir());
-      const example = home === text || home.includes("$") ? "the value itself" : `"${home}"`;
-      this.refuse(name, `"~" and variables are not expanded here, expected ${example}`);
-    } else if (/^[“”„‘’«»]/.test(text)) {
-      const bare = text.replace(/[“”„‘’«»]/g, "");
-      this.refuse(name, `these quotation marks would be part of the value, expected ${bare}`);
-    }
+    const problem = unexpandedProblem(text);
+    if (problem !== undefined) this.refuse(name, problem);
     return text;
   }
 
@@ -82,7 +76,7 @@ export class TextReader {
     // A script that assembles the list may produce duplicates.
     const urls = [...new Set(this.list(name))];
     for (const url of urls) {
-      const shape = shapeProblem(url);
+      const shape = urlShapeProblem(url);
       const problem = shape ?? servingProblem(url, isBind);
       if (problem === undefined) continue;
       const sentence = `${this.#labelOf(name)} has "${url}": ${problem}`;
@@ -152,25 +146,6 @@ function meantNumber(text: string, kind: FlagKind): number | undefined {
   const [, amount, unit = ""] = /^(\d+(?:\.\d+)?)([kmgt])i?b?$/i.exec(bare) ?? [];
   if (kind !== "bytes" || amount === undefined) return undefined;
   return Math.round(Number(amount) * 1024 ** ("kmgt".indexOf(unit.toLowerCase()) + 1));
-}
-
-/**
- * Why a URL cannot be used, as the end of a sentence; undefined when it can.
- *
- * @param isBind - Whether this process will listen on it.
- */
-export function urlProblem(url: string, isBind: boolean): string | undefined {
-  return shapeProblem(url) ?? servingProblem(url, isBind);
-}
-
-function shapeProblem(url: string): string | undefined {
-  if (/^unix:\/\/./.test(url)) return undefined;
-  if (!URL.canParse(url)) return "expected http://host:port";
-  const { protocol, pathname, port } = new URL(url);
-  if (protocol !== "http:" && protocol !== "https:") return "expected http://host:port";
-  if (pathname !== "/" && pathname !== "") return "a URL must not have a path";
-  if (port === "" && !/:(80|443)$/.test(url)) return "expected a port";
-  return undefined;
 }
 
 function servingProblem(url: string, isBind: boolean): string | undefined {

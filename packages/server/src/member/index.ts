@@ -38,7 +38,7 @@ export {
   type ServiceContext,
   type ServiceOptions,
 } from "../services/service-context.ts";
-export { BoltReader } from "../snapshot/bolt-reader.ts";
-export { restoreDirectory } from "../snapshot/restore-directory.ts";
+/** @deprecated Import these from `@quorate/snapshot`. */
+export { BoltReader, restoreDirectory } from "@quorate/snapshot";
 /** @deprecated Use SliceScheduler. */
 export { SliceScheduler as SliceTurns, SliceScheduler } from "../services/slice-scheduler.ts";

@@ -12,12 +12,12 @@ import type { Member, MemberMeter, SnapshotMeter } from "@quorate/member";
 import type { BackendMeter, StoreInstruments, StoreStats } from "@quorate/mvcc";
 import type { MemberId } from "@quorate/raft";
 import type { WalInstruments } from "@quorate/wal";
+import type { BackupMeter } from "@quorate/snapshot";
 import { featureGates } from "../config/foreign-flags.ts";
 import type { MemberOptions } from "../config/options.ts";
 import type { PeerTransportMeter } from "../peer/socket-peer-transport.ts";
 import { alarmName } from "../services/maintenance/maintenance-service.ts";
 import type { ServiceMeter } from "../services/service-meter.ts";
-import type { BackupMeter } from "../snapshot/scheduled-backups.ts";
 import { protocolVersion } from "../version.ts";
 
 /** All instruments of a member's process. */

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { services } from "@quorate/api";
 import type { RpcMethod, RpcStream } from "@quorate/grpc";
 import { NodeFileSystem, type FileHandle } from "@quorate/platform";
-import { chunksOf, StateReplacedError, writeEtcdDatabase } from "../../snapshot/etcd-database.ts";
+import { chunksOf, StateReplacedError, writeEtcdDatabase } from "@quorate/snapshot";
 import type { OpenStreams } from "../open-streams.ts";
 import type { ServiceContext } from "../service-context.ts";
 import { ServiceError, toStatus } from "../status.ts";

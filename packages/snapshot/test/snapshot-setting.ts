@@ -4,11 +4,11 @@ import type { OpenedStorage } from "@quorate/member";
 import { NodeClock, NodeTimers, noopLogger } from "@quorate/platform";
 import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
 import { parseInitialCluster } from "@quorate/state-machine";
-import { openSimStorage } from "../../../../test/support/sim-storage.ts";
-import { BoltReader } from "../../src/snapshot/bolt-reader.ts";
-import { BoltWriter } from "../../src/snapshot/bolt-writer.ts";
-import type { Restored } from "../../src/snapshot/etcd-import.ts";
-import { restoreDirectory, type Directories } from "../../src/snapshot/restore-directory.ts";
+import { openSimStorage } from "../../../test/support/sim-storage.ts";
+import { BoltReader } from "../src/bolt-reader.ts";
+import { BoltWriter } from "../src/bolt-writer.ts";
+import type { Restored } from "../src/etcd-import.ts";
+import { restoreDirectory, type Directories } from "../src/restore-directory.ts";
 
 /** The rows of each bucket, in order. */
 export type Buckets = Record<string, readonly (readonly [key: Uint8Array, value: Uint8Array])[]>;

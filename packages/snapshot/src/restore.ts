@@ -10,12 +10,15 @@
  */
 import { lchown, readdir, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { StorageError } from "@quorate/member";
+import {
+  StorageError,
+  bootstrapOf,
+  checkInitialCluster,
+  type FirstStart,
+  type NodeStorageOptions,
+  openNodeStorage,
+} from "@quorate/member";
 import { NodeClock, NodeFileSystem, NodeRandom, NodeTimers, noopLogger } from "@quorate/platform";
-import type { ServerOptions } from "../config/options.ts";
-import { newClusterOf } from "../join.ts";
-import { createNodeMetrics } from "../node/node-metrics.ts";
-import { openNodeStorage } from "../node/node-storage.ts";
 import type { Restored } from "./etcd-import.ts";
 import {
   restoreDirectory,
@@ -24,27 +27,22 @@ import {
   type RestoreSource,
 } from "./restore-directory.ts";
 
-export { RestoreError, type Restored };
-
 /** What to restore, and where. */
 export interface RestoreOptions extends RestoreSource {
-  /** Of the new member. */
-  readonly server: ServerOptions;
+  /** The settings of the new member. */
+  readonly server: FirstStart & { readonly member: NodeStorageOptions };
 }
 
 /** See the head of the file. @throws {@link RestoreError}, and what opening a new directory throws */
 export async function restoreSnapshot(options: RestoreOptions): Promise<Restored> {
   const { member } = options.server;
   const { dataDirectory, walDirectory: givenLog } = member;
-  const bootstrap = newClusterOf(options.server);
+  checkInitialCluster(options.server);
+  const bootstrap = bootstrapOf(options.server);
   // A new log is renamed to its place, which must not be a link.
   const walDirectory = givenLog && (await realpath(givenLog).catch(() => givenLog));
   const timers = new NodeTimers();
-  const metrics = createNodeMetrics([], false);
-  const runtime = {
-    ...{ clock: new NodeClock(), timers, random: new NodeRandom() },
-    ...{ logger: noopLogger, metrics },
-  };
+  const runtime = { clock: new NodeClock(), timers, random: new NodeRandom(), logger: noopLogger };
   try {
     return await restoreDirectory(
       options,
@@ -60,8 +58,6 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
     );
   } catch (cause) {
     throw cause instanceof StorageError ? new RestoreError(cause.message, { cause }) : cause;
-  } finally {
-    metrics.close();
   }
 }
 

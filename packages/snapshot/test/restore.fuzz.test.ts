@@ -1,12 +1,12 @@
 /** A database without a checksum is restored whole or refused, in linear time and memory (S11). */
 import assert from "node:assert/strict";
 import fc from "fast-check";
-import { damage, fuzz, fuzzDamage } from "../../../../test/support/fuzz.ts";
-import { growsLinearly } from "../../../../test/support/growth.ts";
-import { BoltError } from "../../src/snapshot/bolt-reader.ts";
-import { fnv1a } from "../../src/snapshot/bolt-writer.ts";
-import { RestoreError } from "../../src/snapshot/restore-directory.ts";
-import { databaseOf, Disk, putAt, readerOf, usualBuckets } from "../support/snapshot-setting.ts";
+import { damage, fuzz, fuzzDamage } from "../../../test/support/fuzz.ts";
+import { growsLinearly } from "../../../test/support/growth.ts";
+import { BoltError } from "../src/bolt-reader.ts";
+import { fnv1a } from "../src/bolt-writer.ts";
+import { RestoreError } from "../src/restore-directory.ts";
+import { databaseOf, Disk, putAt, readerOf, usualBuckets } from "./snapshot-setting.ts";
 
 const page = 4_096;
 const whole = databaseOf();

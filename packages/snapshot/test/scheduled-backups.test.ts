@@ -4,8 +4,8 @@ import { MemoryBackend } from "@quorate/mvcc";
 import { noopLogger } from "@quorate/platform";
 import { SimFileSystem, SimScheduler, SimTimers } from "@quorate/platform/sim";
 import { StateMachine } from "@quorate/state-machine";
-import { ScheduledBackups } from "../../src/snapshot/scheduled-backups.ts";
-import { readerOf } from "../support/snapshot-setting.ts";
+import { ScheduledBackups } from "../src/scheduled-backups.ts";
+import { readerOf } from "./snapshot-setting.ts";
 
 const hour = 3_600_000;
 const start = Date.parse("2030-01-01T00:00:00Z");

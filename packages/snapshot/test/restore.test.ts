@@ -15,8 +15,9 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { forceNewCluster } from "@quorate/member";
 import { NodeTimers } from "@quorate/platform";
-import { loadOptions, restoreSnapshot } from "../../src/index.ts";
-import { importEtcdDatabase } from "../../src/snapshot/etcd-import.ts";
+import { loadOptions } from "@quorate/server";
+import { newMemberOf, restoreSnapshot } from "@quorate/snapshot";
+import { importEtcdDatabase } from "../src/etcd-import.ts";
 import {
   databaseOf,
   Disk,
@@ -24,7 +25,7 @@ import {
   readerOf,
   revisionKey,
   usualBuckets,
-} from "../support/snapshot-setting.ts";
+} from "./snapshot-setting.ts";
 
 const page = 4_096;
 const text = (value: string): Buffer => Buffer.from(value);
@@ -161,6 +162,38 @@ test("the log goes to --wal-dir, and a failed restore leaves none there", async 
     assert.ok(
       (await readdir(log)).some((file) => file.endsWith(".wal")),
       name,
+    );
+  }
+});
+
+test("the flags of a restore describe the member that starts with them", async () => {
+  const cases: readonly Readonly<Record<string, string>>[] = [
+    {},
+    { name: "a", "wal-dir": "log", "initial-cluster-token": "", "initial-cluster": "" },
+    {
+      name: "b",
+      "data-dir": "data",
+      "initial-cluster": "a=http://a:1, b=http://b:1,b=http://c:1,",
+    },
+    { "initial-advertise-peer-urls": "http://a:1, http://b:1," },
+    { "data-dir": "~/data" },
+    { "initial-advertise-peer-urls": "a:1" },
+    { "initial-cluster": "http://a:1" },
+    { name: "a=b" },
+    { name: "" },
+  ];
+  for (const flags of cases) {
+    const words = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
+    const [loaded, own] = [await loadOptions(words, {}), newMemberOf(flags)];
+    assert.equal(loaded.kind, typeof own === "string" ? "invalid" : "run", words.join(" "));
+    if (typeof own === "string" || loaded.kind !== "run") continue;
+    const { cluster, member } = loaded.options;
+    assert.deepEqual(
+      [
+        { ...cluster, ...own.cluster },
+        { ...member, ...own.member },
+      ],
+      [cluster, member],
     );
   }
 });

@@ -1,30 +1,66 @@
 /** Opens the storage of a member with the real file system, write-ahead log and LMDB. */
 import { basename, dirname, resolve } from "node:path";
 import {
-  DirectoryInUseError,
-  type OpenedStorage,
-  openStorage,
-  type StorageDependencies,
-  StorageError,
-  type StorageOptions,
-} from "@quorate/member";
-import { LmdbBackend, StoreCorruptError, type Backend } from "@quorate/mvcc";
-import { FileSystemError, NodeFileSystem, type FileLock, type FileSystem } from "@quorate/platform";
+  LmdbBackend,
+  StoreCorruptError,
+  type Backend,
+  type BackendMeter,
+  type StoreInstruments,
+  defaultBackendOptions,
+  defaultStoreOptions,
+} from "@quorate/mvcc";
+import {
+  FileSystemError,
+  NodeFileSystem,
+  type FileLock,
+  type FileSystem,
+  type Clock,
+  type Logger,
+  type Random,
+  type Timers,
+} from "@quorate/platform";
 import { StateMachine } from "@quorate/state-machine";
 import {
   logWalEvents,
   WalForeignFileError,
   WriteAheadLog,
   type WalDependencies,
+  type WalInstruments,
 } from "@quorate/wal";
-import type { MemberOptions } from "../config/options.ts";
-import type { NodeRuntime } from "./node-runtime.ts";
+import {
+  DirectoryInUseError,
+  type OpenedStorage,
+  openStorage,
+  type StorageDependencies,
+  StorageError,
+  type StorageOptions,
+} from "./storage.ts";
 
-type StorageRuntime = Pick<NodeRuntime, "clock" | "timers" | "random" | "logger" | "metrics">;
+/** The settings of a member that concern its files. Undefined: the default of the log or the store. */
+export interface NodeStorageOptions extends Omit<StorageOptions, "bootstrap"> {
+  readonly walSegmentBytes?: number | undefined;
+  readonly bootstrapDefragmentBytes?: number;
+  readonly backendBatchMillis?: number;
+  readonly backendBatchOperations?: number;
+  readonly compactionBatchRevisions?: number;
+  readonly compactionSleepMillis?: number;
+}
+
+interface StorageRuntime {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly metrics?: {
+    readonly wal: WalInstruments;
+    readonly store: StoreInstruments;
+    readonly backend: Omit<BackendMeter, "clock">;
+  };
+}
 
 /** Opens the data directory. @throws the same errors as `openStorage` */
 export async function openNodeStorage(
-  options: MemberOptions,
+  options: NodeStorageOptions,
   bootstrap: StorageOptions["bootstrap"],
   runtime: StorageRuntime,
   onFailure: (error: unknown) => void,
@@ -37,13 +73,15 @@ export async function openNodeStorage(
     random,
     onFailure,
     onEvent: logWalEvents(logger),
-    instruments: metrics.wal,
+    ...(metrics && { instruments: metrics.wal }),
   };
   const { walSegmentBytes } = options;
   const walOptions = walSegmentBytes === undefined ? {} : { segmentBytes: walSegmentBytes };
   const store = {
-    compactionBatchLimit: options.compactionBatchRevisions,
-    compactionPauseMillis: options.compactionSleepMillis,
+    compactionBatchLimit:
+      options.compactionBatchRevisions ?? defaultStoreOptions.compactionBatchLimit,
+    compactionPauseMillis:
+      options.compactionSleepMillis ?? defaultStoreOptions.compactionPauseMillis,
   };
   let isOpening = true;
   const onStoreFailure = (error: unknown): void => {
@@ -63,7 +101,7 @@ export async function openNodeStorage(
       openState: (backend) =>
         StateMachine.open(
           { store },
-          { backend, timers, clock, logger, instruments: metrics.store },
+          { backend, timers, clock, logger, ...(metrics && { instruments: metrics.store }) },
         ),
       hasWal: (directory) => WriteAheadLog.exists(directory, wal),
       openWal: (directory) => {
@@ -167,17 +205,18 @@ async function lockLog(directory: string, files: FileSystem): Promise<FileLock> 
 
 function openBackend(
   path: string,
-  options: MemberOptions,
+  options: NodeStorageOptions,
   { timers, logger, clock, metrics }: StorageRuntime,
   onFailure: (error: unknown) => void,
 ): Promise<LmdbBackend> {
   return LmdbBackend.open(
     path,
     {
-      commitIntervalMillis: options.backendBatchMillis,
-      commitRowsMax: options.backendBatchOperations,
+      commitIntervalMillis:
+        options.backendBatchMillis ?? defaultBackendOptions.commitIntervalMillis,
+      maxCommitRows: options.backendBatchOperations ?? defaultBackendOptions.maxCommitRows,
       onFailure,
     },
-    { timers, logger, meter: { clock, ...metrics.backend } },
+    { timers, logger, ...(metrics && { meter: { clock, ...metrics.backend } }) },
   );
 }
