@@ -15,7 +15,7 @@ FROM node:24-slim
 ARG VERSION=0.1.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="Quorate" \
-      org.opencontainers.image.description="Replicated key-value store that speaks etcd's v3 protocol" \
+      org.opencontainers.image.description="Replicated etcd-compatible store with service discovery, metric rules and a streaming aggregator" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}" \
       org.opencontainers.image.licenses="Apache-2.0" \

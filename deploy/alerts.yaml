@@ -1,4 +1,4 @@
-# Alerts for Prometheus. deploy/README.md says what to do about each.
+# Alerts for Prometheus. Each includes a remedy.
 groups:
   - name: quorate
     rules:

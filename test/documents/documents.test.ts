@@ -20,6 +20,13 @@ const documents = files.filter((path) => path.endsWith(".md"));
 const catalogues = [memberCatalogue, exporterCatalogue, aggregatorCatalogue];
 const metrics = new Set(catalogues.flatMap((catalogue) => Object.keys(catalogue)));
 
+function toAnchor(heading: string): string {
+  return heading
+    .toLowerCase()
+    .replaceAll(/[^\w -]/g, "")
+    .replaceAll(" ", "-");
+}
+
 for (const path of documents) {
   const markdown = readFileSync(join(root, path), "utf8");
   const prose = markdown.replace(/^```[^]*?^```/gm, "");
@@ -33,6 +40,18 @@ for (const path of documents) {
         (target = "") => !existsSync(join(root, dirname(path), target)),
       );
       assert.deepEqual(missing, []);
+    });
+
+    test("links to sections lead to headings", () => {
+      const links = [...prose.matchAll(/\]\((?![a-z]+:)([^)\s#]*)#([^)\s]+)\)/g)];
+      const broken = links.filter(([, file = "", anchor = ""]) => {
+        const text = file === "" ? markdown : readFileSync(join(root, dirname(path), file), "utf8");
+        return !(text.match(/(?<=^#+ ).+/gm) ?? []).map(toAnchor).includes(anchor);
+      });
+      assert.deepEqual(
+        broken.map(([link]) => link),
+        [],
+      );
     });
 
     test("files exist", () => {

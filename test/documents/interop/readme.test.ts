@@ -1,8 +1,9 @@
 /** Code blocks that need other programs, such as etcdctl. */
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root, testBlocks } from "../blocks.ts";
 
-for (const path of ["README.md", "deploy/README.md"]) {
+const manuals = readdirSync(join(root, "deploy")).filter((name) => name.endsWith(".md"));
+for (const path of ["README.md", ...manuals.map((name) => `deploy/${name}`)]) {
   testBlocks(path, readFileSync(join(root, path), "utf8"), true);
 }
