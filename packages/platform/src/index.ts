@@ -21,6 +21,7 @@ export { onAbort } from "./waiting/on-abort.ts";
 export { sleep } from "./waiting/sleep.ts";
 export { NodeClock, NodeTimers } from "./node/node-time.ts";
 export { unexpandedProblem } from "./node/unexpanded.ts";
+export { canUseInternals, noInternalsVariable } from "./node/internals.ts";
 export { readSocket } from "./node/read-socket.ts";
 export { NodeRandom } from "./node/node-random.ts";
 export { NodeFileSystem } from "./node/node-file-system.ts";

@@ -13,7 +13,7 @@ const { node } = process.versions;
 const [major = 0, minor = 0] = node.split(".").map(Number);
 if (major < 20 || (major === 20 && minor < 19)) {
   fail(`Cannot run on Node ${node}: Quorate needs Node >=20.19 (see https://nodejs.org).`);
-} else if (isCurrent()) {
+} else if (!process.env["QUORATE_NO_NODE_INTERNALS"] && isCurrent()) {
   const { isCompiledAnew, keepCompiled } = require("./run-bundle.js").runBundle(bundle);
   // The build kept what its own version of Node compiles. Ten seconds on, a member has what it needs.
   if (isCompiledAnew) setTimeout(() => ignoreRefusal(keepCompiled), 10_000).unref();

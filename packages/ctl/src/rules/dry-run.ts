@@ -7,6 +7,7 @@ import {
   effectOf,
   type Effect,
 } from "@quorate/rule-tools";
+import { canUseInternals } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
@@ -71,7 +72,8 @@ function allInForceAt({ mappingRules, rollupRules }: RuleSet, nowMillis: number)
 
 /** Matches patterns such as `(a+)+b` as Prometheus does: V8 stops backtracking when that takes too long. */
 export const findBroken: typeof findBrokenExpressions = (expressions, series) => {
-  setFlagsFromString("--enable-experimental-regexp-engine-on-excessive-backtracks");
+  if (canUseInternals)
+    setFlagsFromString("--enable-experimental-regexp-engine-on-excessive-backtracks");
   return findBrokenExpressions(expressions, series);
 };
 

@@ -1,5 +1,6 @@
 import type { Duplex } from "node:stream";
 import { TLSSocket } from "node:tls";
+import { canUseInternals } from "./internals.ts";
 
 /** Node reads at most this much at once. */
 const maxReadBytes = 65_536;
@@ -16,7 +17,7 @@ let buffer: Buffer | undefined;
  * ones, or if it speaks TLS: that passes on what is decrypted even when the socket is paused.
  */
 export function readSocket(socket: Duplex, take: (chunk: Buffer) => void): void {
-  const handle: unknown = Reflect.get(socket, "_handle");
+  const handle: unknown = canUseInternals && Reflect.get(socket, "_handle");
   const own = Object.getOwnPropertySymbols(socket);
   const [bufferField, callbackField, generatorField] = onreadFields.map((name) =>
     own.find(({ description }) => description === name),

@@ -10,6 +10,7 @@ import {
 } from "node:tls";
 import { Alert, encryptedAlert, plainAlert, type TlsRefusal } from "./alert.ts";
 import { commonName } from "./identity.ts";
+import { canUseInternals } from "../node/internals.ts";
 
 /** What a {@link TlsAcceptor} does with connections. */
 export interface TlsAcceptorDependencies {
@@ -68,14 +69,15 @@ export class TlsAcceptor {
   setSecureContext(options: TlsOptions): void {
     // A resumed session would outlive the certificate that it began with.
     const noResumption = this.#isCertificateRequired ? constants.SSL_OP_NO_TICKET : 0;
-    const context = createSecureContext({
+    const complete = {
       honorCipherOrder: true,
       sessionIdContext: "quorate",
       ...options,
       secureOptions: (options.secureOptions ?? 0) | noResumption,
-    });
+    };
     // The server's own method drops `allowPartialTrustChain`, and takes no finished context.
-    Reflect.set(this.server, "_sharedCreds", context);
+    if (canUseInternals) Reflect.set(this.server, "_sharedCreds", createSecureContext(complete));
+    else this.server.setSecureContext(complete);
   }
 
   #onHandshake(socket: TLSSocket): void {
@@ -125,7 +127,7 @@ const failures: readonly (readonly [RegExp, TlsRefusal["alert"], string])[] = [
 
 /** The connection that a TLS socket runs on. */
 function transportOf(socket: TLSSocket): Socket | undefined {
-  const parent: unknown = Reflect.get(socket, "_parent");
+  const parent: unknown = canUseInternals && Reflect.get(socket, "_parent");
   return parent instanceof Socket ? parent : undefined;
 }
 

@@ -3,6 +3,7 @@
  * file. Each source yields texts by flag name, and `options.ts` interprets them.
  */
 import { nearestName } from "@quorate/encoding";
+import { noInternalsVariable } from "@quorate/platform";
 import { flagsByName } from "./flags.ts";
 import { foreignFlags } from "./foreign-flags.ts";
 import { Problems } from "./problems.ts";
@@ -104,7 +105,7 @@ export function readEnvironment(
 ): void {
   for (const [variable, text = ""] of Object.entries(environment)) {
     const [, prefix = "", rest] = /^(ETCD_|QUORATE_)(.*)$/.exec(variable) ?? [];
-    if (rest === undefined) continue;
+    if (rest === undefined || variable === noInternalsVariable) continue;
     const name = rest.toLowerCase().replaceAll("_", "-");
     const current = currentName(name);
     if (current === undefined || current === "version" || current === "help") {

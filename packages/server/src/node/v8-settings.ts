@@ -5,6 +5,7 @@
  * code, so a member starts with the defaults, and stores its own code under the defaults, too.
  */
 import { setFlagsFromString } from "node:v8";
+import { canUseInternals } from "@quorate/platform";
 
 /** V8 complains of settings that it does not know. */
 const isSinceNode26 = Number.parseInt(process.versions.node) >= 26;
@@ -33,6 +34,7 @@ let isTuned = false;
 
 /** Tunes V8 for serving. Call it once the member has loaded its code. */
 export function tuneV8(): void {
+  if (!canUseInternals) return;
   isTuned = true;
   apply("tuned");
 }
