@@ -26,8 +26,16 @@ export async function bundleServer() {
     platform: "node",
     target: "node20",
     format: "cjs",
-    // They read files from their own folders.
-    external: ["@grpc/grpc-js", "@node-rs/bcrypt"],
+    external: [
+      // They read files from their own folders.
+      "@grpc/grpc-js",
+      "@node-rs/bcrypt",
+      // Only a member with tracing needs the SDK.
+      "@opentelemetry/core",
+      "@opentelemetry/exporter-trace-otlp-grpc",
+      "@opentelemetry/resources",
+      "@opentelemetry/sdk-trace",
+    ],
     // In the script, import() of these becomes require().
     supported: { "dynamic-import": false },
     // lmdb reads files, too, whose native part stays where it is installed: it is told its place.

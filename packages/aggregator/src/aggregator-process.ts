@@ -21,6 +21,7 @@ import {
   healthRoutes,
 } from "@quorate/http";
 import { type FileSystem, type Logger, redactUrl } from "@quorate/platform";
+import { inSpan, inTraceOf } from "@quorate/platform/tracing";
 import { Matcher, ruleRoutes, RuleStore } from "@quorate/rule-store";
 import { formatDuration } from "@quorate/rules";
 import { createApp } from "@quorate/http/express";
@@ -51,8 +52,6 @@ import {
   statePath,
   transferSilenceMillis,
 } from "./replica/state-transfer.ts";
-
-import { inSpan, inTraceOf } from "./tracing.ts";
 
 /** What an {@link AggregatorProcess} works with. */
 export interface ProcessDependencies {

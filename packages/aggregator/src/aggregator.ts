@@ -10,6 +10,7 @@
  */
 import type { Client } from "@quorate/client";
 import type { FileSystem, Logger, Timer } from "@quorate/platform";
+import { inSpan } from "@quorate/platform/tracing";
 import type { Matcher } from "@quorate/rule-store";
 import type { StoragePolicy } from "@quorate/rules";
 import {
@@ -29,8 +30,6 @@ import { RemoteWriteFlushBuilder } from "./output/remote-write-flush-builder.ts"
 import { countSamples, withSeries } from "./output/write-request.ts";
 import { Journal, type JournalPart } from "./replica/journal.ts";
 import type { Ownership } from "./replica/ownership.ts";
-
-import { inSpan } from "./tracing.ts";
 
 /** Options of {@link Aggregator}. */
 export interface AggregatorOptions {

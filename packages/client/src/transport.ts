@@ -1,15 +1,13 @@
+import type { Span } from "@opentelemetry/api";
+import { endSpan, injectSpan, startCallSpan } from "@quorate/platform/tracing";
+import { parseEndpoint } from "./endpoint-address.ts";
 import { setMaxListeners } from "node:events";
 import { onAbort, Backoff, sleep } from "@quorate/platform";
 
 import { CallError } from "./channel.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { EndpointSet } from "./endpoint-set.ts";
-import {
-  ClientClosedError,
-  InvalidArgumentError,
-  TransportError,
-  type EtcdError,
-} from "./errors.ts";
+import { ClientClosedError, InvalidArgumentError, TransportError, EtcdError } from "./errors.ts";
 import { KnownStore } from "./known-store.ts";
 import { checkDeadline, type CallOptions } from "./options.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
@@ -17,7 +15,6 @@ import { safetyOf, type CallableMethod, type MethodSafety } from "./method-safet
 import { type Runtime } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
 import { TokenSource } from "./token-source.ts";
-import { endCallSpan, injectSpan, startCallSpan } from "./tracing.ts";
 import { classifyError, toError, type FailedCall, type CallErrorClass } from "./classify-error.ts";
 
 /** Bounds of the pause between two rounds over all endpoints. */
@@ -136,7 +133,7 @@ export class Transport {
     const used = { endpoint: "" };
     const headers = new Map<string, string>();
     if (options.requireLeader === true) headers.set("hasleader", "true");
-    const span = tracer === undefined ? undefined : startCallSpan(tracer, path);
+    const span = tracer === undefined ? undefined : startCallSpan(tracer, "CLIENT", path);
     if (span !== undefined) injectSpan(span, headers);
     try {
       const bytes = await this.#unaryBytes(outgoing, headers, options, used);
@@ -445,4 +442,10 @@ function cancelled(
     endpoint,
   } as const;
   return toError(call, signal.reason);
+}
+
+function endCallSpan(span: Span, error: unknown, endpoint: string): void {
+  span.setAttribute("server.address", parseEndpoint(endpoint)?.host ?? endpoint);
+  if (error === undefined) endSpan(span);
+  else endSpan(span, error instanceof EtcdError ? error.code : "unexpected");
 }

@@ -1,7 +1,7 @@
 /**
  * Requests that only the leader can answer, sent by the other members: renewals, remaining times,
- * changes of members. Reports, which any member takes, travel the same way. A lost response is not asked for again here; the caller does that if
- * repeating the request does no harm.
+ * changes of members. Reports and trace contexts, which any member takes, travel the same way. A
+ * lost response is not asked for again here; the caller does that if repeating does no harm.
  */
 import type { Clock, Random } from "@quorate/platform";
 import type { MemberId, SoftState } from "@quorate/raft";
@@ -15,6 +15,7 @@ export const LeaderRequestKind = {
   leaseTimeToLive: 2,
   memberChange: 3,
   report: 4,
+  traces: 5,
 } as const;
 
 /** One of the numbers of {@link LeaderRequestKind}. */

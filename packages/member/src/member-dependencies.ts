@@ -1,4 +1,5 @@
 import type { Clock, Logger, Random, Timers } from "@quorate/platform";
+import type { Tracing } from "@quorate/platform/tracing";
 import type { Entry } from "@quorate/raft";
 import type { AppliedEntry } from "@quorate/state-machine";
 import type { MemberMeter } from "./member-meter.ts";
@@ -12,6 +13,8 @@ export interface MemberDependencies {
   readonly random: Random;
   readonly logger: Logger;
   readonly meter: MemberMeter;
+  /** @default no spans */
+  readonly tracing?: Tracing | undefined;
   readonly storage: OpenedStorage;
   readonly createTransport: (handler: PeerHandler) => PeerTransport;
   /** Something failed after which this member can no longer be trusted: end the process. */

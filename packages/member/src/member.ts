@@ -13,6 +13,7 @@
  * three disks have it, a later `#flush` applies the entry and all hundred clients get their
  * answers.
  */
+import type { TraceCaller } from "@quorate/platform/tracing";
 import {
   toMemberId,
   type MemberId,
@@ -57,6 +58,7 @@ import { encodeExpiry, type MemberProposal } from "./proposals/member-proposal.t
 import { ProposalQueue } from "./proposals/proposal-queue.ts";
 import { ProposalRouter } from "./proposals/proposal-router.ts";
 import { ListenedRead, ReadQueue, type QueuedRead, type ReadListener } from "./reads/read-queue.ts";
+import { RequestSpans } from "./request-spans.ts";
 
 /** See the head of the file. */
 export class Member {
@@ -75,6 +77,8 @@ export class Member {
   readonly #membership: Membership;
   readonly #joining: Joining;
   readonly #logCompactor: LogCompactor;
+  readonly #leaderRequests: LeaderRequests;
+  readonly #spans: RequestSpans | undefined;
   readonly #reports: ReportExchange;
   readonly #corruptionCheck: CorruptionCheck;
   /** In the order in which they are closed. */
@@ -112,6 +116,7 @@ export class Member {
     this.state = state;
     this.#shownIndexMax = raftState.entries.at(-1)?.index ?? raftState.compacted.index;
 
+    this.#spans = dependencies.tracing && new RequestSpans(dependencies.tracing, context);
     this.#directory = new PeerDirectory(context);
     this.#driver = this.#createDriver();
     this.#ticker = new Ticker(timing.tickMillis, {
@@ -132,6 +137,7 @@ export class Member {
     const leaderRequests = new LeaderRequests(context, (kind, payload, from) =>
       this.#respond(kind, payload, from),
     );
+    this.#leaderRequests = leaderRequests;
     this.#reports = new ReportExchange(leaderRequests, () => this.#corruptionCheck.handleReport());
     this.#corruptionCheck = new CorruptionCheck(context, this, this.#reports);
     this.#membership = new Membership(context, leaderRequests);
@@ -153,8 +159,11 @@ export class Member {
       corruptionCheck: this.#corruptionCheck,
       onConfiguration: () => this.#handleConfiguration(),
     });
-    this.#applier = new Applier(context, this.#proposals, dispatcher, (mark) =>
-      this.#logCompactor.restore(mark),
+    this.#applier = new Applier(
+      { ...context, spans: this.#spans },
+      this.#proposals,
+      dispatcher,
+      (mark) => this.#logCompactor.restore(mark),
     );
 
     this.#parts = [
@@ -177,6 +186,7 @@ export class Member {
       new LeaderHealth(context),
       this.#reports,
       this.#corruptionCheck,
+      ...(this.#spans === undefined ? [] : [this.#spans]),
       // Last, so that its listeners find the other parts up to date.
       this.#leaderState,
     ];
@@ -312,13 +322,18 @@ export class Member {
     return this.#proposals.detachFromBuffer(bytes);
   }
 
-  /** Sends a request through the log; `settle` or `fail` is called once, perhaps in this turn. */
-  propose(proposal: MemberProposal): void {
+  /**
+   * Sends a request through the log; `settle` or `fail` is called once, perhaps in this turn.
+   *
+   * @param caller - Its trace is continued if tracing is on.
+   */
+  propose(proposal: MemberProposal, caller?: TraceCaller): void {
     if (this.#closing !== undefined) {
       proposal.fail({ reason: "stopped", isUnknown: false });
       return;
     }
     this.#proposals.add(this.#schedule.nowMillis(), proposal);
+    this.#spans?.startProposal(proposal, caller);
     this.#schedule.request();
   }
 
@@ -390,6 +405,7 @@ export class Member {
   #flush(): void {
     if (this.#closing !== undefined) return;
     this.#startReadRound();
+    this.#spans?.announce(this.#leaderRequests);
     this.#router.run(
       { isSelf: this.isLeader, other: this.#context.remoteLeader() },
       this.#driver.isPersisting,
@@ -405,6 +421,8 @@ export class Member {
   #respond(kind: number, payload: Uint8Array, from: MemberId): Promise<Uint8Array | undefined> {
     if (kind === LeaderRequestKind.report)
       return Promise.resolve(this.#reports.respond(from, payload));
+    if (kind === LeaderRequestKind.traces)
+      return Promise.resolve(this.#spans?.respond(from, payload));
     if (kind === LeaderRequestKind.memberChange) return this.#membership.respond(payload);
     return this.leases.respond(kind, payload);
   }
@@ -443,7 +461,8 @@ export class Member {
       onPersisted: () => this.#flush(),
       onLogFailure: onFatal,
     };
-    return new RaftDriver(raft, storage.wal, transport, events, this.#context);
+    const wal = this.#spans?.traceLog(storage.wal) ?? storage.wal;
+    return new RaftDriver(raft, wal, transport, events, this.#context);
   }
 
   #handleConfiguration(): void {

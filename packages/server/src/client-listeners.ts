@@ -19,6 +19,7 @@ import { EmbeddedClient } from "./services/embedded/embedded-client.ts";
 import { createMethods } from "./services/methods.ts";
 import { OpenStreams } from "./services/open-streams.ts";
 import type { ServiceContext } from "./services/service-context.ts";
+import { traceMethod } from "./tracing/trace-method.ts";
 
 type ClientServer = Http2RpcServer | GrpcJsServer;
 
@@ -58,7 +59,10 @@ export class ClientListeners {
     runtime: NodeRuntime,
   ): Promise<ClientListeners> {
     const streams = new OpenStreams(context);
-    const methods = createMethods(context, streams);
+    const { tracing } = runtime;
+    const methods = createMethods(context, streams).map((method) =>
+      tracing === undefined ? method : traceMethod(tracing, method),
+    );
     const rpc = await createRpcServer(methods, options, runtime);
     const http = createHttpServer(context, runtime.metrics, {
       ...options.member,

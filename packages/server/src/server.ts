@@ -67,7 +67,7 @@ export async function startServer(
 ): Promise<RunningServer> {
   const { listenPeerUrls, listenClientUrls, listenClientHttpUrls = [] } = options.member;
   const httpUrls = [...listenClientHttpUrls, ...options.member.listenMetricsUrls];
-  const { clientTls, peerTls } = options.member;
+  const { clientTls, peerTls, tracing } = options.member;
   const certificates = clientTls && openCertificates(clientTls, logger);
   const peerCertificates = peerTls && openCertificates(peerTls, logger);
   const runtime: NodeRuntime = {
@@ -78,6 +78,7 @@ export async function startServer(
     random: new NodeRandom(),
     logger,
     metrics: createNodeMetrics(allMethodNames(), options.member.hasExtensiveMetrics),
+    tracing: tracing && (await import("./tracing/otlp.ts")).startTracing(tracing, logger),
     maxConnections: maxConnectionsOf(listenClientUrls.length + httpUrls.length),
   };
   reportCertificates(runtime.metrics, { client: certificates, peer: peerCertificates });
@@ -183,6 +184,7 @@ async function startOn(
     runtime.certificates?.close();
     runtime.peerSockets.close();
     metrics.close();
+    await runtime.tracing?.close();
     logger.info("closed server");
   };
   return { member, clientUrls: listeners.clientUrls, ready, close: () => (closing ??= close()) };

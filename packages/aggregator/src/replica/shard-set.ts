@@ -19,11 +19,11 @@
 import { EtcdError, type Client } from "@quorate/client";
 import { Election, openSession, type Leadership } from "@quorate/recipes";
 import { type Logger, redactUrl, sleep } from "@quorate/platform";
+import { inSpan } from "@quorate/platform/tracing";
 import type { PassedOn } from "../aggregator.ts";
 import type { FlushQueue } from "../output/flush-queue.ts";
 import { originalsWindow, type Flush, type FlushWindow } from "../output/flush.ts";
 import { mergeFlushes } from "../output/remote-write-flush-builder.ts";
-import { inSpan } from "../tracing.ts";
 import { Progress, progressId, type ProgressId } from "./progress.ts";
 
 /** What a {@link ShardSet} works with. */

@@ -2,6 +2,8 @@ import type { IncomingMessage } from "node:http";
 import type { Writable } from "node:stream";
 import type { WireError } from "@quorate/api";
 
+const plainHeaders = new Set(["authorization", "traceparent", "tracestate"]);
+
 /** A client of the JSON gateway, as methods see their caller. */
 export class HttpCaller {
   readonly #request: IncomingMessage;
@@ -48,12 +50,12 @@ export class HttpCaller {
     return this.#isCancelled;
   }
 
-  /** `Authorization`, and what the client sends as `Grpc-Metadata-<name>`. */
+  /** `Authorization`, W3C trace context, and what the client sends as `Grpc-Metadata-<name>`. */
   header(name: string): string | undefined {
     if (name === "token" && this.token !== undefined) return this.token;
     const { headers } = this.#request;
     const value =
-      headers[`grpc-metadata-${name}`] ?? (name === "authorization" ? headers[name] : undefined);
+      headers[`grpc-metadata-${name}`] ?? (plainHeaders.has(name) ? headers[name] : undefined);
     return Array.isArray(value) ? value[0] : value;
   }
 

@@ -18,6 +18,7 @@ import type { MemberMeter } from "../member-meter.ts";
 import type { MemberPart } from "../member-part.ts";
 import type { MemberLimits, MemberTiming } from "../member-timing.ts";
 import type { MemberBatch } from "../proposals/member-proposal.ts";
+import type { RequestSpans } from "../request-spans.ts";
 
 /** What the applier reports. */
 export interface ApplierEvents {
@@ -44,6 +45,7 @@ export interface ApplierDependencies {
   readonly meter: Pick<MemberMeter, "applySeconds" | "slowApplies">;
   readonly timing: Pick<MemberTiming, "warningApplyMillis">;
   readonly limits: Pick<MemberLimits, "applySliceMillis" | "stagedBytesMax">;
+  readonly spans?: Pick<RequestSpans, "startApply"> | undefined;
 }
 
 /** How often a full store is checked again. */
@@ -179,7 +181,10 @@ export class Applier implements MemberPart {
         this.#term = entry.term;
         this.#events.onTerm(entry.term);
       }
-      this.#events.onApplied(entry, this.#state.apply(toCommitted(entry), this.#held));
+      const spans = this.#dependencies.spans?.startApply(entry);
+      const applied = this.#state.apply(toCommitted(entry), this.#held);
+      if (spans !== undefined) for (const span of spans) span.end();
+      this.#events.onApplied(entry, applied);
     } catch (error) {
       this.#isStopped = true;
       this.#events.onFailure(error);

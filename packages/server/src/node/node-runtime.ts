@@ -1,6 +1,7 @@
 import type { Clock, Logger, Random, Timers } from "@quorate/platform";
 import type { Certificates } from "@quorate/platform/tls";
 import type { PeerSockets } from "../peer/peer-sockets.ts";
+import type { OtlpTracing } from "../tracing/otlp.ts";
 import type { NodeMetrics } from "./node-metrics.ts";
 
 /** What the parts of a server process share. */
@@ -10,6 +11,8 @@ export interface NodeRuntime {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: NodeMetrics;
+  /** Undefined while tracing is off. */
+  readonly tracing: OtlpTracing | undefined;
   /** The limit of connections for each client listener. */
   readonly maxConnections: number;
   /** Those for clients; undefined without any. */

@@ -162,6 +162,8 @@ class UnaryReply<Response> implements Reply<Response> {
  * `kv-call.ts` for the others.
  */
 export interface ProposeRequest<Kind extends keyof ResponseMessages> {
+  /** The call whose trace is continued. */
+  readonly call?: RpcCall;
   /** Whose permissions count; undefined: this member asks for it, or nobody needs to sign in. */
   readonly identity?: Identity | undefined;
   readonly decoded: DecodedRequest & { readonly kind: Kind };
@@ -177,7 +179,7 @@ export interface ProposeRequest<Kind extends keyof ResponseMessages> {
  */
 export function propose<Kind extends keyof ResponseMessages>(
   { member, options, logger }: ServiceContext,
-  { identity, decoded, bytes, onResponse, onError }: ProposeRequest<Kind>,
+  { call, identity, decoded, bytes, onResponse, onError }: ProposeRequest<Kind>,
 ): void {
   if (bytes.length > options.requestBytesMax) throw new ServiceError("request-too-large");
   const proposal = toProposal(decoded, member.detachFromBuffer(bytes), (outcome, failure) => {
@@ -195,7 +197,7 @@ export function propose<Kind extends keyof ResponseMessages>(
       }
     }
   });
-  member.propose(asUser(identity, proposal));
+  member.propose(asUser(identity, proposal), call);
 }
 
 /** The message of the response. An outcome of another kind is a bug. */

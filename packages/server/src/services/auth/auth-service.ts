@@ -97,6 +97,7 @@ function changing<Request, RequestInit, Response>(
         .then(() => toChange(request))
         .then((message) => {
           propose(context, {
+            call: reply.call,
             identity: context.access.identityOf(reply.call),
             decoded: { kind: "auth", message },
             bytes: encodeAuthChange(message),
@@ -157,6 +158,7 @@ async function signIn(
   }
   const message = { method: "authenticate", request: announcement } as const;
   propose(context, {
+    call: reply.call,
     identity,
     decoded: { kind: "auth", message },
     bytes: encodeAuthChange(message),

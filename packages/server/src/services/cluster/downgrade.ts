@@ -44,6 +44,7 @@ export function downgradeMethod(context: ServiceContext): RpcMethod {
           to: target,
         });
         propose(context, {
+          call: reply.call,
           decoded: { kind: "cluster-version", message },
           bytes: encodeClusterVersionRequest(message),
           onError: fail,

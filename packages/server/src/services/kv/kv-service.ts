@@ -65,7 +65,7 @@ export function kvMethods(context: ServiceContext): readonly RpcMethod[] {
 }
 
 function submit({ access, member }: ServiceContext, call: UnaryCall, write: MemberProposal): void {
-  member.propose(asUser(access.identityOf(call), write));
+  member.propose(asUser(access.identityOf(call), write), call);
 }
 
 function checkSize({ options }: ServiceContext, bytes: Uint8Array): void {
@@ -101,6 +101,7 @@ function compactMethod(context: ServiceContext): RpcMethod {
         committed.then(respond, (error: unknown) => reply.fail(error));
       };
       propose(context, {
+        call: reply.call,
         identity: context.access.identityOf(reply.call),
         decoded: { kind: "compact", message: request },
         bytes,

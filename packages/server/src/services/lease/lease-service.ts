@@ -39,6 +39,7 @@ export function leaseMethods(context: ServiceContext, streams: OpenStreams): rea
       const random = context.random.nextBigUint64();
       const message = normalizeLeaseGrant(request, { random, ttlMinSeconds });
       propose(context, {
+        call: reply.call,
         identity: context.access.identityOf(reply.call),
         decoded: { kind: "lease-grant", message },
         bytes: encodeLeaseGrantRequest(message),
@@ -48,6 +49,7 @@ export function leaseMethods(context: ServiceContext, streams: OpenStreams): rea
     }),
     unary(context, lease.leaseRevoke, (request, reply: Reply<LeaseRevokeResponseInit>, bytes) => {
       propose(context, {
+        call: reply.call,
         identity: context.access.identityOf(reply.call),
         decoded: { kind: "lease-revoke", message: request },
         bytes,

@@ -23,6 +23,7 @@ export function maintenanceMethods(context: ServiceContext): readonly RpcMethod[
   return [
     unary(context, alarm, (request, reply: Reply<AlarmResponseInit>, bytes) => {
       propose(context, {
+        call: reply.call,
         identity: context.access.identityOf(reply.call),
         decoded: { kind: "alarm", message: request },
         bytes,
