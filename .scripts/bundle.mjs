@@ -91,9 +91,6 @@ export async function bundleCommandLine() {
     format: "cjs",
     // They read files from their own folders; few commands need a member.
     external: ["@grpc/grpc-js", "@quorate/snapshot", "snappy"],
-    // As in main.js, from which the program finds its package.json.
-    define: { "import.meta.url": "mainUrl" },
-    banner: { js: 'const mainUrl = require("node:url").pathToFileURL(__dirname).href;' },
     logLevel: "warning",
   });
 }

@@ -147,6 +147,7 @@ async function prepare() {
 /** Prepares, and makes of the commands what starts quickly. */
 async function build() {
   await prepare();
+  (await import("./stamp.mjs")).stampCommit();
   const { bundleCommandLine, bundleServer } = await import("./bundle.mjs");
   await Promise.all([bundleServer(), bundleCommandLine()]);
 }

@@ -6,8 +6,8 @@ import type { Route, Router } from "@quorate/http";
 import { NodeClock, NodeFileSystem, noopLogger as logger } from "@quorate/platform";
 import { ruleApi, RuleStore } from "@quorate/rule-store";
 import { AggregatorProcess } from "../../packages/aggregator/src/aggregator-process.ts";
-import { parseCommand as parseAggregator } from "../../packages/aggregator/src/options.ts";
-import { parseCommand as parseExporter } from "../../packages/exporter/src/standalone/exporter-options.ts";
+import { commandLine as aggregatorLine } from "../../packages/aggregator/src/options.ts";
+import { commandLine as exporterLine } from "../../packages/exporter/src/standalone/exporter-options.ts";
 import { ExporterProcess } from "../../packages/exporter/src/standalone/exporter-process.ts";
 import type { RoutedMethod } from "../../packages/gateway/src/json/json-routes.ts";
 import { createHttpServer } from "../../packages/server/src/http.ts";
@@ -26,8 +26,8 @@ export const rpcMethods: ReadonlyMap<string, RoutedMethod> = new Map(
 /** By the names of their listeners in the table. Nothing is started, and nothing connects. */
 export function httpRoutes(): Readonly<Record<string, readonly Route[]>> {
   const client = connect({ endpoints: "127.0.0.1:1" });
-  const aggregator = parseAggregator(["--remote-write-url=none"], {});
-  const exporter = parseExporter([], {});
+  const aggregator = aggregatorLine.parse(["--remote-write-url=none"], {});
+  const exporter = exporterLine.parse([], {});
   if (aggregator.kind !== "run" || exporter.kind !== "run") throw new Error("Invalid flags");
   // Only the handlers use the member.
   const [context, metrics, options] = [

@@ -7,13 +7,13 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { memberCatalogue } from "@quorate/telemetry";
 import { loadOptions } from "@quorate/server";
+import { type Node, byFlag, variableOf } from "@quorate/program";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
-import { parseCommand as parseAggregator } from "../../packages/aggregator/src/options.ts";
+import { commandLine as aggregatorLine } from "../../packages/aggregator/src/options.ts";
 import { program } from "../../packages/ctl/src/commands.ts";
-import type { Node } from "../../packages/ctl/src/program/command.ts";
 import { globalFlags, withEnvironment } from "../../packages/ctl/src/program/global-flags.ts";
 import { exporterCatalogue } from "../../packages/exporter/src/standalone/exporter-catalogue.ts";
-import { parseCommand as parseExporter } from "../../packages/exporter/src/standalone/exporter-options.ts";
+import { commandLine as exporterLine } from "../../packages/exporter/src/standalone/exporter-options.ts";
 import { jsonRoutes } from "../../packages/gateway/src/json/json-routes.ts";
 import { httpRoutes, rpcMethods } from "../access/routes.ts";
 
@@ -86,20 +86,17 @@ function assertOffers(place: string, offered: Iterable<string>): void {
   );
 }
 
-const variableOf = (prefix: string, flag: string): string =>
-  prefix + flag.toUpperCase().replaceAll("-", "_");
-
 test("a member, the aggregator and the exporter take their flags and variables", async () => {
   type Parse = (words: string[], variables: Record<string, string>) => unknown;
   const programs: readonly (readonly [string, Parse, ...string[]])[] = [
     ["quorate", loadOptions, "ETCD_", "QUORATE_"],
-    ["quorate-aggregator", parseAggregator, "QUORATE_AGGREGATOR_"],
-    ["quorate-exporter", parseExporter, "QUORATE_EXPORTER_"],
+    ["quorate-aggregator", aggregatorLine.parse, "QUORATE_AGGREGATOR_"],
+    ["quorate-exporter", exporterLine.parse, "QUORATE_EXPORTER_"],
   ];
   for (const [name, parse, ...prefixes] of programs) {
     // A value may be refused, but not with the words that an unknown name gets.
     const outcome = async (flag: string, prefix?: string): Promise<string> => {
-      const variable = variableOf(prefix ?? "", flag);
+      const variable = variableOf(flag, prefix ?? "");
       const needed = name === "quorate-aggregator" ? ["--remote-write-url=none"] : [];
       const parsed = await (prefix === undefined
         ? parse([`--${flag}=1`], {})
@@ -120,7 +117,7 @@ test("a member, the aggregator and the exporter take their flags and variables",
 test("quoratectl has its commands, flags and variables", () => {
   const offered = new Map([["flags of quoratectl", Object.keys(globalFlags)]]);
   const visit = (node: Node, place: string): void => {
-    if ("flags" in node) offered.set(place, ["help", ...Object.keys(node.flags)]);
+    if ("flags" in node) offered.set(place, ["help", ...byFlag(node.flags).keys()]);
     else for (const each of node.commands) visit(each, `${place} ${each.name}`);
   };
   visit(program, "flags of quoratectl");
@@ -129,7 +126,7 @@ test("quoratectl has its commands, flags and variables", () => {
   }
   for (const variable of listed("variables of quoratectl")) {
     const [flag = ""] = withEnvironment(new Map(), { [variable]: "1" }).keys();
-    assert.equal(variableOf("", flag), variable.replace(/^[A-Z]+_/, ""));
+    assert.equal(variableOf(flag, ""), variable.replace(/^[A-Z]+_/, ""));
   }
 });
 

@@ -9,10 +9,10 @@ import { fileURLToPath } from "node:url";
 import { parse } from "yaml";
 import { memberCatalogue, type MetricDefinition } from "@quorate/telemetry";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
-import { parseCommand as parseAggregator } from "../../packages/aggregator/src/options.ts";
+import { commandLine as aggregatorLine } from "../../packages/aggregator/src/options.ts";
 import { findExpressions } from "../../packages/rule-tools/src/expressions/find-expressions.ts";
 import { selectorsOf } from "../../packages/rule-tools/src/expressions/selectors.ts";
-import { parseCommand } from "../../packages/exporter/src/standalone/exporter-options.ts";
+import { commandLine } from "../../packages/exporter/src/standalone/exporter-options.ts";
 import { parseTargetQuery } from "../../packages/exporter/src/standalone/http-sd.ts";
 import { loadOptions } from "../../packages/server/src/config/load.ts";
 import { ChildProgram } from "../support/child-program.ts";
@@ -66,7 +66,7 @@ test("the systemd unit of the aggregator does the same, with settings that it ac
   );
   const lines = read("deploy/aggregator.env").matchAll(/^(\w+)=(.*)$/gm);
   const environment = Object.fromEntries([...lines].map(([, name, value]) => [name, value]));
-  const parsed = parseAggregator([], environment);
+  const parsed = aggregatorLine.parse([], environment);
   assert.ok(parsed.kind === "run", JSON.stringify(parsed));
   assert.deepEqual(parsed.warnings, []);
   assert.equal(parsed.options.dataDirectory, "/var/lib/quorate-aggregator");
@@ -197,7 +197,7 @@ test("compose.yaml gives members, exporter and aggregators flags that fit togeth
     assert.ok(members.includes(`${name}=${valueOf("--initial-advertise-peer-urls=")}`));
   }
   const { exporter } = compose.services;
-  const parsed = parseCommand(exporter?.command ?? [], {});
+  const parsed = commandLine.parse(exporter?.command ?? [], {});
   assert.ok(parsed.kind === "run", JSON.stringify(parsed));
   assert.deepEqual(
     parsed.options.endpoints,
@@ -206,7 +206,7 @@ test("compose.yaml gives members, exporter and aggregators flags that fit togeth
   assertProgram(exporter?.entrypoint?.[1] ?? "");
   for (const name of ["a1", "a2"]) {
     const { command = [], entrypoint, hostname } = compose.services[name] ?? {};
-    const aggregator = parseAggregator(command, {});
+    const aggregator = aggregatorLine.parse(command, {});
     assert.ok(aggregator.kind === "run", JSON.stringify(aggregator));
     const { id, advertiseUrl, endpoints } = aggregator.options;
     assert.deepEqual([id, hostname, advertiseUrl], [name, name, `http://${name}:7206`]);

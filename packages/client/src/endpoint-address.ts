@@ -24,7 +24,7 @@ export function parseEndpoint(text: string): EndpointAddress | undefined {
   }
   const rest = scheme === undefined ? text : text.slice(scheme.length + 1);
   if (scheme !== undefined && !rest.startsWith("//")) return undefined;
-  const match = hostPort.exec(scheme === undefined ? rest : rest.slice(2).replace(/\/$/, ""));
+  const match = hostPort.exec(rest.slice(scheme === undefined ? 0 : 2).replace(/\/$/, ""));
   const [, host, port] = match ?? [];
   if (host === undefined || port === undefined || Number(port) > 65_535 || Number(port) === 0) {
     return undefined;

@@ -1,4 +1,5 @@
 export { Client, connect } from "./client.ts";
+export { connectToStore, type StoreConnection } from "./store-connection.ts";
 export type { AuthOptions, TlsOptions } from "./credentials.ts";
 export type {
   CallOptions,

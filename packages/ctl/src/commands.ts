@@ -1,11 +1,33 @@
+import { type Group, command, CommandLineError, completionScript } from "@quorate/program";
 import { aggregatorCommands } from "./aggregator/commands.ts";
-import type { Group } from "./program/command.ts";
-import { completionCommand } from "./program/completion.ts";
 import { rulesCommands } from "./rules/commands.ts";
 import { snapshotCommands } from "./snapshot/commands.ts";
+import type { Context } from "./program/context.ts";
+
+const completionCommand = command({
+  name: "completion",
+  summary: "print a script that completes commands and flags in your shell",
+  operands: "SHELL",
+  details: "SHELL is bash, zsh or fish.",
+  examples: [
+    ["completion bash > /etc/bash_completion.d/quoratectl", "for all users of bash"],
+    ['completion zsh > "${fpath[1]}/_quoratectl"', "for zsh"],
+    ["completion fish > ~/.config/fish/completions/quoratectl.fish", "for fish"],
+  ],
+  flags: {},
+  load: () => Promise.resolve(printScript),
+});
+
+function printScript({ output }: Context, _flags: object, [shell = ""]: readonly string[]): void {
+  const script = completionScript(program.name, shell);
+  if (script === undefined) {
+    throw new CommandLineError([`"${shell}" is not a known shell: expected bash, zsh or fish`]);
+  }
+  output.write(script);
+}
 
 /** All that `quoratectl` can do. */
-export const program: Group = {
+export const program: Group<Context> = {
   name: "quoratectl",
   summary: "the command line of Quorate; it works with any etcd v3 store",
   commands: [rulesCommands, aggregatorCommands, snapshotCommands, completionCommand],

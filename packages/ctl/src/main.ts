@@ -1,14 +1,13 @@
 /** The command `quoratectl`: connects the program to its process. */
 import { getEventListeners } from "node:events";
-import { readFileSync } from "node:fs";
 import { hostname, userInfo } from "node:os";
 import { createInterface } from "node:readline/promises";
 import { Writable } from "node:stream";
 import { escapeControls } from "@quorate/platform";
+import { completions, completeWord, versionText } from "@quorate/program";
 import { program } from "./commands.ts";
-import { completions } from "./program/completion.ts";
-import { completeWord } from "./program/completion-scripts.ts";
 import { exitCodes, Failure } from "./program/failure.ts";
+import { globalFlags } from "./program/global-flags.ts";
 import { runProgram } from "./program/program.ts";
 
 const interruption = new AbortController();
@@ -30,7 +29,8 @@ for (const stream of [process.stdout, process.stderr]) {
 
 const words = process.argv.slice(2);
 if (words[0] === completeWord) {
-  for (const word of completions(program, words.slice(1))) process.stdout.write(`${word}\n`);
+  for (const word of completions(program, globalFlags, words.slice(1)))
+    process.stdout.write(`${word}\n`);
 } else {
   // Without "await", which a bundle in one file cannot have at its top.
   const end = runProgram(program, words, {
@@ -42,7 +42,7 @@ if (words[0] === completeWord) {
     now: Date.now,
     userName,
     askSecret,
-    version: packageVersion,
+    version: () => versionText,
   });
   void end.then((exitCode) => {
     process.exitCode = exitCode;
@@ -74,10 +74,4 @@ async function askSecret(question: string): Promise<string> {
     terminal.close();
     process.stderr.write("\n");
   }
-}
-
-function packageVersion(): string {
-  const text = readFileSync(new URL("../package.json", import.meta.url), "utf8");
-  const version: unknown = Reflect.get(Object(JSON.parse(text)), "version");
-  return typeof version === "string" ? version : "unknown";
 }

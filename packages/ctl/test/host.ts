@@ -1,7 +1,7 @@
 import { Readable } from "node:stream";
+import type { Group } from "@quorate/program";
 import { program } from "../src/commands.ts";
-import type { Group } from "../src/program/command.ts";
-import type { Host } from "../src/program/context.ts";
+import { type Host, type Context } from "../src/program/context.ts";
 import { runProgram } from "../src/program/program.ts";
 
 /** What a command line did. */
@@ -17,7 +17,7 @@ export interface HostOptions {
   readonly input?: string;
   readonly nowMillis?: number;
   readonly signal?: AbortSignal;
-  readonly group?: Group;
+  readonly group?: Group<Context>;
 }
 
 /** Runs a command line in this process. */

@@ -1,14 +1,23 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { command, type Group } from "../src/program/command.ts";
-import { completions } from "../src/program/completion.ts";
+import {
+  command,
+  type Group,
+  completions,
+  choice,
+  count,
+  text,
+  texts,
+  toggle,
+} from "@quorate/program";
 import { Failure } from "../src/program/failure.ts";
-import { choice, count, text, texts, toggle } from "../src/program/flag.ts";
 import { parseInstant } from "../src/program/instant.ts";
 import { formatTable } from "../src/program/table.ts";
 import { quoratectl, type HostOptions, type Outcome } from "./host.ts";
+import type { Context } from "../src/program/context.ts";
+import { globalFlags } from "../src/program/global-flags.ts";
 
-const group: Group = {
+const group: Group<Context> = {
   name: "tool",
   summary: "a program for tests",
   commands: [
@@ -29,20 +38,23 @@ const group: Group = {
             all: toggle({ help: "everything" }),
           },
           load: () =>
-            Promise.resolve(async ({ output, globals }, flags, operands) => {
-              const { endpoints = "none" } = globals;
-              await output.print(
-                { ...flags, operands, endpoints },
-                () => `${operands.join(" ")}\n`,
-              );
-            }),
+            Promise.resolve(
+              async ({ output, globals }: Context, flags: object, operands: readonly string[]) => {
+                const { endpoints } = globals;
+                await output.print(
+                  { ...flags, operands, endpoints },
+                  () => `${operands.join(" ")}\n`,
+                );
+              },
+            ),
         }),
         command({
           name: "fail",
           summary: "fail",
           examples: [],
           flags: {},
-          load: () => Promise.reject(new Failure("io", "Cannot read the disk: it is on fire")),
+          load: (): Promise<never> =>
+            Promise.reject(new Failure("io", "Cannot read the disk: it is on fire")),
         }),
       ],
     },
@@ -67,7 +79,7 @@ describe("runProgram", () => {
       colour: "green",
       all: true,
       operands: ["a", "b", "--c"],
-      endpoints: "10.0.0.1:2379",
+      endpoints: ["10.0.0.1:2379"],
     });
   });
 
@@ -78,14 +90,14 @@ describe("runProgram", () => {
       ETCDCTL_WRITE_OUT: "fields",
     };
     const { stdout } = await tool("keys show a -w yaml --endpoints a:1", { environment });
-    assert.match(stdout, /^endpoints: a:1$/m);
+    assert.match(stdout, /^endpoints:\n {2}- a:1\n$/m);
   });
 
   const mistakes: ReadonlyArray<readonly [line: string, problem: string]> = [
     ["kyes show", 'tool: "kyes" is not a command of tool: did you mean "keys"?'],
     ["keys drop", 'tool keys: "drop" is not a command of tool keys: expected show, fail'],
     ["keys show", "tool keys show: KEY is missing"],
-    ["keys fail a", 'tool keys fail: "a" is too much'],
+    ["keys fail a", 'tool keys fail: unexpected argument "a"'],
     ["keys show a --fiel x", 'tool keys show: flag "--fiel" is not known: did you mean --file?'],
     ["keys show a --file", "tool keys show: --file has no value: expected FILE"],
     ["keys show a --file --all", "tool keys show: --file has no value: expected FILE"],
@@ -98,7 +110,7 @@ describe("runProgram", () => {
     ["keys show a -o xml", 'tool keys show: --output is "xml": expected table, json, yaml'],
     [
       "keys show a --dial-timeout 5",
-      'tool keys show: --dial-timeout is "5": expected a duration such as 5s',
+      'tool keys show: --dial-timeout is "5": expected a duration such as 2s',
     ],
   ];
   for (const [line, problem] of mistakes) {
@@ -144,7 +156,7 @@ describe("completions", () => {
   ];
   for (const [words, found] of cases) {
     test(`tool ${words}`, () => {
-      assert.equal(completions(group, words.split(" ")).join(" "), found);
+      assert.equal(completions(group, globalFlags, words.split(" ")).join(" "), found);
     });
   }
 });

@@ -30,14 +30,16 @@ export {
   type Sample,
 } from "@quorate/telemetry";
 
-// For other programs: their settings, how they reach the store, and how they run.
-export { describeFlags, type Flag, type ProgramSettings } from "./standalone/program-settings.ts";
 export {
-  type ParsedCommand,
+  describeFlags,
+  type Flag,
   parseProgram,
   type ProgramDefinition,
+  type ProgramSettings,
   runProgram,
-  type Service,
-} from "./standalone/run-program.ts";
-export { connectToStore, type StoreConnection, storeFlags } from "./standalone/store-connection.ts";
-export { guardFlags } from "./standalone/guard-flags.ts";
+  storeFlags,
+} from "./deprecated-settings.ts";
+/** @deprecated Import them from `@quorate/program/service`. */
+export type { ParsedCommand, Service } from "@quorate/program/service";
+/** @deprecated Import them from `@quorate/client`. */
+export { connectToStore, type StoreConnection } from "@quorate/client";

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { helpText, parseCommand } from "../src/standalone/exporter-options.ts";
+import { commandLine } from "../src/standalone/exporter-options.ts";
 
-describe("parseCommand", () => {
+describe("commandLine.parse", () => {
   it("has defaults for everything", () => {
-    assert.deepEqual(parseCommand([], {}), {
+    assert.deepEqual(commandLine.parse([], {}), {
       kind: "run",
       options: {
         endpoints: ["127.0.0.1:2379"],
@@ -28,7 +28,7 @@ describe("parseCommand", () => {
   });
 
   it("takes a flag before the environment before the default", () => {
-    const command = parseCommand(["--poll-interval=1.5s", "--endpoints", "a:1, b:2,a:1"], {
+    const command = commandLine.parse(["--poll-interval=1.5s", "--endpoints", "a:1, b:2,a:1"], {
       QUORATE_EXPORTER_POLL_INTERVAL: "9s",
       QUORATE_EXPORTER_LISTEN_ADDRESS: "[::1]:0",
       QUORATE_EXPORTER_ELECTION_PREFIX: "e/a,e/b/",
@@ -57,27 +57,27 @@ describe("parseCommand", () => {
       "stray",
       "--cacert",
     ];
-    const command = parseCommand(words, {});
+    const command = commandLine.parse(words, {});
     assert.deepEqual(command, {
       kind: "invalid",
       problems: [
-        'flag "--nonsense" is not known',
-        'argument "stray" is not known',
-        'flag "--cacert" has no value',
-        "--endpoints names none",
-        '--listen-address is "nowhere", expected HOST:PORT',
-        "--registry-prefix is empty",
-        "--user and --password-file need each other",
-        "--cert and --key need each other",
-        '--poll-interval is "1ms", expected a duration from 100ms to 24h such as 5s',
-        '--registry-staleness-limit is "soon", expected a duration from 1000ms to 24h such as 5s',
-        '--log-level is "loud", expected debug, info, warn or error',
+        'flag "--nonsense" is not known: see quorate-exporter --help',
+        "--cacert has no value: expected FILE",
+        'unexpected argument "stray"',
+        '--listen-address is "nowhere": expected HOST:PORT',
+        '--registry-prefix is "": expected a prefix that is not empty',
+        '--poll-interval is "1ms": expected a duration from 100ms to 24h such as 5s',
+        '--registry-staleness-limit is "soon": expected a duration from 1s to 1y such as 60s',
+        '--endpoints is ",": expected at least one, such as 127.0.0.1:2379',
+        "--user needs --password-file",
+        "--cert needs --key",
+        '--log-level is "loud": expected debug, info, warn, error',
       ],
     });
   });
 
   it("starts beside a service of its own name, whose variables Kubernetes gives it", () => {
-    const command = parseCommand([], {
+    const command = commandLine.parse([], {
       QUORATE_EXPORTER_PORT: "tcp://10.0.0.9:9379",
       QUORATE_EXPORTER_POLL_INTERVAL: "9s\r",
     });
@@ -88,13 +88,13 @@ describe("parseCommand", () => {
 
   it("helps, with every flag in the text", () => {
     for (const words of [["--help", "--nonsense"], ["-h"], ["help"]]) {
-      assert.deepEqual(parseCommand(words, {}), { kind: "help" });
+      assert.deepEqual(commandLine.parse(words, {}), { kind: "help" });
     }
     for (const word of ["--version", "-v", "version"]) {
-      assert.deepEqual(parseCommand([word], {}), { kind: "version" });
+      assert.deepEqual(commandLine.parse([word], {}), { kind: "version" });
     }
     for (const name of ["endpoints", "listen-address", "election-prefix", "cacert"]) {
-      assert.ok(helpText().includes(`--${name} `), name);
+      assert.ok(commandLine.helpText().includes(`--${name} `), name);
     }
   });
 });

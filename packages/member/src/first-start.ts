@@ -87,6 +87,6 @@ export function urlShapeProblem(url: string): string | undefined {
   const { protocol, pathname, port } = new URL(url);
   if (protocol !== "http:" && protocol !== "https:") return "expected http://host:port";
   if (pathname !== "/" && pathname !== "") return "a URL must not have a path";
-  if (port === "" && !/:(80|443)$/.test(url)) return "expected a port";
+  if (port === "" && !/:(80|443)\/?$/.test(url)) return "expected a port";
   return undefined;
 }

@@ -1,24 +1,36 @@
+const dayMillis = 86_400_000;
+
+/** The units of Go, and the longer ones of rule files. A month is 30 days and a year 365, as in M3. */
 const unitMillis: Readonly<Record<string, number>> = {
   ns: 1e-6,
   us: 1e-3,
   µs: 1e-3,
+  μs: 1e-3,
   ms: 1,
   s: 1_000,
+  min: 60_000,
+  mon: 30 * dayMillis,
   m: 60_000,
   h: 3_600_000,
+  d: dayMillis,
+  w: 7 * dayMillis,
+  y: 365 * dayMillis,
 };
 
 /**
- * Parses a duration in the notation of Go: `100ms`, `5m`, `1h30m`, `1.5s`, `0`.
+ * Parses a duration: `100ms`, `1m30s`, `1.5h`, `1d`, `0`.
  *
  * @returns Milliseconds; undefined when the text is not a duration.
  */
 export function parseDuration(text: string): number | undefined {
   if (text === "0") return 0;
-  const match = /^([+-]?)((?:\d+(?:\.\d*)?(?:ns|us|µs|ms|s|m|h))+)$/.exec(text);
-  const parts = match?.[2]?.matchAll(/(\d+(?:\.\d*)?)(ns|us|µs|ms|s|m|h)/g);
-  if (parts === undefined) return undefined;
+  const bare = text.replace(/^[+-]/, "");
+  const part = new RegExp(`(\\d+(?:\\.\\d*)?|\\.\\d+)(${Object.keys(unitMillis).join("|")})`, "y");
   let millis = 0;
-  for (const [, amount, unit] of parts) millis += Number(amount) * (unitMillis[unit ?? ""] ?? NaN);
-  return match?.[1] === "-" ? -millis : millis;
+  do {
+    const [, amount, unit = ""] = part.exec(bare) ?? [];
+    millis += Number(amount) * (unitMillis[unit] ?? Number.NaN);
+    if (!Number.isFinite(millis)) return undefined;
+  } while (part.lastIndex < bare.length);
+  return text.startsWith("-") ? -millis : millis;
 }

@@ -8,7 +8,7 @@ import { settingsByOrigin } from "./config/settings-log.ts";
 import { openLogger } from "./node/open-logger.ts";
 import { tuneV8 } from "./node/v8-settings.ts";
 import type { RunningServer } from "./server.ts";
-import { protocolVersion, softwareVersion } from "./version.ts";
+import { commit, protocolVersion, softwareVersion } from "./version.ts";
 
 // For bin/run-bundle.js, which stores what V8 has compiled.
 export { withV8Defaults } from "./node/v8-settings.ts";
@@ -47,6 +47,7 @@ async function run({ options, settings, warnings }: Start): Promise<void> {
   for (const fields of settingsByOrigin(settings)) logger.info("settings in force", fields);
   logger.info("starting quorate", {
     version: softwareVersion,
+    commit,
     "etcd-version": protocolVersion,
     node: process.version,
   });
@@ -146,7 +147,7 @@ function describe(error: unknown): string {
 function versionText(): string {
   return [
     `etcd Version: ${protocolVersion}`,
-    "Git SHA: Not provided",
+    `Git SHA: ${commit}`,
     `Go Version: none (Quorate ${softwareVersion}, Node ${process.version})`,
     `Go OS/Arch: ${process.platform}/${process.arch}`,
     "",

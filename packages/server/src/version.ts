@@ -1,5 +1,4 @@
-/** The version of this software. */
-export const softwareVersion = "0.1.0";
+export { commit, softwareVersion } from "@quorate/program";
 
 /** The version of etcd that this server is compatible with; reported by Status and `/version`. */
 export const protocolVersion = "3.7.1";

@@ -5,9 +5,10 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { parseDuration } from "@quorate/platform";
 import { testDataDirectory } from "@quorate/platform/testing";
+import { variableOf } from "@quorate/program";
 import { fc } from "../../../test/support/property.ts";
 import { readConfigFile } from "../src/config/config-file.ts";
-import { environmentName, flags, helpText } from "../src/config/flags.ts";
+import { flags, helpText } from "../src/config/flags.ts";
 import { loadOptions } from "../src/config/load.ts";
 import { completeSettings, readOptions } from "../src/config/options.ts";
 import { readArguments, readEnvironment } from "../src/config/sources.ts";
@@ -141,7 +142,7 @@ test("flags have unique names and valid defaults, and are listed in the help", a
     .map(({ name, defaultText }) => `--${name}=${defaultText}`);
   assert.equal(await load(texts, "name"), 'name="default"');
   for (const { name } of flags) assert.ok(helpText().includes(`--${name}`), name);
-  assert.equal(environmentName("listen-client-urls", "ETCD_"), "ETCD_LISTEN_CLIENT_URLS");
+  assert.equal(variableOf("listen-client-urls", "ETCD_"), "ETCD_LISTEN_CLIENT_URLS");
 });
 
 test("durations are parsed as in Go", () => {
@@ -162,7 +163,7 @@ test("any settings lead to options or problems, never to an exception", () => {
   fc.assert(
     fc.property(settings, fc.array(words), fc.json({ maxDepth: 4 }), (given, rest, text) => {
       const source = readArguments([...given.map(([name, word]) => `--${name}=${word}`), ...rest]);
-      const variables = given.map(([name, word]) => [environmentName(name, "ETCD_"), word]);
+      const variables = given.map(([name, word]) => [variableOf(name, "ETCD_"), word]);
       readEnvironment(Object.fromEntries(variables) as Record<string, string>, source);
       const lines = JSON.stringify(Object.fromEntries(given));
       const files = [text, lines].map((content) => readConfigFile("f", Buffer.from(content)));

@@ -1,14 +1,12 @@
-import { parseDuration } from "@quorate/platform";
-import { command, type Group } from "../program/command.ts";
-import { count, parsed, text, texts, toggle } from "../program/flag.ts";
+import { command, type Group, count, text, texts, toggle, duration, list } from "@quorate/program";
+import type { Context } from "../program/context.ts";
 
 const prefix = text({
   placeholder: "PREFIX",
   help: "prefix of the aggregator's keys (default quorate-aggregator/)",
 });
 
-const window = parsed(parseDuration, "a duration such as 1h", {
-  placeholder: "DURATION",
+const window = duration({
   help: "longest window of the rules (default: as the rules in the store say)",
 });
 
@@ -22,7 +20,7 @@ const instanceForm =
   "unless ,group=NAME follows. With ,weight=2 an instance gets twice as many shards.";
 
 /** `quoratectl aggregator`: the instances that aggregate metrics. */
-export const aggregatorCommands: Group = {
+export const aggregatorCommands: Group<Context> = {
   name: "aggregator",
   summary: "instances that aggregate metrics",
   commands: [
@@ -37,8 +35,7 @@ export const aggregatorCommands: Group = {
         ["aggregator status --url http://10.0.0.7:7206 -o json", "everything that one says"],
       ],
       flags: {
-        url: text({
-          placeholder: "LIST",
+        url: list({
           help: "where instances listen, separated by commas (default: those in the store)",
         }),
         prefix,

@@ -1,4 +1,4 @@
-import { CommandLineError } from "../program/command.ts";
+import { CommandLineError, parseHttpUrl } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { request } from "../program/http-request.ts";
@@ -55,7 +55,7 @@ export async function askInstance(
 
 /** @throws {@link CommandLineError} with each URL that is none. */
 export function checkUrls(urls: readonly string[]): void {
-  const wrong = urls.filter((url) => !URL.canParse(url) || !/^https?:/.test(url));
+  const wrong = urls.filter((url) => parseHttpUrl(url) === undefined);
   if (wrong.length === 0) return;
   throw new CommandLineError(
     wrong.map((url) => `--url has "${url}": expected a URL such as http://127.0.0.1:7206`),

@@ -1,5 +1,5 @@
 import type { NewInstance, PlacementStore } from "@quorate/placement";
-import { CommandLineError } from "../program/command.ts";
+import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 
 /** Flags of all commands of `quoratectl aggregator placement`. */

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from "node:timers/promises";
-import { CommandLineError } from "../program/command.ts";
+import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { askInstance, checkUrls, defaultTimeoutMillis, readStatus } from "./instance-status.ts";
@@ -59,8 +59,8 @@ async function authorizationOf(
   prefix: string | undefined,
   shardSet: number,
 ): Promise<string | undefined> {
-  const { cacert, cert, endpoints = "" } = context.globals;
-  if (cacert !== undefined || cert !== undefined || endpoints.includes("https:")) {
+  const { cacert, cert, endpoints } = context.globals;
+  if (cacert !== undefined || cert !== undefined || endpoints.join().includes("https:")) {
     const { createTicket, shardSetPrefix } = await import("@quorate/placement");
     const store = await openPlacement(context, { prefix });
     return await createTicket(store.client, shardSetPrefix(store.prefix, shardSet));

@@ -1,5 +1,5 @@
 import { groupShards, shardsAt, type StoredPlacement } from "@quorate/placement";
-import { CommandLineError } from "../program/command.ts";
+import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { formatTable } from "../program/table.ts";
 import { movesOf, moveTable } from "./moves.ts";

@@ -8,7 +8,7 @@ import { checkUrls, readStatus, type InstanceStatus } from "./instance-status.ts
 
 /** Flags of `quoratectl aggregator status`. */
 export interface StatusFlags {
-  readonly url: string | undefined;
+  readonly url: readonly string[];
   readonly prefix: string | undefined;
 }
 
@@ -43,10 +43,9 @@ export async function status(context: Context, flags: StatusFlags): Promise<void
 
 async function instancesOf(
   context: Context,
-  { url, prefix }: StatusFlags,
+  { url: urls, prefix }: StatusFlags,
 ): Promise<Omit<FoundInstances, "instances"> & { readonly instances: readonly Row[] }> {
-  if (url === undefined) return await findInstances(context, prefix);
-  const urls = url.split(",").map((each) => each.trim());
+  if (urls.length === 0) return await findInstances(context, prefix);
   checkUrls(urls);
   return { instances: urls.map((each) => ({ url: each })), missing: [] };
 }

@@ -1,5 +1,5 @@
 import type { Client, ClientOptions } from "@quorate/client";
-import { decodeSecret } from "@quorate/platform";
+import { decodeSecret, FileSystemError } from "@quorate/platform";
 import type { Host } from "./context.ts";
 import { Failure } from "./failure.ts";
 import type { GlobalValues } from "./global-flags.ts";
@@ -8,21 +8,23 @@ import { readBytes } from "./text-file.ts";
 /** Makes a client of the store that the flags name. */
 export async function connectTo(globals: GlobalValues, host: Host): Promise<Client> {
   // Only commands that use a store wait for gRPC to be loaded.
-  const { connect, InvalidOptionsError } = await import("@quorate/client");
+  const { connectToStore, InvalidOptionsError } = await import("@quorate/client");
   const auth = await credentialsOf(globals, host);
-  const tls = await certificatesOf(globals);
+  const { endpoints, cacert: caFile, cert: certFile, key: keyFile } = globals;
   const deadlineMillis = globals["command-timeout"];
   try {
-    return connect({
-      endpoints: globals.endpoints ?? "127.0.0.1:2379",
-      connectMillis: globals["dial-timeout"] ?? 2_000,
-      // Without it, a store that is not there is reported after a second.
-      ...(deadlineMillis !== undefined && { defaultDeadlineMillis: deadlineMillis }),
-      ...(auth && { auth }),
-      ...(tls && { tls }),
-    });
+    return connectToStore(
+      { endpoints, caFile, certFile, keyFile },
+      {
+        connectMillis: globals["dial-timeout"],
+        // Without it, a store that is not there is reported after a second.
+        ...(deadlineMillis !== undefined && { defaultDeadlineMillis: deadlineMillis }),
+        ...(auth && { auth }),
+      },
+    );
   } catch (error) {
     if (error instanceof InvalidOptionsError) throw new Failure("badArguments", error.message);
+    if (error instanceof FileSystemError) throw new Failure("io", error.message, error);
     throw error;
   }
 }
@@ -37,14 +39,4 @@ export async function credentialsOf(
   const file = globals["password-file"];
   const password = own ?? globals.password ?? (file && decodeSecret(await readBytes(file)));
   return { user, password: password ?? (await host.askSecret(`Password of ${user}: `)) };
-}
-
-async function certificatesOf(globals: GlobalValues): Promise<ClientOptions["tls"] | undefined> {
-  const { cacert, cert, key } = globals;
-  if (cacert === undefined && cert === undefined && key === undefined) return undefined;
-  return {
-    ...(cacert !== undefined && { ca: await readBytes(cacert) }),
-    ...(cert !== undefined && { cert: await readBytes(cert) }),
-    ...(key !== undefined && { key: await readBytes(key) }),
-  };
 }

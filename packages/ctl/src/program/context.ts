@@ -1,5 +1,6 @@
 import type { Client, ClientOptions } from "@quorate/client";
-import type { Environment, GlobalValues } from "./global-flags.ts";
+import type { Environment } from "@quorate/program";
+import type { GlobalValues } from "./global-flags.ts";
 import type { Output, TextSink } from "./output.ts";
 
 /** What a command may use. */

@@ -15,9 +15,10 @@ export async function listenOn(
   host: string,
   port: number,
 ): Promise<string> {
+  const shown = /^[^[].*:|^:/.test(host) ? `[${host}]` : host;
   try {
-    return `http://${host}:${(await listener.listen(host, port)).port}`;
+    return `http://${shown}:${(await listener.listen(host, port)).port}`;
   } catch (error) {
-    throw new Failure("io", `Cannot listen on ${host}:${port}: ${reasonOf(error)}`, error);
+    throw new Failure("io", `Cannot listen on ${shown}:${port}: ${reasonOf(error)}`, error);
   }
 }

@@ -1,13 +1,21 @@
 import type { Client } from "@quorate/client";
 import { escapeControls, redactUrls } from "@quorate/platform";
-import { CommandLineError, toValues, type Command, type Group, type Node } from "./command.ts";
-import { parseCommandLine, pathText } from "./command-line.ts";
+import {
+  type Command,
+  CommandLineError,
+  flagsHelp,
+  type GivenWords,
+  type Group,
+  helpFlags,
+  helpText,
+  type Node,
+  parseCommandLine,
+} from "@quorate/program";
 import { connectTo, credentialsOf } from "./connection.ts";
-import type { Host } from "./context.ts";
+import type { Context, Host } from "./context.ts";
 import { describeError } from "./describe-error.ts";
 import { exitCodes } from "./failure.ts";
-import { globalFlags, withEnvironment } from "./global-flags.ts";
-import { helpText } from "./help.ts";
+import { globalFlags, readGlobals } from "./global-flags.ts";
 import { isColored, Output } from "./output.ts";
 
 /**
@@ -17,26 +25,26 @@ import { isColored, Output } from "./output.ts";
  * @returns The exit code.
  */
 export async function runProgram(
-  program: Group,
+  program: Group<Context>,
   words: readonly string[],
   host: Host,
 ): Promise<number> {
+  const line = parseCommandLine<Node<Context>>(program, globalFlags, words);
+  const { node, path, problems } = line;
   try {
-    const line = parseCommandLine(program, words);
-    const node = line.path.at(-1) ?? program;
+    if (problems.length > 0) throw new CommandLineError(problems);
     if (line.wants === "version") {
       host.stdout.write(`${program.name} ${host.version()}\n`);
     } else if (line.wants === "help" || "commands" in node) {
-      host.stdout.write(helpText(line.path));
+      host.stdout.write(helpText(path, node, globalHelp()));
     } else {
       await runCommand(node, line, host);
     }
     return 0;
   } catch (error) {
     if (error instanceof CommandLineError) {
-      const name = pathText(pathOf(program, words));
       for (const problem of error.problems)
-        host.stderr.write(escapeControls(`${name}: ${redactUrls(problem)}\n`));
+        host.stderr.write(escapeControls(`${path}: ${redactUrls(problem)}\n`));
       return exitCodes.badArguments;
     }
     if (host.signal.aborted) return exitCodes.interrupted;
@@ -46,12 +54,8 @@ export async function runProgram(
   }
 }
 
-async function runCommand(
-  command: Command,
-  given: Parameters<Command["run"]>[1],
-  host: Host,
-): Promise<void> {
-  const globals = toValues(globalFlags, withEnvironment(given.flags, host.environment));
+async function runCommand(command: Command<Context>, given: GivenWords, host: Host): Promise<void> {
+  const globals = await readGlobals(given.flags, host.environment);
   const options = {
     format: globals.output ?? "table",
     isColored: isColored(host.stdout, host.environment),
@@ -79,16 +83,10 @@ async function runCommand(
   }
 }
 
-/** The commands that are named, as far as they can be found. */
-function pathOf(program: Group, words: readonly string[]): readonly Node[] {
-  const path: Node[] = [program];
-  for (const word of words) {
-    const last = path.at(-1);
-    const next =
-      last !== undefined && "commands" in last
-        ? last.commands.find(({ name }) => name === word)
-        : undefined;
-    if (next !== undefined) path.push(next);
-  }
-  return path;
+function globalHelp(): string {
+  return `Flags of all commands:
+${flagsHelp({ ...globalFlags, ...helpFlags })}
+Each of them is also an environment variable: --command-timeout is QUORATECTL_COMMAND_TIMEOUT.
+Those of etcdctl count as well: ETCDCTL_ENDPOINTS.
+`;
 }

@@ -1,7 +1,18 @@
-import { parseDuration } from "@quorate/platform";
-import { command, type Group } from "../program/command.ts";
-import { choice, count, parsed, text, texts, toggle } from "../program/flag.ts";
+import {
+  command,
+  type Group,
+  choice,
+  count,
+  parsed,
+  text,
+  texts,
+  toggle,
+  duration,
+  address,
+  guardSettings,
+} from "@quorate/program";
 import { instantForms, parseInstant } from "../program/instant.ts";
+import type { Context } from "../program/context.ts";
 
 const namespace = text({
   short: "n",
@@ -25,18 +36,12 @@ const cutover = {
     placeholder: "TIME",
     help: "when it takes effect: a date in UTC, or Unix milliseconds (default: soon)",
   }),
-  in: parsed(parseDuration, "a duration such as 2h", {
-    placeholder: "DURATION",
-    help: "when it takes effect, from now",
-  }),
+  in: duration({ help: "when it takes effect, from now" }),
   scheduled: choice(["refuse", "replace", "keep"], {
     placeholder: "WHAT",
     help: "what to do if a rule has a later change already: refuse, replace or keep it",
   }),
-  "propagation-delay": parsed(parseDuration, "a duration such as 1m", {
-    placeholder: "DURATION",
-    help: "how long readers may take to learn of it (default 1m)",
-  }),
+  "propagation-delay": duration({ help: "how long readers may take to learn of it (default 1m)" }),
 };
 
 const change = {
@@ -46,7 +51,7 @@ const change = {
 };
 
 /** `quoratectl rules`: rules of metrics, as M3 keeps them in etcd. */
-export const rulesCommands: Group = {
+export const rulesCommands: Group<Context> = {
   name: "rules",
   summary: "rules of metrics: what is stored for how long, added up, or dropped",
   commands: [
@@ -138,10 +143,7 @@ export const rulesCommands: Group = {
           placeholder: "TIME",
           help: "as it is then: a date in UTC, or Unix milliseconds",
         }),
-        in: parsed(parseDuration, "a duration such as 2m", {
-          placeholder: "DURATION",
-          help: "as it will be after that time",
-        }),
+        in: duration({ help: "as it will be after that time" }),
         file,
         namespace: text({
           short: "n",
@@ -186,8 +188,8 @@ export const rulesCommands: Group = {
           placeholder: "URL",
           help: "receive series there, as a target of remote_write",
         }),
-        for: parsed(parseDuration, "a duration such as 2m", {
-          placeholder: "DURATION",
+        for: duration({
+          range: ["0", "24d"],
           help: "how long to receive; Ctrl-C ends it earlier (default 1m)",
         }),
         limit: count({ placeholder: "COUNT", help: "most series to look at (default 1000000)" }),
@@ -277,19 +279,12 @@ export const rulesCommands: Group = {
       details: "If the store has users, each request needs the credentials of one of them.",
       examples: [["rules serve --listen 127.0.0.1:9000", "for m3ctl and other clients of M3"]],
       flags: {
-        listen: text({
-          placeholder: "HOST:PORT",
-          help: "where to listen (default 127.0.0.1:9000)",
-        }),
+        listen: address({ default: "127.0.0.1:9000", help: "where to listen" }),
         "user-header": text({
           placeholder: "NAME",
           help: "header in which a proxy names the author of a change; requests must have it",
         }),
-        "host-whitelist": text({
-          placeholder: "LIST",
-          help: "host names accepted in requests, besides IP addresses and its own names; * for all",
-        }),
-        cors: text({ placeholder: "LIST", help: "origins whose web pages may use it; * for all" }),
+        ...guardSettings,
         environment,
       },
       load: async () => (await import("./serve.ts")).serve,

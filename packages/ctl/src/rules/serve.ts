@@ -1,35 +1,28 @@
 import { guardOf, HttpListener } from "@quorate/http";
 import { ruleApi } from "@quorate/rule-store";
+import type { Address } from "@quorate/program";
 import type { Context } from "../program/context.ts";
-import { Failure } from "../program/failure.ts";
 import { listenOn } from "../program/listen.ts";
 import { openRules } from "./rule-access.ts";
 
 /** Flags of `quoratectl rules serve`. */
 export interface ServeFlags {
-  readonly listen: string | undefined;
+  readonly listen: Address;
   readonly "user-header": string | undefined;
-  readonly "host-whitelist": string | undefined;
-  readonly cors: string | undefined;
+  readonly hostAllowList: readonly string[];
+  readonly corsOrigins: readonly string[];
   readonly environment: string | undefined;
 }
 
 /** Serves the HTTP API of M3's rule service until the program is interrupted. */
 export async function serve(context: Context, flags: ServeFlags): Promise<void> {
-  const { listen = "127.0.0.1:9000", "user-header": header } = flags;
-  const [, host, port] = /^(.+):(\d{1,5})$/.exec(listen) ?? [];
-  if (host === undefined || port === undefined) {
-    throw new Failure("badArguments", `--listen is "${listen}": expected HOST:PORT`);
-  }
+  const { host, port } = flags.listen;
+  const header = flags["user-header"];
   const auth =
     header === undefined ? {} : { auth: { userIdHeader: header, originatorIdHeader: header } };
-  const guard = guardOf({
-    listenHost: host,
-    hostAllowList: flags["host-whitelist"]?.split(","),
-    corsOrigins: flags.cors?.split(","),
-  });
+  const guard = guardOf({ ...flags, listenHost: host });
   const server = new HttpListener(ruleApi(await openRules(context, flags), { ...auth, guard }));
-  const address = await listenOn(server, host, Number(port));
+  const address = await listenOn(server, host, port);
   context.output.note(`Serving ${address}/r2/v1. Ctrl-C ends it.`);
   const { signal } = context;
   await new Promise<void>((resolve) => {

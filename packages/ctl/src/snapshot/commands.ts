@@ -1,5 +1,5 @@
-import { command, type Group } from "../program/command.ts";
-import { count, text, toggle } from "../program/flag.ts";
+import { command, type Group, count, text, toggle } from "@quorate/program";
+import type { Context } from "../program/context.ts";
 
 const memberFlags = {
   "data-dir": text({ placeholder: "DIRECTORY", help: "where to, as --data-dir of the member" }),
@@ -23,7 +23,7 @@ const memberFlags = {
 };
 
 /** `quoratectl snapshot`: copies of everything that a store holds. */
-export const snapshotCommands: Group = {
+export const snapshotCommands: Group<Context> = {
   name: "snapshot",
   summary: "copies of everything that a store holds",
   commands: [

@@ -8,13 +8,13 @@ import { type Client, connect } from "@quorate/client";
 import { createMetricsHandler, MetricRegistry } from "@quorate/telemetry";
 import { NodeClock, noopLogger } from "@quorate/platform";
 import { freePorts } from "../../../../test/support/free-port.ts";
-import { type ExporterOptions, parseCommand } from "../../src/standalone/exporter-options.ts";
+import { type ExporterOptions, commandLine } from "../../src/standalone/exporter-options.ts";
 import { ExporterProcess } from "../../src/standalone/exporter-process.ts";
 import { until } from "../until.ts";
 import { isInstalled, type Program, startEtcd, startProgram, textOf } from "./programs.ts";
 
 function optionsFor(endpoint: string): ExporterOptions {
-  const command = parseCommand(
+  const command = commandLine.parse(
     ["--endpoints", endpoint, "--listen-address", "127.0.0.1:0", "--poll-interval", "100ms"].concat(
       ["--registry-staleness-limit", "1s", "--election-prefix", "elections/job/"],
     ),

@@ -1,3 +1,5 @@
+import { columns } from "@quorate/program";
+
 /** How the text of a flag is parsed; `bytes` and `millis` are whole numbers, too. */
 export type FlagKind =
   | "text"
@@ -446,11 +448,6 @@ export const flagsByName: ReadonlyMap<string, Flag> = new Map(
   flags.map((each) => [each.name, each]),
 );
 
-/** The environment variable of a flag: `ETCD_LISTEN_CLIENT_URLS` for `listen-client-urls`. */
-export function environmentName(flagName: string, prefix: string): string {
-  return `${prefix}${flagName.toUpperCase().replaceAll("-", "_")}`;
-}
-
 /** The text of `--help`. */
 export function helpText(): string {
   const groups: readonly FlagGroup[] = [
@@ -468,14 +465,16 @@ export function helpText(): string {
     "       quorate version | help",
     "",
     "Starts one member.",
-    "Each flag may also be set as ETCD_<NAME> or QUORATE_<NAME> in the environment.",
+    "Each flag may also be set as ETCD_<NAME> or QUORATE_<NAME> in the environment.\n",
   ];
   for (const group of groups) {
-    lines.push("", `${group}:`);
-    for (const { name, defaultText, help } of flags.filter((each) => each.group === group)) {
-      const value = defaultText === "" ? "" : ` (default ${defaultText})`;
-      lines.push(`  --${name.padEnd(34)}${help}${value}`);
-    }
+    const rows = flags
+      .filter((each) => each.group === group)
+      .map(
+        ({ name, defaultText, help }) =>
+          [`--${name}`, defaultText === "" ? help : `${help} (default ${defaultText})`] as const,
+      );
+    lines.push(`${group}:\n${columns(rows)}`);
   }
-  return `${lines.join("\n")}\n`;
+  return lines.join("\n");
 }

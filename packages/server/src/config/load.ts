@@ -1,11 +1,9 @@
-import { readFileSync } from "node:fs";
-import { systemReason } from "@quorate/platform";
 import { flagsByName } from "./flags.ts";
 import { parseFeatureGates } from "./corruption-check.ts";
 import { featureGates, foreignFlags } from "./foreign-flags.ts";
 import { completeSettings, readOptions, type ServerOptions } from "./options.ts";
 import type { Setting } from "./setting.ts";
-import { readArguments, readEnvironment, SettingsSource } from "./sources.ts";
+import { readArguments, readEnvironment } from "./sources.ts";
 import { TextReader } from "./text-reader.ts";
 
 /** What the command line asks for. */
@@ -58,7 +56,8 @@ export async function loadOptions(
     if (others.length > 0) {
       warnings.push(`settings other than --config-file are ignored: ${others.join(", ")}`);
     }
-    source = await readFile(configFile);
+    // Loads the YAML parser, which most starts do not need.
+    source = (await import("./config-file.ts")).readConfigFile(configFile);
     warnings.push(...source.warnings);
   }
   const { problems } = source;
@@ -76,21 +75,6 @@ export async function loadOptions(
     return { kind: "invalid", problems: problems.sentences, exitCode: problems.exitCode };
   }
   return { kind: "run", options, settings, warnings };
-}
-
-async function readFile(path: string): Promise<SettingsSource> {
-  // Loads the YAML parser, which most starts do not need.
-  const { readConfigFile } = await import("./config-file.ts");
-  let bytes: Uint8Array;
-  try {
-    bytes = readFileSync(path);
-  } catch (error) {
-    const code = error instanceof Error && "code" in error ? String(error.code) : String(error);
-    const source = new SettingsSource();
-    source.problems.add(`Cannot read configuration file "${path}": ${systemReason(code)}`);
-    return source;
-  }
-  return readConfigFile(path, bytes);
 }
 
 /**

@@ -4,6 +4,7 @@
  */
 import { nearestName } from "@quorate/encoding";
 import { noInternalsVariable } from "@quorate/platform";
+import { variableOf } from "@quorate/program";
 import { flagsByName } from "./flags.ts";
 import { foreignFlags } from "./foreign-flags.ts";
 import { Problems } from "./problems.ts";
@@ -36,6 +37,15 @@ export class SettingsSource {
         `${other.label} and ${given.label} are the same setting: expected only one of them`,
       );
       return;
+    }
+    if (
+      other !== undefined &&
+      other.text !== given.text &&
+      flagsByName.get(current)?.kind.endsWith("list")
+    ) {
+      this.warnings.push(
+        `${given.label} is given twice: as in etcd, only the last one counts; separate items by commas`,
+      );
     }
     this.settings.set(current, { ...given, text: given.text.trim() });
   }
@@ -109,9 +119,9 @@ export function readEnvironment(
     const name = rest.toLowerCase().replaceAll("_", "-");
     const current = currentName(name);
     if (current === undefined || current === "version" || current === "help") {
-      const nearest = suggest(name).replace(/[a-z][a-z-]*(?=\?)/, (each) => {
-        return prefix + each.toUpperCase().replaceAll("-", "_");
-      });
+      const nearest = suggest(name).replace(/[a-z][a-z-]*(?=\?)/, (each) =>
+        variableOf(each, prefix),
+      );
       source.warnings.push(`unrecognized environment variable ${variable}${nearest}`);
     } else if (text !== "" || source.settings.has(current)) {
       source.add(name, { text, label: variable, origin: "environment" });

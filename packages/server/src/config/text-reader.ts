@@ -1,5 +1,6 @@
 import { parseDuration, unexpandedProblem } from "@quorate/platform";
 import { urlShapeProblem } from "@quorate/member";
+import { parseBoolean, parseList, parseSize } from "@quorate/program";
 import { flagsByName, type FlagKind } from "./flags.ts";
 import type { ForeignFlag } from "./foreign-flags.ts";
 import type { Problems } from "./problems.ts";
@@ -25,31 +26,24 @@ export class TextReader {
   }
 
   list(name: string): readonly string[] {
-    return this.text(name)
-      .split(",")
-      .map((item) => item.trim())
-      .filter((item) => item !== "");
+    return parseList(this.text(name));
   }
 
   boolean(name: string): boolean {
-    const text = this.text(name);
-    // The spellings of Go and of YAML 1.1.
-    const isTrue = /^(1|t|true|yes|on)$/i.test(text);
-    if (!isTrue && !/^(0|f|false|no|off)$/i.test(text)) {
-      this.#refuseUnreadable(name, "expected true or false");
-    }
-    return isTrue;
+    const value = parseBoolean(this.text(name));
+    if (value === undefined) this.#refuseUnreadable(name, "expected true or false");
+    return value ?? false;
   }
 
-  /** Parses a whole number: a flag of the kind `integer`, `bytes` or `millis`. */
+  /** Parses a whole number. Flags of the kinds `bytes` and `millis` may have a unit. */
   integer(name: string, minimum: number): number {
     const text = this.text(name);
-    const value = Number(text);
-    if (!/^[+-]?\d+$/.test(text) || !Number.isSafeInteger(value)) {
-      const kind = flagsByName.get(name)?.kind ?? "integer";
-      const meant = meantNumber(text, kind);
-      const example = meant === undefined ? "" : `, such as ${meant}`;
-      this.#refuseUnreadable(name, `expected a whole number${unitNames[kind] ?? ""}${example}`);
+    const unit = units[flagsByName.get(name)?.kind ?? "integer"];
+    const value = /^[+-]?\d+$/.test(text) ? Number(text) : unit?.parse(text);
+    if (value === undefined || !Number.isSafeInteger(value)) {
+      const bare = text.replace(/[\s,_'’]/g, "");
+      const example = /^\d+$/.test(bare) ? `, such as ${Number(bare)}` : (unit?.example ?? "");
+      this.#refuseUnreadable(name, `expected a whole number${unit?.name ?? ""}${example}`);
       return Math.max(minimum, 0);
     }
     if (value < minimum) this.refuse(name, `expected at least ${minimum}`);
@@ -133,20 +127,16 @@ const parsedChoices: ReadonlySet<string> = new Set([
   "discovery-fallback",
 ]);
 
-const unitNames: Partial<Record<FlagKind, string>> = {
-  bytes: " of bytes",
-  millis: " of milliseconds",
-};
-
-/** `2GB`, `2,147,483,648` or `100ms` as the plain number that was meant. */
-function meantNumber(text: string, kind: FlagKind): number | undefined {
-  const bare = text.replace(/[\s,_'’]/g, "");
-  if (/^\d+$/.test(bare)) return Number(bare);
-  if (kind === "millis") return parseDuration(bare);
-  const [, amount, unit = ""] = /^(\d+(?:\.\d+)?)([kmgt])i?b?$/i.exec(bare) ?? [];
-  if (kind !== "bytes" || amount === undefined) return undefined;
-  return Math.round(Number(amount) * 1024 ** ("kmgt".indexOf(unit.toLowerCase()) + 1));
+interface Unit {
+  readonly name: string;
+  readonly example: string;
+  readonly parse: (text: string) => number | undefined;
 }
+
+const units: Partial<Record<FlagKind, Unit>> = {
+  bytes: { name: " of bytes", example: ", or a size such as 64MiB", parse: parseSize },
+  millis: { name: " of milliseconds", example: ", or a duration such as 1s", parse: parseDuration },
+};
 
 function servingProblem(url: string, isBind: boolean): string | undefined {
   if (url.startsWith("unix:")) return undefined;

@@ -1,20 +1,20 @@
-import type { Context } from "./context.ts";
-import { FlagError, type Flags, type FlagValues } from "./flag.ts";
+import type { Settings } from "./setting.ts";
+import { type Source, toValues } from "./sources.ts";
 
-/** A command of the program, or a group of them. */
-export type Node = Command | Group;
+/** A command of a program, or a group of them. `Context` is what the program gives its commands. */
+export type Node<Context = never> = Command<Context> | Group<Context>;
 
 /** Commands with a common first word. */
-export interface Group {
+export interface Group<Context = never> {
   readonly name: string;
   /** Begins in lower case, without a full stop. */
   readonly summary: string;
-  readonly commands: readonly Node[];
+  readonly commands: readonly Node<Context>[];
 }
 
 /** What can be run. Its code is loaded when it is. */
-export interface Command extends Manual {
-  readonly flags: Flags;
+export interface Command<Context = never> extends Manual {
+  readonly flags: Settings;
   /** @throws {@link CommandLineError} if a flag has a value that it cannot have. */
   readonly run: (context: Context, given: GivenWords) => Promise<void>;
 }
@@ -32,18 +32,14 @@ export interface Manual {
   readonly examples: ReadonlyArray<readonly [line: string, effect: string]>;
 }
 
+/** A group of commands, or a program without commands, as parsing, help and completion see it. */
+export type Described = Group | (Manual & { readonly flags: Settings });
+
 /** The words of a command line, sorted but not yet understood. */
 export interface GivenWords {
   readonly operands: readonly string[];
-  readonly flags: ReadonlyMap<string, readonly string[]>;
+  readonly flags: Source;
 }
-
-/** Carries out a command. */
-export type Run<Set extends Flags> = (
-  context: Context,
-  flags: FlagValues<Set>,
-  operands: readonly string[],
-) => Promise<void>;
 
 /** The command line cannot be understood. Has every problem. */
 export class CommandLineError extends Error {
@@ -57,40 +53,27 @@ export class CommandLineError extends Error {
 }
 
 /** Declares a command; `load` returns its code. */
-export function command<const Set extends Flags>(
-  manual: Manual & { readonly flags: Set; readonly load: () => Promise<Run<Set>> },
-): Command {
+export function command<Context, Values extends object>(
+  manual: Manual & {
+    readonly flags: Settings<Values>;
+    readonly load: () => Promise<
+      (
+        context: Context,
+        flags: NoInfer<Values>,
+        operands: readonly string[],
+      ) => Promise<void> | void
+    >;
+  },
+): Command<Context> {
   const { load, ...rest } = manual;
   return {
     ...rest,
     run: async (context, { flags, operands }) => {
-      const values = toValues(manual.flags, flags);
+      const problems: string[] = [];
+      const values = toValues(manual.flags, flags, problems);
+      if (values === undefined) throw new CommandLineError(problems);
       const run = await load();
       await run(context, values, operands);
     },
   };
-}
-
-/**
- * Reads the values of flags.
- *
- * @throws {@link CommandLineError} with everything that is wrong.
- */
-export function toValues<Set extends Flags>(
-  flags: Set,
-  given: ReadonlyMap<string, readonly string[]>,
-): FlagValues<Set> {
-  const problems: string[] = [];
-  const values = Object.entries(flags).map(([name, flag]) => {
-    const typed = given.get(name) ?? [];
-    try {
-      return [name, flag.read(typed)];
-    } catch (error) {
-      if (!(error instanceof FlagError)) throw error;
-      problems.push(`--${name} is "${typed.at(-1)}": ${error.message}`);
-      return [name, undefined];
-    }
-  });
-  if (problems.length > 0) throw new CommandLineError(problems);
-  return Object.fromEntries(values) as FlagValues<Set>;
 }

@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import {
   escapeControls,
   JsonLogger,
@@ -8,7 +7,6 @@ import {
   openLogSink,
   redactUrls,
 } from "@quorate/platform";
-import { askedFor, type Flag, ProgramSettings } from "./program-settings.ts";
 
 /** What a command line asks for. */
 export type ParsedCommand<Options> =
@@ -31,40 +29,16 @@ export interface Service {
 }
 
 /** How a program is run. */
-export interface ProgramDefinition<Options> {
+export interface Runnable<Options> {
   readonly name: string;
-  /** The `import.meta.url` of its main file; the version is that of the package it is in. */
-  readonly url: string;
+  version(): string;
   helpText(): string;
   create(options: Options, logger: JsonLogger): Service;
 }
 
-/**
- * Reads flags and environment variables.
- *
- * @param toOptions - Adds to the problems of the settings where something is wrong.
- */
-export function parseProgram<Name extends string, Options>(
-  settings: {
-    readonly flags: Readonly<Record<Name, Flag>>;
-    /** Begins the names of the variables. */
-    readonly prefix: string;
-    readonly toOptions: (settings: ProgramSettings<Name>) => Options;
-  },
-  words: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
-): ParsedCommand<Options> {
-  const asked = askedFor(words);
-  if (asked !== undefined) return { kind: asked };
-  const given = new ProgramSettings(settings.flags, settings.prefix, words, environment);
-  const options = settings.toOptions(given);
-  const { problems, warnings } = given;
-  return problems.length > 0 ? { kind: "invalid", problems } : { kind: "run", options, warnings };
-}
-
 /** Does what the command line asks for. A service ends at SIGINT or SIGTERM. */
-export async function runProgram<Options extends { readonly logLevel: LogLevel }>(
-  program: ProgramDefinition<Options>,
+export async function runParsed<Options extends { readonly logLevel: LogLevel }>(
+  program: Runnable<Options>,
   command: ParsedCommand<Options>,
 ): Promise<void> {
   const { name } = program;
@@ -73,7 +47,7 @@ export async function runProgram<Options extends { readonly logLevel: LogLevel }
       process.stdout.write(program.helpText());
       break;
     case "version":
-      process.stdout.write(`${name} ${versionOf(program.url)}\n`);
+      process.stdout.write(`${name} ${program.version()}\n`);
       break;
     case "invalid":
       for (const problem of command.problems)
@@ -86,7 +60,7 @@ export async function runProgram<Options extends { readonly logLevel: LogLevel }
 }
 
 async function run<Options extends { readonly logLevel: LogLevel }>(
-  program: ProgramDefinition<Options>,
+  program: Runnable<Options>,
   options: Options,
   warnings: readonly string[],
 ): Promise<void> {
@@ -118,10 +92,4 @@ async function run<Options extends { readonly logLevel: LogLevel }>(
   } catch (error) {
     await fail(error);
   }
-}
-
-function versionOf(url: string): string {
-  const text = readFileSync(new URL("../package.json", url), "utf8");
-  const version: unknown = Reflect.get(Object(JSON.parse(text)), "version");
-  return typeof version === "string" ? version : "unknown";
 }

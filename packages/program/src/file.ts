@@ -1,0 +1,192 @@
+/** Configuration files. An entry point of its own, because most starts need no YAML parser. */
+import { closeSync, openSync, readSync } from "node:fs";
+import { nearestName } from "@quorate/encoding";
+import { decodeText, systemReason } from "@quorate/platform";
+import {
+  type Document,
+  isAlias,
+  isMap,
+  isScalar,
+  isSeq,
+  LineCounter,
+  parseAllDocuments,
+} from "yaml";
+import { byFlag, type Settings } from "./setting.ts";
+import type { Given, Source } from "./sources.ts";
+
+const maxFileBytes = 256 * 1024;
+/** Aliases that are followed in one file. An alias may stand for a list of aliases, or for itself. */
+const maxAliases = 100;
+/** A file with more problems is not meant as a configuration. */
+const maxProblems = 100;
+
+/** One key of a file, with its value. */
+export interface FileEntry {
+  readonly key: string;
+  /** `path:line`. */
+  readonly place: string;
+  /**
+   * The value, or the items of a list; absent for anything else. A text such as `01` or `1.10` stays
+   * as written, although YAML takes it for a number.
+   */
+  readonly items?: ReadonlyArray<{ readonly text: string; readonly value: unknown }>;
+  /** Present if the value is a map. */
+  readonly entries?: readonly FileEntry[];
+}
+
+/** What a file contains. */
+export interface ParsedFile {
+  /** Absent if the file is empty or cannot be read. */
+  readonly entries?: readonly FileEntry[];
+  readonly problems: readonly string[];
+}
+
+/**
+ * Reads settings from a file whose keys are the names of flags. An empty value counts as not set.
+ *
+ * @param problems - Gets a sentence for each mistake, with its line.
+ */
+export function readFile(path: string, settings: Settings, problems: string[]): Source {
+  const flags = byFlag(settings);
+  const file = parseFile(path, (name) => flags.has(name));
+  problems.push(...file.problems.slice(0, maxProblems));
+  const source = new Map<string, Given>();
+  for (const { key, place, items } of file.entries ?? []) {
+    if (problems.length >= maxProblems) break;
+    const label = `${place}: ${key}`;
+    const setting = flags.get(key);
+    const texts = items?.map(({ text }) => text).filter((text) => text !== "");
+    if (setting === undefined) {
+      const meant = nearestName(key, [...flags.keys()]);
+      problems.push(`${place}: unknown setting "${key}"${meant ? `; did you mean ${meant}?` : ""}`);
+    } else if (source.has(key)) {
+      problems.push(`${label} is set twice: expected it only at ${source.get(key)?.label}`);
+    } else if (texts === undefined || (texts.length > 1 && !setting.isRepeatable)) {
+      const expected = setting.isRepeatable ? "a list" : "a single text";
+      problems.push(`${label} has a value of the wrong type, expected ${expected}`);
+    } else if (texts.length > 0) source.set(key, { texts, label });
+  }
+  return source;
+}
+
+/**
+ * Parses a file in YAML or JSON, in UTF-8 or UTF-16.
+ *
+ * @param isKnown - Whether there is a flag of that name, to recognize a file in another syntax.
+ * @param bytes - The content, if it is not to be read from `path`.
+ */
+export function parseFile(
+  path: string,
+  isKnown: (name: string) => boolean,
+  bytes?: Uint8Array,
+): ParsedFile {
+  try {
+    const content = bytes ?? readHead(path);
+    if (content.length > maxFileBytes)
+      return refusal(path, `it is larger than ${maxFileBytes} bytes`);
+    const decoded = decodeText(content);
+    if ("text" in decoded) return parseText(path, decoded.text, isKnown);
+    const problem = "expected UTF-8, found other bytes; save the file as UTF-8";
+    return { problems: [`${path}:${decoded.wrongLine}: ${problem}`] };
+  } catch (error) {
+    if (error instanceof RangeError) return refusal(path, "it is nested too deeply");
+    if (!(error instanceof Error && "code" in error)) throw error;
+    return refusal(path, systemReason(String(error.code)));
+  }
+}
+
+function refusal(path: string, reason: string): ParsedFile {
+  return { problems: [`Cannot read configuration file "${path}": ${reason}`] };
+}
+
+/** Reads at most one byte more than is allowed. The file may be a pipe, which has no size. */
+function readHead(path: string): Uint8Array {
+  const bytes = new Uint8Array(maxFileBytes + 1);
+  const descriptor = openSync(path, "r");
+  try {
+    for (let length = 0; ;) {
+      const count = readSync(descriptor, bytes, length, bytes.length - length, null);
+      if (count === 0) return bytes.subarray(0, length);
+      length += count;
+    }
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** @throws RangeError if the stack is not deep enough. */
+function parseText(path: string, text: string, isKnown: (name: string) => boolean): ParsedFile {
+  const lineCounter = new LineCounter();
+  const at = (offset = 0): string => `${path}:${lineCounter.linePos(offset).line}`;
+  const documents = parseAllDocuments(text, {
+    lineCounter,
+    prettyErrors: false,
+    uniqueKeys: false,
+  });
+  const errors = documents.flatMap((each) => each.errors);
+  if (errors.some(({ code }) => code === "RESOURCE_EXHAUSTION")) throw new RangeError();
+  const [document, second] = documents.filter(
+    ({ contents }) => contents !== null && !(isScalar(contents) && contents.value === null),
+  );
+  if (errors.length > 0 || (document !== undefined && !isMap(document.contents))) {
+    const foreign = findForeignLines(path, text, isKnown);
+    if (foreign.length > 0) return { problems: foreign };
+    if (errors.length === 0) return refusal(path, 'expected settings such as "name: one"');
+    return { problems: errors.map(({ pos, message }) => `${at(pos[0])}: ${message}`) };
+  }
+  if (second !== undefined) {
+    return {
+      problems: [`${at(second.range[0])}: expected one document, found another after "---"`],
+    };
+  }
+  return document === undefined ? { problems: [] } : entriesOf(document, at);
+}
+
+function entriesOf(document: Document.Parsed, at: (offset?: number) => string): ParsedFile {
+  const problems: string[] = [];
+  let aliases = 0;
+  const valueOf = (node: unknown): Pick<FileEntry, "items" | "entries"> => {
+    if (isAlias(node)) {
+      aliases += 1;
+      if (aliases === maxAliases + 1) {
+        problems.push(`${at(node.range?.[0])}: more than ${maxAliases} aliases are used`);
+      }
+      return aliases > maxAliases ? {} : valueOf(node.resolve(document));
+    }
+    if (isMap(node)) {
+      const entries = node.items.map(({ key, value }) => ({
+        key: String(isScalar(key) ? key.value : key),
+        place: at(isScalar(key) ? key.range?.[0] : 0),
+        ...valueOf(value),
+      }));
+      return { entries };
+    }
+    if (isSeq(node)) {
+      const lists = node.items.map((item) => valueOf(item).items);
+      return lists.includes(undefined) ? {} : { items: lists.flatMap((each) => each ?? []) };
+    }
+    if (!isScalar(node)) return node === null ? { items: [] } : {};
+    return { items: node.value === null ? [] : [{ text: node.source ?? "", value: node.value }] };
+  };
+  return { ...valueOf(document.contents), problems };
+}
+
+/**
+ * Finds lines in the syntax of TOML or of an environment file, and those without the space that
+ * YAML requires after a colon.
+ */
+function findForeignLines(
+  path: string,
+  text: string,
+  isKnown: (name: string) => boolean,
+): readonly string[] {
+  return text.split("\n").flatMap((line, i) => {
+    const [, key = "", value = ""] =
+      /^\s*(?:export\s+)?([\w.-]+)(?:\s*=\s*|:(?=\S))(.*)$/s.exec(line) ?? [];
+    const words = key.toLowerCase().split(/[_-]/);
+    // A variable begins with a prefix of one or two words.
+    const name = [0, 1, 2].map((skipped) => words.slice(skipped).join("-")).find(isKnown);
+    if (name === undefined) return [];
+    return [`${path}:${i + 1}: expected \`${name}: ${value}\`, found \`${line.trim()}\``];
+  });
+}

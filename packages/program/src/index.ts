@@ -1,0 +1,48 @@
+export {
+  command,
+  type Command,
+  CommandLineError,
+  type GivenWords,
+  type Group,
+  type Node,
+} from "./command.ts";
+export { helpFlags, parseCommandLine } from "./command-line.ts";
+export {
+  configFile,
+  guardSettings,
+  type ListenTls,
+  listenTlsSettings,
+  logLevel,
+  storeSettings,
+  withListenTls,
+} from "./common-settings.ts";
+export { completeWord, completions, completionScript } from "./completion.ts";
+export {
+  type Address,
+  addressOf,
+  parseAddress,
+  parseBoolean,
+  parseHttpUrl,
+  parseList,
+  parseSize,
+} from "./grammar.ts";
+export { columns, flagsHelp, helpText } from "./help.ts";
+export {
+  address,
+  byFlag,
+  choice,
+  count,
+  duration,
+  keyPrefix,
+  list,
+  parsed,
+  type Setting,
+  SettingError,
+  type Settings,
+  text,
+  texts,
+  toggle,
+  url,
+} from "./setting.ts";
+export { type Environment, readVariables, type Source, toValues, variableOf } from "./sources.ts";
+export { commit, softwareVersion, versionText } from "./version.ts";

@@ -1,0 +1,11 @@
+/** The version of all packages. */
+export const softwareVersion = "0.1.0";
+
+// `git archive` fills this in (see .gitattributes). In a clone, the build does, in the compiled file.
+const stamp = "$Format:%h$";
+
+/** The commit that this was built from, with `-dirty` if packages were changed; or `unknown`. */
+export const commit: string = stamp.startsWith("$") ? "unknown" : stamp;
+
+/** What `--version` prints after the name of a program. */
+export const versionText: string = `${softwareVersion} (commit ${commit})`;
