@@ -35,7 +35,8 @@ export {
   uint64Size,
   Writer,
 } from "./writer.ts";
-export { readUtf8, utf8Size, writeUtf8 } from "./utf8.ts";
+export { readUtf8 } from "./reader.ts";
+export { utf8Size, writeUtf8 } from "@quorate/encoding";
 
 // Generated from packages/api/proto, up to the end: `npm run generate -w @quorate/api`.
 export {

@@ -1,5 +1,5 @@
+import { parseUtf8 } from "@quorate/encoding";
 import { DecodeError } from "./decode-error.ts";
-import { readUtf8 } from "./utf8.ts";
 
 /** The wire types in use; groups (3 and 4) are refused. */
 export const WireType = {
@@ -295,4 +295,11 @@ export class Reader {
   #failure(problem: string): DecodeError {
     return new DecodeError(problem, this.offset);
   }
+}
+
+/** Reads `[begin, end)` as UTF-8. O(length). @throws {@link DecodeError} unless it is well-formed. */
+export function readUtf8(bytes: Uint8Array, begin: number, end: number): string {
+  const text = parseUtf8(bytes, begin, end);
+  if (typeof text === "number") throw new DecodeError("string is not UTF-8", text);
+  return text;
 }

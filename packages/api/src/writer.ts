@@ -1,5 +1,12 @@
-import { allocate, varint64Size, varintSize, writeVarint, writeVarint64 } from "@quorate/encoding";
-import { utf8Size, writeUtf8 } from "./utf8.ts";
+import {
+  allocate,
+  varint64Size,
+  varintSize,
+  writeVarint,
+  writeVarint64,
+  utf8Size,
+  writeUtf8,
+} from "@quorate/encoding";
 
 const int64Min = -(2n ** 63n);
 const int64Max = 2n ** 63n - 1n;

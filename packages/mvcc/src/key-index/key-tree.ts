@@ -1,6 +1,7 @@
 import { assert } from "@quorate/encoding";
 import { rangeEndAll, rangeEndNone, type Key } from "../key.ts";
 import type { KeyHistory } from "./key-history.ts";
+import { lowerBoundOf } from "../backend/sorted-rows.ts";
 
 /**
  * What the tree stores for a key: its history. For a key that was put once and never changed, which
@@ -51,7 +52,7 @@ export class KeyTree {
   /** Finds a key and remembers the place for `add` and `changeLive`. O(log n). */
   find(key: Key): KeyEntry | undefined {
     const leaf = this.#leafOf(key);
-    const position = lowerBound(leaf.keys, key);
+    const position = lowerBoundOf(leaf.keys, key);
     this.#leaf = leaf;
     this.#position = position;
     return leaf.keys[position] === key ? leaf.entries[position] : undefined;
@@ -103,7 +104,7 @@ export class KeyTree {
       return;
     }
     let leaf: Leaf | undefined = this.#leafOf(begin);
-    let position = lowerBound(leaf.keys, begin);
+    let position = lowerBoundOf(leaf.keys, begin);
     while (leaf !== undefined) {
       const { keys, entries } = leaf;
       const count = keys.length;
@@ -149,7 +150,7 @@ export class KeyTree {
       assert(child !== undefined, "an inner node has one child more than separators");
       node = child;
     }
-    const position = lowerBound(node.keys, key);
+    const position = lowerBoundOf(node.keys, key);
     if (node.live === node.keys.length) return count + position;
     for (let at = 0; at < position; at++) if (isLive(node.entries[at])) count++;
     return count;
@@ -298,19 +299,6 @@ class Inner {
 
 function isLive(entry: KeyEntry | undefined): boolean {
   return typeof entry === "number" || entry?.isEnded === false;
-}
-
-/** First position whose key is not below `key`. */
-function lowerBound(keys: readonly Key[], key: Key): number {
-  let begin = 0;
-  let end = keys.length;
-  while (begin < end) {
-    const middle = (begin + end) >>> 1;
-    const at = keys[middle];
-    if (at !== undefined && at < key) begin = middle + 1;
-    else end = middle;
-  }
-  return begin;
 }
 
 /** First position whose key is above `key`. */

@@ -8,7 +8,7 @@ export function encodeBase64(text: string): string {
   const bytes = encodeUtf8(text);
   let encoded = "";
   for (let at = 0; at < bytes.length; at += 3) {
-    const [a = 0, b = 0, c = 0] = bytes.slice(at, at + 3);
+    const [a = 0, b = 0, c = 0] = [bytes[at], bytes[at + 1], bytes[at + 2]];
     const bits = (a << 16) | (b << 8) | c;
     for (let shift = 18; shift >= 0; shift -= 6) encoded += digits[(bits >> shift) & 63] ?? "";
   }

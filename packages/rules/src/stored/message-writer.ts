@@ -57,7 +57,7 @@ export class MessageWriter {
     return Uint8Array.from(this.#bytes);
   }
 
-  #field(number: number, bytes: readonly number[]): void {
+  #field(number: number, bytes: readonly number[] | Uint8Array): void {
     this.#varint(BigInt((number << 3) | 2));
     this.#varint(BigInt(bytes.length));
     for (const byte of bytes) this.#bytes.push(byte);

@@ -1,7 +1,5 @@
-import { DecodeError } from "./decode-error.ts";
-
 // Own code instead of TextEncoder and TextDecoder: those are globals of a platform, which this
-// package does not know, and the strings of this protocol (names, addresses, tokens) are short, so
+// package does not know, and the strings of the protocols (names, addresses, tokens) are short, so
 // that the call into the platform costs more than the loop.
 
 /** Most code units given to `String.fromCharCode` at once: its arguments are on the stack. */
@@ -59,10 +57,10 @@ export function writeUtf8(text: string, target: Uint8Array, offset: number): num
 /**
  * Reads `[begin, end)` as UTF-8. O(length).
  *
- * @throws {@link DecodeError} for what is not well-formed (Unicode 15, table 3-7): overlong forms,
- * surrogates, values beyond U+10FFFF, truncated sequences.
+ * @returns The text, or the offset of the first sequence that is not well-formed (Unicode 15, table
+ * 3-7): overlong, a surrogate, beyond U+10FFFF, or truncated.
  */
-export function readUtf8(bytes: Uint8Array, begin: number, end: number): string {
+export function parseUtf8(bytes: Uint8Array, begin: number, end: number): string | number {
   let text = "";
   let units: number[] = [];
   let offset = begin;
@@ -73,8 +71,9 @@ export function readUtf8(bytes: Uint8Array, begin: number, end: number): string 
       offset++;
     } else {
       const length = sequenceLength(first);
-      if (length === 0 || offset + length > end) throw malformed(offset);
-      offset = readSequence(bytes, offset, length, units);
+      if (length === 0 || offset + length > end) return offset;
+      if (!readSequence(bytes, offset, length, units)) return offset;
+      offset += length;
     }
     if (units.length >= chunkUnitsMax) {
       text += String.fromCharCode(...units);
@@ -91,23 +90,23 @@ function sequenceLength(first: number): number {
   return first >= 0xf0 && first <= 0xf4 ? 4 : 0;
 }
 
-/** Decodes one sequence of 2 to 4 bytes that lies within bounds; returns the offset behind it. */
-function readSequence(bytes: Uint8Array, offset: number, length: number, units: number[]): number {
+/** Decodes one sequence of 2 to 4 bytes that lies within bounds; false if it is malformed. */
+function readSequence(bytes: Uint8Array, offset: number, length: number, units: number[]): boolean {
   let point = (bytes[offset] ?? 0) & (0x7f >> length);
   for (let index = 1; index < length; index++) {
     const next = bytes[offset + index] ?? 0;
-    if ((next & 0xc0) !== 0x80) throw malformed(offset);
+    if ((next & 0xc0) !== 0x80) return false;
     point = (point << 6) | (next & 0x3f);
   }
   const isOverlong = (length === 3 && point < 0x800) || (length === 4 && point < 0x10000);
   const isSurrogate = point >= 0xd800 && point <= 0xdfff;
-  if (isOverlong || isSurrogate || point > 0x10ffff) throw malformed(offset);
+  if (isOverlong || isSurrogate || point > 0x10ffff) return false;
   if (point > 0xffff) {
     units.push(0xd800 + ((point - 0x10000) >> 10), 0xdc00 + ((point - 0x10000) & 0x3ff));
   } else {
     units.push(point);
   }
-  return offset + length;
+  return true;
 }
 
 function codePointAt(text: string, index: number): number {
@@ -125,8 +124,4 @@ function isHighSurrogate(unit: number): boolean {
 /** False for the NaN that `charCodeAt` gives behind the end. */
 function isLowSurrogate(unit: number): boolean {
   return unit >= 0xdc00 && unit <= 0xdfff;
-}
-
-function malformed(offset: number): DecodeError {
-  return new DecodeError("string is not UTF-8", offset);
 }
