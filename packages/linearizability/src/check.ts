@@ -76,6 +76,7 @@ export interface Counterexample<State, Input, Output> {
  * ]);
  * console.log(verdict); // illegal: the read is stale
  * ```
+ * @deprecated The package is no longer developed.
  */
 export function checkLinearizability<State extends NonNullable<unknown>, Input, Output>(
   model: Model<State, Input, Output>,
