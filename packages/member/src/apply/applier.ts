@@ -6,6 +6,7 @@
  * would take it for dead. Applying also pauses while a snapshot replaces the state, and while the
  * store's disk is too slow to keep up.
  */
+import type { Span } from "@opentelemetry/api";
 import type { Clock, Logger, Timers } from "@quorate/platform";
 import { decodeConfigurationEntry, type Entry, type SnapshotMark } from "@quorate/raft";
 import type {
@@ -18,7 +19,6 @@ import type { MemberMeter } from "../member-meter.ts";
 import type { MemberPart } from "../member-part.ts";
 import type { MemberLimits, MemberTiming } from "../member-timing.ts";
 import type { MemberBatch } from "../proposals/member-proposal.ts";
-import type { RequestSpans } from "../request-spans.ts";
 
 /** What the applier reports. */
 export interface ApplierEvents {
@@ -45,7 +45,8 @@ export interface ApplierDependencies {
   readonly meter: Pick<MemberMeter, "applySeconds" | "slowApplies">;
   readonly timing: Pick<MemberTiming, "warningApplyMillis">;
   readonly limits: Pick<MemberLimits, "applySliceMillis" | "stagedBytesMax">;
-  readonly spans?: Pick<RequestSpans, "startApply"> | undefined;
+  /** @default no spans */
+  readonly spans?: { startApply(entry: Entry): readonly Span[] } | undefined;
 }
 
 /** How often a full store is checked again. */
