@@ -1,0 +1,37 @@
+/** The directions of imports in packages/README.md. Lint holds imports to these manifests. */
+import assert from "node:assert/strict";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { root } from "./blocks.ts";
+
+interface Manifest {
+  readonly bin?: unknown;
+  readonly dependencies?: Readonly<Record<string, string>>;
+}
+
+const manifests = new Map<string, Manifest>();
+for (const name of readdirSync(join(root, "packages"))) {
+  const path = join(root, "packages", name, "package.json");
+  if (existsSync(path)) manifests.set(name, JSON.parse(readFileSync(path, "utf8")));
+}
+
+/** The packages that one imports, directly or through others. */
+function importsOf(name: string): readonly string[] {
+  const { dependencies = {} } = manifests.get(name) ?? assert.fail(`there is no package ${name}`);
+  const direct = Object.keys(dependencies).flatMap((each) => /(?<=^@quorate\/).+/.exec(each) ?? []);
+  return [...new Set([...direct, ...direct.flatMap(importsOf)])];
+}
+
+test("no package imports a program", () => {
+  for (const name of manifests.keys()) {
+    const programs = importsOf(name).filter((each) => manifests.get(each)?.bin !== undefined);
+    assert.deepEqual(programs, [], name);
+  }
+});
+
+test("the store imports nothing of metric rules", () => {
+  // All packages of the store are below the server, and all of metrics are above the rules.
+  assert.ok(importsOf("server").includes("mvcc") && importsOf("placement").includes("rules"));
+  assert.ok(!importsOf("server").includes("rules"));
+});
