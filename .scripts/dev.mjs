@@ -1,7 +1,7 @@
 // The commands of package.json: `node .scripts/dev.mjs test packages/wal`. Any Node can read this
 // file, so that one that is too old gets a sentence in place of a syntax error.
 import { spawn } from "child_process";
-import { readdirSync, readFileSync, rmSync, statSync } from "fs";
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "fs";
 import { fileURLToPath } from "url";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
@@ -53,18 +53,27 @@ const commands = {
   sim: (given) => program("test/simulation/main.ts", given),
   mutants: (given) => program("test/simulation/mutants/main.ts", given),
   build: () => build(),
-  // npm runs it for who installs from a git URL, and packs what package.json lists as files.
+  // Runs before an install from a git URL: as `prepare` for npm, as `prepack` for pnpm.
   package: async () => {
+    const { npm_config_global, npm_config_install_links, _PACOTE_NO_PREPARE_ } = process.env;
+    // npm would link the package to its temporary clone, delete that, and report success.
+    if (_PACOTE_NO_PREPARE_ && npm_config_global === "true" && npm_config_install_links !== "true")
+      fail("Cannot install globally from a git URL: add --install-links to the npm command.");
     await build();
     const { copyPackages } = await import("./package.mjs");
     copyPackages();
   },
   format: async () => {
     await install();
+    const { outdatedManifests } = await import("./package.mjs");
+    for (const { path, text } of outdatedManifests()) writeFileSync(root + path, text);
     await node([`${modules}/oxfmt/bin/oxfmt`]);
   },
   lint: async () => {
     await prepare();
+    const { outdatedManifests } = await import("./package.mjs");
+    for (const { path } of outdatedManifests())
+      fail(`Derived fields of ${path} are out of date: run npm run format, then npm install.`);
     await node([`${modules}/oxfmt/bin/oxfmt`, "--check"]);
     await node([`${modules}/oxlint/bin/oxlint`, "--tsconfig=test/tsconfig.json"]);
     await node([`${modules}/knip/bin/knip.js`, "--no-progress", "--no-config-hints"]);
@@ -159,7 +168,8 @@ async function install() {
   if (lock && installed && installed.mtimeMs >= lock.mtimeMs) return;
   console.error("Installing the packages that package-lock.json names ...");
   const options = ["--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"];
-  await run("npm", ["ci", ...options]);
+  // A global install from a git URL passes its settings on.
+  await run("npm", ["ci", "--global=false", "--install-links=false", "--include=dev", ...options]);
 }
 
 /** @param {string[]} given */

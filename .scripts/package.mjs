@@ -1,19 +1,96 @@
-// Copies the built packages to where npm packs them with the root: it leaves workspaces out. The
-// root's package.json names the copies as its dependencies, so that npm links them for its user.
-import { cpSync, existsSync, readFileSync, rmSync } from "node:fs";
+// Makes the root a package that holds all others, for installs from a git URL or from one file.
+// npm leaves workspaces out, so they are copied to a node_modules folder where they find each other.
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { isDeepStrictEqual } from "node:util";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
+const copies = "dist/node_modules";
 
+/** Copies the built packages, and writes the entry points `quorate/NAME`. */
 export function copyPackages() {
-  const { dependencies } = JSON.parse(readFileSync(`${root}package.json`, "utf8"));
   rmSync(`${root}dist`, { recursive: true, force: true });
-  for (const [name, place] of Object.entries(dependencies)) {
-    if (!place.startsWith("file:dist/")) continue;
-    const from = name.replace("@quorate/", `${root}packages/`);
-    for (const part of ["package.json", "README.md", "bin", "dist", "src"]) {
-      const to = `${root}${place.slice("file:".length)}/${part}`;
-      if (existsSync(`${from}/${part}`)) cpSync(`${from}/${part}`, to, { recursive: true });
+  for (const { folder, manifest } of readPackages()) {
+    const { name, files, exports = {} } = manifest;
+    for (const part of ["package.json", "README.md", ...files]) {
+      const from = `${root}packages/${folder}/${part}`;
+      if (existsSync(from)) cpSync(from, `${root}${copies}/${name}/${part}`, { recursive: true });
+    }
+    for (const ending of "." in exports ? ["js", "d.ts"] : [])
+      writeFileSync(`${root}dist/${folder}.${ending}`, `export * from "${name}";\n`);
+  }
+}
+
+/**
+ * Finds the package.json files whose derived fields are out of date.
+ *
+ * @returns {{ path: string; text: string }[]} Each with the text that it should have.
+ */
+export function outdatedManifests() {
+  const packages = readPackages();
+  const derived = [
+    { path: "package.json", fields: rootFields(packages.map(({ manifest }) => manifest)) },
+    ...packages.map(({ path, manifest }) => ({ path, fields: entryFields(manifest) })),
+  ];
+  return derived.flatMap(({ path, fields }) => {
+    const manifest = readJson(path);
+    const text = `${JSON.stringify({ ...manifest, ...fields }, undefined, 2)}\n`;
+    return isDeepStrictEqual(manifest, JSON.parse(text)) ? [] : [{ path, text }];
+  });
+}
+
+/**
+ * @typedef {{
+ *   name: string;
+ *   files: string[];
+ *   bin?: Record<string, string>;
+ *   dependencies?: Record<string, string>;
+ *   exports?: Record<string, { types: string; default: string }>;
+ * }} Manifest
+ */
+
+/** @param {Manifest[]} manifests */
+function rootFields(manifests) {
+  /** @type {Record<"bin" | "dependencies" | "optionalDependencies", Record<string, string>>} */
+  const fields = { bin: {}, dependencies: {}, optionalDependencies: {} };
+  for (const { name, bin = {}, dependencies = {} } of manifests) {
+    // npm links these, so that users can import them by name. pnpm cannot, and skips what is optional.
+    fields.optionalDependencies[name] = `file:${copies}/${name}`;
+    for (const [command, path] of Object.entries(bin))
+      fields.bin[command] = `${copies}/${name}/${path}`;
+    for (const [dependency, version] of Object.entries(dependencies)) {
+      if (dependency.startsWith("@quorate/")) continue;
+      const other = (fields.dependencies[dependency] ??= version);
+      if (other !== version)
+        throw new Error(`Cannot pack ${name}: it needs ${dependency} ${version}, others ${other}`);
     }
   }
+  return fields;
+}
+
+/**
+ * Before version 6, TypeScript with `module: commonjs` does not read `exports`.
+ *
+ * @param {Manifest} manifest
+ */
+function entryFields({ exports: { ".": entry, ...others } = {} }) {
+  const paths = Object.entries(others).map(([path, { types }]) => [path.slice(2), [types]]);
+  return {
+    main: entry?.default,
+    types: entry?.types,
+    typesVersions: paths.length === 0 ? undefined : { "*": Object.fromEntries(paths) },
+  };
+}
+
+/** @returns {{ folder: string; path: string; manifest: Manifest }[]} */
+function readPackages() {
+  return readdirSync(`${root}packages`).flatMap((folder) => {
+    const path = `packages/${folder}/package.json`;
+    return existsSync(root + path) ? [{ folder, path, manifest: readJson(path) }] : [];
+  });
+}
+
+/** @param {string} path */
+function readJson(path) {
+  return JSON.parse(readFileSync(root + path, "utf8"));
 }

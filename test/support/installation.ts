@@ -1,0 +1,151 @@
+/** Installs Quorate as a user does, in a scratch folder, and uses it. Needs the npm registry. */
+import assert from "node:assert/strict";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { ChildProgram } from "./child-program.ts";
+import { ClusterProcesses } from "./cluster-processes.ts";
+
+/** One way to install. */
+export interface Installation {
+  readonly manager: "npm" | "pnpm";
+  readonly scope: "local" | "global";
+  /** `git URL` installs the last commit, the others what is built. */
+  readonly source: "git URL" | "one file" | "a file per package";
+}
+
+const root = fileURLToPath(new URL("../../", import.meta.url));
+const { bin, engines } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as {
+  readonly bin: Readonly<Record<string, string>>;
+  readonly engines: { readonly node: string };
+};
+const scratch = mkdtempSync(join(tmpdir(), "quorate-install-"));
+after(() => rmSync(scratch, { recursive: true }));
+
+/** Later versions of pnpm need Node 22; later ones of TypeScript always read `exports`. */
+const tools = ["pnpm@10.34.9", "typescript@5.9.3", "@types/node@20.19.43"];
+const toolModules = join(scratch, "tools/node_modules");
+const quiet = ["--prefer-offline", "--no-audit", "--no-fund"];
+let toolsInstalled: Promise<unknown> | undefined;
+const sources = new Map<Installation["source"], Promise<readonly string[]>>();
+
+/** Declares the test of one way to install. */
+export function testInstallation(way: Installation): void {
+  const { manager, scope, source } = way;
+  test(`${manager}, ${scope}, from ${source}: what is installed works`, async () => {
+    const folder = mkdtempSync(join(scratch, "project-"));
+    const commands = await install(way, folder);
+    for (const command of Object.keys(bin)) {
+      assert.match(await run(join(commands, command), ["--version"], folder), /\d+\.\d+\.\d+/);
+      // pnpm wraps commands in shell scripts.
+      if (manager === "npm") await assertRefusesOldNode(join(commands, command));
+    }
+    await using store = await ClusterProcesses.start(1, { command: [join(commands, "quorate")] });
+    const endpoint = store.endpoints.join();
+    const flags = [`--endpoints=${endpoint}`, "--command-timeout=2m", "--dial-timeout=2m"];
+    const rules = ["rules", "apply", "-f", join(root, "examples/rules/connections.yaml")];
+    await run(join(commands, "quoratectl"), [...flags, ...rules], folder);
+    await assertAggregates(commands, endpoint, folder);
+    if (scope === "local") await assertImports(manager === "npm" ? "@quorate" : "quorate", folder);
+  });
+}
+
+/** @returns The folder with the commands. */
+async function install({ manager, scope, source }: Installation, folder: string): Promise<string> {
+  await (toolsInstalled ??= run("npm", ["install", "--prefix=tools", ...quiet, ...tools], scratch));
+  const packed = sources.get(source) ?? pack(source);
+  sources.set(source, packed);
+  const packages = await packed;
+  const isGit = source === "git URL";
+  writeFileSync(join(folder, "package.json"), "{}");
+  const flags = scope === "global" ? ["--global"] : [];
+  if (manager === "npm") {
+    if (scope === "global") flags.push(`--prefix=${folder}`, ...(isGit ? ["--install-links"] : []));
+    await run("npm", ["install", ...quiet, ...flags, ...packages], folder);
+    // A second install must not prune the packages inside the first.
+    if (scope === "local") await run("npm", ["install", ...quiet], folder);
+  } else {
+    if (isGit) flags.push(`--allow-build=quorate@${packages.join()}`);
+    flags.push("--prefer-offline", `--store-dir=${join(scratch, "store")}`);
+    await run(join(toolModules, ".bin/pnpm"), ["add", ...flags, ...packages], folder);
+  }
+  return join(folder, scope === "global" ? "bin" : "node_modules/.bin");
+}
+
+async function pack(source: Installation["source"]): Promise<readonly string[]> {
+  if (source === "git URL")
+    return [`git+file://${root}#${(await run("git", ["rev-parse", "HEAD"], root)).trim()}`];
+  const files = mkdtempSync(join(scratch, "packed-"));
+  if (source === "one file") await run("npm", ["run", "prepack"], root);
+  const flags = source === "one file" ? [] : ["--workspaces"];
+  await run("npm", ["pack", "--silent", ...flags, "--pack-destination", files], root);
+  return readdirSync(files).map((name) => join(files, name));
+}
+
+async function run(command: string, args: readonly string[], folder: string): Promise<string> {
+  // npm needs the certificates to reach its registry from behind some proxies.
+  const { npm_config_cafile, PATH } = process.env;
+  const home = join(folder, "bin");
+  const given = ["-c", 'cd "$0" && exec "$@"', folder, command, ...args];
+  const { code, stdout, stderr } = await ChildProgram.run("sh", given, {
+    environment: {
+      PNPM_HOME: home,
+      PATH: `${PATH}:${home}`,
+      ...(npm_config_cafile !== undefined && { npm_config_cafile }),
+    },
+    timeoutMillis: 800_000,
+  });
+  assert.equal(code, 0, `${command} ${args.join(" ")}: ${stdout}${stderr}`);
+  return stdout;
+}
+
+/** A program in TypeScript finds the types and runs, as CommonJS and as an ES module. */
+async function assertImports(scope: string, folder: string): Promise<void> {
+  const program = `
+    import { connect } from "${scope}/client";
+    import { Election } from "${scope}/recipes";
+    const client = connect({ endpoints: ["127.0.0.1:1"] });
+    console.log(new Election(client, "jobs").name);
+    client.close();`;
+  mkdirSync(join(folder, "src"));
+  const flags = ["--strict", "--skipLibCheck", "--target", "es2022", "--types", "node"];
+  flags.push("--typeRoots", join(toolModules, "@types"));
+  for (const [module, file] of Object.entries({ commonjs: "src/a.ts", nodenext: "src/b.mts" })) {
+    writeFileSync(join(folder, file), program);
+    await run(join(toolModules, ".bin/tsc"), [...flags, "--module", module, file], folder);
+    assert.equal(await run(process.execPath, [file.replace(/ts$/, "js")], folder), "jobs\n");
+  }
+}
+
+/** Commands read the version of Node from `process.versions`. */
+async function assertRefusesOldNode(path: string): Promise<void> {
+  const versions = 'Object.defineProperty(process, "versions", { value: { node: "18.20.8" } });';
+  const preload = `--import=data:text/javascript,${encodeURIComponent(versions)}`;
+  const { code, stderr } = await ChildProgram.run(process.execPath, [preload, path], { input: "" });
+  assert.equal(code, 1);
+  const needed = `Quorate needs Node ${engines.node} (see https://nodejs.org).`;
+  assert.equal(stderr, `Cannot run on Node 18.20.8: ${needed}\n`);
+}
+
+/** The aggregator accepts a sample. */
+async function assertAggregates(commands: string, endpoint: string, folder: string): Promise<void> {
+  await using aggregator = new ChildProgram(
+    join(commands, "quorate-aggregator"),
+    [
+      `--endpoints=${endpoint}`,
+      "--listen-url=http://127.0.0.1:0",
+      "--remote-write-url=http://127.0.0.1:1/api/v1/write",
+      `--data-dir=${join(folder, "aggregator")}`,
+    ],
+    { timeoutMillis: 120_000 },
+  );
+  const [, url = ""] = /"url":"([^"]+)"/.exec(await aggregator.errorOutput(/"serving".*\n/)) ?? [];
+  const sample = { tags: { __name__: "jobs" }, timestamp: Date.now() / 1_000, value: 1 };
+  const options = { method: "POST", body: JSON.stringify(sample) };
+  const response = await fetch(`${url}/api/v1/json/write`, options);
+  assert.equal(response.status, 200, await response.text());
+  const status: unknown = await (await fetch(`${url}/status`)).json();
+  assert.equal(Reflect.get(Object(status), "samples"), 1);
+}
