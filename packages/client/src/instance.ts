@@ -9,13 +9,15 @@
  * The recipes write such rows and the exporter reads them. Any client may write there, so rows are
  * parsed strictly. An invalid row is reported, never thrown.
  */
+import { isIPv6 } from "node:net";
+
 /** A running copy of a service. */
 export interface Instance {
   /** Name of the service: letters, digits, `.`, `_`, `-`; up to 128. */
   readonly service: string;
   /** Which copy of the service: letters, digits, `.`, `_`, `-`, `:`; up to 256. */
   readonly id: string;
-  /** Where it is reached, such as `host:port`; up to 1,024 characters. */
+  /** Where it is reached, such as `host:port` or a URL; up to 1,024 characters. */
   readonly address: string;
   /** Free text by key. When read from the registry, this object has no prototype. */
   readonly metadata: Readonly<Record<string, string>>;
@@ -57,7 +59,7 @@ export function formatInstance(instance: Instance): string {
 }
 
 /**
- * Parses a row.
+ * Parses a row. Its field `port` becomes part of an address that has none.
  *
  * @param name - The key without the registry's root.
  * @returns The instance, or the reason why the row is invalid.
@@ -82,9 +84,11 @@ export function parseInstance(
   if (typeof body !== "object" || body === null || Array.isArray(body)) {
     return { problem: "the value is not a JSON object" };
   }
-  const fields: { address?: unknown; metadata?: unknown; tags?: unknown } = body;
+  const fields: { address?: unknown; port?: unknown; metadata?: unknown; tags?: unknown } = body;
+  const address = typeof fields.address === "string" ? withPort(fields.address, fields.port) : "";
+  if (address === undefined) return { problem: "port: expected a number from 1 to 65535" };
   const candidate = {
-    address: fields.address,
+    address,
     metadata: fields.metadata ?? {},
     tags: fields.tags ?? [],
   };
@@ -94,7 +98,7 @@ export function parseInstance(
     instance: {
       service,
       id,
-      address: String(candidate.address),
+      address,
       metadata: copyMetadata(candidate.metadata),
       tags: Array.isArray(candidate.tags) ? candidate.tags.map(String) : [],
     },
@@ -110,6 +114,20 @@ export function isSameInstance(left: Instance, right: Instance): boolean {
   );
 }
 
+/** @returns Undefined if the address needs the port, and that is invalid. */
+function withPort(address: string, port: unknown): string | undefined {
+  // Go writes 0 for a port that is not set.
+  if (port === undefined || port === null || port === 0) return address;
+  const [, start, rest = ""] = isIPv6(address)
+    ? [address, `[${address}]`]
+    : (/^((?:[a-z]+:\/\/)?(?:[\w.-]+|\[[^\]]+\]))([/?].*)?$/i.exec(address) ?? []);
+  if (start === undefined) return address;
+  const digits = typeof port === "number" || typeof port === "string" ? String(port) : "";
+  return /^[1-9]\d*$/.test(digits) && Number(digits) < 65_536
+    ? `${start}:${digits}${rest}`
+    : undefined;
+}
+
 function bodyProblems(body: {
   readonly address: unknown;
   readonly metadata: unknown;
@@ -118,16 +136,16 @@ function bodyProblems(body: {
   const { address, metadata, tags } = body;
   const problems: string[] = [];
   if (typeof address !== "string" || address === "" || address.length > maxAddressLength) {
-    problems.push(`address: expected a text of up to ${maxAddressLength} characters`);
+    problems.push(`address: expected a string of up to ${maxAddressLength} characters`);
   }
   const isTextMap =
     typeof metadata === "object" &&
     metadata !== null &&
     !Array.isArray(metadata) &&
     Object.values(metadata).every((value) => typeof value === "string");
-  if (!isTextMap) problems.push("metadata: expected an object of texts");
+  if (!isTextMap) problems.push("metadata: expected an object of strings");
   if (!Array.isArray(tags) || !tags.every((tag) => typeof tag === "string")) {
-    problems.push("tags: expected a list of texts");
+    problems.push("tags: expected a list of strings");
   }
   return problems;
 }

@@ -221,6 +221,27 @@ test("Invalid registry rows are reported with the reason", () => {
   });
 });
 
+test("A row's port is added to an address that has none", () => {
+  const cases: readonly (readonly [address: string, port: unknown, expected: string])[] = [
+    ["10.0.0.1", 80, "10.0.0.1:80"],
+    ["web-1.example", "80", "web-1.example:80"],
+    ["fd00::1", 80, "[fd00::1]:80"],
+    ["[fd00::1]", 80, "[fd00::1]:80"],
+    ["https://web/metrics", 8443, "https://web:8443/metrics"],
+    ["web:81", 80, "web:81"],
+    ["web:81", "http", "web:81"],
+    ["web", 0, "web"],
+    ...[65_536, -1, 1.5, "http", [80]].map(
+      (port) => ["web", port, "port: expected a number from 1 to 65535"] as const,
+    ),
+  ];
+  for (const [address, port, expected] of cases) {
+    const row = JSON.stringify({ address, port });
+    const parsed = parseInstance("web/a", row);
+    assert.equal("problem" in parsed ? parsed.problem : parsed.instance.address, expected, row);
+  }
+});
+
 const metadataKeys = fc.oneof(fc.string(), fc.constantFrom("__proto__", "constructor"));
 
 test("An instance is read as it was written; any other row is either valid or reported", () => {

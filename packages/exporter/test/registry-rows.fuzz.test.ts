@@ -20,7 +20,12 @@ function read(text: string): void {
 const key = fc.oneof(fc.string(), fc.constantFrom("__proto__", "toString"));
 const rows = fc.record(
   {
-    address: fc.oneof(fc.constant("a:1"), fc.jsonValue()),
+    address: fc.oneof(
+      fc.constantFrom("a:1", "a"),
+      fc.webUrl({ withQueryParameters: true }),
+      fc.jsonValue(),
+    ),
+    port: fc.oneof(fc.nat(70_000), fc.jsonValue()),
     metadata: fc.oneof(fc.dictionary(key, fc.string()), fc.jsonValue()),
     tags: fc.oneof(fc.array(fc.string()), fc.jsonValue()),
   },
@@ -39,6 +44,7 @@ growsLinearly<string>("reading a row takes linear time", {
       JSON.stringify({ address: "a:1", metadata: { ["-".repeat(size)]: "" } }),
     "deep lists": (size) =>
       `{"address":"a:1","tags":${"[".repeat(size / 2)}${"]".repeat(size / 2)}}`,
+    "a long host": (size) => JSON.stringify({ address: `${"a".repeat(size)} `, port: 1 }),
     "many tags": (size) => `{"address":"a:1","tags":[${'"a",'.repeat(size / 4)}"a"]}`,
   },
   read,

@@ -108,8 +108,32 @@ describe("targetGroups", () => {
     assert.deepEqual(instances({ tags: ["v2", "missing"] }), []);
   });
 
-  it("leaves out addresses that Prometheus refuses", () => {
-    for (const address of ["unix:/run/a", "a b:1", "http://a:1/"]) {
+  it("takes the scheme, path and parameters of a URL", () => {
+    const cases = {
+      "http://a:1/": ["a:1", { __scheme__: "http" }],
+      "HTTPS://[::1]": ["[::1]:443", { __scheme__: "https" }],
+      "http://a/my%20app/metrics?format=text": [
+        "a:80",
+        { __scheme__: "http", __metrics_path__: "/my app/metrics", __param_format: "text" },
+      ],
+      "[::1]:80": ["[::1]:80", {}],
+    } as const;
+    const [plain] = targetGroups([api2], all);
+    for (const [address, [target, labels]] of Object.entries(cases)) {
+      const expected = { targets: [target], labels: { ...plain?.labels, ...labels } };
+      assert.deepEqual(targetGroups([{ ...api2, address }], all), [expected], address);
+    }
+  });
+
+  it("leaves out addresses that Prometheus cannot scrape", () => {
+    const urls = [
+      "grpc://a:1",
+      "http://",
+      "http://u:secret@a",
+      "http://a?x=1&x=2",
+      "http://a?x[]=1",
+    ];
+    for (const address of ["unix:/run/a", "a b:1", "a:1/metrics", "a:http", "::1", ...urls]) {
       assert.deepEqual(targetGroups([{ ...api2, address }], all), [], address);
     }
   });

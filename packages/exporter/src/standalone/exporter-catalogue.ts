@@ -72,7 +72,7 @@ export const exporterCatalogue = {
   },
   quorate_exporter_registry_invalid_rows: {
     type: "gauge",
-    help: "Keys below the prefix of the registry that are not valid instances.",
+    help: "Keys below the prefix of the registry that are invalid or cannot be scraped; the log names them.",
   },
   quorate_exporter_election_candidates: {
     type: "gauge",

@@ -1,6 +1,13 @@
 import { createHash } from "node:crypto";
 import type { AddressInfo } from "node:net";
-import { parseInstance, type Client, type Instance, Mirror, type KeyValue } from "@quorate/client";
+import {
+  parseInstance,
+  type Client,
+  type Instance,
+  Mirror,
+  type KeyValue,
+  type MirrorUpdate,
+} from "@quorate/client";
 import {
   anyone,
   type Call,
@@ -23,11 +30,17 @@ import { ClusterPoller } from "./cluster-poller.ts";
 import { type Candidate, toCandidate, viewElection } from "./election-view.ts";
 import { exporterCatalogue } from "./exporter-catalogue.ts";
 import type { ExporterOptions } from "./exporter-options.ts";
-import { parseTargetQuery, targetGroups } from "./http-sd.ts";
+import { parseTargetQuery, scrapeTarget, targetGroups } from "./http-sd.ts";
 
 /** With more keys, a prefix is probably wrong. */
 const maxRows = 200_000;
 const reloadMillis = 300_000;
+
+/** An instance that cannot be scraped has both. */
+interface RegistryRow {
+  readonly instance?: Instance;
+  readonly problem?: string;
+}
 
 /** What an {@link ExporterProcess} needs. */
 export interface ExporterDependencies {
@@ -54,7 +67,7 @@ export class ExporterProcess {
   readonly #options: ExporterOptions;
   readonly #registry = new MetricRegistry();
   readonly #instruments: Instruments<typeof exporterCatalogue>;
-  readonly #services: Mirror<Instance | undefined>;
+  readonly #services: Mirror<RegistryRow>;
   readonly #elections: ReadonlyMap<string, Mirror<Candidate>>;
   readonly #logger: Logger;
   readonly #poller: ClusterPoller;
@@ -71,9 +84,10 @@ export class ExporterProcess {
         { prefix },
         { parse, verifyMillis: pollMillis, reloadMillis, maxRows },
       );
-    this.#services = mirror(registryPrefix, (kv) => {
+    this.#services = mirror(registryPrefix, (kv): RegistryRow => {
       const row = parseInstance(kv.keyText().slice(registryPrefix.length), kv.text());
-      return "instance" in row ? row.instance : undefined;
+      const target = "instance" in row ? scrapeTarget(row.instance.address) : row;
+      return "problem" in target ? { ...row, problem: target.problem } : row;
     });
     this.#elections = new Map(
       options.elections.map((name) => [name, mirror(`${name}/`, toCandidate)]),
@@ -99,12 +113,15 @@ export class ExporterProcess {
   async start(): Promise<AddressInfo> {
     const { listenHost, listenPort } = this.#options;
     const address = await this.#listener.listen(listenHost, listenPort);
-    const registry = [this.#options.registryPrefix, this.#services] as const;
-    for (const [prefix, mirror] of [registry, ...this.#elections]) {
-      const onError = (error: unknown): void =>
+    const onErrorOf =
+      (prefix: string) =>
+      (error: unknown): void =>
         this.#logger.warn("cannot follow prefix", { prefix, error: String(error) });
-      mirror.start({ onError });
-    }
+    this.#services.start({
+      onError: onErrorOf(this.#options.registryPrefix),
+      onUpdate: (update) => this.#logInvalidRows(update),
+    });
+    for (const [prefix, mirror] of this.#elections) mirror.start({ onError: onErrorOf(prefix) });
     this.#poller.start();
     return address;
   }
@@ -130,6 +147,13 @@ export class ExporterProcess {
       get("/sd", (call) => this.#serveTargets(call)),
       ...healthRoutes(() => this.#registryProblem()),
     ];
+  }
+
+  #logInvalidRows({ changes }: MirrorUpdate<RegistryRow>): void {
+    for (const { key, row, previous } of changes) {
+      if (row?.problem === undefined || row.problem === previous?.problem) continue;
+      this.#logger.warn("registry row is not a scrape target", { key, problem: row.problem });
+    }
   }
 
   /** Why targets cannot be served now; undefined if they can. */
@@ -160,7 +184,7 @@ export class ExporterProcess {
       respondWithText(response, 503, `${problem}\n`);
       return;
     }
-    const records = [...this.#services.rows.values()].filter((row) => row !== undefined);
+    const records = [...this.#services.rows.values()].flatMap(({ instance }) => instance ?? []);
     const body = JSON.stringify(targetGroups(records, parsed.query));
     const tag = `"${createHash("sha256").update(body).digest("base64url")}"`;
     response.setHeader("ETag", tag).setHeader("Cache-Control", "no-cache");
@@ -182,9 +206,9 @@ export class ExporterProcess {
     const instances = instruments.quorate_exporter_registry_instances;
     instances.clear();
     let invalid = 0;
-    for (const record of this.#services.rows.values()) {
-      if (record === undefined) invalid += 1;
-      else instances.with({ service: record.service }).shift(1);
+    for (const { instance, problem } of this.#services.rows.values()) {
+      if (problem !== undefined) invalid += 1;
+      if (instance !== undefined) instances.with({ service: instance.service }).shift(1);
     }
     instruments.quorate_exporter_registry_invalid_rows.set(invalid);
     instruments.quorate_exporter_election_holder_info.clear();

@@ -29,11 +29,16 @@ describe("the exporter beside a real etcd", { skip: !isInstalled("etcd") }, () =
   let client: Client;
   let exporter: ExporterProcess;
   let base: string;
+  const warnings: unknown[] = [];
 
   before(async () => {
     etcd = await startEtcd();
     client = connect({ endpoints: [etcd.endpoint] });
-    const dependencies = { client, clock: new NodeClock(), logger: noopLogger };
+    const logger = {
+      ...noopLogger,
+      warn: (_: string, fields?: object) => void warnings.push(fields),
+    };
+    const dependencies = { client, clock: new NodeClock(), logger };
     exporter = new ExporterProcess(optionsFor(etcd.endpoint), dependencies);
     base = `http://127.0.0.1:${(await exporter.start()).port}`;
     await until("the registry is known", async () => (await textOf(`${base}/readyz`)) === "ok\n");
@@ -114,6 +119,20 @@ describe("the exporter beside a real etcd", { skip: !isInstalled("etcd") }, () =
     assert.match(text, /^quorate_exporter_registry_invalid_rows 1$/m);
     await client.delete({ prefix: "/quorate/registry/" });
     await until("they are gone", async () => (await textOf(`${base}/sd`)) === "[]");
+  });
+
+  it("logs and counts the rows that are no scrape targets", async () => {
+    const rows = { socket: { address: "unix:/run/a" }, port: { address: "a", port: -1 } };
+    for (const [id, row] of Object.entries(rows))
+      await client.put(`/quorate/registry/web/${id}`, JSON.stringify(row));
+    await until("both are counted", async () => {
+      return (await textOf(`${base}/metrics`))?.includes("_invalid_rows 2\n") ?? false;
+    });
+    assert.match(
+      JSON.stringify(warnings),
+      /web\/socket","problem":"address: .*web\/port","problem":"port: /,
+    );
+    await client.delete({ prefix: "/quorate/registry/" });
   });
 
   it(
