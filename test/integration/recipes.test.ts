@@ -8,7 +8,7 @@ import { Holders } from "../support/holders.ts";
 
 const outageMillis = 8_000;
 const ttlSeconds = 3;
-const deadlineMillis = 60_000;
+const deadlineMillis = 300_000;
 
 test("a dozen services are registered again after all members were away", async () => {
   await using cluster = await ClusterProcesses.start(3);

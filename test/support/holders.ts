@@ -42,7 +42,7 @@ export class Holders implements AsyncDisposable {
   readonly #reader: Client;
   readonly #registrations: Registration[] = [];
   readonly #leaderships = new Set<Leadership>();
-  readonly #instances: InstanceWatch;
+  #instances: InstanceWatch | undefined;
   readonly #election: Election;
   #observed: Leader | undefined;
   #locks = 0;
@@ -54,7 +54,6 @@ export class Holders implements AsyncDisposable {
   private constructor(options: HoldersOptions) {
     this.#options = options;
     this.#reader = this.#connect();
-    this.#instances = new Registry(this.#connect()).watch(options.name);
     this.#election = new Election(this.#reader, `office/${options.name}`);
   }
 
@@ -77,9 +76,7 @@ export class Holders implements AsyncDisposable {
     }
     holders.#go((client) => holders.#observe(client));
     holders.#go((client) => holders.#followMark(client));
-    holders.#go(async () => {
-      for await (const event of holders.#instances) void event;
-    });
+    holders.#go((client) => holders.#followRegistry(client));
     return holders;
   }
 
@@ -132,7 +129,7 @@ export class Holders implements AsyncDisposable {
       return { ...instance, leaseId: state === "registered" ? leaseId : 0n };
     });
     const unregistered = differenceOf(instances, wanted);
-    const unseen = differenceOf([...this.#instances.instances.values()], instances);
+    const unseen = differenceOf([...(this.#instances?.instances.values() ?? [])], instances);
     const isLed = [...this.#leaderships].some((one) => one.isHeld() && one.token === leader?.token);
     const leads = leader === undefined ? "nobody" : leader.key;
     const observed = this.#observed;
@@ -194,6 +191,21 @@ export class Holders implements AsyncDisposable {
   async #observe(client: Client): Promise<void> {
     const election = new Election(client, this.#election.name);
     for await (const leader of election.observe()) this.#observed = leader;
+  }
+
+  /** A watch fails if its first read does, as on a busy machine. Once it has begun, it must last. */
+  async #followRegistry(client: Client): Promise<void> {
+    while (!client.closed.aborted) {
+      const watch = new Registry(client).watch(this.#options.name);
+      try {
+        for await (const { kind } of watch) if (kind === "snapshot") this.#instances = watch;
+        return;
+      } catch (error) {
+        if (this.#instances === watch || !(error instanceof EtcdError && error.isTransient))
+          throw error;
+        await pause(client);
+      }
+    }
   }
 
   /** Mirrors a key as the README of the client says. */
