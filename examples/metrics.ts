@@ -1,6 +1,6 @@
 /**
  * Metrics by pod become metrics by route, while everything runs: a shop with three pods, a Prometheus
- * that scrapes it, an aggregator, and a rule that is added, changed and taken back.
+ * that scrapes it, an aggregator, and a rule that is added, changed and rolled back.
  */
 import { spawn } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -13,7 +13,7 @@ import { parseRules, planChanges } from "@quorate/rules";
 import { freePorts, startMembers } from "./members.ts";
 import { Program } from "./programs.ts";
 
-const waitMillis = 90_000;
+const waitMillis = 180_000;
 const pods = ["shop-0", "shop-1", "shop-2"];
 const author = "examples/metrics.ts";
 const began = performance.now();
@@ -52,13 +52,13 @@ async function play(): Promise<void> {
   };
 
   await show("http_requests_total", pods.length * 2);
-  say("Six series, and more with each pod. A rule adds them up by route.");
+  say("Six series, and more with each pod. A rule aggregates them by route.");
   const first = await change(["route"], "dashboards show routes, not pods");
   await show("requests_total:rollup", 2);
   say("Somebody changes the rule: one series for the whole shop.");
   await change([], "one number is enough");
   await show("requests_total:rollup", 1);
-  say("It was not. They take it back.");
+  say("It was not. They roll it back.");
   await rules.rollback("default", { version: first }, { author, reason: "routes are missed" });
   await show("requests_total:rollup", 2);
   for (const { version, reason } of await rules.history("default")) tell(`${version}: ${reason}`);
@@ -66,12 +66,17 @@ async function play(): Promise<void> {
 
   /** Waits until Prometheus has so many series that still get samples, and prints their rates. */
   async function show(metric: string, count: number): Promise<void> {
-    const query = `rate({__name__="${metric}"}[12s])`;
+    // A rate is too low unless samples cover its whole range. So take only series that began
+    // before the range, and end the range at the newest sample: results arrive seconds late.
+    const series = `{__name__="${metric}"}`;
+    const query = `rate(${series}[8s]) and count_over_time(${series}[2s] offset 10s)`;
     const end = performance.now() + waitMillis;
     for (;;) {
-      const found = await ask(prometheusUrl, query);
+      const [newest] = await ask(prometheusUrl, `max(timestamp(${series}))`);
+      const found = newest === undefined ? [] : await ask(prometheusUrl, query, newest.value);
       if (found.length === count) {
-        for (const { labels, value } of found) tell(`${metric}${labels} ${value} a second`);
+        for (const { labels, value } of found)
+          tell(`${metric}${labels} ${value.toFixed(0)} a second`);
         return;
       }
       if (performance.now() > end) throw new Error(`${query} gives ${found.length}, not ${count}`);
@@ -152,10 +157,11 @@ async function startPrometheus(
 async function ask(
   prometheusUrl: string,
   query: string,
-): Promise<readonly { readonly labels: string; readonly value: string }[]> {
+  atSeconds = Date.now() / 1_000,
+): Promise<readonly { readonly labels: string; readonly value: number }[]> {
   try {
     const response = await fetch(
-      `${prometheusUrl}/api/v1/query?query=${encodeURIComponent(query)}`,
+      `${prometheusUrl}/api/v1/query?query=${encodeURIComponent(query)}&time=${atSeconds}`,
     );
     const { data } = (await response.json()) as {
       readonly data: {
@@ -169,7 +175,7 @@ async function ask(
       const { route, pod } = metric;
       const labels = Object.entries({ route, pod }).filter(([, text]) => text !== undefined);
       const text = labels.map(([name, each]) => `${name}="${each}"`).join(",");
-      return { labels: text === "" ? "" : `{${text}}`, value: Number(value).toFixed(0) };
+      return { labels: text === "" ? "" : `{${text}}`, value: Number(value) };
     });
   } catch {
     // It has not started yet.

@@ -3,17 +3,19 @@ import { createServer } from "node:http";
 import { Counter, register } from "prom-client";
 
 const [pod = "shop-0", port = "8080"] = process.argv.slice(2);
-const requests = new Counter({
+/** Requests a second: customers look more often than they buy. */
+const rates = { "/products": 60, "/orders": 20 };
+const requests: Counter = new Counter({
   name: "http_requests_total",
   help: "Requests by route and pod.",
   labelNames: ["route", "pod"],
+  // The load follows the clock, so it stays steady on a busy machine.
+  collect: () => {
+    requests.reset();
+    for (const [route, rate] of Object.entries(rates))
+      requests.inc({ route, pod }, Math.floor(rate * process.uptime()));
+  },
 });
-
-// Customers look more often than they buy.
-setInterval(() => {
-  requests.inc({ route: "/products", pod }, 3);
-  requests.inc({ route: "/orders", pod });
-}, 50);
 
 const server = createServer((_request, response) => {
   register.metrics().then(

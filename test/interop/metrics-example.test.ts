@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { ChildProgram } from "../support/child-program.ts";
 import { sourceArguments } from "../support/typescript/arguments.mjs";
 
-test("npm run demo metrics: a rule is added, changed and taken back while all run", async () => {
+test("npm run demo metrics: a rule is added, changed and rolled back while all run", async () => {
   const path = fileURLToPath(new URL("../../examples/metrics.ts", import.meta.url));
   const { code, stdout, stderr } = await ChildProgram.run(
     process.execPath,
