@@ -129,7 +129,7 @@ test("a snapshot of etcd is restored, or refused if it is damaged", async () => 
   await etcdctl(`--endpoints=${store.endpoints.join()}`, "snapshot", "save", file);
   const { code, stdout } = await restore(file, "same");
   assert.equal(code, 0);
-  assert.match(stdout, /^Restored 100\d\d versions of keys and 1 leases to ".*\/same"\.\n/);
+  assert.match(stdout, /^Restored 100\d\d versions of keys and 1 lease to ".*\/same"\.\n/);
   const restored = await startStore("quorate", 1, {
     flags: [`--data-dir=${join(scratch, "same")}`],
   });

@@ -58,7 +58,7 @@ function instanceProblems({ instances, shardCount, lastShardSet }: Placement): s
     seen.add(id);
     if (!URL.canParse(url) || !/^https?:/.test(url)) {
       say(
-        `has the URL "${redactUrl(url).slice(0, 200)}", expected one such as http://10.0.0.7:7203`,
+        `has the URL "${redactUrl(url).slice(0, 200)}", expected one such as http://10.0.0.7:7206`,
       );
     }
     if (isolationGroup === "") say("has no isolation group");

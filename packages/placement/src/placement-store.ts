@@ -91,7 +91,7 @@ export const sentPart = "sent/";
  * await using client = connect({ endpoints: "127.0.0.1:2379" });
  * const store = new PlacementStore(client);
  * const [a, b, c] = ["a", "b", "c"].map((id) => {
- *   return { id, url: `http://${id}:7203`, isolationGroup: id };
+ *   return { id, url: `http://${id}:7206`, isolationGroup: id };
  * });
  * await store.create([a, b], { replicas: 1 });
  * const { version } = await store.change((present, times) => addInstances(present, [c], times));

@@ -29,7 +29,7 @@ export interface Placement {
 export interface NewInstance {
   /** The name under which its process was started. */
   readonly id: string;
-  /** Where others reach it, such as `http://10.0.0.7:7203`. */
+  /** Where others reach it, such as `http://10.0.0.7:7206`. */
   readonly url: string;
   /** What fails together, such as a host or a zone. No two replicas share it. */
   readonly isolationGroup: string;

@@ -3,7 +3,7 @@
  *
  * ```json
  * { "shardCount": 8, "replicas": 1, "windowMillis": 60000, "lastShardSet": 2, "instances": [
- *   { "id": "a", "url": "http://a:7203", "isolationGroup": "a", "weight": 1, "shardSet": 1,
+ *   { "id": "a", "url": "http://a:7206", "isolationGroup": "a", "weight": 1, "shardSet": 1,
  *     "shards": [{ "ids": "0-3" }, { "ids": "4-7", "cutoffMillis": 1769861040000 }] }, … ] }
  * ```
  *

@@ -46,7 +46,7 @@ test("parseFilter says what is wrong, where, and what would be right", () => {
     "service:": '9: tag "service" has no pattern; write "service:*" for any value',
     ":web": '1: there is no tag before ":"; write as in "service:web"',
     "name:a  b:c,d:e":
-      '14: there is a second ":"; write "?" in place of a ":" in a value, and a blank between two pairs',
+      '14: there is a second ":"; write "?" in place of a ":" in a value, and a space between two pairs',
     "zone:a zone:b":
       '8: tag "zone" is there twice; name it once, with a pattern such as "{eu,us}" for several values',
     "zone:[z-a]": '6: range "z-a" runs backwards; write "a-z"',

@@ -84,7 +84,7 @@ export class JsonNode {
   /** Empty if there is no value. */
   text(): string {
     if (!this.exists) return "";
-    return typeof this.#value === "string" ? this.#value : this.fail("a text");
+    return typeof this.#value === "string" ? this.#value : this.fail("a string");
   }
 
   /** A number, which protobuf's JSON may also write as a text; 0 if there is no value. */

@@ -79,7 +79,7 @@ describe("readInput of M3's JSON", () => {
       [{ tags, timestamp: "1" }, "value is missing, expected a number"],
       [[{ tags, value: 1 }], "[0].timestamp is missing, expected seconds such as"],
       [{ tags, value: 1, timestamp: "yesterday" }, 'timestamp is "yesterday", expected seconds'],
-      [{ tags: { a: 1 }, value: 1, timestamp: 1 }, "tags.a is 1, expected a text"],
+      [{ tags: { a: 1 }, value: 1, timestamp: 1 }, "tags.a is 1, expected a string"],
     ] as const;
     for (const [given, problem] of cases)
       assert.throws(

@@ -15,7 +15,7 @@ const dryRun = toggle({ help: "show which shards would move, and when, but chang
 const change = { "dry-run": dryRun, window, prefix };
 
 const instanceForm =
-  "An instance is written as ID=URL, such as agg-0=http://10.0.0.7:7203. ID is the name that its\n" +
+  "An instance is written as ID=URL, such as agg-0=http://10.0.0.7:7206. ID is the name that its\n" +
   "process was started with. Replicas are never in one isolation group: that is the host of the URL,\n" +
   "unless ,group=NAME follows. With ,weight=2 an instance gets twice as many shards.";
 
@@ -72,7 +72,7 @@ export const aggregatorCommands: Group<Context> = {
           details: `Without a placement, all instances do the same work.\n${instanceForm}`,
           examples: [
             [
-              "aggregator placement init a=http://10.0.0.7:7203 b=http://10.0.0.8:7203",
+              "aggregator placement init a=http://10.0.0.7:7206 b=http://10.0.0.8:7206",
               "two replicas",
             ],
           ],
@@ -96,7 +96,7 @@ export const aggregatorCommands: Group<Context> = {
           details: `Add as many at once as there are replicas.\n${instanceForm}`,
           examples: [
             [
-              "aggregator placement add c=http://10.0.0.9:7203 d=http://10.0.0.10:7203 --dry-run",
+              "aggregator placement add c=http://10.0.0.9:7206 d=http://10.0.0.10:7206 --dry-run",
               "only show what would move",
             ],
           ],
@@ -117,7 +117,7 @@ export const aggregatorCommands: Group<Context> = {
           summary: "put new instances in the place of others",
           operands: "ID...",
           details: instanceForm,
-          examples: [["aggregator placement replace a --with e=http://10.0.0.11:7203", "one"]],
+          examples: [["aggregator placement replace a --with e=http://10.0.0.11:7206", "one"]],
           flags: {
             with: texts({ placeholder: "INSTANCE", help: "a new one, for each that leaves" }),
             ...change,

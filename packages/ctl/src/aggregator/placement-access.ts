@@ -21,7 +21,7 @@ export async function openPlacement(
 }
 
 /**
- * Reads instances such as `a=http://10.0.0.7:7203,group=rack-1,weight=2`.
+ * Reads instances such as `a=http://10.0.0.7:7206,group=rack-1,weight=2`.
  *
  * @throws {@link CommandLineError} with everything that is wrong.
  */
@@ -35,7 +35,7 @@ export function readInstances(words: readonly string[]): readonly NewInstance[] 
     );
     if (!URL.canParse(url) || options.includes(null) || !isWeighted) {
       problems.push(
-        `"${word}" is not an instance: expected ID=URL, such as a=http://10.0.0.7:7203, and after ` +
+        `"${word}" is not an instance: expected ID=URL, such as a=http://10.0.0.7:7206, and after ` +
           "that ,group=NAME or ,weight=NUMBER",
       );
       return { id, url, isolationGroup: "" };

@@ -1,5 +1,6 @@
 import { groupShards, shardsAt, type StoredPlacement } from "@quorate/placement";
 import { CommandLineError } from "@quorate/program";
+import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { formatTable } from "../program/table.ts";
 import { movesOf, moveTable } from "./moves.ts";
@@ -42,7 +43,7 @@ function describe({ placement, version }: StoredPlacement, nowMillis: number): s
     });
   const moves = moveTable(movesOf(placement));
   return (
-    `Version ${version}: ${placement.shardCount} shards, ${placement.replicas} replicas of each\n\n` +
+    `Version ${version}: ${counted(placement.shardCount, "shard")}, ${counted(placement.replicas, "replica")} of each\n\n` +
     formatTable(["shard set", "instance", "url", "isolation group", "weight", "shards"], rows) +
     (moves === "" ? "" : `\n${moves}`)
   );

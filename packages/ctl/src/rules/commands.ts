@@ -87,7 +87,7 @@ export const rulesCommands: Group<Context> = {
       examples: [
         ["rules apply -f web.yaml --dry-run", "only show what would change"],
         ['rules apply -f web.yaml --reason "fewer series"', "change it"],
-        ["rules apply -f web.yaml --at 2026-02-01T00:00Z", "so that it takes effect later"],
+        ["rules apply -f web.yaml --in 2h", "so that it takes effect later"],
       ],
       flags: {
         file,

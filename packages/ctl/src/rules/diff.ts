@@ -1,5 +1,6 @@
 import { definitionsOf, diffRules } from "@quorate/rules";
 import type { RuleStore } from "@quorate/rule-store";
+import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { changeRecords, changeText, type ChangeRecord } from "./change-text.ts";
@@ -35,7 +36,8 @@ export async function diff(context: Context, flags: DiffFlags): Promise<void> {
     () => found.map(({ text }) => text).join(""),
   );
   const count = found.flatMap(({ changes }) => changes).length;
-  if (flags["exit-code"] && count > 0) throw new Failure("error", `${count} rules differ`);
+  if (flags["exit-code"] && count > 0)
+    throw new Failure("error", `${counted(count, "rule")} ${count === 1 ? "differs" : "differ"}`);
 }
 
 async function compareFile(

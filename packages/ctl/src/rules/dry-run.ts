@@ -8,6 +8,7 @@ import {
   type Effect,
 } from "@quorate/rule-tools";
 import { canUseInternals } from "@quorate/platform";
+import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
@@ -59,7 +60,7 @@ export async function dryRun(context: Context, flags: DryRunFlags): Promise<void
   await print(context, metrics.length, effect, report);
   const broken = report?.broken.length ?? 0;
   if (flags["exit-code"] && broken > 0)
-    throw new Failure("error", `${broken} expressions would break`);
+    throw new Failure("error", `${counted(broken, "expression")} would break`);
 }
 
 /** When the last stored change takes effect, if that is later than now. In milliseconds. */
@@ -142,8 +143,11 @@ function expressionText({ broken, affected, unreadable }: ExpressionReport): str
   const skipped = unreadable.map(
     ({ file, line, place }) => `${file}:${line}: ${place}: not PromQL\n`,
   );
+  const readers = `${counted(affected, "expression")} that ${affected === 1 ? "reads" : "read"}`;
   return [
-    `${broken.length} of the ${affected} expressions that read these series would break.\n`,
+    affected === 0
+      ? "No expression reads these series.\n"
+      : `${broken.length} of the ${readers} these series would break.\n`,
     ...lines,
     ...skipped,
   ].join("");

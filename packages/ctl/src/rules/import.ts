@@ -1,5 +1,6 @@
 import { formatRules } from "@quorate/rules";
 import { convertRules } from "@quorate/rule-tools";
+import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { readText } from "../program/text-file.ts";
 
@@ -19,6 +20,6 @@ export async function importRules(
   for (const { place, problem } of remarks) output.note(`${place}: ${problem}`);
   const count = mappingRules.length + rollupRules.length;
   output.note(
-    `${count} rules made; ${remarks.length} remarks. Try them with: rules dry-run -f FILE`,
+    `${counted(count, "rule")} made; ${counted(remarks.length, "remark")}. Try them with: rules dry-run -f FILE`,
   );
 }

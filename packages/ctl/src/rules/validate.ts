@@ -1,4 +1,5 @@
 import { formatProblem, type RuleProblem } from "@quorate/rules";
+import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { checkRuleFile } from "./rule-file.ts";
@@ -26,12 +27,12 @@ export async function validate(
     results
       .map(({ file, rules, problems }) => {
         const lines = problems.map((problem) => `${formatProblem(problem, file)}\n`).join("");
-        return problems.length === 0 ? `${file}: ${rules} rules, no problems\n` : lines;
+        return problems.length === 0 ? `${file}: ${counted(rules, "rule")}, no problems\n` : lines;
       })
       .join(""),
   );
   const errors = results.flatMap(({ problems }) =>
     problems.filter(({ severity }) => severity === "error"),
   );
-  if (errors.length > 0) throw new Failure("invalidInput", `${errors.length} errors`);
+  if (errors.length > 0) throw new Failure("invalidInput", counted(errors.length, "error"));
 }

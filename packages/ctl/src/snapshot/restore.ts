@@ -1,3 +1,4 @@
+import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 
@@ -45,7 +46,7 @@ export async function restore(
     await output.print({ dataDirectory, ...restored }, () => {
       const { revision, versions, leases } = restored;
       return (
-        `Restored ${versions} versions of keys and ${leases} leases to "${dataDirectory}".\n` +
+        `Restored ${counted(versions, "version")} of keys and ${counted(leases, "lease")} to "${dataDirectory}".\n` +
         `It goes on at revision ${revision}.\n`
       );
     });

@@ -42,7 +42,10 @@ export class ObjectReader {
     this.#known.add(key);
     const value = this.#entries.get(key) ?? undefined;
     if (value === undefined || typeof value === "string") return value;
-    this.report(this.#at(key), `expected a text, found a ${Array.isArray(value) ? "list" : "map"}`);
+    this.report(
+      this.#at(key),
+      `expected a string, found a ${Array.isArray(value) ? "list" : "map"}`,
+    );
     return undefined;
   }
 
@@ -76,7 +79,7 @@ export class ObjectReader {
     }
     return this.list(key, (item, path) => {
       if (typeof item === "string") return this.#parse(item, path, parse);
-      this.report(path, "expected a text");
+      this.report(path, "expected a string");
       return undefined;
     });
   }

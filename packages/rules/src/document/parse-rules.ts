@@ -70,7 +70,7 @@ export function parseText<Value extends object>(
     const line = typeof given === "string" ? 1 : findForeignLine(given);
     throw failure("expected UTF-8, found other bytes; save the file as UTF-8", line);
   }
-  if (text.includes("\0")) throw failure("expected a text, found other bytes");
+  if (text.includes("\0")) throw failure("expected text, found binary data");
   const syntax: SyntaxProblem[] = [];
   const documents = readTrees(cleanText(text), syntax);
   if (syntax.length > 0) {

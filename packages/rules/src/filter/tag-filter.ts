@@ -112,7 +112,7 @@ function parseClause(text: string, begin: number, end: number): FilterClause {
   if (pattern === undefined)
     return fail(0, `"${field}" is no pair of a tag and a pattern`, 'write as in "service:web"');
   if (more.length > 0) {
-    const remedy = 'write "?" in place of a ":" in a value, and a blank between two pairs';
+    const remedy = 'write "?" in place of a ":" in a value, and a space between two pairs';
     return fail(tag.length + 1 + pattern.length, 'there is a second ":"', remedy);
   }
   if (tag === "") return fail(0, 'there is no tag before ":"', `write as in "service:${pattern}"`);
