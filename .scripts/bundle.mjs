@@ -13,6 +13,19 @@ import { build } from "esbuild";
 const root = fileURLToPath(new URL("../", import.meta.url));
 const folder = join(root, "packages/server/dist/bundle");
 
+/**
+ * Bundles take other packages from their sources, but only the compiled file names the commit.
+ *
+ * @type {import("esbuild").Plugin}
+ */
+const stamped = {
+  name: "stamped",
+  setup: (build) =>
+    build.onLoad({ filter: /program.src.version\.ts$/ }, async () => ({
+      contents: await readFile(join(root, "packages/program/dist/version.js")),
+    })),
+};
+
 /** Bundles what the compiler has put into the folders `dist`. */
 export async function bundleServer() {
   const { outputFiles } = await build({
@@ -46,6 +59,7 @@ export async function bundleServer() {
       js: "(({ Buffer, performance, process }) => (function (require, lmdbPath, module) {",
     },
     footer: { js: "return module.exports; }))(globalThis)" },
+    plugins: [stamped],
     logLevel: "warning",
   });
   const [map = "", code = ""] = outputFiles.map(({ text }) => text);
@@ -91,6 +105,7 @@ export async function bundleCommandLine() {
     format: "cjs",
     // They read files from their own folders; few commands need a member.
     external: ["@grpc/grpc-js", "@quorate/snapshot", "snappy"],
+    plugins: [stamped],
     logLevel: "warning",
   });
 }

@@ -2,6 +2,9 @@
 # Build from the root of the repository: docker build -f deploy/Dockerfile -t quorate .
 
 FROM node:24-slim AS build
+# For --version: --build-arg REVISION=$(git rev-parse HEAD)
+ARG REVISION
+ENV SOURCE_COMMIT=${REVISION}
 WORKDIR /build
 COPY package.json package-lock.json .npmrc tsconfig.json ./
 COPY .scripts .scripts

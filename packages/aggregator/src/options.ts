@@ -67,6 +67,7 @@ Let Prometheus write to all of them.
     }),
     advertiseUrl: url({ help: "where other instances reach this one (default the listen URL)" }),
     remoteWriteUrl: list({
+      example: "http://127.0.0.1:9090/api/v1/write",
       help: "receivers of the results, separated by commas, or none; required",
     }),
     originals: choice(["drop", "send"], {
@@ -133,11 +134,7 @@ Let Prometheus write to all of them.
       ...rest
     } = values;
     const hasNone = remoteWriteUrl.includes("none");
-    if (remoteWriteUrl.length === 0) {
-      problems.push(
-        "--remote-write-url is missing, expected one such as http://127.0.0.1:9090/api/v1/write",
-      );
-    } else if (hasNone && remoteWriteUrl.length > 1) {
+    if (hasNone && remoteWriteUrl.length > 1) {
       problems.push('--remote-write-url has "none" and receivers: expected one or the other');
     }
     const listen = new URL(listenUrl);

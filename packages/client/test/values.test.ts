@@ -121,6 +121,7 @@ test("parseEndpoint accepts every form that etcd's tools accept", () => {
     ["http://[::1]:2379", "[::1]:2379", false],
     ["unix:///run/store.sock", "unix:/run/store.sock", false],
     ["unixs:///run/store.sock", "unix:/run/store.sock", true],
+    ["127.0.0.1:2379/", "127.0.0.1:2379", undefined],
     ["unix:relative", "unix:relative", false],
   ];
   for (const [text, target, secure] of cases) {

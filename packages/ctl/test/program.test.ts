@@ -1,4 +1,7 @@
 import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { describe, test } from "node:test";
 import {
   command,
@@ -91,6 +94,16 @@ describe("runProgram", () => {
     };
     const { stdout } = await tool("keys show a -w yaml --endpoints a:1", { environment });
     assert.match(stdout, /^endpoints:\n {2}- a:1\n$/m);
+  });
+
+  test("global flags come from a configuration file, unless a variable overrides them", async (t) => {
+    const directory = mkdtempSync(join(tmpdir(), "quoratectl-"));
+    t.after(() => rmSync(directory, { recursive: true }));
+    const file = join(directory, "ctl.yaml");
+    writeFileSync(file, "endpoints: [a:1, b:1]\noutput: yaml\n");
+    const environment = { QUORATECTL_CONFIG_FILE: file, QUORATECTL_OUTPUT: "json" };
+    const { stdout } = await tool("keys show a", { environment });
+    assert.deepEqual(JSON.parse(stdout).endpoints, ["a:1", "b:1"]);
   });
 
   const mistakes: ReadonlyArray<readonly [line: string, problem: string]> = [

@@ -60,7 +60,7 @@ export function readFile(path: string, settings: Settings, problems: string[]): 
       const meant = nearestName(key, [...flags.keys()]);
       problems.push(`${place}: unknown setting "${key}"${meant ? `; did you mean ${meant}?` : ""}`);
     } else if (source.has(key)) {
-      problems.push(`${label} is set twice: expected it only at ${source.get(key)?.label}`);
+      problems.push(`${label} is set twice: expected only ${source.get(key)?.label}`);
     } else if (texts === undefined || (texts.length > 1 && !setting.isRepeatable)) {
       const expected = setting.isRepeatable ? "a list" : "a single text";
       problems.push(`${label} has a value of the wrong type, expected ${expected}`);
@@ -185,7 +185,9 @@ function findForeignLines(
       /^\s*(?:export\s+)?([\w.-]+)(?:\s*=\s*|:(?=\S))(.*)$/s.exec(line) ?? [];
     const words = key.toLowerCase().split(/[_-]/);
     // A variable begins with a prefix of one or two words.
-    const name = [0, 1, 2].map((skipped) => words.slice(skipped).join("-")).find(isKnown);
+    const name = (/[a-z]/.test(key) ? [0] : [0, 1, 2])
+      .map((skipped) => words.slice(skipped).join("-"))
+      .find(isKnown);
     if (name === undefined) return [];
     return [`${path}:${i + 1}: expected \`${name}: ${value}\`, found \`${line.trim()}\``];
   });

@@ -20,7 +20,7 @@ export function parseList(text: string): readonly string[] {
  * @returns Bytes; undefined when the text is not a size.
  */
 export function parseSize(text: string): number | undefined {
-  const [, amount, unit = ""] = /^(\d+(?:\.\d+)?) ?(?:([kmgt])(?:i|i?b)|b)?$/i.exec(text) ?? [];
+  const [, amount, unit = ""] = /^(\d+(?:\.\d+)?) ?(?:([kmgt])i?b?|b)?$/i.exec(text) ?? [];
   const bytes = Number(amount) * 1024 ** ["", "k", "m", "g", "t"].indexOf(unit.toLowerCase());
   const rounded = unit === "" ? bytes : Math.round(bytes);
   return Number.isSafeInteger(rounded) ? rounded : undefined;

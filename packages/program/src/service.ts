@@ -32,12 +32,13 @@ export interface ServiceCommandLine<Options> {
   readonly complete: (words: readonly string[]) => readonly string[];
 }
 
-/** Declares a service. It gets `--config-file`, `--help` and `--version` besides its settings. */
+/** Declares a service. It gets `--help`, `--version` and, unless it has its own, `--config-file`. */
 export function defineService<Values, Options>(
   definition: ServiceDefinition<Values, Options>,
 ): ServiceCommandLine<Options> {
   const { name, settings, prefix } = definition;
-  const flags: Settings = { ...settings, configFile };
+  const hasFile = !byFlag(settings).has("config-file");
+  const flags: Settings = { ...settings, ...(hasFile && { configFile }) };
   const node = { ...definition, flags: { ...flags, ...helpFlags } };
   const footer =
     `Each flag is also an environment variable: --log-level is ${prefix}LOG_LEVEL.\n` +
@@ -51,7 +52,7 @@ export function defineService<Values, Options>(
     const problems = [...line.problems];
     const given = trimmed(flags, [...readVariables(flags, prefix, environment), ...line.flags]);
     const path = given.get("config-file")?.texts.at(-1);
-    const filed = path === undefined ? [] : readFile(path, settings, problems);
+    const filed = hasFile && path ? readFile(path, settings, problems) : [];
     const values = toValues(settings, trimmed(flags, [...filed, ...given]), problems);
     const options = values && definition.toOptions(values, problems);
     if (!options || problems.length > 0) return { kind: "invalid", problems };

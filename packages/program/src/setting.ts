@@ -96,13 +96,18 @@ export function texts(declared: Declaration): Setting<readonly string[]> {
   return { placeholder: "TEXT", ...declared, isRepeatable: true, read: (given) => given };
 }
 
-/** Items between commas, of all the times that the flag is given; each item once. */
-export function list(declared: Declaration): Setting<readonly string[]> {
+/**
+ * Items between commas, of all the times that the flag is given; each item once. With a default or
+ * an `example`, it must not be empty.
+ */
+export function list(
+  declared: Declaration & { readonly example?: string },
+): Setting<readonly string[]> {
+  const { example = declared.default } = declared;
   const read = (given: readonly string[]): readonly string[] => {
     const items = (given.length > 0 ? given : [declared.default ?? ""]).flatMap(parseList);
-    // A list with a default is one that the program cannot do without.
-    if (items.length > 0 || declared.default === undefined) return [...new Set(items)];
-    throw new SettingError(`expected at least one, such as ${declared.default}`);
+    if (items.length > 0 || example === undefined) return [...new Set(items)];
+    throw new SettingError(`expected at least one, such as ${example}`);
   };
   return { placeholder: "LIST", ...declared, isRepeatable: true, read };
 }
