@@ -38,7 +38,8 @@ export function testInstallation(way: Installation): void {
     const folder = mkdtempSync(join(scratch, "project-"));
     const commands = await install(way, folder);
     for (const command of Object.keys(bin)) {
-      assert.match(await run(join(commands, command), ["--version"], folder), /\d+\.\d+\.\d+/);
+      const version = await run(join(commands, command), ["--version"], folder);
+      assert.match(version, /\d+\.\d+\.\d+.*(commit|Git SHA:) [\da-f]{7}/s);
       // pnpm wraps commands in shell scripts.
       if (manager === "npm") await assertRefusesOldNode(join(commands, command));
     }

@@ -74,22 +74,28 @@ async function run<Options extends { readonly logLevel: LogLevel }>(
     await logger.close(1_000);
     process.exit(1);
   };
+  const stopping = new AbortController();
   try {
     const service = program.create(options, logger);
-    let isStopping = false;
+    let isStarting = true;
     const stop = (signal: NodeJS.Signals): void => {
-      if (isStopping) return;
-      isStopping = true;
+      if (stopping.signal.aborted) return;
+      stopping.abort();
+      // A start that is under way would open more after the close, and keep the process alive.
+      const mustExit = isStarting;
       logger.info("stopping", { signal });
       service
         .close()
         .then(() => logger.close(1_000))
+        .then(() => mustExit && process.exit(0))
         .catch(fail);
     };
     process.once("SIGINT", stop);
     process.once("SIGTERM", stop);
-    logger.info("serving", await service.start());
+    const fields = await service.start();
+    isStarting = false;
+    if (!stopping.signal.aborted) logger.info("serving", fields);
   } catch (error) {
-    await fail(error);
+    if (!stopping.signal.aborted) await fail(error);
   }
 }

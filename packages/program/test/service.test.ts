@@ -15,6 +15,7 @@ import {
   withListenTls,
 } from "../src/index.ts";
 import { defineService } from "../src/service.ts";
+import { ChildProgram } from "../../../test/support/child-program.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-program-"));
 after(() => rmSync(directory, { recursive: true }));
@@ -118,4 +119,21 @@ test("help and completion follow from the declarations", () => {
   assert.match(tool.helpText(), /than-a-column NUMBER {2}a count\n/);
   assert.deepEqual(tool.complete(["--ver"]), ["--verbose", "--version"]);
   assert.deepEqual(tool.complete(["--log-level", "w"]), ["warn"]);
+});
+
+test("a signal during the start closes the service and ends the process", async () => {
+  const entry = new URL("../dist/service.js", import.meta.url);
+  const script = `
+    const start = () => new Promise(() => {
+      setInterval(() => {}, 1000);
+      process.kill(process.pid, "SIGTERM");
+    });
+    const create = () => ({ start, close: async () => console.log("closed") });
+    const { runParsed } = await import("${entry}");
+    await runParsed({ create }, { kind: "run", options: { logLevel: "error" }, warnings: [] });`;
+  const words = ["--input-type=module", "--eval", script];
+  const { code, stdout } = await ChildProgram.run(process.execPath, words, {
+    timeoutMillis: 100_000,
+  });
+  assert.deepEqual({ code, stdout }, { code: 0, stdout: "closed\n" });
 });
