@@ -132,7 +132,7 @@ export class AggregatorProcess {
     const hot = { routes: inputs };
     const router = createApp(tables, { guard: guardOf(options), logger, notFound, hot });
     this.routes = router.routes;
-    this.#listener = new HttpListener(router, logger);
+    this.#listener = new HttpListener(router, logger, options.listenTls);
   }
 
   /**

@@ -9,11 +9,11 @@
  *
  * States are left out: they follow from the times.
  */
+import { z } from "zod";
 import { placementProblems } from "./check-placement.ts";
 import { groupShards } from "./group-shards.ts";
 import { parseRanges } from "./id-ranges.ts";
-import { JsonFields } from "./json-fields.ts";
-import type { Instance, Placement, Shard } from "./placement.ts";
+import type { Placement, Shard } from "./placement.ts";
 
 /** Writes a placement as text. */
 export function encodePlacement(placement: Placement): string {
@@ -28,41 +28,47 @@ export function encodePlacement(placement: Placement): string {
   return JSON.stringify({ ...placement, instances });
 }
 
-/** Reads what {@link encodePlacement} wrote. @throws `SyntaxError` with all that is wrong. */
-export function decodePlacement(text: string): Placement {
-  const fields = new JsonFields(JSON.parse(text));
-  const shardCount = fields.number("shardCount");
-  const placement = {
-    shardCount,
-    replicas: fields.number("replicas"),
-    windowMillis: fields.number("windowMillis"),
-    lastShardSet: fields.number("lastShardSet"),
-    instances: fields.objects("instances").map((instance) => toInstance(instance, shardCount)),
-  };
-  const problems = placementProblems(placement);
-  if (problems.length > 0) throw new SyntaxError(problems.join("; "));
-  return placement;
-}
+/** What is absent is left to the checks of a placement, which name it better. */
+const number = z.number().default(Number.NaN);
+const text = z.string().default("");
+const shardGroup = z.object({
+  ids: text,
+  cutoverMillis: z.number().default(0),
+  cutoffMillis: z.number().exactOptional(),
+  source: z.string().exactOptional(),
+});
+const instance = z.object({
+  id: text,
+  url: text,
+  isolationGroup: text,
+  weight: number,
+  shardSet: number,
+  shards: z.array(shardGroup).default([]),
+});
+const stored = z.object({
+  shardCount: number,
+  replicas: number,
+  windowMillis: number,
+  lastShardSet: number,
+  instances: z.array(instance).default([]),
+});
 
-function toInstance(fields: JsonFields, shardCount: number): Instance {
-  const shards = fields.objects("shards").flatMap((group) => {
-    const ids = parseRanges(group.text("ids"), shardCount) ?? [Number.NaN];
-    const cutoff = group.get("cutoffMillis");
-    const source = group.text("source");
-    const times = {
-      cutoverMillis: group.number("cutoverMillis", 0),
-      ...(cutoff !== undefined && { cutoffMillis: group.number("cutoffMillis") }),
-      ...(source !== "" && { source }),
-    };
-    return ids.map((id): Shard => ({ id, state: "available", ...times }));
+/** Reads what {@link encodePlacement} wrote. @throws `SyntaxError` with all that is wrong. */
+export function decodePlacement(json: string): Placement {
+  const { data, error } = stored.safeParse(JSON.parse(json));
+  if (error !== undefined) throw new SyntaxError(z.prettifyError(error));
+  const instances = data.instances.map((each) => {
+    const shards = each.shards.flatMap(({ ids, ...times }) =>
+      (parseRanges(ids, data.shardCount) ?? [Number.NaN]).map((id): Shard => ({
+        id,
+        state: "available",
+        ...times,
+      })),
+    );
+    shards.sort((one, other) => one.id - other.id || one.cutoverMillis - other.cutoverMillis);
+    return { ...each, shards };
   });
-  shards.sort((one, other) => one.id - other.id || one.cutoverMillis - other.cutoverMillis);
-  return {
-    id: fields.text("id"),
-    url: fields.text("url"),
-    isolationGroup: fields.text("isolationGroup"),
-    weight: fields.number("weight"),
-    shardSet: fields.number("shardSet"),
-    shards,
-  };
+  const problems = placementProblems({ ...data, instances });
+  if (problems.length > 0) throw new SyntaxError(problems.join("; "));
+  return { ...data, instances };
 }

@@ -101,7 +101,7 @@ export class ExporterProcess {
     const { logger } = dependencies;
     this.routes = this.#createRoutes();
     const app = createApp([{ routes: this.routes }], { guard: guardOf(options), logger });
-    this.#listener = new HttpListener(app, logger);
+    this.#listener = new HttpListener(app, logger, options.listenTls);
   }
 
   /**
