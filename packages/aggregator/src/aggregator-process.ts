@@ -102,7 +102,8 @@ export class AggregatorProcess {
     this.#statsd =
       options.statsd &&
       new StatsdListener(options.statsd, {
-        ...{ clock, timers },
+        clock,
+        timers,
         take: async (input) => {
           await this.#replica.write(input);
         },
@@ -245,7 +246,10 @@ export class AggregatorProcess {
     try {
       const body = await readHttpBody(request);
       const input = httpInput({
-        ...{ method, path, headers, body },
+        method,
+        path,
+        headers,
+        body,
         source: request.socket.remoteAddress ?? "",
         receivedMillis: this.#dependencies.client.runtime.clock.wallMillis(),
       });

@@ -62,7 +62,9 @@ export function switchTo(
       // Each replica has one replica of the former set to ask for what that knows.
       const source = before.members.get(before.owners[id] ?? 0)?.[place];
       shards.push({
-        ...{ id, state: "initializing", cutoverMillis: atMillis },
+        id,
+        state: "initializing",
+        cutoverMillis: atMillis,
         ...(source !== undefined && { source }),
       });
     }

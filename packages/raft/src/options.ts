@@ -134,8 +134,10 @@ export function resolveRaftOptions(options: RaftOptions): ResolvedRaftOptions {
   const resolved = {
     ...defaultRaftOptions,
     ...options,
-    ...{ deferCommits, holdCommits: deferCommits },
-    ...{ recoveryTicks, probationTicks: recoveryTicks },
+    deferCommits,
+    holdCommits: deferCommits,
+    recoveryTicks,
+    probationTicks: recoveryTicks,
   };
   const problems: string[] = [];
   const inRange = (name: BoundedOption, first: number, last: number): void => {

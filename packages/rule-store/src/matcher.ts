@@ -74,8 +74,15 @@ interface CachedMatch {
 const nothing: ActiveRules = {
   counts: new RuleCounts(),
   rules: new CompiledRules({
-    ...{ uuid: "", namespace: "", tombstoned: false, mappingRules: [], rollupRules: [] },
-    ...{ createdAtNanos: 0n, lastUpdatedAtNanos: 0n, lastUpdatedBy: "", cutoverNanos: 0n },
+    uuid: "",
+    namespace: "",
+    tombstoned: false,
+    mappingRules: [],
+    rollupRules: [],
+    createdAtNanos: 0n,
+    lastUpdatedAtNanos: 0n,
+    lastUpdatedBy: "",
+    cutoverNanos: 0n,
   }),
 };
 
@@ -216,7 +223,10 @@ export class Matcher implements AsyncDisposable {
     const active = this.#active.get(namespace) ?? nothing;
     const { rules, counts } = active;
     return {
-      ...{ namespace, active, generation: this.#generation, fromMillis },
+      namespace,
+      active,
+      generation: this.#generation,
+      fromMillis,
       result: rules.match(metric, fromMillis, toMillis),
       tallies: counts.talliesOf(rules.matchingRules(metric, fromMillis)),
     };

@@ -353,7 +353,9 @@ export class RuleStore {
     const { clock, random } = this.client.runtime;
     const nowNanos = toNanos(clock.wallMillis());
     return {
-      ...{ author, nowNanos, scheduled },
+      author,
+      nowNanos,
+      scheduled,
       cutoverNanos: cutoverNanos ?? nowNanos + toNanos(this.propagationDelayMillis),
       newId: () => newUuid(random),
     };

@@ -64,7 +64,11 @@ export function readHistogram(reader: Reader, view: DataView, taken: SampleBuffe
   takeHistogram(taken, timestampMillis, {
     kind: resetHint === 3 ? "gauge" : "counter",
     hasReset: resetHint === 1,
-    ...{ count, sum, schema, zeroThreshold, zeroCount },
+    count,
+    sum,
+    schema,
+    zeroThreshold,
+    zeroCount,
     positive: positive.buckets(),
     negative: negative.buckets(),
   });

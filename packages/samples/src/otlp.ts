@@ -201,7 +201,9 @@ class MetricReader {
       return;
     }
     takeHistogram(this.#taken, this.#timestampMillis, {
-      ...{ kind, hasReset: false, zeroThreshold },
+      kind,
+      hasReset: false,
+      zeroThreshold,
       count: point.get("count").number(),
       sum: point.get("sum").number(),
       schema: Number(point.get("scale").integer()),

@@ -95,7 +95,12 @@ const outputsPerSlice = 2_000;
 /** See the head of the file. */
 export class Aggregation implements SampleSink {
   readonly refused: RefusedSamples = {
-    ...{ repeated: 0, late: 0, future: 0, tooManySeries: 0, labelsTooLong: 0, notSummed: 0 },
+    repeated: 0,
+    late: 0,
+    future: 0,
+    tooManySeries: 0,
+    labelsTooLong: 0,
+    notSummed: 0,
   };
   readonly #options: AggregationOptions;
   readonly #planner: Planner;

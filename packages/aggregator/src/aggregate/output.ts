@@ -67,7 +67,11 @@ export interface Results {
 /** An output without windows. */
 export function createOutput(plan: Plan): Output {
   return {
-    ...{ plan, keys: keysOf(plan), windows: [], memories: [], histogramTotal: undefined },
+    plan,
+    keys: keysOf(plan),
+    windows: [],
+    memories: [],
+    histogramTotal: undefined,
     closedMillis: -Infinity,
   };
 }
@@ -190,7 +194,9 @@ function finish(output: Output, { index, type, value, endMillis }: Result, resul
   const { steps } = plan;
   const memoryOf = (step: number): Memory =>
     (memories[index * (steps.length + 1) + step] ??= {
-      ...{ total: 0, previous: Number.NaN, previousMillis: Number.NaN },
+      total: 0,
+      previous: Number.NaN,
+      previousMillis: Number.NaN,
     });
   let current = value;
   let hasReset = false;

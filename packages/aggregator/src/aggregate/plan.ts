@@ -129,7 +129,9 @@ export function nextPlan(
   { id, aggregations }: Extract<AppliedOp, { type: "rollup" }>,
 ): Plan {
   return identified({
-    ...{ key: keyOf(id), windowMillis, mode: "samples" },
+    key: keyOf(id),
+    windowMillis,
+    mode: "samples",
     aggregations: typesOf(aggregations, "counter"),
     steps: steps.slice(index + 1),
   });

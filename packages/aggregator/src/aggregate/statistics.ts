@@ -17,16 +17,34 @@ export interface Statistics {
 /** The share of values below each quantile. */
 const quantiles: Readonly<Partial<Record<AggregationType, number>>> = {
   Median: 0.5,
-  ...{ P10: 0.1, P20: 0.2, P25: 0.25, P30: 0.3, P40: 0.4, P50: 0.5, P60: 0.6, P70: 0.7 },
-  ...{ P75: 0.75, P80: 0.8, P90: 0.9, P95: 0.95, P99: 0.99, P999: 0.999, P9999: 0.9999 },
+  P10: 0.1,
+  P20: 0.2,
+  P25: 0.25,
+  P30: 0.3,
+  P40: 0.4,
+  P50: 0.5,
+  P60: 0.6,
+  P70: 0.7,
+  P75: 0.75,
+  P80: 0.8,
+  P90: 0.9,
+  P95: 0.95,
+  P99: 0.99,
+  P999: 0.999,
+  P9999: 0.9999,
 };
 
 /** @param types - What {@link statisticOf} will be asked for. */
 export function createStatistics(types: readonly AggregationType[]): Statistics {
   const hasQuantile = types.some((type) => quantiles[type] !== undefined);
   return {
-    ...{ count: 0, sum: { high: 0, low: 0 }, squares: { high: 0, low: 0 } },
-    ...{ min: Infinity, max: -Infinity, last: Number.NaN, lastMillis: -Infinity },
+    count: 0,
+    sum: { high: 0, low: 0 },
+    squares: { high: 0, low: 0 },
+    min: Infinity,
+    max: -Infinity,
+    last: Number.NaN,
+    lastMillis: -Infinity,
     sketch: hasQuantile ? createSketch() : undefined,
   };
 }

@@ -134,7 +134,12 @@ export class Replica {
     );
     this.#queue = queue;
     this.#aggregator = new Aggregator(this.#options, {
-      ...{ client, files, logger, queue, matcher, ownership: this.#ownership },
+      client,
+      files,
+      logger,
+      queue,
+      matcher,
+      ownership: this.#ownership,
       isInformed: () => this.#isInformed(),
     });
     await this.#aggregator.start();
@@ -249,7 +254,10 @@ export class Replica {
     return new ShardSet(
       { ...options, ttlSeconds },
       {
-        ...{ client, logger, queue, receivers },
+        client,
+        logger,
+        queue,
+        receivers,
         windows: () => aggregator.finished,
         passedOn: () => aggregator.passedOn,
         formerOwners: (windowMillis) => {

@@ -44,7 +44,9 @@ export function readInstances(words: readonly string[]): readonly NewInstance[] 
       options.find((option) => option?.[1] === name)?.[2];
     const weight = valueOf("weight");
     return {
-      ...{ id, url, isolationGroup: valueOf("group") ?? new URL(url).hostname },
+      id,
+      url,
+      isolationGroup: valueOf("group") ?? new URL(url).hostname,
       ...(weight !== undefined && { weight: Number(weight) }),
     };
   });

@@ -47,7 +47,10 @@ export async function planFile(
   // Rules of a file may be right by themselves, but not beside those that are stored.
   checkRules(ruleSet, changedRuleSet(ruleSet, changes, 0n), store.validation);
   return {
-    ...{ file, stored, ruleSet, changes },
+    file,
+    stored,
+    ruleSet,
+    changes,
     differences: isPruned ? differences : differences.filter(({ after }) => after !== undefined),
     kept: isPruned
       ? []
@@ -69,7 +72,9 @@ export function changedRuleSet(
   cutoverNanos: bigint,
 ): RuleSet {
   return applyChanges(ruleSet, changes, {
-    ...{ nowNanos: cutoverNanos, cutoverNanos, author: "" },
+    nowNanos: cutoverNanos,
+    cutoverNanos,
+    author: "",
     newId: randomUUID,
     scheduled: "replace",
   });

@@ -38,7 +38,8 @@ export async function rollback(
   const options = toChangeOptions(context, flags, store, present.ruleSet);
   const reason = flags.reason ?? `back to version ${version}`;
   const changed = await store.rollback(namespace, to, {
-    ...{ ...options, reason },
+    ...options,
+    reason,
     // What was shown is what is taken back.
     version: present.version,
   });

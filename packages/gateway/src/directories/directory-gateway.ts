@@ -197,7 +197,8 @@ async function respondWithMembers(
     const { header, leader } = await calls.call(services.maintenance.status, {});
     const own = members.find(({ id }) => id === header?.memberId);
     const answer = {
-      ...{ name: own?.name, id: own?.id.toString(16) },
+      name: own?.name,
+      id: own?.id.toString(16),
       state: leader === own?.id ? "StateLeader" : "StateFollower",
       leaderInfo: { leader: leader.toString(16) },
     };

@@ -170,7 +170,9 @@ export class DirectoryStore {
       if (revision === undefined) return undefined;
       const { value: _, ...node } = toNode(own);
       return {
-        ...{ action, index: revision, isNew: false },
+        action,
+        index: revision,
+        isNew: false,
         node: { ...node, modifiedIndex: revision },
         prevNode: await this.#nodeOf(own),
       };
@@ -219,11 +221,17 @@ export class DirectoryStore {
     const revision = await this.#commit(found, keys, puts.map(putOp), note);
     if (revision === undefined) return undefined;
     const written = {
-      ...{ key, value: isRefresh && own ? own.value : Buffer.from(value), lease: leaseId },
-      ...{ createRevision: kept?.createRevision ?? revision, modRevision: revision, version: 1 },
+      key,
+      value: isRefresh && own ? own.value : Buffer.from(value),
+      lease: leaseId,
+      createRevision: kept?.createRevision ?? revision,
+      modRevision: revision,
+      version: 1,
     };
     return {
-      ...{ action, index: revision, isNew: own === undefined },
+      action,
+      index: revision,
+      isNew: own === undefined,
       node: await this.#nodeOf(written),
       ...(own !== undefined && { prevNode: await this.#nodeOf(own) }),
     };

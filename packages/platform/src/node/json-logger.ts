@@ -103,7 +103,10 @@ function createLogger(core: LoggerCore, fields: LogFields): Logger {
     return write;
   };
   return {
-    ...{ debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") },
+    debug: at("debug"),
+    info: at("info"),
+    warn: at("warn"),
+    error: at("error"),
     child: (more) => createLogger(core, { ...fields, ...more }),
     isEnabled,
   };

@@ -62,12 +62,15 @@ export const routes: readonly Route[] = [
   { ...remove, path: "/namespaces/:namespace", answer: deleteNamespace },
   {
     ...post,
-    ...{ path: "/namespaces/:namespace/ruleset/validate", access: "read", status: 200 },
+    path: "/namespaces/:namespace/ruleset/validate",
+    access: "read",
+    status: 200,
     answer: validateRuleSet,
   },
   {
     ...post,
-    ...{ path: "/namespaces/:namespace/ruleset/update", status: 200 },
+    path: "/namespaces/:namespace/ruleset/update",
+    status: 200,
     answer: updateRuleSet,
   },
   ...routesOf("mapping"),

@@ -31,14 +31,16 @@ export function parseRule(kind: RuleKind, body: Uint8Array): ParsedRule {
   if (kind === "mapping") {
     const rule = parseR2MappingRule(body);
     return {
-      ...{ id: rule.id, name: rule.name },
+      id: rule.id,
+      name: rule.name,
       toAddition: () => ({ kind, op: "add", rule }),
       toChange: (id) => ({ kind, op: "change", id, rule }),
     };
   }
   const rule = parseR2RollupRule(body);
   return {
-    ...{ id: rule.id, name: rule.name },
+    id: rule.id,
+    name: rule.name,
     toAddition: () => ({ kind, op: "add", rule }),
     toChange: (id) => ({ kind, op: "change", id, rule }),
   };

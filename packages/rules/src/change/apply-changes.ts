@@ -34,7 +34,12 @@ interface KindOfRule<Definition, Snapshot> {
 const mapping: KindOfRule<MappingDefinition, MappingSnapshot> = {
   kind: "mapping",
   toSnapshot: ({ name, filter, tags, aggregations, storagePolicies, dropPolicy }, stamp) => ({
-    ...{ name, filter, tags, aggregations, storagePolicies, dropPolicy },
+    name,
+    filter,
+    tags,
+    aggregations,
+    storagePolicies,
+    dropPolicy,
     ...stamp,
     tombstoned: false,
   }),
@@ -44,7 +49,11 @@ const mapping: KindOfRule<MappingDefinition, MappingSnapshot> = {
 const rollup: KindOfRule<RollupDefinition, RollupSnapshot> = {
   kind: "rollup",
   toSnapshot: ({ name, filter, tags, targets, keepOriginal }, stamp) => ({
-    ...{ name, filter, tags, targets, keepOriginal },
+    name,
+    filter,
+    tags,
+    targets,
+    keepOriginal,
     ...stamp,
     tombstoned: false,
   }),

@@ -90,7 +90,11 @@ export function ruleSetAt(ruleSet: RuleSet, atNanos: bigint): RuleSet | undefine
   const { cutoverNanos, lastUpdatedAtNanos, lastUpdatedBy } = newest;
   return {
     ...ruleSet,
-    ...{ cutoverNanos, lastUpdatedAtNanos, lastUpdatedBy, mappingRules, rollupRules },
+    cutoverNanos,
+    lastUpdatedAtNanos,
+    lastUpdatedBy,
+    mappingRules,
+    rollupRules,
     tombstoned: false,
   };
 }

@@ -70,7 +70,14 @@ export function explainVersions(
       const state =
         fromMillis > atMillis ? "future" : tombstoned ? ("tombstoned" as const) : "live";
       return {
-        ...{ kind, uuid, name, filter, fromMillis, state, outcome, clauses },
+        kind,
+        uuid,
+        name,
+        filter,
+        fromMillis,
+        state,
+        outcome,
+        clauses,
         ...(outcome === "matches" && !tombstoned ? given(version, metric) : nothing),
         ...(failed.length > 0 && { reasons: failed.map(reasonOf) }),
       };

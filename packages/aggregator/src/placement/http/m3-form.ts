@@ -27,7 +27,11 @@ function toM3Instance(instance: Instance, zone: string): object {
   const { id, isolationGroup, weight, url, shardSet, shards } = instance;
   const { hostname, port, protocol } = new URL(url);
   return {
-    ...{ id, isolationGroup, zone, weight, endpoint: url },
+    id,
+    isolationGroup,
+    zone,
+    weight,
+    endpoint: url,
     shards: shards.map((shard) => ({
       id: shard.id,
       state: states[shard.state],

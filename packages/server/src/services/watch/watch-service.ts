@@ -221,7 +221,9 @@ class WatchConnection {
       hasProgress: request.progressNotify,
       // As in etcd, the first notification follows after one period without events, not after two.
       hasNews: false,
-      ...{ key, rangeEnd, user },
+      key,
+      rangeEnd,
+      user,
     });
     this.#send({ id, revision: result.revision, isCreated: true });
   }
