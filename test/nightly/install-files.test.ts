@@ -1,0 +1,8 @@
+/** Every way to install from packed files that `deploy/README.md` describes. */
+import { testInstallation } from "../support/installation.ts";
+
+for (const scope of ["local", "global"] as const) {
+  testInstallation({ manager: "npm", scope, source: "one file" });
+  testInstallation({ manager: "pnpm", scope, source: "one file" });
+  testInstallation({ manager: "npm", scope, source: "a file per package" });
+}

@@ -1,0 +1,7 @@
+/** Every way to install from a git URL that `deploy/README.md` describes. */
+import { testInstallation } from "../support/installation.ts";
+
+for (const scope of ["local", "global"] as const) {
+  testInstallation({ manager: "npm", scope, source: "git URL" });
+  testInstallation({ manager: "pnpm", scope, source: "git URL" });
+}
