@@ -391,7 +391,7 @@ describe("access", () => {
         assert.equal(answered["access-control-allow-methods"], "POST, GET, OPTIONS, PUT, DELETE");
         assert.equal(
           answered["access-control-allow-headers"],
-          "accept, content-type, authorization",
+          "accept, content-type, authorization, traceparent, tracestate",
         );
         const other = await fetch("/health", { headers: { origin: "https://b.example" } });
         assert.equal(other.headers["access-control-allow-origin"], undefined);

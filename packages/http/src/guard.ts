@@ -75,7 +75,7 @@ export function admitRequest(
   response: ServerResponse,
 ): boolean {
   for (const [name, value] of Object.entries(securityHeaders)) response.setHeader(name, value);
-  const host = hostOf(request);
+  const host = nameOf(request.headers.host ?? "");
   if (!(request.socket instanceof TLSSocket) && !isHostAllowed(options, host, request)) {
     respondWithText(
       response,
@@ -87,7 +87,7 @@ export function admitRequest(
   }
   const { origin } = request.headers;
   if (options.corsOrigins.includes("*")) allowOrigin(response, "*");
-  else if (origin !== undefined && options.corsOrigins.includes(origin)) {
+  else if (origin !== undefined && isListed(options.corsOrigins, origin)) {
     response.setHeader("Vary", "Origin");
     allowOrigin(response, origin);
   }
@@ -114,30 +114,46 @@ export function admitRequest(
  */
 function isForeignPage({ corsOrigins }: GuardOptions, { headers }: IncomingMessage): boolean {
   const { origin, host } = headers;
-  if (origin === undefined || corsOrigins.includes("*") || corsOrigins.includes(origin))
+  if (origin === undefined || corsOrigins.includes("*") || isListed(corsOrigins, origin))
     return false;
   return !URL.canParse(origin) || new URL(origin).host !== host?.toLowerCase();
+}
+
+/** An origin may be listed as an address bar shows it: `https://UI.example:443/`. */
+function isListed(origins: readonly string[], origin: string): boolean {
+  const isSite = (each: string): boolean =>
+    /^https?:\/\/[^/]+\/?$/i.test(each) && URL.canParse(each) && new URL(each).origin === origin;
+  return origins.includes(origin) || origins.some(isSite);
 }
 
 function allowOrigin(response: ServerResponse, origin: string): void {
   response.setHeader("Access-Control-Allow-Origin", origin);
   response.setHeader("Access-Control-Allow-Methods", "POST, GET, OPTIONS, PUT, DELETE");
-  response.setHeader("Access-Control-Allow-Headers", "accept, content-type, authorization");
+  response.setHeader(
+    "Access-Control-Allow-Headers",
+    "accept, content-type, authorization, traceparent, tracestate",
+  );
 }
 
 function isHostAllowed(options: GuardOptions, host: string, { headers }: IncomingMessage): boolean {
   const { allowedHosts, ownHosts } = options;
-  const isHost = (each: string): boolean => each.toLowerCase() === host;
+  const isHost = (each: string): boolean => listedName(each) === host;
   const isPageChecked = ownHosts !== undefined && headers.origin !== undefined;
   if ((allowedHosts.includes("*") && !isPageChecked) || allowedHosts.some(isHost)) return true;
   // Browsers always send a name, and nobody can rebind an address.
   return ownHosts !== undefined && (host === "" || isIP(host) !== 0 || ownHosts.some(isHost));
 }
 
-/** The name in the Host header, without port and brackets, in lower case. */
-function hostOf(request: IncomingMessage): string {
-  const host = (request.headers.host ?? "").toLowerCase();
+/** A host may be listed with its port, or as a URL. */
+function listedName(listed: string): string {
+  if (isIP(listed) !== 0) return listed.toLowerCase();
+  return nameOf(listed.replace(/^https?:\/\/|\/$/gi, ""));
+}
+
+/** A host without port, brackets and the final dot of an absolute name, in lower case. */
+function nameOf(address: string): string {
+  const host = address.toLowerCase();
   const bracketed = /^\[([^\]]*)\](:\d*)?$/.exec(host);
   if (bracketed !== null) return bracketed[1] ?? "";
-  return host.replace(/:\d*$/, "");
+  return host.replace(/:\d*$/, "").replace(/(?<=.)\.$/, "");
 }
