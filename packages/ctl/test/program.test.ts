@@ -96,6 +96,16 @@ describe("runProgram", () => {
     assert.match(stdout, /^endpoints:\n {2}- a:1\n$/m);
   });
 
+  test("white space around the value of a variable is dropped", async () => {
+    const environment = {
+      QUORATECTL_OUTPUT: "json \r",
+      QUORATECTL_ENDPOINTS: "\r",
+      ETCDCTL_ENDPOINTS: "c:1\r",
+    };
+    const { stdout } = await tool("keys show a", { environment });
+    assert.deepEqual(JSON.parse(stdout).endpoints, ["c:1"]);
+  });
+
   test("global flags come from a configuration file, unless a variable overrides them", async (t) => {
     const directory = mkdtempSync(join(tmpdir(), "quoratectl-"));
     t.after(() => rmSync(directory, { recursive: true }));

@@ -69,9 +69,16 @@ export const globalFlags: Settings = { ...settings, "config-file": configFile };
 
 /** Adds what the environment says to the flags that were not given. */
 export function withEnvironment(given: Source, environment: Environment): Source {
+  // Environment files leave white space around values. In a password it may be meant.
+  const tidy = Object.fromEntries(
+    Object.entries(environment).map(([name, value]) => [
+      name,
+      /_(USER|PASSWORD)$/.test(name) ? value : value?.trim(),
+    ]),
+  );
   return new Map([
-    ...readVariables(etcdctlFlags, "ETCDCTL_", environment),
-    ...readVariables(globalFlags, "QUORATECTL_", environment),
+    ...readVariables(etcdctlFlags, "ETCDCTL_", tidy),
+    ...readVariables(globalFlags, "QUORATECTL_", tidy),
     ...given,
   ]);
 }
