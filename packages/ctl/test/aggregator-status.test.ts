@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { HttpListener } from "@quorate/http";
 import { ChildProgram } from "../../../test/support/child-program.ts";
 import type { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
 import { startStore } from "../../../test/support/store.ts";
@@ -122,4 +123,21 @@ test("errors say which instance is meant, and what would be right", async () => 
     assert.match(outcome.stderr, message);
     assert.equal(outcome.code, code, words.join(" "));
   }
+});
+
+test("status reaches an instance that serves HTTPS with --cacert, --cert and --key", async (t) => {
+  const pem = (name: string) => join(import.meta.dirname, `../../grpc/test/testdata/${name}.pem`);
+  const said = { id: "a1", state: "leader", shardSet: 0, leader: null, queue: {}, receivers: [] };
+  const listener = new HttpListener(
+    (_request, response) => response.end(JSON.stringify(said)),
+    undefined,
+    { certFile: pem("server"), keyFile: pem("server-key"), clientCaFile: pem("ca") },
+  );
+  t.after(() => listener.close());
+  const url = `--url=https://127.0.0.1:${(await listener.listen("127.0.0.1", 0)).port}`;
+  const client = [`--cert=${pem("client")}`, `--key=${pem("client-key")}`];
+  const trusted = await aggregator("status", url, ...client, `--cacert=${pem("ca")}`);
+  assert.match(trusted.stdout, /^a1 +0 +leader/m, trusted.stderr);
+  const untrusted = await aggregator("status", url, ...client, `--cacert=${pem("client")}`);
+  assert.match(untrusted.stderr, /^Cannot reach https:.*(CERT|SIGNATURE)/);
 });

@@ -1,7 +1,10 @@
+import type { ConnectionOptions } from "node:tls";
 import { CommandLineError, parseHttpUrl } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
+import type { GlobalValues } from "../program/global-flags.ts";
 import { request } from "../program/http-request.ts";
+import { readBytes } from "../program/text-file.ts";
 
 /** What an instance says at `/status`, as far as it matters here. */
 export interface InstanceStatus {
@@ -50,7 +53,21 @@ export async function askInstance(
     method,
     headers: authorization === undefined ? {} : { authorization },
     signal: AbortSignal.any([signal, limit]),
+    tls: /^https:/i.test(url) ? await tlsOf(globals) : undefined,
   });
+}
+
+/** The certificates for the store count for instances as well. */
+async function tlsOf({ cacert, cert, key }: GlobalValues): Promise<ConnectionOptions | undefined> {
+  if (cacert === undefined && cert === undefined) return undefined;
+  const { checkServerIdentity, trustOptions } = await import("@quorate/platform/tls");
+  const read = async (path: string): Promise<Buffer> => Buffer.from(await readBytes(path));
+  return {
+    checkServerIdentity,
+    ...(cacert !== undefined && trustOptions(await read(cacert))),
+    ...(cert !== undefined && { cert: await read(cert) }),
+    ...(key !== undefined && { key: await read(key) }),
+  };
 }
 
 /** @throws {@link CommandLineError} with each URL that is none. */

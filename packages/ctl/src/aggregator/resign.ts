@@ -51,7 +51,7 @@ export async function resign(context: Context, { url, prefix }: ResignFlags): Pr
 }
 
 /**
- * Instances speak plain HTTP. Where the store has TLS, they get a ticket, so that no password goes
+ * Instances may speak plain HTTP. Where the store has TLS, they get a ticket, so that no password goes
  * unencrypted and a certificate counts as well.
  */
 async function authorizationOf(

@@ -1,3 +1,5 @@
+import type { IncomingMessage } from "node:http";
+import type { ConnectionOptions } from "node:tls";
 import { Failure } from "./failure.ts";
 import { reasonOf } from "./text-file.ts";
 
@@ -11,30 +13,56 @@ export interface HttpRequest {
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal: AbortSignal;
+  /** For `https`: CAs that are trusted besides those of Node, and a client certificate. */
+  readonly tls?: ConnectionOptions | undefined;
 }
 
 /** @throws {@link Failure} if nothing answers. */
 export async function request({
   url,
+  tls,
   ...options
 }: HttpRequest): Promise<{ readonly status: number; readonly body: string }> {
   try {
+    if (tls !== undefined) {
+      const response = await requestWithTls(url, options, tls);
+      return { status: response.statusCode ?? 0, body: await readBody(response, url) };
+    }
     const response = await fetch(url, options);
-    return { status: response.status, body: await readBody(response, url) };
+    return { status: response.status, body: await readBody(response.body, url) };
   } catch (error) {
     if (error instanceof Failure) throw error;
-    const isLate = error instanceof Error && error.name === "TimeoutError";
     const cause = error instanceof Error && error.cause !== undefined ? error.cause : error;
+    const isLate = cause instanceof Error && cause.name === "TimeoutError";
     const reason = isLate ? "it has not answered in time" : reasonOf(cause);
     throw new Failure("badConnection", `Cannot reach ${url.origin}: ${reason}`, error);
   }
 }
 
-async function readBody({ body }: Response, url: URL): Promise<string> {
+/** `fetch` takes no certificates. */
+async function requestWithTls(
+  url: URL,
+  options: Omit<HttpRequest, "url" | "tls">,
+  tls: ConnectionOptions,
+): Promise<IncomingMessage> {
+  const https = await import("node:https");
+  return await new Promise((resolve, reject) => {
+    const sent = https.request(url, { ...tls, ...options, agent: false }, resolve);
+    sent.on("error", (error) => {
+      // A proxy may have a certificate of a public CA. Nothing was sent to an unverified server.
+      const isUnverified = Boolean(Reflect.get(sent.socket ?? {}, "authorizationError"));
+      if (!isUnverified || tls.ca === undefined) return reject(error);
+      const { ca: _ca, allowPartialTrustChain: _isPartial, ...others } = tls;
+      requestWithTls(url, options, others).then(resolve, () => reject(error));
+    });
+    sent.end();
+  });
+}
+
+async function readBody(body: AsyncIterable<Uint8Array> | null, url: URL): Promise<string> {
   const chunks: Uint8Array[] = [];
   let sizeBytes = 0;
-  for await (const chunk of body ?? []) {
-    const bytes: Uint8Array = chunk;
+  for await (const bytes of body ?? []) {
     sizeBytes += bytes.length;
     if (sizeBytes > maxBodyBytes)
       throw new Failure(

@@ -17,7 +17,7 @@ export async function listenOn(
 ): Promise<string> {
   const shown = /^[^[].*:|^:/.test(host) ? `[${host}]` : host;
   try {
-    return `http://${shown}:${(await listener.listen(host, port)).port}`;
+    return `${listener.scheme}://${shown}:${(await listener.listen(host, port)).port}`;
   } catch (error) {
     throw new Failure("io", `Cannot listen on ${shown}:${port}: ${reasonOf(error)}`, error);
   }

@@ -10,6 +10,7 @@ import {
   duration,
   address,
   guardSettings,
+  listenTlsSettings,
 } from "@quorate/program";
 import { instantForms, parseInstant } from "../program/instant.ts";
 import type { Context } from "../program/context.ts";
@@ -284,6 +285,7 @@ export const rulesCommands: Group<Context> = {
           placeholder: "NAME",
           help: "header in which a proxy names the author of a change; requests must have it",
         }),
+        ...listenTlsSettings,
         ...guardSettings,
         environment,
       },
