@@ -1,5 +1,5 @@
 import { readdir, readFile } from "node:fs/promises";
-import { collectDefaultMetrics } from "prom-client";
+import { collectDefaultMetrics, Gauge } from "prom-client";
 import type { processMetrics } from "./catalogue/process-metrics.ts";
 import type { Instruments, MetricRegistry } from "./metric-registry.ts";
 
@@ -13,6 +13,15 @@ export function collectProcessMetrics({ prometheus }: MetricRegistry): void {
     register: prometheus,
     eventLoopMonitoringPrecision: eventLoopSampleMillis,
   });
+  // Node measures the time between samples, so an idle process would report the interval as lag.
+  for (const statistic of ["min", "max", "mean", "p50", "p90", "p99"]) {
+    const gauge = prometheus.getSingleMetric(`nodejs_eventloop_lag_${statistic}_seconds`);
+    if (!(gauge instanceof Gauge)) continue;
+    const set: (seconds: number) => void = gauge.set.bind(gauge);
+    // prom-client passes labels, of which there are none, before the value.
+    gauge.set = (...given: readonly unknown[]) =>
+      set(Math.max(0, Number(given.at(-1)) - eventLoopSampleMillis / 1_000));
+  }
 }
 
 /**
