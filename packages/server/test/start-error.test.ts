@@ -132,7 +132,9 @@ test("the log lists each setting in force and its origin", async () => {
     [defaults?.["from"], defaults?.["data-dir"], defaults?.["snapshot-catchup-entries"]],
     ["default", "one.etcd", 5_000],
   );
-  const [typed, variables] = await shownOf(["--name=two"], { ETCD_LOG_LEVEL: "warn" });
-  assert.deepEqual(typed, { from: "command line", name: "two" });
+  const [typed, variables] = await shownOf(["--name=two", "--quota-backend-bytes=1GiB"], {
+    ETCD_LOG_LEVEL: "warn",
+  });
+  assert.deepEqual(typed, { from: "command line", name: "two", "quota-backend-bytes": "1GiB" });
   assert.deepEqual(variables, { from: "environment", "log-level": "warn" });
 });

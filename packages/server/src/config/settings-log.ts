@@ -27,7 +27,8 @@ function toField(text: string, kind: FlagKind): LogField {
     case "integer":
     case "bytes":
     case "millis":
-      return Number(text);
+      // A value with a unit, such as `1GiB`, is shown as it was written.
+      return Number.isNaN(Number(text)) ? text : Number(text);
     case "boolean":
       return /^(1|t|true|yes|on)$/i.test(text);
     case "list":
