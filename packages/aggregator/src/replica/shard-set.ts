@@ -72,6 +72,8 @@ const formerOwnerMillis = 300_000;
 const samplesAtOnce = 50_000;
 /** Pause after a failure, and between two looks into an empty queue. */
 const pauseMillis = 250;
+/** How often a failure that lasts is logged. */
+const repeatLogMillis = 60_000;
 
 /** See the head of the file. */
 export class ShardSet {
@@ -171,15 +173,19 @@ export class ShardSet {
   /** Repeats a task, whatever happens to it, until this is closed. */
   async #keep(task: () => Promise<void>): Promise<void> {
     const { client, logger } = this.#dependencies;
+    let logged = { reason: "", atMillis: -Infinity };
     while (!this.#closed.signal.aborted) {
       try {
         await task();
       } catch (error) {
         if (this.#closed.signal.aborted) return;
-        const isUsual = error instanceof EtcdError;
-        logger[isUsual ? "info" : "warn"]("Cannot take part in the election", {
-          reason: error instanceof Error ? error.message : String(error),
-        });
+        const reason = error instanceof Error ? error.message : String(error);
+        const atMillis = client.runtime.clock.monotonicMillis();
+        if (reason !== logged.reason || atMillis - logged.atMillis >= repeatLogMillis) {
+          logged = { reason, atMillis };
+          const isUsual = error instanceof EtcdError;
+          logger[isUsual ? "info" : "warn"]("Cannot take part in the election", { reason });
+        }
       }
       await sleep(client.runtime.timers, pauseMillis, this.#closed.signal);
     }
