@@ -132,7 +132,11 @@ function parseText(path: string, text: string, isKnown: (name: string) => boolea
     const foreign = findForeignLines(path, text, isKnown);
     if (foreign.length > 0) return { problems: foreign };
     if (errors.length === 0) return refusal(path, 'expected settings such as "name: one"');
-    return { problems: errors.map(({ pos, message }) => `${at(pos[0])}: ${message}`) };
+    const problems = errors.map(({ pos, message }) => {
+      const hint = text[pos[0]] === "*" ? '; write "*" in quotes' : "";
+      return `${at(pos[0])}: ${message}${hint}`;
+    });
+    return { problems };
   }
   if (second !== undefined) {
     return {

@@ -69,6 +69,10 @@ test("a flag overrides a variable, and a variable the file", () => {
   });
 });
 
+test("a bare asterisk in a file, which YAML takes for an alias, gets a hint", () => {
+  assert.match(String(parse("", {}, "peers: *\n")), /^FILE:1: .*; write "\*" in quotes$/);
+});
+
 test("a list flag that is given twice loses nothing", () => {
   assert.deepEqual(parse("--peers a,b --peers=c,a"), { ...defaults, peers: ["a", "b", "c"] });
 });
