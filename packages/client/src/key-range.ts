@@ -35,7 +35,8 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array {
   for (let index = prefix.length - 1; index >= 0; index -= 1) {
     const byte = prefix[index] ?? 0xff;
     if (byte === 0xff) continue;
-    const end = prefix.slice(0, index + 1);
+    // Not `slice`, which does not copy a Buffer.
+    const end = new Uint8Array(prefix.subarray(0, index + 1));
     end[index] = byte + 1;
     return end;
   }

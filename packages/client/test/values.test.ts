@@ -279,3 +279,12 @@ test("An instance is read as it was written; any other row is either valid or re
     { seed, numRuns: 500 },
   );
 });
+
+test("A prefix that is a Buffer is left as it is", () => {
+  const prefix = Buffer.from("ab");
+  const { key, rangeEnd } = toWireRange({ prefix });
+  assert.deepEqual(
+    [prefix, key, rangeEnd].map((each) => Buffer.from(each).toString()),
+    ["ab", "ab", "ac"],
+  );
+});
