@@ -7,6 +7,7 @@ import {
   splitInitialCluster,
 } from "@quorate/member";
 import { parseDuration, type LogLevel } from "@quorate/platform";
+import { parseList } from "@quorate/program";
 import type { BackupOptions } from "@quorate/snapshot";
 import { readTls, type TlsSettings } from "../tls/tls-settings.ts";
 import type { AccessOptions } from "../services/auth/access.ts";
@@ -129,11 +130,8 @@ export function completeSettings(given: ReadonlyMap<string, Setting>): Map<strin
     const own = typeof cluster === "string" ? undefined : cluster.get(textOf("name"))?.join(",");
     derive("initial-advertise-peer-urls", own ?? dialable(textOf("listen-peer-urls")));
   }
-  const ownEntries = textOf("initial-advertise-peer-urls")
-    .split(",")
-    .filter((url) => url !== "")
-    .map((url) => `${textOf("name")}=${url.trim()}`);
-  derive("initial-cluster", ownEntries.join(","));
+  const ownUrls = [...new Set(parseList(textOf("initial-advertise-peer-urls")))];
+  derive("initial-cluster", ownUrls.map((url) => `${textOf("name")}=${url}`).join(","));
   return settings;
 }
 
