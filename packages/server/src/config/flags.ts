@@ -19,37 +19,17 @@ export interface Flag {
   readonly defaultText: string;
   /** One line for `--help`. */
   readonly help: string;
-  readonly group: FlagGroup;
 }
 
-/** The heading of `--help` that lists a flag. */
-export type FlagGroup =
-  | "Member"
-  | "Cluster"
-  | "Security"
-  | "Storage"
-  | "Network"
-  | "Logging"
-  | "Tracing"
-  | "Tuning";
-
-function flag(
-  group: FlagGroup,
-  name: string,
-  kind: FlagKind,
-  defaultText: string,
-  help: string,
-): Flag {
-  return { group, name, kind, defaultText, help };
+function flag(name: string, kind: FlagKind, defaultText: string, help: string): Flag {
+  return { name, kind, defaultText, help };
 }
 
 /** The flags for the certificates of one side, which begin alike. */
 function tlsFlags(side: "" | "peer-", whose: string): readonly Flag[] {
-  const file = (name: string, help: string): Flag =>
-    flag("Security", side + name, "path", "", help);
+  const file = (name: string, help: string): Flag => flag(side + name, "path", "", help);
   return [
     flag(
-      "Security",
       `${side}auto-tls`,
       "boolean",
       "false",
@@ -60,388 +40,303 @@ function tlsFlags(side: "" | "peer-", whose: string): readonly Flag[] {
     file("client-cert-file", `Certificate for connections to ${whose}; the same when empty.`),
     file("client-key-file", "Its key."),
     file("trusted-ca-file", `Authorities that sign the certificates of ${whose}.`),
-    flag(
-      "Security",
-      `${side}client-cert-auth`,
-      "boolean",
-      "false",
-      `Require certificates of ${whose}.`,
-    ),
+    flag(`${side}client-cert-auth`, "boolean", "false", `Require certificates of ${whose}.`),
   ];
 }
 
+/** The flags, by the heading of `--help` that lists them. */
+const groups: Readonly<Record<string, readonly Flag[]>> = {
+  Member: [
+    flag("name", "text", "default", "Name of this member."),
+    flag("data-dir", "path", "", "Data directory; <name>.etcd when empty."),
+    flag(
+      "wal-dir",
+      "path",
+      "",
+      "Separate directory for the log; in the data directory when empty.",
+    ),
+    flag(
+      "config-file",
+      "path",
+      "",
+      "YAML or JSON file; all other flags and variables are then ignored.",
+    ),
+    flag("listen-client-urls", "url-list", "http://localhost:2379", "URLs to serve clients on."),
+    flag(
+      "listen-peer-urls",
+      "url-list",
+      "http://localhost:2380",
+      "URLs to serve other members on.",
+    ),
+    flag("listen-metrics-urls", "url-list", "", "URLs that serve only metrics and health checks."),
+    flag(
+      "listen-client-http-urls",
+      "url-list",
+      "",
+      "URLs to serve only HTTP on; --listen-client-urls then serves only gRPC.",
+    ),
+    flag("heartbeat-interval", "millis", "100", "Milliseconds between heartbeats of the leader."),
+    flag("election-timeout", "millis", "1000", "Milliseconds without a leader before an election."),
+    flag("initial-election-tick-advance", "boolean", "true", "Shorten the first election wait."),
+    flag(
+      "snapshot-count",
+      "integer",
+      "10000",
+      "Log entries between snapshots of the log; 0 is 10000.",
+    ),
+    flag(
+      "snapshot-catchup-entries",
+      "integer",
+      "5000",
+      "Log entries kept for slow followers; 0 is 5000.",
+    ),
+    flag("version", "boolean", "false", "Print the version and exit."),
+    flag("help", "boolean", "false", "Print this text and exit."),
+  ],
+  Cluster: [
+    flag(
+      "initial-advertise-peer-urls",
+      "url-list",
+      "http://localhost:2380",
+      "Peer URLs announced to other members; by default those in --initial-cluster or --listen-peer-urls.",
+    ),
+    flag(
+      "advertise-client-urls",
+      "url-list",
+      "http://localhost:2379",
+      "Client URLs announced to clients; by default those in --listen-client-urls.",
+    ),
+    flag(
+      "initial-cluster",
+      "text",
+      "",
+      "Members of a new cluster: name=url,...; <name>=<initial-advertise-peer-urls> when empty.",
+    ),
+    flag("initial-cluster-state", "text", "new", "new or existing."),
+    flag(
+      "initial-cluster-token",
+      "text",
+      "etcd-cluster",
+      "Part of the cluster id; keeps clusters apart.",
+    ),
+    flag(
+      "force-new-cluster",
+      "boolean",
+      "false",
+      "Continue alone with the data of this member because the others are lost; for one start only.",
+    ),
+    flag(
+      "strict-reconfig-check",
+      "boolean",
+      "true",
+      "Refuse membership changes that would lose the quorum.",
+    ),
+    flag(
+      "pre-vote",
+      "boolean",
+      "true",
+      "Start an election only if the other members would vote in it.",
+    ),
+    flag("max-learners", "integer", "1", "Maximum number of learners."),
+  ],
+  Security: [
+    ...tlsFlags("", "clients"),
+    flag("client-crl-file", "path", "", "Certificates of clients that were revoked."),
+    flag("client-cert-allowed-hostname", "list", "", "Hosts that clients may be."),
+    ...tlsFlags("peer-", "other members"),
+    flag("peer-crl-file", "path", "", "Certificates of members that were revoked."),
+    flag("peer-cert-allowed-cn", "list", "", "Common names that members may have."),
+    flag("peer-cert-allowed-hostname", "list", "", "Hosts that members may be."),
+    flag(
+      "peer-skip-client-san-verification",
+      "boolean",
+      "false",
+      "Accept a member's certificate from any address, as behind NAT or a proxy.",
+    ),
+    flag(
+      "auth-token",
+      "text",
+      "simple",
+      "simple, or jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=5m for signed tokens.",
+    ),
+    flag("auth-token-ttl", "integer", "300", "Seconds until an unused token expires."),
+    flag("bcrypt-cost", "integer", "10", "Cost of password hashes, 4 to 31."),
+    flag("self-signed-cert-validity", "integer", "1", "Years, with --auto-tls."),
+    flag("tls-min-version", "text", "TLS1.2", "TLS1.2 or TLS1.3."),
+    flag("tls-max-version", "text", "", "The same; the newest when empty."),
+    flag("cipher-suites", "list", "", "Cipher suites of TLS 1.2; those of Node when empty."),
+  ],
+  Storage: [
+    flag("backup-dir", "path", "", "Directory to save snapshots to; none when empty."),
+    flag("backup-interval", "duration", "24h", "How often."),
+    flag("backup-count", "integer", "7", "How many of this member are kept."),
+    flag(
+      "quota-backend-bytes",
+      "bytes",
+      "0",
+      "Size at which writes are refused; 0 is 2 GiB, negative is no limit.",
+    ),
+    flag(
+      "backend-batch-interval",
+      "duration",
+      "0",
+      "Maximum time between commits of the store; 0 is 500ms.",
+    ),
+    flag(
+      "backend-batch-limit",
+      "integer",
+      "0",
+      "Maximum number of operations between commits of the store; 0 is 65536.",
+    ),
+    flag(
+      "initial-corrupt-check",
+      "boolean",
+      "true",
+      "Compare the data of all members when this one starts or receives a snapshot.",
+    ),
+    flag(
+      "corrupt-check-time",
+      "duration",
+      "1h",
+      "Time between comparisons of the data of all members; 0 is off.",
+    ),
+    flag(
+      "compact-hash-check-enabled",
+      "boolean",
+      "false",
+      "Compare the data of all members after compactions, too.",
+    ),
+    flag(
+      "compact-hash-check-time",
+      "duration",
+      "1m",
+      "Least time between comparisons that follow compactions.",
+    ),
+    flag("auto-compaction-mode", "text", "periodic", "periodic or revision."),
+    flag(
+      "auto-compaction-retention",
+      "text",
+      "0",
+      "Duration or hours (periodic), number of revisions (revision); 0 is off.",
+    ),
+    flag(
+      "compaction-batch-limit",
+      "integer",
+      "0",
+      "Revisions removed in one step of a compaction; 0 is 1000.",
+    ),
+    flag(
+      "compaction-sleep-interval",
+      "duration",
+      "0",
+      "Pause between the steps of a compaction; 0 is 10ms.",
+    ),
+    flag(
+      "max-snapshots",
+      "integer",
+      "5",
+      "Accepted for compatibility; snapshots are removed once installed.",
+    ),
+    flag(
+      "max-wals",
+      "integer",
+      "5",
+      "Accepted for compatibility; log segments are removed once they are no longer needed.",
+    ),
+    flag(
+      "wal-segment-bytes",
+      "bytes",
+      "0",
+      "Size up to which the files of the log grow; 0 is 64 MiB.",
+    ),
+    flag(
+      "bootstrap-defrag-threshold-megabytes",
+      "integer",
+      "0",
+      "Defragment before serving if that frees at least this many MiB; 0 is never.",
+    ),
+    flag(
+      "v2-deprecation",
+      "text",
+      "write-only",
+      "Accepted for compatibility; there is no store of version 2.",
+    ),
+  ],
+  Network: [
+    flag("max-txn-ops", "integer", "128", "Maximum number of operations in a transaction."),
+    flag("max-request-bytes", "bytes", "1572864", "Maximum size of a request for the log."),
+    flag(
+      "max-concurrent-streams",
+      "integer",
+      "4294967295",
+      "Maximum number of streams on one connection.",
+    ),
+    flag("grpc-keepalive-min-time", "duration", "5s", "Minimum time between pings of a client."),
+    flag(
+      "grpc-keepalive-interval",
+      "duration",
+      "2h",
+      "Silence after which a client is pinged; 0, as all above 60s, is 60s.",
+    ),
+    flag(
+      "grpc-keepalive-timeout",
+      "duration",
+      "20s",
+      "Time limit for the response to a ping; 0 is 20s.",
+    ),
+    flag("grpc-transport", "text", "native", "native, or grpc-js as a slower fallback."),
+    flag("host-whitelist", "list", "*", "Host names accepted over plain HTTP."),
+    flag("cors", "list", "", "Origins whose pages may use HTTP; * allows all."),
+    flag("enable-grpc-gateway", "boolean", "true", "Serve RPCs as JSON below /v3/."),
+  ],
+  Logging: [
+    flag("logger", "text", "zap", "Accepted for compatibility: zap."),
+    flag("log-level", "text", "info", "debug, info, warn, error, panic or fatal."),
+    flag("log-format", "text", "json", "json or console."),
+    flag("log-outputs", "list", "default", "default, stderr, stdout, systemd/journal or files."),
+    flag("metrics", "text", "basic", "extensive adds latency histograms for each RPC."),
+  ],
+  Tracing: [
+    flag("enable-distributed-tracing", "boolean", "false", "Export OpenTelemetry spans."),
+    flag(
+      "distributed-tracing-address",
+      "text",
+      "localhost:4317",
+      "Collector that accepts OTLP over gRPC; begin with https:// for TLS.",
+    ),
+    flag("distributed-tracing-service-name", "text", "etcd", "The same for all members."),
+    flag("distributed-tracing-instance-id", "text", "", "Unique for each member."),
+    flag(
+      "distributed-tracing-sampling-rate",
+      "integer",
+      "0",
+      "Calls per million to trace, of those that bring no trace context.",
+    ),
+  ],
+  Tuning: [
+    flag(
+      "warning-apply-duration",
+      "duration",
+      "100ms",
+      "Log a warning if applying an entry takes longer.",
+    ),
+    flag(
+      "warning-unary-request-duration",
+      "duration",
+      "300ms",
+      "Log a warning if a request takes longer, at most one per second.",
+    ),
+    flag(
+      "watch-progress-notify-interval",
+      "duration",
+      "0",
+      "Time between progress notifications; 0 is 10m.",
+    ),
+  ],
+};
+
 /** Every flag that the server accepts. */
-export const flags: readonly Flag[] = [
-  flag("Member", "name", "text", "default", "Name of this member."),
-  flag("Member", "data-dir", "path", "", "Data directory; <name>.etcd when empty."),
-  flag(
-    "Member",
-    "wal-dir",
-    "path",
-    "",
-    "Separate directory for the log; in the data directory when empty.",
-  ),
-  flag(
-    "Member",
-    "config-file",
-    "path",
-    "",
-    "YAML or JSON file; all other flags and variables are then ignored.",
-  ),
-  flag(
-    "Member",
-    "listen-client-urls",
-    "url-list",
-    "http://localhost:2379",
-    "URLs to serve clients on.",
-  ),
-  flag(
-    "Member",
-    "listen-peer-urls",
-    "url-list",
-    "http://localhost:2380",
-    "URLs to serve other members on.",
-  ),
-  flag(
-    "Member",
-    "listen-metrics-urls",
-    "url-list",
-    "",
-    "URLs that serve only metrics and health checks.",
-  ),
-  flag(
-    "Member",
-    "listen-client-http-urls",
-    "url-list",
-    "",
-    "URLs to serve only HTTP on; --listen-client-urls then serves only gRPC.",
-  ),
-  flag(
-    "Member",
-    "heartbeat-interval",
-    "millis",
-    "100",
-    "Milliseconds between heartbeats of the leader.",
-  ),
-  flag(
-    "Member",
-    "election-timeout",
-    "millis",
-    "1000",
-    "Milliseconds without a leader before an election.",
-  ),
-  flag(
-    "Member",
-    "initial-election-tick-advance",
-    "boolean",
-    "true",
-    "Shorten the first election wait.",
-  ),
-  flag(
-    "Member",
-    "snapshot-count",
-    "integer",
-    "10000",
-    "Log entries between snapshots of the log; 0 is 10000.",
-  ),
-  flag(
-    "Member",
-    "snapshot-catchup-entries",
-    "integer",
-    "5000",
-    "Log entries kept for slow followers; 0 is 5000.",
-  ),
-  flag(
-    "Cluster",
-    "initial-advertise-peer-urls",
-    "url-list",
-    "http://localhost:2380",
-    "Peer URLs announced to other members; by default those in --initial-cluster or --listen-peer-urls.",
-  ),
-  flag(
-    "Cluster",
-    "advertise-client-urls",
-    "url-list",
-    "http://localhost:2379",
-    "Client URLs announced to clients; by default those in --listen-client-urls.",
-  ),
-  flag(
-    "Cluster",
-    "initial-cluster",
-    "text",
-    "",
-    "Members of a new cluster: name=url,...; <name>=<initial-advertise-peer-urls> when empty.",
-  ),
-  flag("Cluster", "initial-cluster-state", "text", "new", "new or existing."),
-  flag(
-    "Cluster",
-    "initial-cluster-token",
-    "text",
-    "etcd-cluster",
-    "Part of the cluster id; keeps clusters apart.",
-  ),
-  flag(
-    "Cluster",
-    "force-new-cluster",
-    "boolean",
-    "false",
-    "Continue alone with the data of this member because the others are lost; for one start only.",
-  ),
-  flag(
-    "Cluster",
-    "strict-reconfig-check",
-    "boolean",
-    "true",
-    "Refuse membership changes that would lose the quorum.",
-  ),
-  flag(
-    "Cluster",
-    "pre-vote",
-    "boolean",
-    "true",
-    "Start an election only if the other members would vote in it.",
-  ),
-  flag("Cluster", "max-learners", "integer", "1", "Maximum number of learners."),
-  flag("Storage", "backup-dir", "path", "", "Directory to save snapshots to; none when empty."),
-  flag("Storage", "backup-interval", "duration", "24h", "How often."),
-  flag("Storage", "backup-count", "integer", "7", "How many of this member are kept."),
-  flag(
-    "Storage",
-    "quota-backend-bytes",
-    "bytes",
-    "0",
-    "Size at which writes are refused; 0 is 2 GiB, negative is no limit.",
-  ),
-  flag(
-    "Storage",
-    "backend-batch-interval",
-    "duration",
-    "0",
-    "Maximum time between commits of the store; 0 is 500ms.",
-  ),
-  flag(
-    "Storage",
-    "backend-batch-limit",
-    "integer",
-    "0",
-    "Maximum number of operations between commits of the store; 0 is 65536.",
-  ),
-  flag(
-    "Storage",
-    "initial-corrupt-check",
-    "boolean",
-    "true",
-    "Compare the data of all members when this one starts or receives a snapshot.",
-  ),
-  flag(
-    "Storage",
-    "corrupt-check-time",
-    "duration",
-    "1h",
-    "Time between comparisons of the data of all members; 0 is off.",
-  ),
-  flag(
-    "Storage",
-    "compact-hash-check-enabled",
-    "boolean",
-    "false",
-    "Compare the data of all members after compactions, too.",
-  ),
-  flag(
-    "Storage",
-    "compact-hash-check-time",
-    "duration",
-    "1m",
-    "Least time between comparisons that follow compactions.",
-  ),
-  flag("Storage", "auto-compaction-mode", "text", "periodic", "periodic or revision."),
-  flag(
-    "Storage",
-    "auto-compaction-retention",
-    "text",
-    "0",
-    "Duration or hours (periodic), number of revisions (revision); 0 is off.",
-  ),
-  flag(
-    "Storage",
-    "compaction-batch-limit",
-    "integer",
-    "0",
-    "Revisions removed in one step of a compaction; 0 is 1000.",
-  ),
-  flag(
-    "Storage",
-    "compaction-sleep-interval",
-    "duration",
-    "0",
-    "Pause between the steps of a compaction; 0 is 10ms.",
-  ),
-  flag(
-    "Storage",
-    "max-snapshots",
-    "integer",
-    "5",
-    "Accepted for compatibility; snapshots are removed once installed.",
-  ),
-  flag(
-    "Storage",
-    "max-wals",
-    "integer",
-    "5",
-    "Accepted for compatibility; log segments are removed once they are no longer needed.",
-  ),
-  flag(
-    "Storage",
-    "wal-segment-bytes",
-    "bytes",
-    "0",
-    "Size up to which the files of the log grow; 0 is 64 MiB.",
-  ),
-  flag(
-    "Storage",
-    "bootstrap-defrag-threshold-megabytes",
-    "integer",
-    "0",
-    "Defragment before serving if that frees at least this many MiB; 0 is never.",
-  ),
-  flag(
-    "Storage",
-    "v2-deprecation",
-    "text",
-    "write-only",
-    "Accepted for compatibility; there is no store of version 2.",
-  ),
-  flag(
-    "Network",
-    "max-txn-ops",
-    "integer",
-    "128",
-    "Maximum number of operations in a transaction.",
-  ),
-  flag(
-    "Network",
-    "max-request-bytes",
-    "bytes",
-    "1572864",
-    "Maximum size of a request for the log.",
-  ),
-  flag(
-    "Network",
-    "max-concurrent-streams",
-    "integer",
-    "4294967295",
-    "Maximum number of streams on one connection.",
-  ),
-  flag(
-    "Network",
-    "grpc-keepalive-min-time",
-    "duration",
-    "5s",
-    "Minimum time between pings of a client.",
-  ),
-  flag(
-    "Network",
-    "grpc-keepalive-interval",
-    "duration",
-    "2h",
-    "Silence after which a client is pinged; 0, as all above 60s, is 60s.",
-  ),
-  flag(
-    "Network",
-    "grpc-keepalive-timeout",
-    "duration",
-    "20s",
-    "Time limit for the response to a ping; 0 is 20s.",
-  ),
-  flag("Network", "grpc-transport", "text", "native", "native, or grpc-js as a slower fallback."),
-  flag("Network", "host-whitelist", "list", "*", "Host names accepted over plain HTTP."),
-  flag("Network", "cors", "list", "", "Origins whose pages may use HTTP; * allows all."),
-  flag("Network", "enable-grpc-gateway", "boolean", "true", "Serve RPCs as JSON below /v3/."),
-  ...tlsFlags("", "clients"),
-  flag("Security", "client-crl-file", "path", "", "Certificates of clients that were revoked."),
-  flag("Security", "client-cert-allowed-hostname", "list", "", "Hosts that clients may be."),
-  ...tlsFlags("peer-", "other members"),
-  flag("Security", "peer-crl-file", "path", "", "Certificates of members that were revoked."),
-  flag("Security", "peer-cert-allowed-cn", "list", "", "Common names that members may have."),
-  flag("Security", "peer-cert-allowed-hostname", "list", "", "Hosts that members may be."),
-  flag(
-    "Security",
-    "peer-skip-client-san-verification",
-    "boolean",
-    "false",
-    "Accept a member's certificate from any address, as behind NAT or a proxy.",
-  ),
-  flag(
-    "Security",
-    "auth-token",
-    "text",
-    "simple",
-    "simple, or jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=5m for signed tokens.",
-  ),
-  flag("Security", "auth-token-ttl", "integer", "300", "Seconds until an unused token expires."),
-  flag("Security", "bcrypt-cost", "integer", "10", "Cost of password hashes, 4 to 31."),
-  flag("Security", "self-signed-cert-validity", "integer", "1", "Years, with --auto-tls."),
-  flag("Security", "tls-min-version", "text", "TLS1.2", "TLS1.2 or TLS1.3."),
-  flag("Security", "tls-max-version", "text", "", "The same; the newest when empty."),
-  flag(
-    "Security",
-    "cipher-suites",
-    "list",
-    "",
-    "Cipher suites of TLS 1.2; those of Node when empty.",
-  ),
-  flag("Logging", "logger", "text", "zap", "Accepted for compatibility: zap."),
-  flag("Logging", "log-level", "text", "info", "debug, info, warn, error, panic or fatal."),
-  flag("Logging", "log-format", "text", "json", "json or console."),
-  flag(
-    "Logging",
-    "log-outputs",
-    "list",
-    "default",
-    "default, stderr, stdout, systemd/journal or files.",
-  ),
-  flag("Logging", "metrics", "text", "basic", "extensive adds latency histograms for each RPC."),
-  flag("Tracing", "enable-distributed-tracing", "boolean", "false", "Export OpenTelemetry spans."),
-  flag(
-    "Tracing",
-    "distributed-tracing-address",
-    "text",
-    "localhost:4317",
-    "Collector that accepts OTLP over gRPC; begin with https:// for TLS.",
-  ),
-  flag("Tracing", "distributed-tracing-service-name", "text", "etcd", "The same for all members."),
-  flag("Tracing", "distributed-tracing-instance-id", "text", "", "Unique for each member."),
-  flag(
-    "Tracing",
-    "distributed-tracing-sampling-rate",
-    "integer",
-    "0",
-    "Calls per million to trace, of those that bring no trace context.",
-  ),
-  flag(
-    "Tuning",
-    "warning-apply-duration",
-    "duration",
-    "100ms",
-    "Log a warning if applying an entry takes longer.",
-  ),
-  flag(
-    "Tuning",
-    "warning-unary-request-duration",
-    "duration",
-    "300ms",
-    "Log a warning if a request takes longer, at most one per second.",
-  ),
-  flag(
-    "Tuning",
-    "watch-progress-notify-interval",
-    "duration",
-    "0",
-    "Time between progress notifications; 0 is 10m.",
-  ),
-  flag("Member", "version", "boolean", "false", "Print the version and exit."),
-  flag("Member", "help", "boolean", "false", "Print this text and exit."),
-];
+export const flags: readonly Flag[] = Object.values(groups).flat();
 
 /** Every flag by its name. */
 export const flagsByName: ReadonlyMap<string, Flag> = new Map(
@@ -450,16 +345,6 @@ export const flagsByName: ReadonlyMap<string, Flag> = new Map(
 
 /** The text of `--help`. */
 export function helpText(): string {
-  const groups: readonly FlagGroup[] = [
-    "Member",
-    "Cluster",
-    "Security",
-    "Storage",
-    "Network",
-    "Logging",
-    "Tracing",
-    "Tuning",
-  ];
   const lines = [
     "Usage: quorate [flags]",
     "       quorate version | help",
@@ -467,13 +352,11 @@ export function helpText(): string {
     "Starts one member.",
     "Each flag may also be set as ETCD_<NAME> or QUORATE_<NAME> in the environment.\n",
   ];
-  for (const group of groups) {
-    const rows = flags
-      .filter((each) => each.group === group)
-      .map(
-        ({ name, defaultText, help }) =>
-          [`--${name}`, defaultText === "" ? help : `${help} (default ${defaultText})`] as const,
-      );
+  for (const [group, own] of Object.entries(groups)) {
+    const rows = own.map(
+      ({ name, defaultText, help }) =>
+        [`--${name}`, defaultText === "" ? help : `${help} (default ${defaultText})`] as const,
+    );
     lines.push(`${group}:\n${columns(rows)}`);
   }
   return lines.join("\n");
