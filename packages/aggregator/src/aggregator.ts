@@ -9,7 +9,14 @@
  * ```
  */
 import type { Client } from "@quorate/client";
-import type { FileSystem, Logger, Timer } from "@quorate/platform";
+import {
+  deferred,
+  type FileSystem,
+  type Logger,
+  nextTurn,
+  sleep,
+  type Timer,
+} from "@quorate/platform";
 import { inSpan } from "@quorate/platform/tracing";
 import type { Matcher } from "@quorate/rule-store";
 import type { StoragePolicy } from "@quorate/rules";
@@ -271,7 +278,7 @@ export class Aggregator {
     while (this.#closableMillis < askedMillis) {
       if (this.#isClosed) throw new NotReadyError("Cannot pass the state on: this instance stops");
       yield { part: "waiting" };
-      await new Promise<void>((resolve) => timers.setTimer(tickMillis, resolve));
+      await sleep(timers, tickMillis);
     }
     const goOn = await this.#holdInputs();
     try {
@@ -511,7 +518,7 @@ export class Aggregator {
   /** Has inputs wait, too, until the returned function is called. */
   async #holdInputs(): Promise<() => void> {
     const goOn = await this.#begin();
-    const { resolve, promise } = pending();
+    const { resolve, promise } = deferred();
     this.#saving = promise;
     return () => {
       this.#saving = undefined;
@@ -523,7 +530,7 @@ export class Aggregator {
   /** Waits for who reads the state or closes windows, and has the next one wait likewise. */
   async #begin(): Promise<() => void> {
     while (this.#busy !== undefined) await this.#busy;
-    const { resolve, promise } = pending();
+    const { resolve, promise } = deferred();
     this.#busy = promise;
     return () => {
       this.#busy = undefined;
@@ -533,9 +540,7 @@ export class Aggregator {
 
   /** Lets others have a turn. */
   #turn(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#dependencies.client.runtime.timers.setImmediate(resolve);
-    });
+    return nextTurn(this.#dependencies.client.runtime.timers);
   }
 }
 
@@ -543,12 +548,4 @@ export class Aggregator {
 function windowsOf(policies: readonly StoragePolicy[]): readonly number[] {
   if (policies.length === 0) return [defaultWindowMillis];
   return [Math.min(...policies.map(({ windowNanos }) => Number(windowNanos / 1_000_000n)))];
-}
-
-function pending(): { readonly promise: Promise<void>; readonly resolve: () => void } {
-  let resolve = (): void => undefined;
-  const promise = new Promise<void>((settle) => {
-    resolve = settle;
-  });
-  return { promise, resolve };
 }

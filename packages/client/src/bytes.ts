@@ -35,18 +35,3 @@ export function concatBytes(head: Uint8Array, tail: Uint8Array): Uint8Array {
   joined.set(tail, head.length);
   return joined;
 }
-
-/** Orders bytes as the store orders keys: unsigned, shorter first. */
-export function compareBytes(left: Uint8Array, right: Uint8Array): number {
-  const common = Math.min(left.length, right.length);
-  for (let index = 0; index < common; index += 1) {
-    const difference = (left[index] ?? 0) - (right[index] ?? 0);
-    if (difference !== 0) return difference;
-  }
-  return left.length - right.length;
-}
-
-/** Whether both hold the same bytes. */
-export function equalBytes(left: Uint8Array, right: Uint8Array): boolean {
-  return left.length === right.length && compareBytes(left, right) === 0;
-}

@@ -1,9 +1,9 @@
 import { services } from "@quorate/api";
-import { backoffMillis } from "@quorate/platform";
+import { backoffMillis, within } from "@quorate/platform";
 
 import { CallError, type CallSettings, type Channel, type ChannelCall } from "./channel.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
-import { settledOr, type Runtime } from "./runtime.ts";
+import type { Runtime } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
 
 /** The first penalty of a failed endpoint. It doubles with each failure, up to the bound below. */
@@ -126,7 +126,8 @@ export class Endpoint {
       });
     }
     const leftMillis = (): number => Math.max(0, untilMillis - clock.monotonicMillis());
-    if (!(await settledOr(timers, this.#test, leftMillis(), signal))) return false;
+    const isOver = this.#test.then(() => true);
+    if ((await within(timers, leftMillis(), isOver, signal)) !== true) return false;
     return this.connect(leftMillis(), signal);
   }
 

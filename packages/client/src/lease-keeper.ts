@@ -11,13 +11,12 @@
  *
  * So a silent member costs a lease at most half of its TTL.
  */
-import { type Timer, sleep } from "@quorate/platform";
+import { deferred, sleep, type Timer } from "@quorate/platform";
 import { services, type LeaseKeepAliveResponse } from "@quorate/api";
 
 import { RoundBackoff } from "./round-backoff.ts";
 import { CallError, type BidiCall } from "./channel.ts";
 import type { Endpoint } from "./endpoint.ts";
-import { deferred } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
 import type { OpenStream, Transport } from "./transport.ts";
 import { classifyError } from "./classify-error.ts";

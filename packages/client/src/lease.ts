@@ -1,5 +1,5 @@
 import { services } from "@quorate/api";
-import { onAbort, Backoff, sleep } from "@quorate/platform";
+import { Backoff, deferred, onAbort, sleep } from "@quorate/platform";
 
 import { CallError, type ChannelCall } from "./channel.ts";
 import { InvalidArgumentError, LeaseLostError, ServerError, TransportError } from "./errors.ts";
@@ -7,7 +7,6 @@ import { toHeader, type Header } from "./key-value.ts";
 import { LeaseHolder, type Lease } from "./lease-holder.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
 import { checkDeadline, type CallOptions } from "./options.ts";
-import { deferred } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
 import type { OpenStream, Transport } from "./transport.ts";
 import { classifyError } from "./classify-error.ts";

@@ -107,7 +107,8 @@ export function checkDeadline({ deadlineMillis }: CallOptions): void {
  * @throws {@link InvalidOptionsError} listing every invalid option.
  */
 export function resolveOptions(options: ClientOptions): ResolvedOptions {
-  if (!isObject(options)) {
+  // For callers in plain JavaScript.
+  if (typeof options !== "object" || options === null) {
     throw new InvalidOptionsError(['expected an object such as { endpoints: "127.0.0.1:2379" }']);
   }
   const { watchBuffer } = options;
@@ -136,11 +137,6 @@ export function resolveOptions(options: ClientOptions): ResolvedOptions {
   const problems = [...endpointProblems(resolved), ...boundProblems(resolved)];
   if (problems.length > 0) throw new InvalidOptionsError(problems);
   return resolved;
-}
-
-/** For callers in plain JavaScript. */
-function isObject(value: unknown): boolean {
-  return typeof value === "object" && value !== null;
 }
 
 function toList(endpoints: unknown): readonly string[] {

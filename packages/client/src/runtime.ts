@@ -1,4 +1,4 @@
-import { type Clock, type Logger, type Random, type Timers, onAbort } from "@quorate/platform";
+import type { Clock, Logger, Random, Timers } from "@quorate/platform";
 import type { Tracer } from "@opentelemetry/api";
 
 import type { Channel } from "./channel.ts";
@@ -25,45 +25,3 @@ export type ChannelFactory = (
   options: ResolvedOptions,
   runtime: Runtime,
 ) => Channel;
-
-/**
- * Waits for a promise that never rejects, but no longer than a time or a signal allows.
- *
- * @returns Whether the promise settled.
- */
-export function settledOr(
-  timers: Timers,
-  promise: Promise<void>,
-  waitMillis: number,
-  signal: AbortSignal | undefined,
-): Promise<boolean> {
-  if (signal?.aborted === true) return Promise.resolve(false);
-  return new Promise((resolve) => {
-    const end = (isSettled: boolean): void => {
-      timer.cancel();
-      stopWaiting();
-      resolve(isSettled);
-    };
-    const timer = timers.setTimer(waitMillis, () => end(false));
-    const stopWaiting = onAbort(signal, () => end(false));
-    void promise.then(() => end(true));
-  });
-}
-
-/** A promise with the functions that settle it. */
-export interface Deferred<Value> {
-  readonly promise: Promise<Value>;
-  readonly resolve: (value: Value) => void;
-  readonly reject: (error: unknown) => void;
-}
-
-/** See {@link Deferred}. */
-export function deferred<Value>(): Deferred<Value> {
-  let resolve: (value: Value) => void = () => undefined;
-  let reject: (error: unknown) => void = () => undefined;
-  const promise = new Promise<Value>((fulfil, refuse) => {
-    resolve = fulfil;
-    reject = refuse;
-  });
-  return { promise, resolve, reject };
-}

@@ -2,7 +2,6 @@ import { createHash } from "node:crypto";
 
 import { services } from "@quorate/api";
 
-import { equalBytes } from "./bytes.ts";
 import { TransportError } from "./errors.ts";
 import type { MemberCallOptions } from "./service-calls.ts";
 import type { Transport } from "./transport.ts";
@@ -28,7 +27,7 @@ export async function* readSnapshot(
     tail = blob;
     if (blob.length > 0) yield blob;
   }
-  if (tail?.length === digestBytes && equalBytes(hash.digest(), tail)) return;
+  if (tail?.length === digestBytes && hash.digest().equals(tail)) return;
   throw new TransportError("malformed-answer", "Snapshot failed: digest missing or wrong", {
     grpcCode: 15,
     method: method.path,

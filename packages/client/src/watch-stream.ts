@@ -1,8 +1,8 @@
 import { services, type WatchRequestInit, type WatchResponse } from "@quorate/api";
+import { deferred } from "@quorate/platform";
 
 import { CallError, type BidiCall } from "./channel.ts";
 import type { StoreState } from "./known-store.ts";
-import { deferred } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
 import type { OpenStream } from "./transport.ts";
 

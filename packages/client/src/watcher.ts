@@ -5,12 +5,11 @@ import {
   type WatchCreateRequestInit,
   type WatchResponse,
 } from "@quorate/api";
-import { onAbort } from "@quorate/platform";
+import { deferred, type Deferred, onAbort } from "@quorate/platform";
 
 import { InvalidArgumentError, TransportError } from "./errors.ts";
 import type { WireRange } from "./key-range.ts";
 import { KeyValue } from "./key-value.ts";
-import { deferred, type Deferred } from "./runtime.ts";
 import type { WatchHub, WatchSubscriber } from "./watch-hub.ts";
 
 /** Options of a watch. */

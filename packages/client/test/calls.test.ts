@@ -11,13 +11,12 @@ import * as grpc from "@grpc/grpc-js";
 import { propagation, SpanStatusCode, trace, type Span, type Tracer } from "@opentelemetry/api";
 import { services, wireErrors, type WireError, type WireErrorCode } from "@quorate/api";
 import { ClientClosedError, connect, type TlsOptions } from "@quorate/client";
-import { NodeClock, NodeRandom, NodeTimers } from "@quorate/platform";
+import { deferred, NodeClock, NodeRandom, NodeTimers } from "@quorate/platform";
 
 import { TcpProxy } from "../../../test/support/tcp-proxy.ts";
 import { CallError, type Channel } from "../src/channel.ts";
 import { createGrpcJsChannel } from "../src/grpc-js-channel.ts";
 import { resolveOptions } from "../src/options.ts";
-import { deferred } from "../src/runtime.ts";
 import { connectTo, Refusal, ScriptedServer } from "./scripted-server.ts";
 
 const { range, put } = services.kv;

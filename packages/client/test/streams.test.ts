@@ -19,9 +19,8 @@ import {
   WatchCompactedError,
   type ClientOptions,
 } from "@quorate/client";
+import { deferred } from "@quorate/platform";
 
-import { compareBytes } from "../src/bytes.ts";
-import { deferred } from "../src/runtime.ts";
 import { connectTo, Refusal, ScriptedServer, type ScriptedStream } from "./scripted-server.ts";
 
 const { watch } = services.watch;
@@ -332,7 +331,7 @@ const rows = Array.from({ length: 25 }, (_, index) => ({
 
 /** Responds like a store with 25 rows at revision 40. */
 function answer(request: RangeRequest): RangeResponseInit {
-  const rest = rows.filter((row) => compareBytes(row.key, request.key) >= 0);
+  const rest = rows.filter((row) => Buffer.compare(row.key, request.key) >= 0);
   const limit = request.limit === 0 ? rest.length : request.limit;
   const isMore = rest.length > limit;
   return { header: { revision: 40 }, kvs: rest.slice(0, limit), more: isMore, count: rest.length };

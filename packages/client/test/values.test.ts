@@ -17,7 +17,7 @@ import {
 } from "@quorate/client";
 
 import { damage, fuzzBytes, fuzzDamage } from "../../../test/support/fuzz.ts";
-import { compareBytes, toBytes } from "../src/bytes.ts";
+import { toBytes } from "../src/bytes.ts";
 import { parseEndpoint } from "../src/endpoint-address.ts";
 import {
   keyAfter,
@@ -63,14 +63,14 @@ const borderKey = fc
 
 /** Whether a wire range contains a key, as etcd's server defines it. */
 function contains(range: WireRange, candidate: Uint8Array): boolean {
-  if (range.rangeEnd.length === 0) return compareBytes(range.key, candidate) === 0;
-  if (compareBytes(candidate, range.key) < 0) return false;
+  if (range.rangeEnd.length === 0) return Buffer.compare(range.key, candidate) === 0;
+  if (Buffer.compare(candidate, range.key) < 0) return false;
   if (range.rangeEnd.length === 1 && range.rangeEnd[0] === 0) return true;
-  return compareBytes(candidate, range.rangeEnd) < 0;
+  return Buffer.compare(candidate, range.rangeEnd) < 0;
 }
 
 function startsWith(candidate: Uint8Array, prefix: Uint8Array): boolean {
-  return compareBytes(candidate.subarray(0, prefix.length), prefix) === 0;
+  return Buffer.compare(candidate.subarray(0, prefix.length), prefix) === 0;
 }
 
 test("A range contains exactly its keys, also in a namespace", () => {
@@ -79,7 +79,7 @@ test("A range contains exactly its keys, also in a namespace", () => {
     borderKey.map((from) => ({ from })),
     fc
       .tuple(borderKey, borderKey)
-      .filter(([, end]) => compareBytes(end, bytes(0)) !== 0)
+      .filter(([, end]) => Buffer.compare(end, bytes(0)) !== 0)
       .map(([begin, end]) => ({ begin, end })),
     fc.constant({ prefix: "" }),
     fc.constant({ from: "" }),
@@ -89,8 +89,8 @@ test("A range contains exactly its keys, also in a namespace", () => {
       const isPrefixed = startsWith(candidate, prefix);
       assert.equal(contains(toWireRange({ prefix }), candidate), isPrefixed);
       const after = keyAfter(prefix);
-      assert.ok(compareBytes(prefix, after) < 0);
-      assert.ok(compareBytes(candidate, prefix) <= 0 || compareBytes(after, candidate) <= 0);
+      assert.ok(Buffer.compare(prefix, after) < 0);
+      assert.ok(Buffer.compare(candidate, prefix) <= 0 || Buffer.compare(after, candidate) <= 0);
       const full = new Uint8Array([...prefix, ...candidate]);
       const outside = contains(toWireRange(range), candidate);
       assert.equal(contains(toWireRange(range, prefix), full), outside, "inside");

@@ -1,3 +1,4 @@
+import { messageOf, NodeTimers, within } from "@quorate/platform";
 import type { MemberHealth } from "./member-health.ts";
 
 /** The checks of `/livez` and `/readyz`. */
@@ -90,24 +91,19 @@ async function readFailure(
   isSerializable: boolean,
   timeoutMillis: number,
 ): Promise<string | undefined> {
-  let timer: NodeJS.Timeout | undefined;
-  // The member gets the timeout as well, but must not be trusted with it: the purpose of this check
-  // is to find reads that hang.
-  const expired = new Promise<string>((resolve) => {
-    timer = setTimeout(() => resolve("etcdserver: request timed out"), timeoutMillis);
-  });
-  const read = async (): Promise<string | undefined> => {
-    try {
-      if (isSerializable) await health.serializableRead(timeoutMillis);
-      else await health.linearizableRead(timeoutMillis);
-      return undefined;
-    } catch (error) {
-      return error instanceof Error ? error.message : String(error);
-    }
-  };
   try {
-    return await Promise.race([read(), expired]);
-  } finally {
-    clearTimeout(timer);
+    const read = isSerializable
+      ? health.serializableRead(timeoutMillis)
+      : health.linearizableRead(timeoutMillis);
+    // The member gets the timeout as well, but must not be trusted with it: the purpose of this
+    // check is to find reads that hang.
+    const isDone = await within(
+      new NodeTimers(),
+      timeoutMillis,
+      read.then(() => true),
+    );
+    return isDone === true ? undefined : "etcdserver: request timed out";
+  } catch (error) {
+    return messageOf(error);
   }
 }

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { messageOf } from "@quorate/platform";
 import { HttpError } from "./http-error.ts";
 import { type JsonLimits, jsonLimitProblem } from "./json-limits.ts";
 
@@ -49,8 +50,7 @@ export async function readJson<Value>(
   try {
     value = JSON.parse(new TextDecoder().decode(body));
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new HttpError(400, `The body is not JSON: ${reason}`);
+    throw new HttpError(400, `The body is not JSON: ${messageOf(error)}`);
   }
   const result = schema.safeParse(value);
   if (result.success) return result.data;

@@ -6,6 +6,7 @@
  * it for the user of calls without a token. So a program that has one serves only callers whose
  * token the store checks.
  */
+import { codeOf } from "@quorate/platform";
 import { type Credentials, credentialsOf } from "./credentials.ts";
 import { HttpError } from "./http-error.ts";
 import type { Access } from "./route.ts";
@@ -95,7 +96,3 @@ const refusals = new Map<unknown, () => Error>([
   ["auth-revision-old", wrongToken],
   ["permission-denied", () => new HttpError(403, "The store denies this user the permission")],
 ]);
-
-function codeOf(error: unknown): unknown {
-  return error instanceof Error && "code" in error ? error.code : undefined;
-}

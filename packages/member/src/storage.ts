@@ -32,7 +32,7 @@ import {
   type WalMetadata,
   type WriteAheadLog,
 } from "@quorate/wal";
-import { compactLogStart } from "./log/log-start.ts";
+import { compactLogStart, whenDurable } from "./log/log-start.ts";
 import { prepareReceived } from "./log/snapshot-transfer.ts";
 
 /** A member's disk, open. */
@@ -246,12 +246,7 @@ async function fill(
   if (initialCluster === undefined) return { wal, recovered };
   const entries = [bootstrapEntry(initialCluster)];
   const hardState = { term: toTerm(1), votedFor: undefined, commit: toLogIndex(1) };
-  await new Promise<void>((resolve, reject) => {
-    wal.append({ entries, hardState }, (error) => {
-      if (error === undefined) resolve();
-      else reject(error);
-    });
-  });
+  await whenDurable((done) => wal.append({ entries, hardState }, done));
   return { wal, recovered: { ...recovered, hardState, entries } };
 }
 

@@ -1,3 +1,5 @@
+import { messageOf } from "@quorate/platform";
+
 /** Literal codes of every error of this package. */
 export type MvccErrorCode =
   | "compacted"
@@ -75,8 +77,7 @@ export class BackendFailedError extends MvccError {
   override readonly code = "backend-failed";
 
   constructor(action: string, cause: unknown) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    super(`Cannot ${action}: ${reason}`, { cause });
+    super(`Cannot ${action}: ${messageOf(cause)}`, { cause });
   }
 }
 

@@ -1,5 +1,5 @@
 import { crc32c } from "@quorate/encoding";
-import type { Timers } from "@quorate/platform";
+import { nextTurn, type Timers } from "@quorate/platform";
 import type { Backend } from "./backend/backend.ts";
 import { FoundVersion } from "./key-index/key-history.ts";
 import type { KeyIndex } from "./key-index/key-index.ts";
@@ -89,7 +89,7 @@ export async function hashVersions(
     });
     begin = rest;
     if (rest === undefined) break;
-    await nextTurn(source);
+    await nextTurn(source.timers);
     if (!bounds.isValid() || source.index !== index) return undefined;
   }
   return hash;
@@ -112,14 +112,8 @@ async function isAnyAlive(source: HashSource, bounds: HashBounds): Promise<boole
     if (isFound) return true;
     begin = rest;
     if (rest === undefined) break;
-    await nextTurn(source);
+    await nextTurn(source.timers);
     if (!bounds.isValid() || source.index !== index) return undefined;
   }
   return false;
-}
-
-function nextTurn({ timers }: HashSource): Promise<void> {
-  return new Promise((resolve) => {
-    timers.setImmediate(resolve);
-  });
 }

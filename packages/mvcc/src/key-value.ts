@@ -197,13 +197,6 @@ export function writeKeyValue(
   }
 }
 
-/** Encodes the row of a tombstone: the key alone, as etcd stores it. */
-export function encodeTombstone(key: Key): Uint8Array {
-  const target = Buffer.allocUnsafe(tombstoneSize(key));
-  writeTombstone(target, 0, key);
-  return target;
-}
-
 /** Bytes that {@link writeTombstone} writes. */
 export function tombstoneSize(key: Key): number {
   return 1 + varintSize(key.length) + key.length;

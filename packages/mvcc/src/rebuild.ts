@@ -1,4 +1,4 @@
-import type { Timers } from "@quorate/platform";
+import { nextTurn, type Timers } from "@quorate/platform";
 import { metaKeys, type Backend } from "./backend/backend.ts";
 import { StoreCorruptError } from "./errors.ts";
 import { HistoryCheck } from "./history-check.ts";
@@ -108,10 +108,4 @@ function restoreRow(
   index.restorePut(key, main, sub, fields.create, fields.version);
   if (fields.lease !== 0n) leases.set(key, fields.lease);
   else if (leases.size > 0) leases.delete(key);
-}
-
-function nextTurn(timers: Timers): Promise<void> {
-  return new Promise((resolve) => {
-    timers.setImmediate(resolve);
-  });
 }

@@ -6,7 +6,7 @@ import { NodeClock, NodeFileSystem, NodeTimers } from "@quorate/platform";
 import { RecordingCounter, RecordingHistogram } from "@quorate/platform/testing";
 import { MemoryBackend, metaKeys, MvccStore, toRevision, type HashKvResult } from "@quorate/mvcc";
 import { completeBackendOptions } from "../src/backend/backend-options.ts";
-import { encodeKeyValue, encodeTombstone } from "../src/key-value.ts";
+import { encodeKeyValue } from "../src/key-value.ts";
 import { revisionKey } from "../src/revision-key.ts";
 import { completeStoreOptions } from "../src/store-options.ts";
 import {
@@ -76,7 +76,7 @@ test("HashKV is CRC-32C over 'key' and the rows, as etcd computes it", async () 
   const rows: [string, Uint8Array][] = [
     [revisionKey(2, 0, false), encodeKeyValue("a", 2, 2, 1, bytes("1"), 0n)],
     [revisionKey(3, 0, false), encodeKeyValue("a", 2, 3, 2, bytes("2"), 0n)],
-    [revisionKey(4, 0, true), encodeTombstone("a")],
+    [revisionKey(4, 0, true), Buffer.from("\x0a\x01a")],
   ];
   const expected = (from: number, to: number): number =>
     crc32c(

@@ -1,3 +1,5 @@
+import { messageOf } from "@quorate/platform";
+
 /** Base of all errors about placements. Errors of the store itself are the client's. */
 export abstract class PlacementError extends Error {
   /** Literal name of the case, stable across releases. */
@@ -98,8 +100,7 @@ export class UnreadablePlacementError extends PlacementError {
   readonly key: string;
 
   constructor(key: string, cause: unknown) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    super(`Cannot read the placement in "${key}": ${why}`, { cause });
+    super(`Cannot read the placement in "${key}": ${messageOf(cause)}`, { cause });
     this.key = key;
   }
 }

@@ -1,7 +1,7 @@
 /** Time and randomness, real and simulated. */
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { NodeClock, NodeRandom, NodeTimers, type Random } from "../src/index.ts";
+import { deferred, NodeClock, NodeRandom, NodeTimers, type Random, within } from "../src/index.ts";
 import { SeededRandom, SimClock, SimScheduler, SimTimers } from "../src/sim/index.ts";
 import { describeTimers } from "../src/testing/index.ts";
 
@@ -183,4 +183,21 @@ describe("SeededRandom", () => {
     assert.equal(random.chance(0), false);
     assert.equal(random.chance(1), true);
   });
+});
+
+test("within ends with the work, the limit or the signal, and leaves no timer", async () => {
+  const scheduler = new SimScheduler();
+  const timers = new SimTimers(scheduler);
+  const never = deferred().promise;
+  assert.equal(await within(timers, 10, Promise.resolve(7)), 7);
+  await assert.rejects(within(timers, 10, Promise.reject(new Error("failed"))), /failed/);
+  assert.equal(await within(timers, 10, Promise.resolve(7), AbortSignal.abort()), undefined);
+  const controller = new AbortController();
+  const aborted = within(timers, 10, never, controller.signal);
+  controller.abort();
+  assert.equal(await aborted, undefined);
+  assert.equal(scheduler.nextEventMillis(), undefined);
+  const late = within(timers, 10, never);
+  scheduler.advance(11);
+  assert.equal(await late, undefined);
 });

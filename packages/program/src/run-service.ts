@@ -3,6 +3,7 @@ import {
   JsonLogger,
   type LogField,
   type LogLevel,
+  messageOf,
   NodeClock,
   openLogSink,
   redactUrls,
@@ -70,7 +71,7 @@ async function run<Options extends { readonly logLevel: LogLevel }>(
   );
   for (const warning of warnings) logger.warn(warning);
   const fail = async (error: unknown): Promise<void> => {
-    logger.error("cannot go on", { error: error instanceof Error ? error.message : String(error) });
+    logger.error("cannot go on", { error: messageOf(error) });
     await logger.close(1_000);
     process.exit(1);
   };

@@ -1,4 +1,4 @@
-import type { Timers } from "@quorate/platform";
+import { type Timers, within } from "@quorate/platform";
 
 /**
  * Runs one health check. Returns undefined if it passed, else its error or a time-out. @internal
@@ -9,23 +9,12 @@ export async function checkHealth(
   timers: Timers,
 ): Promise<unknown> {
   const controller = new AbortController();
-  const late = controller.signal;
-  const timer = timers.setTimer(limitMillis, () => {
-    controller.abort(new DOMException("The operation was aborted due to timeout", "TimeoutError"));
-  });
   try {
-    await Promise.race([
-      Promise.resolve(health(late)),
-      new Promise<never>((_resolve, reject) => {
-        late.addEventListener("abort", () => reject(new Error("The health check took too long")), {
-          once: true,
-        });
-      }),
-    ]);
-    return undefined;
+    const passed = Promise.resolve(health(controller.signal)).then(() => true);
+    if ((await within(timers, limitMillis, passed)) === true) return undefined;
+    controller.abort(new DOMException("The operation was aborted due to timeout", "TimeoutError"));
+    return new Error("The health check took too long");
   } catch (error) {
     return error ?? new Error("The health check failed");
-  } finally {
-    timer.cancel();
   }
 }

@@ -1,3 +1,4 @@
+import { messageOf } from "@quorate/platform";
 import { formatProblem, type RuleProblem } from "@quorate/rules";
 
 /** Base of all errors of this package. Errors of the store itself are the client's. */
@@ -83,8 +84,7 @@ export class UnreadableRulesError extends RuleStoreError {
   readonly key: string;
 
   constructor(key: string, cause: unknown) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    super(`Cannot read the rules in "${key}": ${why}`, { cause });
+    super(`Cannot read the rules in "${key}": ${messageOf(cause)}`, { cause });
     this.key = key;
   }
 }

@@ -1,4 +1,5 @@
 import type { Client } from "@quorate/client";
+import { deferred } from "@quorate/platform";
 import {
   CompiledRules,
   namespaceOf,
@@ -124,10 +125,8 @@ export class Matcher implements AsyncDisposable {
     this.#client = client;
     this.#delayMillis = options.propagationDelayMillis ?? 60_000;
     this.#cache = new RecentMap(options.maxCachedMatches ?? 200_000);
-    let settle = (): void => undefined;
-    this.ready = new Promise((resolve) => {
-      settle = resolve;
-    });
+    const { promise, resolve: settle } = deferred();
+    this.ready = promise;
     this.#listener = (view) => {
       this.#replace(view);
       settle();

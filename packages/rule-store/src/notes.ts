@@ -1,4 +1,5 @@
 import type { KeyValue } from "@quorate/client";
+import { parseFields } from "@quorate/platform";
 
 /**
  * Why rules were changed.
@@ -34,14 +35,9 @@ export function readNotes(kvs: readonly KeyValue[]): ReadonlyMap<number, ChangeN
 
 function parseNote(text: string): ChangeNote | undefined {
   try {
-    const { at, by, why } = toFields(JSON.parse(text));
+    const { at, by, why } = parseFields(text);
     return { atNanos: BigInt(String(at)), author: String(by), reason: String(why ?? "") };
   } catch {
     return undefined;
   }
-}
-
-function toFields(parsed: unknown): Readonly<Record<string, unknown>> {
-  if (typeof parsed !== "object" || parsed === null) throw new TypeError("Expected an object");
-  return parsed as Readonly<Record<string, unknown>>;
 }

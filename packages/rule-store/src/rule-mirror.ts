@@ -11,6 +11,7 @@
  * listed until the key holds rules again or is deleted.
  */
 import type { KeyValue, MirrorUpdate } from "@quorate/client";
+import { messageOf } from "@quorate/platform";
 import { decodeNamespaces, type CompiledRules, type Namespaces } from "@quorate/rules";
 
 import { compileRules } from "./compile-rules.ts";
@@ -62,21 +63,7 @@ export class RuleMirror {
 
   /** Takes over all changes up to a revision. Only the last value of a key is compiled. */
   apply({ revision, changes }: MirrorUpdate<KeyValue>): void {
-    this.#update(revision, new Map(changes.map(({ key, row }) => [key, row])));
-  }
-
-  /** Notes that something cannot be read, or can be read again. */
-  note(key: string, error: unknown): void {
-    if (error === undefined) {
-      this.#problems.delete(key);
-      return;
-    }
-    const problem = error instanceof Error ? error.message : String(error);
-    const { sinceMillis } = this.#problems.get(key) ?? { sinceMillis: this.#wallMillis() };
-    this.#problems.set(key, { key, problem, sinceMillis });
-  }
-
-  #update(revision: number, kvs: Iterable<readonly [string, KeyValue | undefined]>): void {
+    const kvs = new Map(changes.map(({ key, row }) => [key, row]));
     let { namespaces } = this.#view;
     const ruleSets = new Map(this.#view.ruleSets);
     for (const [key, kv] of kvs) {
@@ -97,5 +84,15 @@ export class RuleMirror {
       }
     }
     this.#view = { revision, namespaces, ruleSets };
+  }
+
+  /** Notes that something cannot be read, or can be read again. */
+  note(key: string, error: unknown): void {
+    if (error === undefined) {
+      this.#problems.delete(key);
+      return;
+    }
+    const { sinceMillis } = this.#problems.get(key) ?? { sinceMillis: this.#wallMillis() };
+    this.#problems.set(key, { key, problem: messageOf(error), sinceMillis });
   }
 }

@@ -77,6 +77,7 @@ export { diffRules, formatDifferences, type RuleDifference } from "./document/di
 export { formatRules, type FormatOptions } from "./document/format-rules.ts";
 export { mergeRules } from "./document/merge-rules.ts";
 export { parseRules, RuleDocumentError, type ParsedRules } from "./document/parse-rules.ts";
+export { parseTransformation } from "./document/read-rules.ts";
 export { parseYaml, type ParsedYaml } from "./document/parse-yaml.ts";
 export { planChanges } from "./document/plan-changes.ts";
 export { plainMappingRule, plainRollupRule, plainRules } from "./document/plain-rules.ts";

@@ -1,5 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import { DecodeError, emptyBytes, Reader } from "@quorate/api";
+import { compareUtf8 } from "@quorate/encoding";
 import type { Tag } from "@quorate/rules";
 import { encodeLabels, type SeriesKey } from "./labels.ts";
 import { readHistogram } from "./histogram.ts";
@@ -8,7 +9,7 @@ import { kindOfName } from "./label-scanner.ts";
 import { readSample } from "./remote-write.ts";
 import type { SampleBuffer } from "./sample-buffer.ts";
 import type { SeriesKind } from "./sample-sink.ts";
-import { compareNames, endSeries, nameOf, notText } from "./series-key.ts";
+import { endSeries, nameOf, notText } from "./series-key.ts";
 
 /**
  * Reads a request of Prometheus' remote write 2.0, where each text is there once:
@@ -134,7 +135,7 @@ class SeriesReader {
     let metric: string | undefined;
     for (let at = 0; at < labels.length; at += 2) {
       const [name, value] = [this.#text(labels[at]), this.#text(labels[at + 1])];
-      const isInOrder = name !== null && value !== null && compareNames(before, name) < 0;
+      const isInOrder = name !== null && value !== null && compareUtf8(before, name) < 0;
       if (!isInOrder || value === "") return this.#endUnordered(type);
       if (name === "__name__") metric = value;
       key += this.#label(labels[at] ?? 0, labels[at + 1] ?? 0, name, value);

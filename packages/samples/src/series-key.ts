@@ -1,3 +1,4 @@
+import { compareUtf8 } from "@quorate/encoding";
 import type { Tag } from "@quorate/rules";
 import { encodeLabels, type SeriesKey } from "./labels.ts";
 import type { SampleBuffer } from "./sample-buffer.ts";
@@ -37,7 +38,7 @@ function seriesKey(
 ): { readonly key: SeriesKey } | { readonly problem: string } {
   const sorted = labels
     .filter(({ value }) => value !== "")
-    .toSorted((a, b) => compareNames(a.name, b.name));
+    .toSorted((a, b) => compareUtf8(a.name, b.name));
   let before = "";
   let hasName = false;
   for (const { name } of sorted) {
@@ -48,21 +49,6 @@ function seriesKey(
   }
   if (!hasName) return { problem: `${print(sorted)} has no name, expected a label "__name__"` };
   return { key: encodeLabels(sorted) };
-}
-
-/** Orders names by their bytes in UTF-8, as Prometheus does: negative if `a` comes first. */
-export function compareNames(a: string, b: string): number {
-  const length = Math.min(a.length, b.length);
-  for (let at = 0; at < length; at++) {
-    const difference = placeOf(a.charCodeAt(at)) - placeOf(b.charCodeAt(at));
-    if (difference !== 0) return difference;
-  }
-  return a.length - b.length;
-}
-
-/** Surrogates stand for characters that come after all others. */
-function placeOf(unit: number): number {
-  return unit >= 0xd800 && unit < 0xe000 ? unit + 0x10000 : unit;
 }
 
 function print(labels: readonly Tag[]): string {

@@ -1,5 +1,6 @@
 import { PortServer, type ListenAddress } from "@quorate/grpc";
-import { listenHost, portOf } from "./peer/peer-url.ts";
+import { addressOf } from "@quorate/program";
+import { listenHost } from "./peer/peer-url.ts";
 
 /** The address to listen on for a URL such as `http://host:port` or `unix://path`. */
 function toListenAddress(url: string): ListenAddress {
@@ -7,12 +8,8 @@ function toListenAddress(url: string): ListenAddress {
   if (parsed.protocol === "unix:") {
     return { kind: "unix", path: url.replace(/^unix:(\/\/)?/, "") };
   }
-  const host = parsed.hostname.replace(/^\[(.*)\]$/, "$1");
-  return {
-    kind: "tcp",
-    host: listenHost(host),
-    port: portOf(parsed),
-  };
+  const { host, port } = addressOf(parsed);
+  return { kind: "tcp", host: listenHost(host), port };
 }
 
 /** An address to listen on, and what is served there. */

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /** The command `quorate`: reads the settings, runs one member, and shuts it down cleanly. */
 import { isatty } from "node:tty";
-import { escapeControls, type JsonLogger } from "@quorate/platform";
+import { escapeControls, type JsonLogger, messageOf } from "@quorate/platform";
 import { helpText } from "./config/flags.ts";
 import { loadOptions, type LoadedOptions } from "./config/load.ts";
 import { settingsByOrigin } from "./config/settings-log.ts";
@@ -135,8 +135,7 @@ function endBy(signal: NodeJS.Signals): void {
 
 /** Writes one sentence to stderr, where the operator looks first. */
 function complain(error: unknown, remedy = ""): void {
-  const cause = error instanceof Error ? error.message : String(error);
-  process.stderr.write(escapeControls(`quorate: ${cause}${remedy}\n`));
+  process.stderr.write(escapeControls(`quorate: ${messageOf(error)}${remedy}\n`));
 }
 
 function describe(error: unknown): string {

@@ -11,7 +11,14 @@ import {
   JoinError,
   openNodeStorage,
 } from "@quorate/member";
-import { NodeClock, NodeRandom, NodeTimers, type Logger } from "@quorate/platform";
+import {
+  deferred,
+  type Logger,
+  NodeClock,
+  NodeRandom,
+  NodeTimers,
+  within,
+} from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
 import type { MembershipView } from "@quorate/state-machine";
 import { ScheduledBackups } from "@quorate/snapshot";
@@ -229,17 +236,12 @@ async function transferLeadership(member: Member, timeoutMillis: number): Promis
     .filter(({ id, isRecentlyActive }) => configuration.voters.includes(id) && isRecentlyActive)
     .sort((a, b) => b.matchIndex - a.matchIndex);
   if (best === undefined || member.transferLeadership(best.id).kind === "dropped") return;
-  await new Promise<void>((resolve) => {
-    const timer = setTimeout(done, timeoutMillis);
-    const stop = member.onSoftState(({ role }) => {
-      if (role !== "leader") done();
-    });
-    function done(): void {
-      clearTimeout(timer);
-      stop();
-      resolve();
-    }
+  const { promise: hasSteppedDown, resolve } = deferred();
+  const stop = member.onSoftState(({ role }) => {
+    if (role !== "leader") resolve();
   });
+  await within(new NodeTimers(), timeoutMillis, hasSteppedDown);
+  stop();
 }
 
 function contextOf(member: Member, options: ServerOptions, runtime: NodeRuntime): ServiceContext {

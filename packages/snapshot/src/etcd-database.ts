@@ -12,7 +12,7 @@
 import { Writer, int64ExactSize, int64Size } from "@quorate/api";
 import type { Member } from "@quorate/member";
 import { mainOf } from "@quorate/mvcc";
-import type { FileHandle, Timers } from "@quorate/platform";
+import { type FileHandle, nextTurn, type Timers } from "@quorate/platform";
 import type { StateMachine } from "@quorate/state-machine";
 import { BoltWriter } from "./bolt-writer.ts";
 
@@ -77,7 +77,7 @@ export async function writeEtcdDatabase(
     let begin = addVersions(state, writer, { begin: "", revision, sliceBytes });
     while (begin !== undefined) {
       await flush();
-      await new Promise<void>((resolve) => timers.setImmediate(resolve));
+      await nextTurn(timers);
       check();
       begin = addVersions(state, writer, { begin, revision, sliceBytes });
     }

@@ -16,7 +16,7 @@ import {
   type Backend,
   maxRowKeyBytes,
 } from "@quorate/mvcc";
-import type { Timers } from "@quorate/platform";
+import { nextTurn, type Timers } from "@quorate/platform";
 import { LeaseTable, maxLeaseTtlSeconds } from "@quorate/state-machine";
 import { BoltError, damaged, type BoltReader, type BoltRow } from "./bolt-reader.ts";
 import { authBuckets } from "./etcd-database.ts";
@@ -66,7 +66,7 @@ export async function importEtcdDatabase(
     backend.endUnit();
     if (backend.stagedBytes > maxStagedBytes) await backend.flush();
     onProgress?.(versions);
-    await new Promise<void>((resolve) => timers.setImmediate(resolve));
+    await nextTurn(timers);
     signal?.throwIfAborted();
   }
   const revision = check.end() + revisionBump;

@@ -9,7 +9,7 @@
 // takes 4 bytes more than its own. `sequence` is unique within one life of the proposing process
 // and starts at a random number below 2^52 (see `firstSequence`), so that an entry proposed before
 // a restart is not mistaken for a request made after it.
-import { allocate, varintSize, writeVarint } from "@quorate/encoding";
+import { allocate, joinChunks, varintSize, writeVarint } from "@quorate/encoding";
 import { BatchReader, batchVersion } from "./batch-reader.ts";
 import { writeU64 } from "./bytes.ts";
 import { requestKindCode, type RequestKind } from "./request-kind.ts";
@@ -142,15 +142,5 @@ export function checkBatch(data: Uint8Array): void {
  * @returns A lone batch itself, else a copy of all. O(bytes).
  */
 export function joinBatches(batches: readonly Uint8Array[]): Uint8Array {
-  const [only] = batches;
-  if (batches.length === 1 && only !== undefined) return only;
-  let size = 0;
-  for (const batch of batches) size += batch.length;
-  const joined = new Uint8Array(size);
-  let offset = 0;
-  for (const batch of batches) {
-    joined.set(batch, offset);
-    offset += batch.length;
-  }
-  return joined;
+  return joinChunks(batches);
 }

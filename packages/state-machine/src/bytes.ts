@@ -2,6 +2,7 @@
 // a byte, a big-endian u64, a base-128 varint of a safe integer, and a varint length followed by
 // bytes. Varints hold at most 53 bits, so numbers never leave the exact range.
 import { writeVarint } from "@quorate/encoding";
+import { MalformedRequestError } from "./errors.ts";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true });
@@ -181,5 +182,18 @@ export class ByteReader {
   /** Checks that nothing is left. */
   end(): void {
     if (this.remaining !== 0) throw new ByteReaderError(`${this.remaining} bytes after the end`);
+  }
+}
+
+/** Reads bytes that hold exactly one record. @throws {@link MalformedRequestError} */
+export function readRecord<T>(what: string, bytes: Uint8Array, read: (reader: ByteReader) => T): T {
+  try {
+    const reader = new ByteReader(bytes);
+    const value = read(reader);
+    reader.end();
+    return value;
+  } catch (error) {
+    if (error instanceof ByteReaderError) throw new MalformedRequestError(what, error);
+    throw error;
   }
 }

@@ -1,4 +1,5 @@
 import type { MvccError } from "@quorate/mvcc";
+import { messageOf } from "@quorate/platform";
 
 /** Literal codes of every error of this package. */
 export type StateMachineErrorCode =
@@ -127,8 +128,7 @@ export class ApplyFailedError extends StateMachineError {
   readonly index: number;
 
   constructor(index: number, cause: unknown) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
-    super(`Cannot apply entry ${index}: ${reason}`, { cause });
+    super(`Cannot apply entry ${index}: ${messageOf(cause)}`, { cause });
     this.index = index;
   }
 }

@@ -1,6 +1,5 @@
 // Requests that only members make. No client sends them, so they have a format of our own.
-import { ByteReader, ByteReaderError, ByteWriter } from "./bytes.ts";
-import { MalformedRequestError } from "./errors.ts";
+import { ByteReaderError, ByteWriter, readRecord } from "./bytes.ts";
 import type { MemberAttributes } from "./member-table.ts";
 
 /** The leader asks to remove leases that have expired. */
@@ -31,7 +30,7 @@ export function encodeLeaseExpireRequest(request: LeaseExpireRequest): Uint8Arra
 
 /** Decodes a {@link LeaseExpireRequest}. @throws {@link MalformedRequestError} */
 export function decodeLeaseExpireRequest(bytes: Uint8Array): LeaseExpireRequest {
-  return decode("lease-expire request", bytes, (reader) => {
+  return readRecord("lease-expire request", bytes, (reader) => {
     const term = reader.varint();
     const count = reader.varint();
     if (count * 8 !== reader.remaining) throw new ByteReaderError(`${count} ids wanted`);
@@ -51,7 +50,7 @@ export function encodeMemberAttributes(attributes: MemberAttributes): Uint8Array
 
 /** Decodes what a member publishes about itself. @throws {@link MalformedRequestError} */
 export function decodeMemberAttributes(bytes: Uint8Array): MemberAttributes {
-  return decode("member attributes", bytes, (reader) => ({
+  return readRecord("member attributes", bytes, (reader) => ({
     memberId: reader.u64(),
     name: reader.text(),
     clientUrls: reader.texts(),
@@ -67,17 +66,5 @@ export function encodeClusterVersionRequest(request: ClusterVersionRequest): Uin
 
 /** Decodes a {@link ClusterVersionRequest}. @throws {@link MalformedRequestError} */
 export function decodeClusterVersionRequest(bytes: Uint8Array): ClusterVersionRequest {
-  return decode("cluster version", bytes, (reader) => ({ version: reader.text() }));
-}
-
-function decode<T>(what: string, bytes: Uint8Array, read: (reader: ByteReader) => T): T {
-  try {
-    const reader = new ByteReader(bytes);
-    const value = read(reader);
-    reader.end();
-    return value;
-  } catch (error) {
-    if (error instanceof ByteReaderError) throw new MalformedRequestError(what, error);
-    throw error;
-  }
+  return readRecord("cluster version", bytes, (reader) => ({ version: reader.text() }));
 }

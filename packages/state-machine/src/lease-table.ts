@@ -11,8 +11,7 @@
 // for the second one. That keeps 10^6 leases with one key each cheap.
 import type { Backend, Key } from "@quorate/mvcc";
 import { assert } from "@quorate/encoding";
-import { ByteReader, ByteReaderError, ByteWriter } from "./bytes.ts";
-import { MalformedRequestError } from "./errors.ts";
+import { ByteWriter, readRecord } from "./bytes.ts";
 import { idOfRowKey, rowKeyOfId } from "./row-key.ts";
 
 /** What is replicated about a lease, without its keys. */
@@ -187,14 +186,9 @@ function removeKey(lease: Lease, key: Key): void {
 }
 
 function decodeLease(id: bigint, value: Uint8Array): Lease {
-  try {
-    const reader = new ByteReader(value);
+  return readRecord(`lease row ${id}`, value, (reader) => {
     const ttlSeconds = reader.varint();
     const remainingTtlSeconds = reader.varint();
-    reader.end();
     return { id, ttlSeconds, remainingTtlSeconds, isRevoked: false, keys: undefined };
-  } catch (error) {
-    if (error instanceof ByteReaderError) throw new MalformedRequestError(`lease row ${id}`, error);
-    throw error;
-  }
+  });
 }

@@ -5,8 +5,7 @@
 //
 // Empty context means that no member changes (the end of a joint phase).
 import type { RequestId } from "./batch.ts";
-import { ByteReader, ByteReaderError, ByteWriter } from "./bytes.ts";
-import { MalformedRequestError } from "./errors.ts";
+import { type ByteReader, ByteReaderError, ByteWriter, readRecord } from "./bytes.ts";
 
 /** One change of the member table. */
 export type MemberChange =
@@ -80,18 +79,12 @@ export function encodeMemberChange({ requestId, change }: MemberChangeContext): 
  */
 export function decodeMemberChange(bytes: Uint8Array): MemberChangeContext | undefined {
   if (bytes.length === 0) return undefined;
-  try {
-    const reader = new ByteReader(bytes);
+  return readRecord("member change", bytes, (reader) => {
     const foundVersion = reader.byte();
     if (foundVersion !== version) throw new ByteReaderError(`version is ${foundVersion}`);
     const requestId = reader.byte() === 0 ? undefined : readRequestId(reader);
-    const change = readChange(reader);
-    reader.end();
-    return { requestId, change };
-  } catch (error) {
-    if (error instanceof ByteReaderError) throw new MalformedRequestError("member change", error);
-    throw error;
-  }
+    return { requestId, change: readChange(reader) };
+  });
 }
 
 function readChange(reader: ByteReader): MemberChange {

@@ -8,7 +8,7 @@
 // majority and never respond.
 import type { Backend, Key } from "@quorate/mvcc";
 import { assert } from "@quorate/encoding";
-import { ByteReader, ByteReaderError, ByteWriter } from "./bytes.ts";
+import { ByteReader, ByteWriter, readRecord } from "./bytes.ts";
 import {
   decodeConfiguration,
   emptyConfiguration,
@@ -17,7 +17,6 @@ import {
   isLearnerIn,
   type MemberConfiguration,
 } from "./configuration.ts";
-import { MalformedRequestError } from "./errors.ts";
 import type { MemberAddress, MemberChange } from "./member-change.ts";
 import { idOfRowKey, rowKeyOfId } from "./row-key.ts";
 
@@ -213,13 +212,7 @@ function decodeIds(bytes: Uint8Array = new Uint8Array(0)): readonly bigint[] {
 }
 
 function decodeRow(id: bigint, value: Uint8Array): MemberRow {
-  try {
-    const reader = new ByteReader(value);
-    const row = { id, name: reader.text(), peerUrls: reader.texts(), clientUrls: reader.texts() };
-    reader.end();
-    return row;
-  } catch (error) {
-    if (!(error instanceof ByteReaderError)) throw error;
-    throw new MalformedRequestError(`row of member ${id.toString(16)}`, error);
-  }
+  return readRecord(`row of member ${id.toString(16)}`, value, (reader) => {
+    return { id, name: reader.text(), peerUrls: reader.texts(), clientUrls: reader.texts() };
+  });
 }

@@ -124,6 +124,7 @@ export class PreparedSegment {
 const fillStepBytes = 256 * 1024;
 const zeros = new Uint8Array(fillStepBytes);
 
-function hex(value: number): string {
+/** A number as it stands in the names of files. */
+export function hex(value: number): string {
   return value.toString(16).padStart(16, "0");
 }

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { FileSystemError, type FileHandle, type FileSystem } from "@quorate/platform";
 import { toLogIndex, toTerm, type LogIndex, type Term } from "@quorate/raft";
 import { SnapshotCorruptError } from "./errors.ts";
+import { hex } from "./segment-file.ts";
 
 /** A snapshot file that was completely received and renamed into place. */
 export interface SnapshotFile {
@@ -165,7 +166,3 @@ export async function cleanSnapshots(
 const partSuffix = ".part";
 const syncStepBytes = 8 * 1024 * 1024;
 const readStepBytes = 1024 * 1024;
-
-function hex(value: number): string {
-  return value.toString(16).padStart(16, "0");
-}

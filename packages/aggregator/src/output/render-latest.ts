@@ -1,4 +1,4 @@
-import type { Timers } from "@quorate/platform";
+import { nextTurn, type Timers } from "@quorate/platform";
 import { decodeLabels, type SeriesKey } from "@quorate/samples";
 import type { Flush } from "./flush.ts";
 import { SeriesCursor, SeriesSamples } from "./write-request.ts";
@@ -25,10 +25,6 @@ export async function* renderLatest(
   flushes: readonly Flush[],
   timers: Timers,
 ): AsyncGenerator<string, void, undefined> {
-  const pause = (): Promise<void> =>
-    new Promise((resolve) => {
-      timers.setImmediate(resolve);
-    });
   const newestFirst = flushes.toSorted(
     (left, right) => right.endMillis - left.endMillis || left.windowMillis - right.windowMillis,
   );
@@ -47,7 +43,7 @@ export async function* renderLatest(
       if (places === undefined) metrics.set(name, [{ request, begin }]);
       else places.push({ request, begin });
     }
-    await pause();
+    await nextTurn(timers);
   }
   let text = "";
   for (const places of metrics.values()) {
@@ -56,7 +52,7 @@ export async function* renderLatest(
       if (text.length < sliceLength) continue;
       yield text;
       text = "";
-      await pause();
+      await nextTurn(timers);
     }
   }
   if (text !== "") yield text;

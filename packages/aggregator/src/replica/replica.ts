@@ -8,7 +8,7 @@
  * ```
  */
 import { type Client, type WatchAge } from "@quorate/client";
-import { type FileSystem, type Logger, sleep } from "@quorate/platform";
+import { type FileSystem, type Logger, parseFields, sleep } from "@quorate/platform";
 import { type Matcher } from "@quorate/rule-store";
 import { PlacementStore, shardSetPrefix, type StoredPlacement } from "@quorate/placement";
 import type { InputCounts, Input } from "@quorate/samples";
@@ -284,14 +284,6 @@ export class Replica {
 
 /** Undefined if another program has written it. */
 function parseCandidate(text: string): Candidate | undefined {
-  try {
-    const value: unknown = JSON.parse(text);
-    const [id, url]: unknown[] = [
-      Reflect.get(Object(value), "id"),
-      Reflect.get(Object(value), "url"),
-    ];
-    return typeof id === "string" && typeof url === "string" ? { id, url } : undefined;
-  } catch {
-    return undefined;
-  }
+  const { id, url } = parseFields(text);
+  return typeof id === "string" && typeof url === "string" ? { id, url } : undefined;
 }

@@ -18,7 +18,7 @@
  */
 import { EtcdError, type Client } from "@quorate/client";
 import { Election, openSession, type Leadership } from "@quorate/recipes";
-import { type Logger, redactUrl, sleep } from "@quorate/platform";
+import { type Logger, messageOf, redactUrl, sleep } from "@quorate/platform";
 import { inSpan } from "@quorate/platform/tracing";
 import type { PassedOn } from "../aggregator.ts";
 import type { FlushQueue } from "../output/flush-queue.ts";
@@ -179,7 +179,7 @@ export class ShardSet {
         await task();
       } catch (error) {
         if (this.#closed.signal.aborted) return;
-        const reason = error instanceof Error ? error.message : String(error);
+        const reason = messageOf(error);
         const atMillis = client.runtime.clock.monotonicMillis();
         if (reason !== logged.reason || atMillis - logged.atMillis >= repeatLogMillis) {
           logged = { reason, atMillis };

@@ -10,6 +10,7 @@
  * entry of the journal, only the input is.
  */
 import { deserialize, serialize } from "node:v8";
+import { messageOf } from "@quorate/platform";
 import { aggregationTypes, transformations, type AppliedOp } from "@quorate/rules";
 import { compressSync } from "snappy";
 import { type Input, unpack, type Buckets, type NativeHistogram } from "@quorate/samples";
@@ -82,7 +83,7 @@ function decode<T>(codec: Codec<T>, encoded: () => Uint8Array): T {
     found = number.read(fieldOf(stored, "version") ?? 1);
     if (found === version) return codec.read(stored);
   } catch (cause) {
-    const reason = cause instanceof Error ? cause.message : String(cause);
+    const reason = messageOf(cause);
     throw new StateFormatError(`Cannot read a record of the state: ${reason}`, { cause });
   }
   throw new StateFormatError(

@@ -1,3 +1,5 @@
+import { parseFields } from "@quorate/platform";
+import { parseHttpUrl } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { openPlacement } from "./placement-access.ts";
 
@@ -28,8 +30,11 @@ export async function findInstances(
   ]);
   const instances = kvs.flatMap((kv) => {
     const [, shardSet] = /^(\d+)\/leader\//.exec(kv.keyText().slice(begin.length)) ?? [];
-    const candidate = shardSet === undefined ? undefined : parseCandidate(kv.text());
-    return candidate === undefined ? [] : [{ ...candidate, shardSet: Number(shardSet) }];
+    const { id, url } = shardSet === undefined ? {} : parseFields(kv.text());
+    // Anything else was written by another program.
+    const isOurs =
+      typeof id === "string" && typeof url === "string" && parseHttpUrl(url) !== undefined;
+    return isOurs ? [{ id, url, shardSet: Number(shardSet) }] : [];
   });
   const expected = new Map<number, string[]>(stored === undefined ? [[0, []]] : []);
   for (const { id, shardSet, shards } of stored?.placement.instances ?? []) {
@@ -42,16 +47,4 @@ export async function findInstances(
     .filter(([shardSet]) => !running.has(shardSet))
     .map(([shardSet, ids]) => ({ shardSet, ids }));
   return { instances, missing };
-}
-
-/** Undefined if another program has written it. */
-function parseCandidate(text: string): Omit<FoundInstance, "shardSet"> | undefined {
-  try {
-    const fields = Object(JSON.parse(text));
-    const [id, url]: unknown[] = [Reflect.get(fields, "id"), Reflect.get(fields, "url")];
-    if (typeof id !== "string" || typeof url !== "string") return undefined;
-    return /^https?:/.test(url) && URL.canParse(url) ? { id, url } : undefined;
-  } catch {
-    return undefined;
-  }
 }

@@ -1,4 +1,5 @@
 import type { ConnectionOptions } from "node:tls";
+import { parseFields, toFields } from "@quorate/platform";
 import { CommandLineError, parseHttpUrl } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
@@ -31,7 +32,7 @@ export interface InstanceStatus {
 /** @throws {@link Failure} if no instance of the aggregator answers there. */
 export async function readStatus(context: Context, url: string): Promise<InstanceStatus> {
   const { status, body } = await askInstance(context, url, "GET", "status");
-  const value = parseJson(body);
+  const value = parseFields(body);
   if (status !== 200 || !isStatus(value)) {
     const problem = `it answers ${status}, expected the status of an aggregator`;
     throw new Failure("serverError", `Cannot read the status of ${url}: ${problem}`);
@@ -81,20 +82,8 @@ export function checkUrls(urls: readonly string[]): void {
 
 export const defaultTimeoutMillis = 10_000;
 
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
 /** The fields that no other program has at that path. */
 function isStatus(value: unknown): value is InstanceStatus {
-  const fields = Object(value);
-  return (
-    typeof Reflect.get(fields, "id") === "string" &&
-    typeof Reflect.get(fields, "state") === "string" &&
-    Array.isArray(Reflect.get(fields, "receivers"))
-  );
+  const { id, state, receivers } = toFields(value);
+  return typeof id === "string" && typeof state === "string" && Array.isArray(receivers);
 }

@@ -1,4 +1,5 @@
 import { readFile } from "node:fs/promises";
+import { buffer } from "node:stream/consumers";
 import { decodeText, systemReason } from "@quorate/platform";
 import type { Input } from "./context.ts";
 import { Failure } from "./failure.ts";
@@ -15,8 +16,8 @@ export interface NamedText {
  * @throws {@link Failure}
  */
 export async function readText(path: string, input: Input): Promise<NamedText> {
-  const name = path === "-" ? "standard input" : path;
-  const decoded = decodeText(path === "-" ? await readAll(input) : await readBytes(path));
+  const name = nameOf(path);
+  const decoded = decodeText(await readInput(path, input));
   if ("wrongLine" in decoded) {
     throw new Failure("invalidInput", `${name}:${decoded.wrongLine}: not text; save it as UTF-8`);
   }
@@ -38,9 +39,12 @@ export function reasonOf(error: unknown): string {
   return "code" in error ? systemReason(String(error.code)) : error.message;
 }
 
-/** Reads standard input to its end. */
-export async function readAll(input: Input): Promise<Uint8Array> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of input) chunks.push(Buffer.from(chunk));
-  return Buffer.concat(chunks);
+/** Reads a file, or standard input for `-`. */
+export function readInput(path: string, input: Input): Promise<Uint8Array> {
+  return path === "-" ? buffer(input) : readBytes(path);
+}
+
+/** What messages call a path that may be `-`. */
+export function nameOf(path: string): string {
+  return path === "-" ? "standard input" : path;
 }

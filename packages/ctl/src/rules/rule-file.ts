@@ -8,7 +8,7 @@ import {
 } from "@quorate/rules";
 import type { Context, Input } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { readBytes, readAll } from "../program/text-file.ts";
+import { nameOf, readInput } from "../program/text-file.ts";
 
 /** The rules that a file has for one namespace. */
 export interface RuleFile {
@@ -65,7 +65,7 @@ export interface CheckedRuleFile {
 
 /** Reads and checks the rules of a file. */
 export async function checkRuleFile(path: string, input: Input): Promise<CheckedRuleFile> {
-  const bytes = path === "-" ? await readAll(input) : await readBytes(path);
+  const bytes = await readInput(path, input);
   try {
     const documents = parseRules(bytes);
     const texts = splitDocuments(Buffer.from(bytes).toString());
@@ -78,10 +78,6 @@ export async function checkRuleFile(path: string, input: Input): Promise<Checked
     if (!(error instanceof RuleDocumentError)) throw error;
     return { files: [], problems: error.problems };
   }
-}
-
-function nameOf(path: string): string {
-  return path === "-" ? "standard input" : path;
 }
 
 /** Documents of a YAML file; those of only comments belong to the next one. */

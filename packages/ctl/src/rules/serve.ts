@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { guardOf, HttpListener } from "@quorate/http";
 import { CertificateError } from "@quorate/platform/tls";
 import { ruleApi } from "@quorate/rule-store";
@@ -35,10 +36,6 @@ export async function serve(context: Context, flags: ServeFlags): Promise<void> 
   }
   const address = await listenOn(server, host, port);
   context.output.note(`Serving ${address}/r2/v1. Ctrl-C ends it.`);
-  const { signal } = context;
-  await new Promise<void>((resolve) => {
-    if (signal.aborted) resolve();
-    signal.addEventListener("abort", () => resolve(), { once: true });
-  });
+  if (!context.signal.aborted) await once(context.signal, "abort");
   await server.close();
 }

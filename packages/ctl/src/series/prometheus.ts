@@ -1,4 +1,4 @@
-import { redactUrl } from "@quorate/platform";
+import { parseFields, redactUrl } from "@quorate/platform";
 import { prometheusMetric } from "@quorate/rules";
 import type { Labels } from "@quorate/rule-tools";
 import { Failure } from "../program/failure.ts";
@@ -40,32 +40,15 @@ export async function readPrometheus(query: PrometheusQuery, series: SeriesSet):
   const login = [username, password].map(decodeURIComponent).join(":");
   const headers = username === "" ? {} : { authorization: `Basic ${btoa(login)}` };
   const { status, body } = await request({ url, headers, signal: query.signal });
-  const answer = parseAnswer(body);
-  if (answer.data === undefined) {
-    const problem = answer.error ?? `it answers ${status}, expected the API of Prometheus`;
+  const { data, error } = parseFields(body);
+  if (!Array.isArray(data) || !data.every(isLabels)) {
+    const problem =
+      typeof error === "string" ? error : `it answers ${status}, expected the API of Prometheus`;
     throw new Failure("serverError", `Cannot read series from ${url.origin}: ${problem}`);
   }
-  for (const labels of answer.data) {
+  for (const labels of data) {
     series.add(prometheusMetric(Object.entries(labels).map(([name, value]) => ({ name, value }))));
   }
-}
-
-interface Answer {
-  readonly data?: readonly Labels[];
-  readonly error?: string;
-}
-
-function parseAnswer(body: string): Answer {
-  let value: unknown;
-  try {
-    value = JSON.parse(body);
-  } catch {
-    return {};
-  }
-  const data: unknown = Reflect.get(Object(value), "data");
-  const error: unknown = Reflect.get(Object(value), "error");
-  if (Array.isArray(data) && data.every(isLabels)) return { data };
-  return typeof error === "string" ? { error } : {};
 }
 
 function isLabels(value: unknown): value is Labels {

@@ -4,7 +4,7 @@ import { Readable } from "node:stream";
 import { MetricError, parseMetric, type Metric } from "@quorate/rules";
 import type { Input } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { reasonOf } from "../program/text-file.ts";
+import { nameOf, reasonOf } from "../program/text-file.ts";
 
 /**
  * Reads series from a file, one a line.
@@ -21,8 +21,7 @@ export async function* readSeries(
     for await (const text of readLines(path, input, lines)) yield parseMetric(text);
   } catch (error) {
     if (!(error instanceof MetricError)) throw error;
-    const name = path === "-" ? "standard input" : path;
-    throw new Failure("invalidInput", `${name}:${lines.last}: ${error.message}`, error);
+    throw new Failure("invalidInput", `${nameOf(path)}:${lines.last}: ${error.message}`, error);
   }
 }
 

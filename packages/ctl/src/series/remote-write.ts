@@ -10,6 +10,7 @@ import {
   readInput,
 } from "@quorate/samples";
 import { anyone, createRouter, guardOf, HttpListener, route } from "@quorate/http";
+import { deferred, NodeTimers, within } from "@quorate/platform";
 import { prometheusMetric } from "@quorate/rules";
 import { Failure } from "../program/failure.ts";
 import { listenOn } from "../program/listen.ts";
@@ -36,7 +37,7 @@ export async function receiveRemoteWrite(
     const example = "http://127.0.0.1:9201/write";
     throw new Failure("badArguments", `--listen-remote-write is "${url}": expected ${example}`);
   }
-  const { promise: isOver, resolve: finish } = withResolvers();
+  const { promise: isFull, resolve: finish } = deferred();
   const anyPath = route({
     methods: "any",
     path: "*",
@@ -48,14 +49,10 @@ export async function receiveRemoteWrite(
   });
   const guard = guardOf({ listenHost: hostname });
   const server = new HttpListener(createRouter([{ routes: [anyPath] }], { guard }));
-  const timer = setTimeout(finish, listenMillis);
-  signal.addEventListener("abort", finish, { once: true });
   try {
     onListening(await listenOn(server, hostname, Number(port || 80)));
-    await isOver;
+    await within(new NodeTimers(), listenMillis, isFull, signal);
   } finally {
-    clearTimeout(timer);
-    signal.removeEventListener("abort", finish);
     await server.close();
   }
 }
@@ -89,12 +86,4 @@ async function receive(
     answer = answerFailure({ path, headers }, error);
   }
   response.writeHead(answer.status, answer.headers).end(answer.body);
-}
-
-function withResolvers(): { readonly promise: Promise<void>; readonly resolve: () => void } {
-  let resolve = (): void => undefined;
-  const promise = new Promise<void>((settle) => {
-    resolve = settle;
-  });
-  return { promise, resolve };
 }

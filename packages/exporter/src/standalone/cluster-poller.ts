@@ -1,7 +1,7 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@quorate/client";
-import type { Logger } from "@quorate/platform";
+import { type Logger, messageOf } from "@quorate/platform";
 import type { Instruments } from "@quorate/telemetry";
 import type { exporterCatalogue } from "./exporter-catalogue.ts";
 
@@ -135,8 +135,7 @@ export class ClusterPoller {
     } catch (error) {
       if (signal.aborted) return false;
       polls.with({ subject, result: "failure" }).add();
-      const text = error instanceof Error ? error.message : String(error);
-      logger.debug("poll failed", { subject, error: text });
+      logger.debug("poll failed", { subject, error: messageOf(error) });
       return false;
     }
   }

@@ -1,3 +1,5 @@
+import { messageOf } from "@quorate/platform";
+
 /** Levels of objects and lists. A transaction takes three for each of its 32 levels. */
 const maxJsonDepth = 128;
 
@@ -23,9 +25,7 @@ export function parseJson(text: string, maxValues: number = Infinity): unknown {
   try {
     return JSON.parse(exact + text.slice(copied));
   } catch (error) {
-    throw new JsonError(
-      `the request is not JSON: ${error instanceof Error ? error.message : String(error)}`,
-    );
+    throw new JsonError(`the request is not JSON: ${messageOf(error)}`);
   }
 }
 

@@ -6,7 +6,7 @@ import {
   ServerCredentials,
   ServerInterceptingCall,
 } from "@grpc/grpc-js";
-import { NodeClock, NodeTimers } from "@quorate/platform";
+import { NodeClock, NodeTimers, within } from "@quorate/platform";
 import {
   type CallConnection,
   type CallContext,
@@ -260,11 +260,6 @@ function untilClosed(session: Http2Session): Promise<void> {
 }
 
 async function isSettledWithin(work: Promise<unknown>, millis: number): Promise<boolean> {
-  let timer: NodeJS.Timeout | undefined;
-  const expired = new Promise<false>((resolve) => {
-    timer = setTimeout(() => resolve(false), Math.min(millis, 2 ** 31 - 1));
-  });
-  const isSettled = await Promise.race([work.then(() => true), expired]);
-  clearTimeout(timer);
-  return isSettled;
+  const settled = work.then(() => true);
+  return (await within(new NodeTimers(), millis, settled)) === true;
 }

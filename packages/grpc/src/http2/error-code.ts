@@ -35,3 +35,13 @@ export class ConnectionError extends GrpcServerError {
     this.errorCode = errorCode;
   }
 }
+
+/** The client broke a rule for which there is no more specific code. */
+export function protocolError(text: string): ConnectionError {
+  return new ConnectionError(ErrorCode.PROTOCOL_ERROR, text);
+}
+
+/** A frame has a length that its type cannot have. */
+export function frameSizeError(type: string, length: number): ConnectionError {
+  return new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, `${type} of ${length} bytes`);
+}

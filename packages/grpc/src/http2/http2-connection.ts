@@ -6,7 +6,7 @@ import type { HeaderList } from "../hpack/header-field.ts";
 import { HpackError } from "../hpack/hpack-error.ts";
 import { PingPolicy } from "../ping-policy.ts";
 import { AbuseBudget } from "./abuse-budget.ts";
-import { ConnectionError, ErrorCode } from "./error-code.ts";
+import { ConnectionError, ErrorCode, frameSizeError, protocolError } from "./error-code.ts";
 import { FrameFlag, FrameType, maxWindowBytes } from "./frame.ts";
 import { type FrameHandler, FrameReader } from "./frame-reader.ts";
 import { type FlushQueue, FrameSender, type SenderOwner } from "./frame-sender.ts";
@@ -455,12 +455,4 @@ export class Http2Connection
     if (this.#abuseBudget.pay(this.nowMillis, price)) return;
     throw new ConnectionError(ErrorCode.ENHANCE_YOUR_CALM, what);
   }
-}
-
-function protocolError(text: string): ConnectionError {
-  return new ConnectionError(ErrorCode.PROTOCOL_ERROR, text);
-}
-
-function frameSizeError(type: string, length: number): ConnectionError {
-  return new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, `${type} of ${length} bytes`);
 }

@@ -1,7 +1,7 @@
 import type { HeaderList } from "../hpack/header-field.ts";
 import { HpackDecoder } from "../hpack/hpack-decoder.ts";
 import type { AbuseBudget } from "./abuse-budget.ts";
-import { ConnectionError, ErrorCode } from "./error-code.ts";
+import { ConnectionError, ErrorCode, frameSizeError, protocolError } from "./error-code.ts";
 import { areTrailers } from "./field-rules.ts";
 import { FrameFlag, FrameType, initialWindowBytes, readUint31, maxWindowBytes } from "./frame.ts";
 import type { FrameSender } from "./frame-sender.ts";
@@ -346,12 +346,4 @@ export class RequestStreams implements StreamConnection {
 function paddingOf(bytes: Buffer, begin: number, end: number): number {
   if (begin === end) throw frameSizeError("padded frame", 0);
   return bytes[begin] ?? 0;
-}
-
-function protocolError(text: string): ConnectionError {
-  return new ConnectionError(ErrorCode.PROTOCOL_ERROR, text);
-}
-
-function frameSizeError(type: string, length: number): ConnectionError {
-  return new ConnectionError(ErrorCode.FRAME_SIZE_ERROR, `${type} of ${length} bytes`);
 }

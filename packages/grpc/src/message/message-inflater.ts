@@ -1,5 +1,6 @@
 import type { Buffer } from "node:buffer";
 import { gunzip, gunzipSync } from "node:zlib";
+import { messageOf } from "@quorate/platform";
 
 /** The result of decompressing a message. */
 export type InflateResult =
@@ -130,5 +131,5 @@ function inflateAtOnce(bytes: Uint8Array, maxOutputLength: number): InflateResul
 function failure(error: unknown): InflateResult {
   const code: unknown = error instanceof Error ? Reflect.get(error, "code") : undefined;
   if (code === "ERR_BUFFER_TOO_LARGE") return { kind: "too-large" };
-  return { kind: "malformed", reason: error instanceof Error ? error.message : String(error) };
+  return { kind: "malformed", reason: messageOf(error) };
 }

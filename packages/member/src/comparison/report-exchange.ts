@@ -5,6 +5,7 @@
  * The exchange is a request of `leader-requests.ts`, because releases from before reports answer a
  * request that they do not know with "not the leader". That identifies them, and harms nothing.
  */
+import { parseFields, toFields } from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
 import { digestParts, type StateDigest } from "@quorate/state-machine";
 import { LeaderRequestKind, type LeaderRequests } from "../leader-requests.ts";
@@ -109,13 +110,7 @@ function encodeReport(report: PeerReport): Uint8Array {
 
 /** Reads a report; undefined if it is malformed. Unknown fields are ignored. */
 function decodeReport(payload: Uint8Array): PeerReport | undefined {
-  let report: unknown;
-  try {
-    report = JSON.parse(Buffer.from(payload).toString("utf8"));
-  } catch {
-    return undefined;
-  }
-  const [features, digest] = [fieldOf(report, "features"), fieldOf(report, "digest")];
+  const { features, digest } = parseFields(payload);
   if (!Array.isArray(features)) return undefined;
   const names = features.filter((name) => typeof name === "string");
   const isComparable = names.includes("digest-1") && isDigest(digest);
@@ -125,11 +120,7 @@ function decodeReport(payload: Uint8Array): PeerReport | undefined {
 function isDigest(value: unknown): value is StateDigest {
   const numbers = ["index", "revision", "authRevision", "keyCount"];
   return (
-    numbers.every((name) => Number.isSafeInteger(fieldOf(value, name))) &&
-    digestParts.every((name) => typeof fieldOf(value, name) === "string")
+    numbers.every((name) => Number.isSafeInteger(toFields(value)[name])) &&
+    digestParts.every((name) => typeof toFields(value)[name] === "string")
   );
-}
-
-function fieldOf(value: unknown, name: string): unknown {
-  return typeof value === "object" && value !== null ? Reflect.get(value, name) : undefined;
 }

@@ -73,7 +73,8 @@ function isEmpty(backend: Backend): boolean {
   return !isFound;
 }
 
-function whenDurable(write: (done: (error?: Error) => void) => void): Promise<void> {
+/** Waits for a write to the log that reports its end to a callback. */
+export function whenDurable(write: (done: (error?: Error) => void) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     write((error) => (error === undefined ? resolve() : reject(error)));
   });

@@ -26,6 +26,7 @@ import {
   type RaftInitialState,
 } from "@quorate/raft";
 import { encodeMemberChange } from "@quorate/state-machine";
+import { whenDurable } from "../log/log-start.ts";
 import { StorageError, type OpenedStorage } from "../storage.ts";
 
 /**
@@ -66,12 +67,7 @@ export async function forceNewCluster(storage: OpenedStorage): Promise<OpenedSto
         });
   const commit = toLogIndex(last.index + added.length);
   const hardState = { term, votedFor: undefined, commit };
-  await new Promise<void>((resolve, reject) => {
-    wal.append({ entries: added, hardState }, (error) => {
-      if (error === undefined) resolve();
-      else reject(error);
-    });
-  });
+  await whenDurable((done) => wal.append({ entries: added, hardState }, done));
   const entries = [...raftState.entries, ...added];
   return { ...storage, raftState: { ...raftState, hardState, entries } };
 }

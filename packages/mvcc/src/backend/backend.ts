@@ -17,6 +17,12 @@ export const bucketNames = [
  */
 export type BucketName = (typeof bucketNames)[number];
 
+/** One value for each bucket, made in the order of {@link bucketNames}. */
+export function toBuckets<Value>(make: (name: BucketName) => Value): Record<BucketName, Value> {
+  const entries = bucketNames.map((name) => [name, make(name)]);
+  return Object.fromEntries(entries) as Record<BucketName, Value>;
+}
+
 /** Row keys of bucket `meta` that this package uses. Other packages may use any other key. */
 export const metaKeys = {
   /** Revision up to which a compaction was asked for; decimal digits. */

@@ -1,4 +1,4 @@
-import type { FileSystem, Timers } from "@quorate/platform";
+import { type FileSystem, nextTurn, type Timers, within } from "@quorate/platform";
 import { isDiskFull, reasonOf } from "./database.ts";
 
 /** What {@link causeOfFailure} needs. */
@@ -25,37 +25,14 @@ export async function causeOfFailure(
   path: string,
   { files, timers }: FailureContext,
 ): Promise<unknown> {
-  const turn = new Promise((resolve) =>
-    timers.setImmediate(() => {
-      resolve(error);
-    }),
-  );
+  const turn = nextTurn(timers).then(() => error);
   const reason = reasonOf(error)?.catch((cause: unknown) => cause);
   const cause = await Promise.race([reason ?? error, turn]);
   if (!isInputOutputError(cause) || isDiskFull(cause)) return cause;
-  const freeBytes = await freeBytesSoon(path, { files, timers });
+  const asked = files.freeBytes(path).catch(() => undefined);
+  const freeBytes = await within(timers, maxAskMillis, asked);
   if (freeBytes === undefined || freeBytes >= fullBelowBytes) return cause;
   return new Error(`No space left on device: ${freeBytes} bytes are free`, { cause });
-}
-
-/** Undefined if the system does not say, or not in time. */
-function freeBytesSoon(
-  path: string,
-  { files, timers }: FailureContext,
-): Promise<number | undefined> {
-  return new Promise((resolve) => {
-    const timer = timers.setTimer(maxAskMillis, () => {
-      resolve(undefined);
-    });
-    files
-      .freeBytes(path)
-      .then(resolve, () => {
-        resolve(undefined);
-      })
-      .finally(() => {
-        timer.cancel();
-      });
-  });
 }
 
 function isInputOutputError(error: unknown): boolean {

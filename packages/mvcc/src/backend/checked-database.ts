@@ -1,4 +1,4 @@
-import type { Timers } from "@quorate/platform";
+import { messageOf, nextTurn, type Timers } from "@quorate/platform";
 import type { Key } from "../key.ts";
 import { copyBorrowed } from "../borrowed.ts";
 import { isTombstoneKey, isVersionKey, mainOf, subOf } from "../revision-key.ts";
@@ -141,8 +141,7 @@ export class CheckedDatabase {
    * pages are damaged.
    */
   #handle(error: unknown, place: string): never {
-    const problem = error instanceof Error ? error.message : String(error);
-    return this.#reportCorruption(`${place} cannot be read: ${problem}`, error);
+    return this.#reportCorruption(`${place} cannot be read: ${messageOf(error)}`, error);
   }
 }
 
@@ -208,10 +207,4 @@ function nameOf(bucket: BucketName, key: Key): string {
   if (bucket !== "key" || !isVersionKey(key)) return `a row of bucket "${bucket}"`;
   const kind = isTombstoneKey(key) ? "tombstone" : "version";
   return `${kind} ${mainOf(key)}.${subOf(key)}`;
-}
-
-function nextTurn(timers: Timers): Promise<void> {
-  return new Promise((resolve) => {
-    timers.setImmediate(resolve);
-  });
 }

@@ -1,4 +1,13 @@
-import type { Clock, FileSystem, Gauge, Histogram, Logger, Timer, Timers } from "@quorate/platform";
+import {
+  type Clock,
+  codeOf,
+  type FileSystem,
+  type Gauge,
+  type Histogram,
+  type Logger,
+  type Timer,
+  type Timers,
+} from "@quorate/platform";
 import { noopLogger } from "@quorate/platform";
 import {
   BackendClosedError,
@@ -348,7 +357,7 @@ export class FileBackend implements Backend {
         await this.#commit;
         return await operation();
       } catch (error) {
-        const code = error instanceof Error && "code" in error ? error.code : undefined;
+        const code = codeOf(error);
         if (code === "backend-foreign-file" || code === "store-corrupt") throw error;
         if (isDamage(error)) return this.#reportCorruption(error.message, error);
         if (isDiskFull(error)) throw new DiskFullError(action, error);

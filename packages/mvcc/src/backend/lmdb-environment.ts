@@ -1,8 +1,9 @@
+import { toFields } from "@quorate/platform";
 import { open, type Database, type RootDatabase } from "lmdb";
 import { BackendFailedError, StoreCorruptError } from "../errors.ts";
 import { keyFromPart, type Key } from "../key.ts";
 import { writeRevisionKey } from "../revision-key.ts";
-import { bucketNames, metaKeys, type BucketName } from "./backend.ts";
+import { type BucketName, bucketNames, metaKeys, toBuckets } from "./backend.ts";
 import { isDamage, reasonOf, type DatabaseEnvironment, type StoredRow } from "./database.ts";
 import type { Slab } from "./slab.ts";
 
@@ -117,7 +118,7 @@ export class LmdbEnvironment implements DatabaseEnvironment {
    */
   async startFreeList(): Promise<void> {
     const row = metaKeys.freeListStart;
-    if (numberIn(fieldOf(this.#root.getStats(), "free"), "entryCount") === 0) {
+    if (numberIn(toFields(this.#root.getStats())["free"], "entryCount") === 0) {
       await this.batch(() => {
         this.put("meta", row, Uint8Array.of(1));
       });
@@ -145,7 +146,7 @@ export class LmdbEnvironment implements DatabaseEnvironment {
   sizes(): { readonly sizeBytes: number; readonly sizeInUseBytes: number } {
     const root = this.#root.getStats();
     const pageSize = numberIn(root, "pageSize");
-    let pages = metaPages + pagesOf(fieldOf(root, "root")) + pagesOf(fieldOf(root, "free"));
+    let pages = metaPages + pagesOf(toFields(root)["root"]) + pagesOf(toFields(root)["free"]);
     for (const name of bucketNames) pages += pagesOf(this.#buckets[name].getStats());
     const sizeBytes = (numberIn(root, "lastPageNumber") + 1) * pageSize;
     return { sizeBytes, sizeInUseBytes: Math.min(sizeBytes, pages * pageSize) };
@@ -241,18 +242,7 @@ function checkBucketNames(root: RootDatabase<Uint8Array, Key>): void {
 function openBuckets(
   root: RootDatabase<Uint8Array, Key>,
 ): Readonly<Record<BucketName, Database<Uint8Array, Key>>> {
-  const openBucket = (name: BucketName): Database<Uint8Array, Key> =>
-    root.openDB<Uint8Array, Key>(databaseName(name), bucketOptions);
-  return {
-    key: openBucket("key"),
-    lease: openBucket("lease"),
-    auth: openBucket("auth"),
-    authUsers: openBucket("authUsers"),
-    authRoles: openBucket("authRoles"),
-    members: openBucket("members"),
-    alarm: openBucket("alarm"),
-    meta: openBucket("meta"),
-  };
+  return toBuckets((name) => root.openDB<Uint8Array, Key>(databaseName(name), bucketOptions));
 }
 
 /**
@@ -282,11 +272,7 @@ function pagesOf(stats: unknown): number {
   );
 }
 
-function fieldOf(from: unknown, name: string): unknown {
-  return typeof from === "object" && from !== null ? Reflect.get(from, name) : undefined;
-}
-
 function numberIn(from: unknown, name: string): number {
-  const value = fieldOf(from, name);
+  const value = toFields(from)[name];
   return typeof value === "number" ? value : 0;
 }

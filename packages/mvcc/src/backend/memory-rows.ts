@@ -1,5 +1,5 @@
 import type { Key } from "../key.ts";
-import { bucketNames, type BucketName } from "./backend.ts";
+import { type BucketName, bucketNames, toBuckets } from "./backend.ts";
 import type { MemoryWrite } from "./memory-file.ts";
 import { SortedRows } from "./sorted-rows.ts";
 
@@ -8,16 +8,7 @@ export type BucketRows = Readonly<Record<BucketName, SortedRows<Uint8Array>>>;
 
 /** Buckets without a row. */
 export function emptyBuckets(): BucketRows {
-  return {
-    key: new SortedRows(),
-    lease: new SortedRows(),
-    auth: new SortedRows(),
-    authUsers: new SortedRows(),
-    authRoles: new SortedRows(),
-    members: new SortedRows(),
-    alarm: new SortedRows(),
-    meta: new SortedRows(),
-  };
+  return toBuckets(() => new SortedRows());
 }
 
 /** All rows, bucket by bucket, each in order of keys. */

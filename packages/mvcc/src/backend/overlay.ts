@@ -1,6 +1,6 @@
 import type { Key } from "../key.ts";
 import { isVersionKey, mainOf, revisionKey } from "../revision-key.ts";
-import type { BucketName } from "./backend.ts";
+import { type BucketName, toBuckets } from "./backend.ts";
 import { removedRow, type OverlayValue, type ScanLayer } from "./merge-scan.ts";
 import { RowLayer, type StagedWrite } from "./row-layer.ts";
 import { SlabPool, type Slab } from "./slab.ts";
@@ -42,7 +42,7 @@ export class Overlay {
   constructor(pool: SlabPool = new SlabPool(0), maxGroupRows: number = Number.MAX_SAFE_INTEGER) {
     this.versions = new VersionRows(pool);
     this.#maxGroupRows = maxGroupRows;
-    this.#rows = layersOfBuckets();
+    this.#rows = toBuckets(() => new RowLayer());
   }
 
   get writeCount(): number {
@@ -128,16 +128,3 @@ export interface OverlayPoint {
 
 /** Length of a version's row key. */
 const rowKeyBytes = 17;
-
-function layersOfBuckets(): Readonly<Record<BucketName, RowLayer>> {
-  return {
-    key: new RowLayer(),
-    lease: new RowLayer(),
-    auth: new RowLayer(),
-    authUsers: new RowLayer(),
-    authRoles: new RowLayer(),
-    members: new RowLayer(),
-    alarm: new RowLayer(),
-    meta: new RowLayer(),
-  };
-}

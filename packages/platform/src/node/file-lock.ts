@@ -5,6 +5,7 @@ import { open, readFile, rm, stat } from "node:fs/promises";
 import type { FileHandle } from "node:fs/promises";
 import { createServer, type Server } from "node:net";
 import type { FileLock } from "../file-system.ts";
+import { codeOf } from "../untyped.ts";
 
 /**
  * Locks a file exclusively until released or until this process dies in whatever way (B25).
@@ -81,7 +82,7 @@ async function bindAbstractSocket(name: string): Promise<Server | undefined> {
     server.listen({ path: name, exclusive: true });
     await once(server, "listening");
   } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "EADDRINUSE") return undefined;
+    if (codeOf(error) === "EADDRINUSE") return undefined;
     throw error;
   }
   return server.unref();
@@ -117,6 +118,6 @@ function isRunning(processId: number): boolean {
     process.kill(processId, 0);
     return true;
   } catch (error) {
-    return error instanceof Error && "code" in error && error.code === "EPERM";
+    return codeOf(error) === "EPERM";
   }
 }

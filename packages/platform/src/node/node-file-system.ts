@@ -10,6 +10,7 @@ import {
   type FileSystem,
   type OpenMode,
 } from "../file-system.ts";
+import { codeOf } from "../untyped.ts";
 import { lockFile } from "./file-lock.ts";
 import { SyncPatience } from "./sync-patience.ts";
 
@@ -257,7 +258,7 @@ async function isThere(path: string): Promise<boolean> {
   try {
     return (await stat(path)).isDirectory();
   } catch (error) {
-    if (error instanceof Error && "code" in error && error.code === "ENOENT") return false;
+    if (codeOf(error) === "ENOENT") return false;
     throw error;
   }
 }
@@ -298,6 +299,6 @@ function datasyncInPlace(descriptor: number): unknown {
 
 function toFileSystemError(operation: string, path: string, error: unknown): FileSystemError {
   if (error instanceof FileSystemError) return error;
-  const code = error instanceof Error && "code" in error ? error.code : undefined;
+  const code = codeOf(error);
   return new FileSystemError(operation, path, typeof code === "string" ? code : "EUNKNOWN", error);
 }

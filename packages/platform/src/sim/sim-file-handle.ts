@@ -39,7 +39,7 @@ export class SimFileHandle implements FileHandle {
   }
 
   writeSync(chunks: readonly Uint8Array[], position: number): void {
-    const bytes = concatenate(chunks);
+    const bytes = new Uint8Array(Buffer.concat(chunks));
     this.#host.performSync("write", bytes.length, (fault) => {
       this.#check("write", true);
       if (fault?.kind === "lost-write") {
@@ -123,15 +123,4 @@ export class SimFileHandle implements FileHandle {
       throw new FileSystemError(operation, this.#path, "EBADF");
     }
   }
-}
-
-/** One copy of all chunks: callers may reuse theirs. */
-function concatenate(chunks: readonly Uint8Array[]): Uint8Array {
-  const bytes = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
-  let at = 0;
-  for (const chunk of chunks) {
-    bytes.set(chunk, at);
-    at += chunk.length;
-  }
-  return bytes;
 }

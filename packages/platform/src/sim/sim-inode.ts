@@ -56,11 +56,6 @@ export class SimFile {
     return this.#durable.holds(bytes, position);
   }
 
-  /** How long the file is on the platters. */
-  get durableSizeBytes(): number {
-    return this.#durable.sizeBytes;
-  }
-
   truncate(sizeBytes: number): void {
     this.current.truncate(sizeBytes);
     this.#pending.push({ kind: "truncate", sequence: ++this.#sequence, sizeBytes });

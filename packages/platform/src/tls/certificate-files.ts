@@ -3,6 +3,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createSecureContext, type SecureContextOptions } from "node:tls";
 import { systemReason } from "../node/system-reason.ts";
+import { messageOf } from "../untyped.ts";
 import { CertificateError } from "./certificate-error.ts";
 import { readPem } from "./pem.ts";
 import { RevocationList } from "./revocation-list.ts";
@@ -119,7 +120,7 @@ function checkPair(
       throw new Error("the key is of another type");
     }
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = messageOf(error);
     throw new CertificateError(
       `Cannot use certificate "${certFile}" with key "${keyFile}": ${reason}; expected PEM files ` +
         "that belong together",

@@ -7,6 +7,7 @@ import type {
 } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../logger.ts";
+import { messageOf } from "../untyped.ts";
 import { Alert, type TlsRefusal } from "./alert.ts";
 import { CertificateError } from "./certificate-error.ts";
 import { readCertificateFields, type CertificateFields } from "./certificate-fields.ts";
@@ -144,7 +145,7 @@ export class Certificates {
       this.#failure = undefined;
       this.#logger.info("loaded new certificates", { file });
     } catch (cause) {
-      const error = cause instanceof Error ? cause.message : String(cause);
+      const error = messageOf(cause);
       if (error === this.#failure) return;
       this.#failure = error;
       this.#logger.error("cannot load new certificates; the old ones stay in use", { file, error });

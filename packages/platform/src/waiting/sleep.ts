@@ -19,3 +19,8 @@ export function sleep(timers: Timers, delayMillis: number, signal?: AbortSignal)
     });
   });
 }
+
+/** Waits until pending I/O has had its turn. */
+export function nextTurn(timers: Timers): Promise<void> {
+  return new Promise((resolve) => timers.setImmediate(resolve));
+}

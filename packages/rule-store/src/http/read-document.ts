@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 
 import { HttpError, jsonLimitProblem, readBody } from "@quorate/http";
+import { messageOf } from "@quorate/platform";
 
 /** YAML takes ten times as long to read as JSON, and other requests wait meanwhile. */
 const maxYamlBytes = 64 * 1024;
@@ -23,7 +24,7 @@ export async function readDocument(
   try {
     JSON.parse(new TextDecoder("utf-8", { fatal: true }).decode(body));
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     throw new HttpError(400, `A body of more than ${maxYamlBytes} bytes must be JSON: ${why}`);
   }
   return body;

@@ -1,5 +1,6 @@
 /** What each path of M3's rule API does. */
 import { HttpError, type Schema } from "@quorate/http";
+import { toFields } from "@quorate/platform";
 import {
   parseR2Update,
   parseRules,
@@ -103,7 +104,7 @@ async function createNamespace({ store, options, json }: ApiCall): Promise<ApiAn
   await store.createNamespace(name, options);
   const { namespaces } = toR2Namespaces(await store.namespaces(options), 0);
   const created = Array.isArray(namespaces) ? namespaces : [];
-  return created.find((each) => isObject(each) && each["id"] === name) ?? { id: name };
+  return created.find((each) => toFields(each)["id"] === name) ?? { id: name };
 }
 
 async function getRuleSet({ store, namespace, options }: ApiCall): Promise<ApiAnswer> {
@@ -169,8 +170,4 @@ function toAnswer({ ruleSet, version }: StoredRuleSet): ApiAnswer {
 function checkNamespace(path: string, body: string | undefined): void {
   if (body === undefined || body === "" || body === path) return;
   throw new HttpError(400, `The path names namespace "${path}", the body "${body}"`);
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === "object" && value !== null;
 }

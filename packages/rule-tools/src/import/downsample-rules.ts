@@ -1,13 +1,12 @@
 import {
+  type AggregationType,
   parseAggregationType,
   parseStoragePolicy,
-  RuleTextError,
-  transformations,
-  type AggregationType,
+  parseTransformation,
   type PipelineOp,
+  RuleTextError,
   type StoragePolicy,
   type Tag,
-  type Transformation,
 } from "@quorate/rules";
 import type { Conversion } from "./conversion.ts";
 import { fieldsOf, listOf, otherFields, textOf, textsOf, type Fields } from "./fields.ts";
@@ -82,7 +81,7 @@ function stepOf(step: Fields): PipelineOp {
   const { rollup, transform, aggregate } = step;
   if (transform !== undefined) {
     const type = textOf(fieldsOf(transform)["type"]);
-    return { type: "transformation", transformation: transformationOf(type) };
+    return { type: "transformation", transformation: parseTransformation(type) };
   }
   if (aggregate !== undefined) {
     const type = textOf(fieldsOf(aggregate)["type"]);
@@ -104,12 +103,4 @@ function stepOf(step: Fields): PipelineOp {
 
 function aggregationsOf(value: unknown): readonly AggregationType[] {
   return textsOf(value).map(parseAggregationType);
-}
-
-/** The coordinator ignores case. */
-function transformationOf(typed: string): Transformation {
-  const names = transformations.slice(1);
-  const found = names.find((name) => name.toLowerCase() === typed.toLowerCase());
-  if (found !== undefined) return found;
-  throw new RuleTextError("transformation", typed, `expected one of ${names.join(", ")}`);
 }

@@ -125,7 +125,8 @@ function parseRollupKind(text: string): "group" | "exclude" {
   );
 }
 
-function parseTransformation(text: string): Transformation {
+/** Reads the name of a transformation, in any case. @throws {@link RuleTextError} */
+export function parseTransformation(text: string): Transformation {
   const [, ...real] = transformations;
   const found = real.find((name) => name.toLowerCase() === text.toLowerCase());
   if (found !== undefined) return found;

@@ -1,5 +1,5 @@
+import { compareUtf8 } from "@quorate/encoding";
 import type { Tag } from "../model.ts";
-import { compareBytes } from "./byte-string.ts";
 import { FilterError } from "./filter-error.ts";
 import { PatternProblem } from "./parse-atoms.ts";
 import { Pattern } from "./pattern.ts";
@@ -99,7 +99,7 @@ export function parseFilter(text: string): TagFilter {
   }
   return new TagFilter(
     text,
-    [...clauses.values()].toSorted((a, b) => compareBytes(a.tag, b.tag)),
+    [...clauses.values()].toSorted((a, b) => compareUtf8(a.tag, b.tag)),
   );
 }
 

@@ -13,7 +13,7 @@
  *
  * a gets a stage at 15:00 that is tombstoned, b begins with one at 15:00.
  */
-import { compareBytes } from "../filter/byte-string.ts";
+import { compareUtf8 } from "@quorate/encoding";
 import { sortAggregationTypes } from "../text/aggregation-type.ts";
 import { isEqual } from "./is-equal.ts";
 import {
@@ -64,7 +64,7 @@ export function matchVersions(
     existing: stagesSince(existing, first.instant),
     newMetrics: newMetrics
       .map(({ id, stages }) => ({ id, stages: stagesSince(stages, first.instant) }))
-      .toSorted((a, b) => compareBytes(a.id, b.id)),
+      .toSorted((a, b) => compareUtf8(a.id, b.id)),
     keepOriginal,
   };
 }

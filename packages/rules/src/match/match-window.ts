@@ -11,7 +11,7 @@
  * http_requests{pod="c",service="api"}    versions 3, 7    0 is by_service{service="api"}
  * ```
  */
-import { compareBytes } from "../filter/byte-string.ts";
+import { compareUtf8 } from "@quorate/encoding";
 import type { Metric } from "../metric/metric.ts";
 import { FilterIndex } from "./filter-index.ts";
 import type { MatchResult, Stage } from "./match-result.ts";
@@ -147,7 +147,7 @@ function fillIn(template: MatchResult, ids: readonly Id[]): MatchResult {
   return {
     ...template,
     existing: fillStages(template.existing, idAt),
-    newMetrics: newMetrics.sort((a, b) => compareBytes(a.id, b.id)),
+    newMetrics: newMetrics.sort((a, b) => compareUtf8(a.id, b.id)),
   };
 }
 

@@ -1,4 +1,4 @@
-import { compareBytes } from "../filter/byte-string.ts";
+import { compareUtf8 } from "@quorate/encoding";
 import { valueOf } from "../filter/tag-filter.ts";
 import type { Metric } from "../metric/metric.ts";
 import type { Tag } from "../model.ts";
@@ -31,7 +31,7 @@ export function rolledUpId(
 /** Keeps tags sorted. */
 function insert(tags: Tag[], tag: Tag): void {
   let at = tags.length;
-  while (at > 0 && compareBytes(tags[at - 1]?.name ?? "", tag.name) > 0) at--;
+  while (at > 0 && compareUtf8(tags[at - 1]?.name ?? "", tag.name) > 0) at--;
   tags.splice(at, 0, tag);
 }
 
@@ -50,7 +50,7 @@ export function grouped(
   for (const label of labels) {
     const next = wanted[kept.length];
     if (next === undefined) break;
-    const order = compareBytes(label.name, next);
+    const order = compareUtf8(label.name, next);
     if (order > 0) return undefined;
     if (order === 0) kept.push(label);
   }

@@ -1,5 +1,5 @@
+import { compareUtf8 } from "@quorate/encoding";
 import { versionsInForce } from "../change/in-force.ts";
-import { compareBytes } from "../filter/byte-string.ts";
 import { FilterError } from "../filter/filter-error.ts";
 import { parseFilter, type TagFilter } from "../filter/tag-filter.ts";
 import type {
@@ -135,7 +135,7 @@ function compileTarget(
           type: op.type,
           op,
           newName: cutName(op.newName),
-          tags: op.tags.toSorted(compareBytes),
+          tags: op.tags.toSorted(compareUtf8),
           ruleTags,
         }
       : op,

@@ -1,5 +1,5 @@
+import { compareUtf8 } from "@quorate/encoding";
 import type { Tag } from "../model.ts";
-import { compareBytes } from "../filter/byte-string.ts";
 
 /** A time series by its name and tags. */
 export interface Metric {
@@ -68,7 +68,7 @@ export function sortTags(tags: readonly Tag[]): readonly Tag[] {
   // Most come sorted.
   const isSorted = tags.every(({ name }, index) => {
     const before = tags[index - 1];
-    return before === undefined || compareBytes(before.name, name) <= 0;
+    return before === undefined || compareUtf8(before.name, name) <= 0;
   });
-  return isSorted ? tags : tags.toSorted((a, b) => compareBytes(a.name, b.name));
+  return isSorted ? tags : tags.toSorted((a, b) => compareUtf8(a.name, b.name));
 }

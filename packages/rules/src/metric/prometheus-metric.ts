@@ -9,7 +9,7 @@
  * http_requests{service="web"} 27 1767225600000    a line of /metrics: the rest is ignored
  * ```
  */
-import { compareBytes } from "../filter/byte-string.ts";
+import { compareUtf8 } from "@quorate/encoding";
 import { valueOf } from "../filter/tag-filter.ts";
 import type { Tag } from "../model.ts";
 import { MetricError } from "./metric-error.ts";
@@ -43,7 +43,7 @@ export function prometheusMetric(given: readonly Tag[]): Metric {
 function isClean(labels: readonly Tag[]): boolean {
   let last = "";
   for (const { name, value } of labels) {
-    if (value === "" || compareBytes(last, name) >= 0) return false;
+    if (value === "" || compareUtf8(last, name) >= 0) return false;
     last = name;
   }
   return true;

@@ -1,6 +1,6 @@
 /** The settings that say how users are known. */
 import { readFileSync } from "node:fs";
-import { parseDuration } from "@quorate/platform";
+import { messageOf, parseDuration } from "@quorate/platform";
 import type { AccessOptions } from "../services/auth/access.ts";
 import { jwtMethods, JwtTokens } from "../services/auth/jwt.ts";
 import type { TextReader } from "./text-reader.ts";
@@ -44,7 +44,7 @@ function readJwt(options: readonly string[], reader: TextReader): JwtTokens | un
     const [privateKey, publicKey] = [read("priv-key"), read("pub-key")];
     return new JwtTokens({ method, privateKey, publicKey, ttlMillis });
   } catch (error) {
-    reader.refuse("auth-token", error instanceof Error ? error.message : String(error));
+    reader.refuse("auth-token", messageOf(error));
     return undefined;
   }
 }

@@ -1,4 +1,5 @@
 import type { LogField } from "@quorate/platform";
+import { parseBoolean, parseList } from "@quorate/program";
 import { flagsByName, type FlagKind } from "./flags.ts";
 import type { Setting } from "./setting.ts";
 
@@ -30,10 +31,10 @@ function toField(text: string, kind: FlagKind): LogField {
       // A value with a unit, such as `1GiB`, is shown as it was written.
       return Number.isNaN(Number(text)) ? text : Number(text);
     case "boolean":
-      return /^(1|t|true|yes|on)$/i.test(text);
+      return parseBoolean(text) ?? text;
     case "list":
     case "url-list":
-      return text.split(",").map((item) => item.trim());
+      return parseList(text);
     default:
       return text;
   }

@@ -83,7 +83,8 @@ export function readArguments(args: readonly string[]): SettingsSource {
       problems.add(`Unexpected argument "${word}": expected --flag=value`);
       continue;
     }
-    const current = currentName(name === "h" ? "help" : name);
+    const spelled = name === "h" ? "help" : name;
+    const current = currentName(spelled);
     const next = args[position + 1];
     if (current === undefined) {
       problems.addUnreadable(`Unknown flag --${name}${suggest(name, "--") || ": see --help"}`);
@@ -98,12 +99,7 @@ export function readArguments(args: readonly string[]): SettingsSource {
       text = next;
     }
     if (text === undefined) problems.addUnreadable(`Flag --${name} needs a value`);
-    else
-      source.add(name === "h" ? "help" : name, {
-        text,
-        label: `--${name}`,
-        origin: "command line",
-      });
+    else source.add(spelled, { text, label: `--${name}`, origin: "command line" });
   }
   return source;
 }

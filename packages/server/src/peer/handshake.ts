@@ -3,6 +3,7 @@
  * exchange anything of the log, so that members of different clusters never mix, and a removed
  * member learns that it was removed.
  */
+import { parseFields } from "@quorate/platform";
 import { toMemberId, type MemberId } from "@quorate/raft";
 
 /**
@@ -26,14 +27,7 @@ export interface Hello {
 
 /** Why a connection was refused. */
 export interface Refusal {
-  readonly reason:
-    | "protocol-mismatch"
-    | "cluster-mismatch"
-    | "wrong-member"
-    | "unknown-member"
-    | "removed"
-    | "busy"
-    | "malformed";
+  readonly reason: (typeof refusalReasons)[number];
   /** A sentence for the log of the refused member. */
   readonly message: string;
 }
@@ -54,10 +48,7 @@ export function encodeHello(hello: Hello): Uint8Array {
 
 /** Decodes a hello; undefined if it is malformed. */
 export function decodeHello(payload: Uint8Array): Hello | undefined {
-  const fields = parseObject(payload);
-  if (fields === undefined) return undefined;
-  const protocol = fields["protocol"];
-  const purpose = fields["purpose"];
+  const { protocol, purpose, ...fields } = parseFields(payload);
   const clusterId = parseHex(fields["clusterId"]);
   const from = parseHex(fields["from"]);
   const to = parseHex(fields["to"]);
@@ -74,16 +65,15 @@ export function encodeRefusal(refusal: Refusal): Uint8Array {
 
 /** Decodes a refusal. If it cannot be read, the reason is `malformed`. */
 export function decodeRefusal(payload: Uint8Array): Refusal {
-  const fields = parseObject(payload);
-  const reason = refusalReasons.find((known) => known === fields?.["reason"]);
-  const message = fields?.["message"];
+  const { reason: given, message } = parseFields(payload);
+  const reason = refusalReasons.find((known) => known === given);
   if (reason === undefined || typeof message !== "string") {
     return { reason: "malformed", message: "Peer refused the connection without a known reason" };
   }
   return { reason, message };
 }
 
-const refusalReasons: readonly Refusal["reason"][] = [
+const refusalReasons = [
   "protocol-mismatch",
   "cluster-mismatch",
   "wrong-member",
@@ -91,18 +81,7 @@ const refusalReasons: readonly Refusal["reason"][] = [
   "removed",
   "busy",
   "malformed",
-];
-
-/** Parses a JSON object; undefined for anything else. */
-export function parseObject(payload: Uint8Array): Record<string, unknown> | undefined {
-  try {
-    const value: unknown = JSON.parse(Buffer.from(payload).toString("utf8"));
-    if (typeof value !== "object" || value === null) return undefined;
-    return { ...value };
-  } catch {
-    return undefined;
-  }
-}
+] as const;
 
 /** The texts in a list from an untrusted source. */
 export function toTexts(value: unknown): readonly string[] {

@@ -1,8 +1,7 @@
-import type { Socket } from "node:net";
 import { FrameKind } from "@quorate/member";
 import type { Timers } from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
-import { encodeFrame, FrameError, FrameReader } from "./frame.ts";
+import { requestFrame } from "./conversation.ts";
 import { encodeHello, peerProtocolVersion, type Hello } from "./handshake.ts";
 import { PeerSockets } from "./peer-sockets.ts";
 
@@ -72,7 +71,7 @@ interface Dialer {
 }
 
 /** Dials a URL. Only this member accepts its own hello; any other listener refuses it. */
-function isWelcomed(url: string, { identity, timers, sockets }: Dialer): Promise<boolean> {
+async function isWelcomed(url: string, { identity, timers, sockets }: Dialer): Promise<boolean> {
   const { clusterId, memberId } = identity;
   const hello: Hello = {
     protocol: peerProtocolVersion,
@@ -82,34 +81,13 @@ function isWelcomed(url: string, { identity, timers, sockets }: Dialer): Promise
     purpose: "messages",
     peerUrls: [],
   };
-  return new Promise((resolve) => {
-    let socket: Socket;
-    try {
-      socket = sockets.connect(url);
-    } catch {
-      resolve(false);
-      return;
-    }
-    const timer = timers.setTimer(responseTimeoutMillis, () => socket.destroy());
-    const reader = new FrameReader((kind) => {
-      resolve(kind === FrameKind.welcome);
-      socket.destroy();
-    });
-    socket.on("connect", () => {
-      for (const chunk of encodeFrame(FrameKind.hello, [encodeHello(hello)])) socket.write(chunk);
-    });
-    socket.on("data", (chunk: Buffer) => {
-      try {
-        reader.push(chunk);
-      } catch (error) {
-        if (!(error instanceof FrameError)) throw error;
-        socket.destroy();
-      }
-    });
-    socket.on("error", () => undefined);
-    socket.on("close", () => {
-      timer.cancel();
-      resolve(false);
-    });
-  });
+  try {
+    const socket = sockets.connect(url);
+    const request = [FrameKind.hello, encodeHello(hello)] as const;
+    const { kind } = await requestFrame(socket, request, timers, responseTimeoutMillis);
+    socket.destroy();
+    return kind === FrameKind.welcome;
+  } catch {
+    return false;
+  }
 }

@@ -13,7 +13,8 @@ import {
   backoffMillis,
 } from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
-import { encodeFrame, FrameError, FrameReader } from "./frame.ts";
+import { converse } from "./conversation.ts";
+import { encodeFrame } from "./frame.ts";
 import { decodeRefusal, encodeHello, type Hello, type Refusal } from "./handshake.ts";
 import { PeerSockets } from "./peer-sockets.ts";
 import { parsePeerUrl, type SocketAddress } from "./peer-url.ts";
@@ -172,21 +173,8 @@ export class PeerLink {
     const socket = peerSockets.connect(url);
     this.#socket = socket;
     socket.setNoDelay(true);
-    const reader = new FrameReader((kind, payload) => {
+    converse(socket, [FrameKind.hello, encodeHello(this.#hello)], (kind, payload) => {
       this.#handle(socket, kind, payload);
-    });
-    socket.on("connect", () => {
-      for (const chunk of encodeFrame(FrameKind.hello, [encodeHello(this.#hello)])) {
-        socket.write(chunk);
-      }
-    });
-    socket.on("data", (chunk: Buffer) => {
-      try {
-        reader.push(chunk);
-      } catch (error) {
-        if (!(error instanceof FrameError)) throw error;
-        socket.destroy(error);
-      }
     });
     let cause: string | undefined;
     socket.on("error", (error) => {

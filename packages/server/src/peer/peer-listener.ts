@@ -2,6 +2,7 @@
  * The incoming side of the peer protocol: accepts connections, checks the hello, delivers frames,
  * responds to pings, and receives snapshot streams with back-pressure.
  */
+import { once } from "node:events";
 import type { Server, Socket } from "node:net";
 import { removeAbandonedSocket } from "@quorate/grpc";
 import { FrameKind, type PeerHandler } from "@quorate/member";
@@ -72,18 +73,9 @@ export class PeerListener {
     const isPath = "path" in address;
     if (isPath) await removeAbandonedSocket(address.path);
     const place = isPath ? address : { port: address.port, host: listenHost(address.host) };
-    await new Promise<void>((resolve, reject) => {
-      server.once("error", reject);
-      server.listen(place, () => {
-        server.off("error", reject);
-        // For example, no file descriptor is left for the next connection. Existing ones are
-        // unaffected.
-        server.on("error", (error) => {
-          logger.error("cannot accept peers", { error: error.message });
-        });
-        resolve();
-      });
-    });
+    await once(server.listen(place), "listening");
+    // For example, no file descriptor is left for the next connection. Existing ones are unaffected.
+    server.on("error", (error) => logger.error("cannot accept peers", { error: error.message }));
     this.#servers.push(server);
     const bound = server.address();
     return typeof bound === "object" && bound !== null ? bound.port : 0;

@@ -1,3 +1,5 @@
+import { addressOf } from "@quorate/program";
+
 /** An address to dial or to listen on, in the form that `node:net` accepts. */
 export type SocketAddress =
   | { readonly host: string; readonly port: number }
@@ -15,14 +17,7 @@ export function parsePeerUrl(url: string): SocketAddress {
   if (!/^https?:$/.test(parsed.protocol) || parsed.hostname === "") {
     throw new TypeError(`Cannot use peer URL "${url}": expected http://host:port`);
   }
-  const host = parsed.hostname.replace(/^\[(.*)\]$/, "$1");
-  return { host, port: portOf(parsed) };
-}
-
-/** The port of a URL; `URL` leaves out the one that its scheme stands for. */
-export function portOf({ port, protocol }: URL): number {
-  if (port !== "") return Number(port);
-  return protocol === "https:" ? 443 : 80;
+  return addressOf(parsed);
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { FrameKind, type IncomingSnapshot } from "@quorate/member";
-import type { Logger } from "@quorate/platform";
+import { type Logger, messageOf } from "@quorate/platform";
 import { encodeFrame } from "./frame.ts";
 import { encodeRefusal } from "./handshake.ts";
 
@@ -63,7 +63,7 @@ export class SnapshotFileReceiver {
   }
 
   #refuse(error: unknown): void {
-    const problem = error instanceof Error ? error.message : String(error);
+    const problem = messageOf(error);
     const refusal = { reason: "malformed", message: `Snapshot was refused: ${problem}` } as const;
     for (const chunk of encodeFrame(FrameKind.refusal, [encodeRefusal(refusal)])) {
       this.#socket.write(chunk);

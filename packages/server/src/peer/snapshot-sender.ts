@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import type { Socket } from "node:net";
 import { FrameKind, type OutgoingSnapshot } from "@quorate/member";
+import { onAbort } from "@quorate/platform";
 import { encodeFrame, FrameReader } from "./frame.ts";
 import { decodeRefusal, encodeHello, type Hello } from "./handshake.ts";
 import { PeerSockets } from "./peer-sockets.ts";
@@ -29,10 +30,7 @@ export async function streamSnapshot(
   { signal, onSent, maxSilenceMillis = 10_000, sockets = new PeerSockets() }: StreamSnapshotOptions,
 ): Promise<void> {
   const socket = sockets.connect(url);
-  const abort = (): void => {
-    socket.destroy(new Error("Snapshot was cancelled"));
-  };
-  signal.addEventListener("abort", abort, { once: true });
+  const stopWaiting = onAbort(signal, () => socket.destroy(new Error("Snapshot was cancelled")));
   destroyWhenSilent(socket, maxSilenceMillis);
   try {
     if (signal.aborted) throw new Error("Snapshot was cancelled");
@@ -49,7 +47,7 @@ export async function streamSnapshot(
     await write(socket, FrameKind.snapshotEnd, [hash.digest()]);
     await welcomes.next();
   } finally {
-    signal.removeEventListener("abort", abort);
+    stopWaiting();
     socket.destroy();
   }
 }

@@ -9,7 +9,7 @@ import {
   TraceIdRatioBasedSampler,
   TracerProvider,
 } from "@opentelemetry/sdk-trace";
-import type { Logger } from "@quorate/platform";
+import { type Logger, NodeTimers, within } from "@quorate/platform";
 import type { TraceCaller, Tracing } from "@quorate/platform/tracing";
 import type { TracingOptions } from "../config/tracing.ts";
 import { softwareVersion } from "../version.ts";
@@ -61,16 +61,6 @@ export function startTracing(options: TracingOptions, logger: Logger): OtlpTraci
   return {
     tracer: provider.getTracer("quorate"),
     extract: (caller) => propagator.extract(ROOT_CONTEXT, caller, headers),
-    close: () =>
-      new Promise((resolve) => {
-        const timer = setTimeout(resolve, closeMillis);
-        void provider
-          .shutdown()
-          .catch(warn)
-          .then(() => {
-            clearTimeout(timer);
-            resolve();
-          });
-      }),
+    close: () => within(new NodeTimers(), closeMillis, provider.shutdown().catch(warn)),
   };
 }

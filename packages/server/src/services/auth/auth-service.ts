@@ -15,6 +15,7 @@ import {
 import { type RpcMethod, StatusCode } from "@quorate/grpc";
 import { encodeAuthChange, rootName, type AuthChange } from "@quorate/state-machine";
 import { maxRowKeyBytes } from "@quorate/mvcc";
+import { codeOf } from "@quorate/platform";
 import { propose, unary, whenLinearizable, type Reply } from "../calls.ts";
 import { whenSupported } from "../cluster/features.ts";
 import { headerOf, type ServiceContext } from "../service-context.ts";
@@ -163,7 +164,7 @@ async function signIn(
     decoded: { kind: "auth", message },
     bytes: encodeAuthChange(message),
     onError: (error) => {
-      const isOld = error instanceof Error && "code" in error && error.code === "auth-revision-old";
+      const isOld = codeOf(error) === "auth-revision-old";
       if (!isOld || attempts <= 1) reply.fail(error);
       else signIn(context, request, reply, attempts - 1).catch((again) => reply.fail(again));
     },

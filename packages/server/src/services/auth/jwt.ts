@@ -15,6 +15,7 @@ import {
   verify,
   type KeyObject,
 } from "node:crypto";
+import { type Fields, parseFields } from "@quorate/platform";
 
 import { TokenCache, type Identity } from "./tokens.ts";
 
@@ -156,11 +157,6 @@ function typeOf({ asymmetricKeyType, asymmetricKeyDetails }: KeyObject): string 
 }
 
 /** The fields of a part of a token; none if it is not a JSON object. */
-function fieldsOf(part: string): Readonly<Record<string, unknown>> {
-  try {
-    const fields: unknown = JSON.parse(Buffer.from(part, "base64url").toString("utf8"));
-    return typeof fields === "object" ? { ...fields } : {};
-  } catch {
-    return {};
-  }
+function fieldsOf(part: string): Fields {
+  return parseFields(Buffer.from(part, "base64url"));
 }

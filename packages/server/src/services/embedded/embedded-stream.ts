@@ -1,5 +1,5 @@
 import type { BidiStream, RpcStatus, UnaryCall } from "@quorate/grpc";
-import { EmbeddedCall, type Caller } from "./embedded-call.ts";
+import type { Caller } from "./embedded-call.ts";
 import { toStatus } from "../status.ts";
 
 /** Where the messages of a stream go. */
@@ -18,7 +18,8 @@ export interface StreamReceiver {
  * A stream inside the server: one side for the method that serves it, one for its caller. As over a
  * connection, an exception of either side ends the stream with INTERNAL and never reaches the other.
  */
-export class EmbeddedStream extends EmbeddedCall implements BidiStream, UnaryCall {
+export class EmbeddedStream implements BidiStream, UnaryCall {
+  readonly #caller: Caller;
   readonly #receiver: StreamReceiver;
   readonly #onError: (error: unknown) => void;
   #onMessage: (message: Uint8Array) => void = () => undefined;
@@ -30,9 +31,33 @@ export class EmbeddedStream extends EmbeddedCall implements BidiStream, UnaryCal
   #isEnded = false;
 
   constructor(caller: Caller, receiver: StreamReceiver, onError: (error: unknown) => void) {
-    super(caller);
+    this.#caller = caller;
     this.#onError = onError;
     this.#receiver = receiver;
+  }
+
+  get bufferedBytes(): number {
+    return 0;
+  }
+
+  get peer(): string {
+    return this.#caller.peer;
+  }
+
+  get peerCommonName(): string | undefined {
+    return this.#caller.peerCommonName;
+  }
+
+  get isCancelled(): boolean {
+    return this.#caller.isCancelled;
+  }
+
+  header(name: string): string | undefined {
+    return this.#caller.header(name);
+  }
+
+  remainingMillis(): number | undefined {
+    return this.#caller.remainingMillis();
   }
 
   /** Runs code of either side. */
@@ -63,8 +88,8 @@ export class EmbeddedStream extends EmbeddedCall implements BidiStream, UnaryCal
     this.guard(this.#onDrain);
   }
 
-  override onCancel(listener: () => void): void {
-    super.onCancel(() => this.guard(listener));
+  onCancel(listener: () => void): void {
+    this.#caller.onCancel(() => this.guard(listener));
   }
 
   onMessage(listener: (message: Uint8Array) => void): void {
