@@ -148,6 +148,21 @@ export class LeaseClient {
    * @throws {@link LeaseLostError} if the server does not know the lease.
    */
   async keepAliveOnce(id: bigint, options: CallOptions = {}): Promise<number> {
+    const ttlSeconds = (await this.keepAliveAll([id], options)).get(id) ?? 0;
+    if (ttlSeconds <= 0) throw new LeaseLostError(id, "expired");
+    return ttlSeconds;
+  }
+
+  /**
+   * Renews several leases once, on one stream. Tries other endpoints while the deadline allows.
+   *
+   * @param ids - At least one.
+   * @returns The granted seconds of each; 0 for a lease that the server does not know.
+   */
+  async keepAliveAll(
+    ids: readonly bigint[],
+    options: CallOptions = {},
+  ): Promise<ReadonlyMap<bigint, number>> {
     checkDeadline(options);
     const { clock, timers, random } = this.#transport.runtime;
     const budgetMillis = options.deadlineMillis ?? this.#transport.options.defaultDeadlineMillis;
@@ -156,9 +171,7 @@ export class LeaseClient {
     for (;;) {
       try {
         const leftMillis = Math.max(1, untilMillis - clock.monotonicMillis());
-        const ttlSeconds = await this.#renew(id, leftMillis, options.signal);
-        if (ttlSeconds <= 0) throw new LeaseLostError(id, "expired");
-        return ttlSeconds;
+        return await this.#renew(ids, leftMillis, options.signal);
       } catch (error) {
         const waitMillis = backoff.next();
         const isHopeless =
@@ -171,20 +184,24 @@ export class LeaseClient {
     }
   }
 
-  async #renew(id: bigint, leftMillis: number, signal: AbortSignal | undefined): Promise<number> {
+  async #renew(
+    ids: readonly bigint[],
+    leftMillis: number,
+    signal: AbortSignal | undefined,
+  ): Promise<ReadonlyMap<bigint, number>> {
     const transport = this.#transport;
     const open = await transport.prepareStream(keepAlive.path, signal ? { signal } : {});
     const attemptMillis = Math.min(leftMillis, transport.options.readAttemptMillis);
     const askedMillis = transport.runtime.clock.monotonicMillis();
-    const { call, response } = renewOnce(open, attemptMillis, id);
+    const { call, response } = renewOnce(open, attemptMillis, ids);
     const stopWaiting = onAbort(signal, () => call.cancel());
     if (signal?.aborted === true) call.cancel();
     transport.track(call);
     try {
-      const bytes = await response;
+      const renewed = (await response).map((bytes) => keepAlive.decodeResponse(bytes));
       open.endpoint.noteSuccess();
       open.endpoint.noteHeard();
-      return keepAlive.decodeResponse(bytes).ttl;
+      return new Map(renewed.map(({ ttl }, at) => [ids[at] ?? 0n, Math.max(ttl, 0)]));
     } catch (error) {
       if (error instanceof CallError && signal?.aborted !== true) {
         if (isTokenRefusal(error)) await transport.refuseToken(open.token);
@@ -213,20 +230,23 @@ export class LeaseClient {
   }
 }
 
-/** Renews on a stream of its own. The first message is the response. */
+/** Renews on a stream of its own. Responses come in the order of the requests. */
 function renewOnce(
   open: OpenStream,
   deadlineMillis: number,
-  id: bigint,
-): { readonly call: ChannelCall; readonly response: Promise<Uint8Array> } {
+  ids: readonly bigint[],
+): { readonly call: ChannelCall; readonly response: Promise<readonly Uint8Array[]> } {
   const { channel, name } = open.endpoint;
   const settings = { headers: open.headers, deadlineMillis };
-  const { promise, resolve, reject } = deferred<Uint8Array>();
+  const { promise, resolve, reject } = deferred<readonly Uint8Array[]>();
+  const messages: Uint8Array[] = [];
   const call = channel.bidiStream(keepAlive.path, settings, {
-    onMessage: resolve,
+    onMessage: (message) => {
+      if (messages.push(message) === ids.length) resolve(messages);
+    },
     onEnd: (error) => reject(error ?? streamEnded(name)),
   });
-  call.write(keepAlive.encodeRequest({ id }));
+  for (const id of ids) call.write(keepAlive.encodeRequest({ id }));
   return { call, response: promise };
 }
 

@@ -15,6 +15,7 @@ export {
   route,
   type RouteDefinition,
   type RouteTable,
+  targetOf,
 } from "./route.ts";
 export { createRouter, type Router, type RouterOptions } from "./router.ts";
 export { type StoreClient, storeUser } from "./store-user.ts";
