@@ -1,0 +1,19 @@
+#!/usr/bin/env node
+// The command "quorate-agent". npm links it before anything is built, so it is not itself built:
+// it runs what was built from src/main.ts, or says how to build that. Node 18 can read this file.
+import { existsSync } from "node:fs";
+import { fileURLToPath } from "node:url";
+
+const program = new URL("../dist/main.js", import.meta.url);
+const { node } = process.versions;
+const [major = 0, minor = 0] = node.split(".").map(Number);
+if (major < 20 || (major === 20 && minor < 19)) {
+  console.error(`Cannot run on Node ${node}: Quorate needs Node >=20.19 (see https://nodejs.org).`);
+  process.exitCode = 1;
+} else if (existsSync(program)) {
+  await import(program.href);
+} else {
+  const folder = fileURLToPath(new URL("../../../", import.meta.url));
+  console.error(`Cannot run quorate-agent: it is not built; type npm run build in ${folder}`);
+  process.exitCode = 1;
+}

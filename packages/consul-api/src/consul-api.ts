@@ -1,0 +1,120 @@
+import { EtcdError } from "@quorate/client";
+import { type Access, HttpError, respondWithText, type RouteTable } from "@quorate/http";
+import { CatalogError, type CheckDefinition, type LocalNode } from "@quorate/registry";
+import { KvRows } from "./kv/kv-rows.ts";
+import { KvTransactions } from "./kv/kv-transaction.ts";
+import { Sessions } from "./kv/sessions.ts";
+import { Queries } from "./queries.ts";
+import { agentReadRoutes, agentWriteRoutes } from "./routes/agent-routes.ts";
+import { catalogRoutes } from "./routes/catalog-routes.ts";
+import type { Context } from "./routes/context.ts";
+import { kvRoutes, sessionRoutes } from "./routes/kv-routes.ts";
+import { Shapes } from "./shapes.ts";
+import { Tokens, type Caller } from "./tokens.ts";
+
+/** Options of a {@link ConsulApi}. */
+export interface ConsulApiOptions {
+  /** @default "dc1" */
+  readonly datacenter?: string;
+  /** Prefix of the rows of keys and sessions. @default "/quorate/consul/" */
+  readonly root?: string;
+  /** For callers without a token, as `name:password`. @default they may do nothing if there are users */
+  readonly defaultToken?: string | undefined;
+  /** Why a check is not accepted; undefined if it is. @default all are */
+  readonly refusalOf?: (check: CheckDefinition) => string | undefined;
+}
+
+/** What to say of a path that is not served. */
+export const notServed: string =
+  "This path is not served. Of Consul's API there are /v1/agent, catalog, health, kv, session, " +
+  "status and txn; there are no ACL, mesh, event, operator or prepared query endpoints.";
+
+/** Consul's HTTP API for one node. Serve its `table` with `createRouter` of `@quorate/http`. */
+export class ConsulApi {
+  readonly table: RouteTable;
+  readonly #context: Context;
+  readonly #closed = new AbortController();
+  #isReady = false;
+
+  constructor(local: LocalNode, options: ConsulApiOptions = {}) {
+    const { datacenter = "dc1", root = "/quorate/consul/", refusalOf = () => undefined } = options;
+    const { catalog } = local;
+    const tokens = new Tokens(catalog.client, options.defaultToken);
+    const queries = new Queries(tokens, catalog.client.runtime);
+    const rows = new KvRows(catalog.client, root);
+    rows.subscribe(({ isReload }) => isReload && queries.clear());
+    const sessions = new Sessions(rows, catalog);
+    const transactions = new KvTransactions(rows, sessions);
+    const shapes = new Shapes(datacenter);
+    const isReady = (): boolean => this.#isReady;
+    const context = {
+      datacenter,
+      local,
+      catalog,
+      shapes,
+      tokens,
+      queries,
+      rows,
+      sessions,
+      transactions,
+      refusalOf,
+      isReady,
+    };
+    this.#context = context;
+    this.table = {
+      root: "/v1",
+      routes: [agentWriteRoutes, agentReadRoutes, catalogRoutes, kvRoutes, sessionRoutes].flatMap(
+        (routesOf) => routesOf(context),
+      ),
+      describe,
+      respondWithError: (response, { status, message }) =>
+        respondWithText(response, status, message),
+    };
+  }
+
+  /** The rule of access by Consul's tokens, for other routes that show the catalog. */
+  get access(): Access<Caller> {
+    return this.#context.tokens.access;
+  }
+
+  /** How many blocking queries wait. */
+  get waitingQueries(): number {
+    return this.#context.queries.waiting;
+  }
+
+  /** Call it when the catalog and the node have started. Until it resolves, requests get 503. */
+  async start(): Promise<void> {
+    const { tokens, rows, sessions } = this.#context;
+    const { signal } = this.#closed;
+    await Promise.all([tokens.start(signal), rows.start()]);
+    void sessions.keepSweeping(signal);
+    this.#isReady = true;
+  }
+
+  /** Responds to the queries that wait, and stops following the store. */
+  close(): void {
+    this.#closed.abort();
+    this.#context.queries.close();
+    this.#context.rows.mirror.close();
+  }
+}
+
+function describe(error: unknown): HttpError | undefined {
+  if (error instanceof CatalogError)
+    return new HttpError(
+      { "not-found": 404, conflict: 400, outdated: 503 }[error.code],
+      error.message,
+    );
+  if (!(error instanceof EtcdError)) return undefined;
+  if (["too-many-operations", "request-too-large"].includes(error.code))
+    return new HttpError(
+      413,
+      `The change is too large for one transaction of the store: ${error.code}`,
+    );
+  const outcome = error.isOutcomeUnknown ? "; the change may still take effect" : "";
+  // Not 500: on that, clients take their registration for lost.
+  return new HttpError(
+    503,
+    `No cluster leader: the store does not respond as it should (${error.code})${outcome}`,
+  );
+}

@@ -1,0 +1,9 @@
+export { ConsulApi, type ConsulApiOptions, notServed } from "./consul-api.ts";
+export { parseJson } from "./consul-json.ts";
+export {
+  type CheckRegistration,
+  parseCheck,
+  parseService,
+  type ServiceRegistration,
+} from "./registration.ts";
+export type { Caller } from "./tokens.ts";

@@ -1,0 +1,242 @@
+/**
+ * Reads, and reads that wait for a change.
+ *
+ * Requests for the same thing by callers with the same permissions share everything: the result is
+ * evaluated and encoded once for each change, and they wake only if it differs from what they have.
+ */
+import type { ServerResponse } from "node:http";
+import { type Call, HttpError } from "@quorate/http";
+import { parseDuration, type Random, type Timer, type Timers } from "@quorate/platform";
+import type { Caller, Tokens } from "./tokens.ts";
+
+/** What a request reads. */
+export interface Query {
+  /** At least 1; it changes whenever the result may have. */
+  index(): number;
+  /** Calls back whenever the result may have changed. @returns A function that ends this. */
+  subscribe(listener: () => void): () => void;
+  /** JSON, or bytes to send as they are; undefined for 404. @throws HttpError */
+  evaluate(caller: Caller): string | Uint8Array | undefined;
+  /** How long ago a quorum confirmed what it reads. */
+  ageMillis(): number;
+  /** Whether clients use it as a signal, so that a new index alone wakes them. @default false */
+  readonly isSignal?: boolean;
+}
+
+interface Result {
+  readonly index: number;
+  readonly status: number;
+  readonly type: string;
+  readonly body: Uint8Array;
+}
+
+interface Group {
+  readonly query: Query;
+  readonly key: string;
+  readonly token: string;
+  /** What all of them have. */
+  readonly known: Result;
+  readonly waiters: Map<ServerResponse, Timer>;
+  readonly unsubscribe: () => void;
+  isScheduled: boolean;
+}
+
+const defaultWaitMillis = 5 * 60_000;
+const maxWaitMillis = 10 * 60_000;
+const maxWaiters = 100_000;
+const maxCachedBytes = 32 * 1024 * 1024;
+/** A quorum is asked every two seconds, so a smaller age says nothing. */
+const usualAgeMillis = 3_000;
+/** Parameters that do not change a result. */
+const incidental = new Set([
+  "index",
+  "wait",
+  "token",
+  "stale",
+  "consistent",
+  "cached",
+  "dc",
+  "near",
+  "pretty",
+]);
+
+/** See the head of the file. */
+export class Queries {
+  readonly #tokens: Tokens;
+  readonly #timers: Timers;
+  readonly #random: Random;
+  readonly #results = new Map<string, Result>();
+  readonly #groups = new Map<string, Group>();
+  #cachedBytes = 0;
+  #waiting = 0;
+
+  constructor(
+    tokens: Tokens,
+    { timers, random }: { readonly timers: Timers; readonly random: Random },
+  ) {
+    this.#tokens = tokens;
+    this.#timers = timers;
+    this.#random = random;
+  }
+
+  /** How many requests wait. */
+  get waiting(): number {
+    return this.#waiting;
+  }
+
+  /** Responds at once, or when the result has changed since `?index=` or `?wait=` is over. */
+  serve({ path, query: parameters, response }: Call, caller: Caller, query: Query): void {
+    let key = path;
+    for (const [name, value] of parameters)
+      if (!incidental.has(name)) key += `\n${JSON.stringify([name, value])}`;
+    const known = parameters.get("index") || "0";
+    if (!/^\d{1,20}$/.test(known)) throw new HttpError(400, "Invalid index");
+    const waitMillis = parseDuration(parameters.get("wait") || "0");
+    if (waitMillis === undefined) throw new HttpError(400, "Invalid wait time");
+    const result = this.#evaluate(key, query, caller);
+    if (result.index > Number(known)) {
+      send(response, result, query);
+      return;
+    }
+    if (this.#waiting >= maxWaiters)
+      throw new HttpError(429, `More than ${maxWaiters} blocking queries are waiting`);
+    const group = this.#join(key, query, caller, result);
+    const millis = Math.min(waitMillis > 0 ? waitMillis : defaultWaitMillis, maxWaitMillis);
+    // So that clients that came together do not come back together.
+    const jitter = this.#random.nextInt(Math.ceil(millis / 16) + 1);
+    group.waiters.set(
+      response,
+      this.#timers.setTimer(millis + jitter, () => void this.#respond(group, [response])),
+    );
+    this.#waiting += 1;
+    response.once("close", () => this.#leave(group, response));
+  }
+
+  /** Responds to all that wait, so that they ask again elsewhere or later. */
+  close(): void {
+    for (const group of this.#groups.values())
+      for (const response of group.waiters.keys()) {
+        this.#leave(group, response);
+        send(response, group.known, group.query);
+      }
+  }
+
+  #join(key: string, query: Query, caller: Caller, known: Result): Group {
+    const name = `${caller.identity}\n${key}`;
+    const present = this.#groups.get(name);
+    if (present !== undefined && isSame(present.known, known, query)) return present;
+    const onChange = (): void => {
+      if (group.isScheduled) return;
+      group.isScheduled = true;
+      this.#timers.setImmediate(() => {
+        group.isScheduled = false;
+        void this.#respond(group);
+      });
+    };
+    const end = query.subscribe(onChange);
+    const unsubscribe = (): void => {
+      end();
+      if (this.#groups.get(name) === group) this.#groups.delete(name);
+    };
+    const group: Group = {
+      query,
+      key,
+      token: caller.token,
+      known,
+      waiters: new Map(),
+      unsubscribe,
+      isScheduled: false,
+    };
+    this.#groups.set(name, group);
+    return group;
+  }
+
+  #leave(group: Group, response: ServerResponse): boolean {
+    const timer = group.waiters.get(response);
+    if (timer === undefined) return false;
+    timer.cancel();
+    group.waiters.delete(response);
+    this.#waiting -= 1;
+    if (group.waiters.size === 0) group.unsubscribe();
+    return true;
+  }
+
+  /** @param late - Those whose time is over. Without them, all respond if the result has changed. */
+  async #respond(group: Group, late?: readonly ServerResponse[]): Promise<void> {
+    let result: Result;
+    try {
+      // The caller may have lost a permission while it waited.
+      result = this.#evaluate(group.key, group.query, await this.#tokens.callerOf(group.token));
+    } catch (error) {
+      const { status, message } =
+        error instanceof HttpError ? error : { status: 500, message: "Cannot evaluate the query" };
+      result = {
+        index: group.known.index,
+        status,
+        type: "text/plain; charset=utf-8",
+        body: Buffer.from(message),
+      };
+    }
+    if (late === undefined && isSame(result, group.known, group.query)) return;
+    for (const response of late ?? group.waiters.keys())
+      if (this.#leave(group, response)) send(response, result, group.query);
+  }
+
+  #evaluate(key: string, query: Query, caller: Caller): Result {
+    const name = `${caller.identity}\n${key}`;
+    const index = query.index();
+    const cached = this.#results.get(name);
+    if (cached?.index === index) return cached;
+    const value = query.evaluate(caller);
+    const isJson = typeof value === "string";
+    const body = isJson ? Buffer.from(value) : (value ?? new Uint8Array(0));
+    const type = isJson ? "application/json" : "text/plain";
+    const result = { index, status: value === undefined ? 404 : 200, type, body };
+    this.#forget(name);
+    this.#results.set(name, result);
+    this.#cachedBytes += sizeOf(name, result);
+    for (const oldest of this.#results.keys()) {
+      if (this.#cachedBytes <= maxCachedBytes) break;
+      this.#forget(oldest);
+    }
+    return result;
+  }
+
+  /** Drops all results. After a restore of the store, an index can come again with another one. */
+  clear(): void {
+    this.#results.clear();
+    this.#cachedBytes = 0;
+  }
+
+  #forget(name: string): void {
+    const result = this.#results.get(name);
+    if (result !== undefined) this.#cachedBytes -= sizeOf(name, result);
+    this.#results.delete(name);
+  }
+}
+
+function sizeOf(name: string, { body }: Result): number {
+  return 300 + name.length + body.length;
+}
+
+function isSame(a: Result, b: Result, { isSignal = false }: Query): boolean {
+  if (a === b) return true;
+  return (
+    a.status === b.status &&
+    (!isSignal || a.index === b.index) &&
+    Buffer.compare(a.body, b.body) === 0
+  );
+}
+
+function send(response: ServerResponse, { index, status, type, body }: Result, query: Query): void {
+  const ageMillis = Math.round(query.ageMillis());
+  const isCurrent = ageMillis <= usualAgeMillis;
+  response.writeHead(status, {
+    "Content-Type": type,
+    "Content-Length": body.length,
+    "X-Consul-Index": index,
+    "X-Consul-KnownLeader": String(isCurrent),
+    "X-Consul-LastContact": isCurrent ? 0 : ageMillis,
+  });
+  response.end(body);
+}

@@ -1,0 +1,232 @@
+/** Services and checks as Consul's clients and files describe them. */
+import { HttpError } from "@quorate/http";
+import type { CheckDefinition, Probe, ServiceDefinition, Status } from "@quorate/registry";
+import { z } from "zod";
+import { duration, fields, flag, parseWith, text } from "./consul-json.ts";
+
+/** A service, and the statuses with which its new checks begin. */
+export interface ServiceRegistration {
+  readonly definition: ServiceDefinition;
+  readonly statuses: ReadonlyMap<string, Status>;
+}
+
+/** A check that is registered by itself. */
+export interface CheckRegistration {
+  readonly definition: CheckDefinition;
+  /** Empty for a check of the node. */
+  readonly serviceId: string;
+  readonly status: Status;
+  readonly output: string;
+}
+
+const name = z
+  .string()
+  .max(512)
+  .refine((value) => !/[\p{Cc}\p{Cs}]/u.test(value), "expected no control characters")
+  .default("");
+const port = z.int().min(0).max(65_535).default(0);
+const count = z.int().min(0).default(0);
+const texts = z.array(z.string()).default([]);
+
+/** Metadata of a service or a node, within Consul's limits. */
+export const meta: z.ZodType<Record<string, string>> = z
+  .record(
+    z.string().regex(/^(?!consul-)[\w-]{1,128}$/),
+    z.string().max(512),
+    "expected names of letters, digits, _ and -, not beginning with consul-",
+  )
+  .refine((pairs) => Object.keys(pairs).length <= 64, "expected at most 64 pairs")
+  .default({});
+
+const checkBody = fields({
+  id: name,
+  checkid: name,
+  name,
+  notes: text,
+  output: text,
+  serviceid: text,
+  status: z.enum(["", "passing", "warning", "critical"]).default(""),
+  ttl: duration,
+  interval: duration,
+  timeout: duration,
+  deregistercriticalserviceafter: duration,
+  successbeforepassing: count,
+  failuresbeforewarning: count,
+  failuresbeforecritical: count,
+  http: text,
+  method: z
+    .string()
+    .regex(/^[A-Za-z]*$/)
+    .default(""),
+  header: z.record(z.string(), z.array(z.string())).default({}),
+  body: text,
+  disableredirects: flag,
+  tcp: text,
+  tcpusetls: flag,
+  grpc: text,
+  grpcusetls: flag,
+  tlsservername: text,
+  tlsskipverify: flag,
+  args: texts,
+  scriptargs: texts,
+  script: text,
+  dockercontainerid: text,
+  udp: text,
+  h2ping: text,
+  osservice: text,
+  aliasservice: text,
+  aliasnode: text,
+});
+
+const serviceBody = fields({
+  id: name,
+  name,
+  service: name,
+  kind: z.enum(["", "typical"], "a service mesh is not supported").default(""),
+  connect: fields({
+    sidecarservice: z.never("a service mesh is not supported").optional(),
+  }).optional(),
+  address: name.refine(
+    (value) => !/^(0\.0\.0\.0|\[?::\]?)$/.test(value),
+    "expected an address that others can reach",
+  ),
+  port,
+  ports: z.array(fields({ name, port, default: flag })).default([]),
+  tags: texts,
+  meta,
+  weights: fields({ passing: port, warning: port }).optional(),
+  taggedaddresses: z.record(z.string(), fields({ address: text, port })).default({}),
+  enabletagoverride: flag,
+  check: checkBody.optional(),
+  checks: z.array(checkBody).default([]),
+});
+
+type CheckBody = z.output<typeof checkBody>;
+
+/** Reads a service. @throws HttpError 400 */
+export function parseService(value: unknown): ServiceRegistration {
+  const body = parseWith(serviceBody, value);
+  const service = body.name || body.service;
+  if (service === "") throw new HttpError(400, "Missing service name");
+  const id = body.id || service;
+  const given = [...(body.check ? [body.check] : []), ...body.checks].filter(
+    (check) => !isBlank(check),
+  );
+  const checks = given.map((check, at) => {
+    const checkId =
+      check.checkid || check.id || (given.length > 1 ? `service:${id}:${at + 1}` : `service:${id}`);
+    return toDefinition(check, checkId, check.name || `Service '${service}' check`, toProbe(check));
+  });
+  const named = body.ports.map(
+    (each) => [each.name, { address: body.address, port: each.port }] as const,
+  );
+  const definition: ServiceDefinition = {
+    service,
+    id,
+    address: body.address,
+    port: body.port || (body.ports.find((each) => each.default)?.port ?? 0),
+    tags: body.tags,
+    meta: body.meta,
+    // Go's client sends zeros for weights that were not set.
+    weights: body.weights?.passing ? body.weights : { passing: 1, warning: 1 },
+    taggedAddresses: { ...Object.fromEntries(named), ...body.taggedaddresses },
+    enableTagOverride: body.enabletagoverride,
+    checks,
+  };
+  const statuses = checks.map((check, at) => [check.id, given[at]?.status || "critical"] as const);
+  return { definition, statuses: new Map(statuses) };
+}
+
+/**
+ * Reads a check.
+ *
+ * @param isExternal - Whether nobody runs it, so that only its status counts.
+ * @throws HttpError 400
+ */
+export function parseCheck(value: unknown, isExternal: boolean = false): CheckRegistration {
+  const body = parseWith(checkBody, value);
+  const id = body.checkid || body.id || body.name;
+  if (id === "") throw new HttpError(400, "Missing check name");
+  const definition = toDefinition(
+    body,
+    id,
+    body.name || id,
+    isExternal ? { kind: "external" } : toProbe(body),
+  );
+  return {
+    definition,
+    serviceId: body.serviceid,
+    status: body.status || "critical",
+    output: body.output,
+  };
+}
+
+function isBlank(check: CheckBody): boolean {
+  return Object.values(check).every(
+    (value) => !value || (typeof value === "object" && Object.keys(value).length === 0),
+  );
+}
+
+function toDefinition(
+  check: CheckBody,
+  id: string,
+  checkName: string,
+  probe: Probe,
+): CheckDefinition {
+  if (/^(serfHealth$|_(service|node)_maintenance)/.test(id))
+    throw invalid(`the id "${id}" is reserved`);
+  const { failuresbeforecritical: critical, deregistercriticalserviceafter: after } = check;
+  return {
+    id,
+    name: checkName,
+    notes: check.notes,
+    probe,
+    intervalMillis: probe.kind === "ttl" ? check.ttl : Math.max(check.interval, 1_000),
+    timeoutMillis: check.timeout || 10_000,
+    thresholds: {
+      passing: check.successbeforepassing,
+      warning: check.failuresbeforewarning || critical,
+      critical,
+    },
+    // As in Consul, at least a minute: a new check is critical until its first result.
+    deregisterAfterMillis: after === 0 ? 0 : Math.max(after, 60_000),
+  };
+}
+
+function toProbe(check: CheckBody): Probe {
+  if (check.args.length + check.scriptargs.length > 0 || check.script || check.dockercontainerid)
+    throw invalid("script checks are not supported; let the script send heartbeats to a TTL check");
+  if (check.udp || check.h2ping || check.osservice || check.aliasservice || check.aliasnode)
+    throw invalid("only TTL, HTTP, TCP and GRPC checks are supported");
+  const kinds = [check.ttl, check.http, check.tcp, check.grpc].filter(Boolean).length;
+  if (kinds !== 1) throw invalid("expected exactly one of TTL, HTTP, TCP and GRPC");
+  if (Math.max(check.ttl, check.interval, check.timeout) > 365 * 86_400_000)
+    throw invalid("expected durations of at most a year");
+  if (check.ttl > 0) return { kind: "ttl" };
+  if (check.interval === 0) throw invalid("Interval must be > 0 for HTTP, TCP and GRPC checks");
+  const tls = { serverName: check.tlsservername, skipVerify: check.tlsskipverify };
+  if (check.http) {
+    const { http: url, header: headers, body } = check;
+    if (!/^https?:\/\//i.test(url) || !URL.canParse(url))
+      throw invalid("expected a URL with http or https in HTTP");
+    const method = check.method.toUpperCase() || "GET";
+    return {
+      kind: "http",
+      url,
+      method,
+      headers,
+      body,
+      followsRedirects: !check.disableredirects,
+      tls,
+    };
+  }
+  const [, address, service = ""] =
+    /^([^/]*:\d{1,5})(?:\/(.*))?$/.exec(check.tcp || check.grpc) ?? [];
+  if (address === undefined) throw invalid(`expected host:port, not "${check.tcp || check.grpc}"`);
+  if (check.tcp) return { kind: "tcp", address, ...(check.tcpusetls && { tls }) };
+  return { kind: "grpc", address, service, ...(check.grpcusetls && { tls }) };
+}
+
+function invalid(problem: string): HttpError {
+  return new HttpError(400, `Invalid check: ${problem}`);
+}

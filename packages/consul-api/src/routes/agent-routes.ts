@@ -1,0 +1,306 @@
+/** `/v1/agent` and `/v1/status`: this agent's node. */
+import { HttpError, readBody, respondWithJson, respondWithText, type Route } from "@quorate/http";
+import {
+  CatalogError,
+  isInMaintenance,
+  worstOf,
+  type Check,
+  type CheckDefinition,
+  type Instance,
+  type Node,
+  type Status,
+} from "@quorate/registry";
+import { z } from "zod";
+import { bodyLimits, fields, parseJson, readFields, text } from "../consul-json.ts";
+import { compileFilter } from "../filter.ts";
+import { parseCheck, parseService } from "../registration.ts";
+import { exampleInstance as example, idOf, type Shape } from "../shapes.ts";
+import { requirePermission } from "../tokens.ts";
+import { api, authorOf, isSet, keyOf, type ApiCall, type Context } from "./context.ts";
+
+/** The version of Consul whose clients are served; some of them look at it. */
+const consulVersion = "1.22.0";
+
+const updateBody = fields({ status: z.enum(["passing", "warning", "critical"]), output: text });
+
+/** The routes that change something. Each responds with an empty 200. */
+export function agentWriteRoutes(context: Context): readonly Route[] {
+  const { local, catalog } = context;
+  const put = (path: string, change: (call: ApiCall) => Promise<void> | undefined): Route =>
+    api(context, "PUT", path, (call) => {
+      const end = (): void => void call.response.writeHead(200, { "Content-Length": 0 }).end();
+      // Hot: a heartbeat that changes nothing has nothing to wait for.
+      return (
+        change(call)
+          ?.then(() => context.sessions.sweep())
+          .then(end) ?? end()
+      );
+    });
+  const maintain = async (call: ApiCall, id: string): Promise<void> => {
+    if (!call.query.has("enable")) throw new HttpError(400, "Missing value for enable");
+    const reason =
+      call.query.get("reason") || "Maintenance mode is enabled, but no reason was provided.";
+    const maintenance = {
+      reason,
+      sinceMillis: catalog.client.runtime.clock.wallMillis(),
+      by: authorOf(context, call.caller),
+    };
+    await permit(context, call, id);
+    await local.writer.setMaintenance(
+      local.name,
+      id,
+      isSet(call.query, "enable") ? maintenance : undefined,
+    );
+  };
+  const heartbeats = Object.entries({
+    pass: "passing",
+    warn: "warning",
+    fail: "critical",
+  } as const);
+  return [
+    ...heartbeats.map(([word, status]) =>
+      put(`/agent/check/${word}/*`, (call) =>
+        beat(context, call, status, call.query.get("note") ?? ""),
+      ),
+    ),
+    put("/agent/check/update/*", async (call) => {
+      const { status, output } = await readFields(call.request, updateBody);
+      await beat(context, call, status, output);
+    }),
+    put("/agent/service/register", async (call) => {
+      const { definition, statuses } = parseService(
+        parseJson(await readBody(call.request, bodyLimits.maxBytes)),
+      );
+      requirePermission(call.caller, "write", keyOf(context, local, { definition }));
+      const replaced = catalog.instancesOf(local.name).get(definition.id);
+      if (replaced !== undefined)
+        requirePermission(call.caller, "write", keyOf(context, local, replaced));
+      checkAllowed(context, definition.checks);
+      const isReplacingChecks = isSet(call.query, "replace-existing-checks");
+      await local.register(definition, {
+        by: authorOf(context, call.caller),
+        statuses,
+        isReplacingChecks,
+      });
+    }),
+    put("/agent/service/deregister/*", async (call) => {
+      await permit(context, call, serviceIdOf(call));
+      await local.deregister(call.rest);
+    }),
+    put("/agent/service/maintenance/*", (call) => maintain(call, serviceIdOf(call))),
+    put("/agent/maintenance", (call) => maintain(call, "")),
+    put("/agent/check/register", async (call) => {
+      const { definition, serviceId, status } = parseCheck(
+        parseJson(await readBody(call.request, bodyLimits.maxBytes)),
+      );
+      await permit(context, call, serviceId);
+      checkAllowed(context, [definition]);
+      await local.addCheck(serviceId, definition, {
+        by: authorOf(context, call.caller),
+        statuses: new Map([[definition.id, status]]),
+      });
+    }),
+    put("/agent/check/deregister/*", async (call) => {
+      if (catalog.check(local.name, call.rest) === undefined) await catalog.sync(5_000);
+      await permit(
+        context,
+        call,
+        catalog.check(local.name, call.rest)?.instance?.definition.id ?? "",
+      );
+      await local.writer.removeCheck(local.name, call.rest);
+    }),
+  ];
+}
+
+/** The routes that read. */
+export function agentReadRoutes(context: Context): readonly Route[] {
+  const { local, catalog, shapes } = context;
+  const get = (path: string, read: (call: ApiCall) => unknown): Route =>
+    api(context, "GET", path, async (call) =>
+      respondWithJson(call.response, 200, await read(call)),
+    );
+  const byId = (
+    call: ApiCall,
+    all: readonly Shape[],
+    id: string,
+    exampleShape: Shape = {},
+  ): Shape => {
+    const filter = compileFilter(call.query.get("filter") ?? "", exampleShape);
+    return Object.fromEntries(all.filter(filter).map((each) => [each[id], each]));
+  };
+  const health = (
+    path: string,
+    isWanted: (instance: Instance, rest: string) => boolean,
+    isList: boolean,
+  ): Route =>
+    api(context, "GET", path, (call) =>
+      respondWithHealth(
+        context,
+        call,
+        readable(context, call).filter((each) => isWanted(each, call.rest)),
+        isList,
+      ),
+    );
+  return [
+    get("/agent/services", (call) =>
+      byId(
+        call,
+        readable(context, call).map((each) => shapes.service(each)),
+        "ID",
+        shapes.service(example),
+      ),
+    ),
+    get("/agent/service/*", (call) => {
+      const instance = catalog.instancesOf(local.name).get(call.rest);
+      if (instance === undefined) throw new HttpError(404, `unknown service ID: ${call.rest}`);
+      requirePermission(call.caller, "read", keyOf(context, local, instance));
+      return { ...shapes.service(instance), ContentHash: String(instance.modRevision) };
+    }),
+    get("/agent/checks", (call) => {
+      const node = call.caller.may("read", keyOf(context, local))
+        ? catalog.node(local.name)
+        : undefined;
+      // The first check of a node is the life of its agent, which an agent does not list.
+      const own = node?.checks.slice(1).map((check) => localCheck(context, check, node)) ?? [];
+      const others = readable(context, call).flatMap((each) =>
+        each.checks.map((check) => localCheck(context, check, each.node, each)),
+      );
+      return byId(call, [...own, ...others], "CheckID", shapes.checks(example)[0]);
+    }),
+    health("/agent/health/service/id/*", ({ definition }, id) => definition.id === id, false),
+    health(
+      "/agent/health/service/name/*",
+      ({ definition }, name) => definition.service === name,
+      true,
+    ),
+    get("/agent/self", () => {
+      const node = catalog.node(local.name) ?? example.node;
+      const Config = {
+        Datacenter: context.datacenter,
+        PrimaryDatacenter: context.datacenter,
+        NodeName: local.name,
+        NodeID: idOf(local.name),
+        Server: false,
+        Revision: "quorate",
+        Version: consulVersion,
+      };
+      return {
+        Config,
+        DebugConfig: {},
+        Member: memberOf(context, node),
+        Stats: {},
+        Meta: node.definition.meta,
+      };
+    }),
+    get("/agent/members", ({ caller }) =>
+      catalog
+        .nodes()
+        .filter((node) => !node.definition.isExternal && caller.may("read", keyOf(context, node)))
+        .map((node) => memberOf(context, node)),
+    ),
+    // Clients only ask whether there is one.
+    get("/status/leader", () => (catalog.ageMillis > 10_000 ? "" : hostsOf(context)[0])),
+    get("/status/peers", () => hostsOf(context)),
+  ];
+}
+
+/** Takes a heartbeat. Another agent of this node may have registered its check a moment ago. */
+function beat(
+  context: Context,
+  call: ApiCall,
+  status: Status,
+  output: string,
+  isSynced = false,
+): Promise<void> | undefined {
+  const { local, catalog } = context;
+  const found = catalog.check(local.name, call.rest);
+  if (found === undefined && !isSynced)
+    return catalog.sync(5_000).then(() => beat(context, call, status, output, true));
+  if (found === undefined)
+    throw new CatalogError(
+      "not-found",
+      `Unknown check ID "${call.rest}"; register its service again`,
+    );
+  if (call.caller.identity !== 0)
+    requirePermission(call.caller, "write", keyOf(context, local, found.instance));
+  if (found.check.definition?.probe.kind !== "ttl")
+    throw new HttpError(400, `CheckID "${call.rest}" does not have associated TTL`);
+  return local.report(call.rest, { status, output, by: authorOf(context, call.caller) });
+}
+
+/** Requires the permission to change an instance, or the node if the id is empty. */
+async function permit(context: Context, { caller }: ApiCall, id: string): Promise<void> {
+  const { local, catalog } = context;
+  if (id !== "" && !catalog.instancesOf(local.name).has(id)) await catalog.sync(5_000);
+  const instance = catalog.instancesOf(local.name).get(id);
+  if (id !== "" && instance === undefined)
+    throw new CatalogError("not-found", `Unknown service ID "${id}" on node "${local.name}"`);
+  requirePermission(caller, "write", keyOf(context, local, instance));
+}
+
+function checkAllowed({ refusalOf }: Context, checks: readonly CheckDefinition[]): void {
+  const refusal = checks.map(refusalOf).find(Boolean);
+  if (refusal !== undefined) throw new HttpError(400, `Invalid check: ${refusal}`);
+}
+
+function serviceIdOf({ rest }: ApiCall): string {
+  if (rest === "") throw new HttpError(400, "Missing service ID");
+  return rest;
+}
+
+function readable(context: Context, { caller }: ApiCall): readonly Instance[] {
+  const { local, catalog } = context;
+  return [...catalog.instancesOf(local.name).values()].filter((each) =>
+    caller.may("read", keyOf(context, local, each)),
+  );
+}
+
+function localCheck(
+  { shapes, local }: Context,
+  check: Check,
+  node: Node,
+  instance?: Instance,
+): Shape {
+  return { ...shapes.check(check, node, instance), Output: local.outputOf(check) };
+}
+
+const httpStatuses = { passing: 200, warning: 429, critical: 503 } as const;
+
+function respondWithHealth(
+  context: Context,
+  { request, response, query, rest }: ApiCall,
+  instances: readonly Instance[],
+  isList: boolean,
+): void {
+  if (instances.length === 0) throw new HttpError(404, `Service "${rest}" not found`);
+  const status = worstOf(instances);
+  const shapes = instances.map((each) => ({
+    AggregatedStatus: isInMaintenance(each) ? "maintenance" : each.status,
+    Service: context.shapes.service(each),
+    Checks: each.checks.map((check) => localCheck(context, check, each.node, each)),
+  }));
+  const isText = query.get("format") === "text" || request.headers.accept === "text/plain";
+  if (isText)
+    respondWithText(
+      response,
+      httpStatuses[status],
+      instances.some(isInMaintenance) ? "maintenance" : status,
+    );
+  else respondWithJson(response, httpStatuses[status], isList ? shapes : shapes[0]);
+}
+
+/** Serf's statuses: 1 is alive, 4 has failed. */
+function memberOf({ datacenter }: Context, { name, definition, isAlive }: Node): Shape {
+  const Tags = {
+    role: "node",
+    dc: datacenter,
+    id: idOf(name),
+    build: `${consulVersion}:quorate`,
+    vsn: "2",
+  };
+  return { Name: name, Addr: definition.address, Port: 0, Tags, Status: isAlive ? 1 : 4 };
+}
+
+function hostsOf({ catalog }: Context): readonly string[] {
+  return catalog.client.endpoints.map((endpoint) => endpoint.replace(/^\w+:\/\/|\/$/g, ""));
+}

@@ -1,0 +1,122 @@
+import { type Call, HttpError, type Method, type Route, route } from "@quorate/http";
+import type { Catalog, CheckDefinition, Instance, LocalNode, Node, Topic } from "@quorate/registry";
+import type { KvRows } from "../kv/kv-rows.ts";
+import type { KvTransactions } from "../kv/kv-transaction.ts";
+import type { Sessions } from "../kv/sessions.ts";
+import type { Queries } from "../queries.ts";
+import type { Shapes } from "../shapes.ts";
+import type { Caller, Tokens } from "../tokens.ts";
+
+/** What all routes work with. */
+export interface Context {
+  readonly datacenter: string;
+  readonly local: LocalNode;
+  readonly catalog: Catalog;
+  readonly shapes: Shapes;
+  readonly tokens: Tokens;
+  readonly queries: Queries;
+  readonly rows: KvRows;
+  readonly sessions: Sessions;
+  readonly transactions: KvTransactions;
+  /** Why this agent will not run a check; undefined if it will. */
+  readonly refusalOf: (check: CheckDefinition) => string | undefined;
+  /** Whether the store has been read once. */
+  readonly isReady: () => boolean;
+}
+
+/** A request, with what the `*` of its route stands for, decoded. */
+export interface ApiCall extends Call {
+  readonly caller: Caller;
+  readonly rest: string;
+}
+
+/** A route below `/v1`, behind the checks that all have. */
+export function api(
+  context: Context,
+  method: Method,
+  path: string,
+  handle: (call: ApiCall) => Promise<void> | void,
+): Route {
+  const restBegin = path.endsWith("*") ? "/v1".length + path.length - 1 : Infinity;
+  return route({
+    methods: [method],
+    path,
+    access: context.tokens.access,
+    handle: (call, caller) => {
+      const { request, response, query, parameters } = call;
+      if (!context.isReady())
+        throw new HttpError(503, "No cluster leader: this agent has not reached the store yet");
+      if (query.size > 0) checkParameters(query, context.datacenter);
+      return handle({
+        request,
+        response,
+        query,
+        parameters,
+        path: call.path,
+        caller,
+        rest: decode(call.path.slice(restBegin)),
+      });
+    },
+  });
+}
+
+/** Serves a read of the catalog. It comes from memory, unless the client asks for `consistent`. */
+export function readCatalog(
+  context: Context,
+  call: ApiCall,
+  topic: Topic,
+  evaluate: (caller: Caller) => string,
+): Promise<void> | void {
+  const { catalog, queries } = context;
+  const serve = (): void =>
+    queries.serve(call, call.caller, {
+      index: () => catalog.indexOf(topic),
+      subscribe: (listener) => catalog.subscribe(topic, listener),
+      ageMillis: () => catalog.ageMillis,
+      evaluate,
+      isSignal: topic === "services",
+    });
+  return call.query.has("consistent") ? catalog.sync(5_000).then(serve) : serve();
+}
+
+/** The key whose permission counts for an instance, or else for the node. */
+export function keyOf(
+  { catalog }: Context,
+  node: Pick<Node, "name">,
+  instance?: Pick<Instance, "definition">,
+): string {
+  return instance
+    ? catalog.keys.service(instance.definition.service)
+    : catalog.keys.node(node.name);
+}
+
+/** Who changes a state: the agent's node, with the user if there is one. */
+export function authorOf({ local }: Context, { user }: Caller): string {
+  return user === "" ? local.name : `${user}@${local.name}`;
+}
+
+/** A parameter that is true if it is bare, and false if it is absent. */
+export function isSet(query: URLSearchParams, name: string): boolean {
+  const value = query.get(name);
+  if (value === null || /^(0|f|false)$/i.test(value)) return false;
+  if (/^(|1|t|true)$/i.test(value)) return true;
+  throw new HttpError(400, `Invalid value for ?${name}: expected true or false`);
+}
+
+function checkParameters(query: URLSearchParams, datacenter: string): void {
+  if ((query.get("dc") || datacenter) !== datacenter)
+    throw new HttpError(500, `No path to datacenter: there is only "${datacenter}"`);
+  if (query.has("stale") && query.has("consistent"))
+    throw new HttpError(400, "Cannot specify ?stale with ?consistent, conflicting semantics.");
+  for (const name of ["ns", "partition", "peer", "sameness-group"])
+    if ((query.get(name) || "default") !== "default")
+      throw new HttpError(400, `Invalid query parameter: "${name}" is not supported`);
+}
+
+function decode(part: string): string {
+  try {
+    return part.includes("%") ? decodeURIComponent(part) : part;
+  } catch {
+    throw new HttpError(400, "The path is not URL-encoded");
+  }
+}

@@ -1,0 +1,282 @@
+/**
+ * Changes what is registered, on any node.
+ *
+ * A change is planned on the catalog in memory, and committed only if the rows it has read are
+ * unchanged; otherwise it is planned again. It returns when the catalog in memory shows it.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { compare, op, type Comparison, type Operation } from "@quorate/client";
+import type { Catalog } from "./catalog.ts";
+import type {
+  CheckDefinition,
+  CheckState,
+  Maintenance,
+  NodeDefinition,
+  ServiceDefinition,
+} from "./definitions.ts";
+import { CatalogError } from "./errors.ts";
+
+/** A state with the lease of its row; 0n for none. */
+export interface LeasedState {
+  readonly state: CheckState;
+  readonly lease: bigint;
+}
+
+/** Options of {@link CatalogWriter.register}. */
+export interface RegisterOptions {
+  /** Whether checks that are not named any more go, and maintenance ends. @default they stay */
+  readonly isReplacingChecks?: boolean;
+  /** The first states of checks, by id. A check that exists keeps its state. */
+  readonly states?: ReadonlyMap<string, LeasedState>;
+}
+
+interface Plan {
+  readonly conditions: readonly Comparison[];
+  readonly operations: readonly Operation<unknown>[];
+}
+
+/** What instances and nodes have in common. */
+type Owner = Pick<ServiceDefinition, "checks" | "maintenance">;
+
+/** With its states, a registration must fit into one transaction of 128 operations. */
+const maxChecks = 50;
+const maxAttempts = 20;
+/** How long a write waits for the catalog in memory; it is safe in the store by then. */
+const visibleMillis = 5_000;
+
+/** See the head of the file. All methods throw {@link CatalogError} and errors of the store. */
+export class CatalogWriter {
+  readonly #catalog: Catalog;
+
+  constructor(catalog: Catalog) {
+    this.#catalog = catalog;
+  }
+
+  /** Adds an instance, or replaces the fields of the one with its id. */
+  async register(
+    node: string,
+    given: ServiceDefinition,
+    options: RegisterOptions = {},
+  ): Promise<void> {
+    const { keys } = this.#catalog;
+    const key = keys.instance(node, given);
+    await this.commit(() => {
+      const present = this.#catalog.instancesOf(node).get(given.id);
+      const kept = options.isReplacingChecks === true ? undefined : present?.definition;
+      const checks = mergeChecks(kept?.checks ?? [], given.checks);
+      const definition = { ...given, checks, maintenance: kept?.maintenance };
+      const plan = this.#replace(node, given.id, key, definition, options.states);
+      if (present === undefined || present.key === key) return plan;
+      return { ...plan, operations: [...plan.operations, op.delete(present.key)] };
+    });
+  }
+
+  /** Removes an instance and its checks. */
+  async deregister(node: string, id: string): Promise<void> {
+    await this.commit(() => this.planRemoval(node, id));
+  }
+
+  /** The plan of {@link CatalogWriter.deregister}, for a caller that has conditions of its own. */
+  planRemoval(node: string, id: string): Plan {
+    return this.#replace(node, id, this.#find(node, id).key, undefined);
+  }
+
+  /** Adds a node, or replaces its addresses and metadata. Its checks and its maintenance stay. */
+  async registerNode(node: string, given: Omit<NodeDefinition, keyof Owner>): Promise<void> {
+    await this.commit(() => {
+      const { checks = [], maintenance } = this.#catalog.node(node)?.definition ?? {};
+      return this.#replace(node, "", this.#catalog.keys.node(node), {
+        ...given,
+        checks,
+        maintenance,
+      });
+    });
+  }
+
+  /** Removes a node with all its instances, one after the other. */
+  async deregisterNode(node: string): Promise<void> {
+    const { keys } = this.#catalog;
+    for (const id of this.#catalog.instancesOf(node).keys()) await this.deregister(node, id);
+    await this.commit(() => {
+      const { conditions } = this.#replace(node, "", keys.node(node), undefined);
+      const gone = [keys.node(node), keys.writes(node), { prefix: keys.state(node, "") }];
+      return { conditions, operations: gone.map((range) => op.delete(range)) };
+    });
+  }
+
+  /** Adds or replaces a check. @param id - Of its instance; empty for a check of the node. */
+  async addCheck(
+    node: string,
+    id: string,
+    check: CheckDefinition,
+    states?: RegisterOptions["states"],
+  ): Promise<void> {
+    await this.#edit(
+      node,
+      () => id,
+      ({ checks }) => ({ checks: mergeChecks(checks, [check]) }),
+      states,
+    );
+  }
+
+  async removeCheck(node: string, checkId: string): Promise<void> {
+    await this.#edit(
+      node,
+      () => this.#findCheck(node, checkId).instance?.definition.id ?? "",
+      ({ checks }) => ({ checks: checks.filter((check) => check.id !== checkId) }),
+    );
+  }
+
+  /**
+   * Begins or ends maintenance. If it has begun already, its first reason stays.
+   *
+   * @param id - Of an instance; empty for the whole node.
+   */
+  async setMaintenance(
+    node: string,
+    id: string,
+    maintenance: Maintenance | undefined,
+  ): Promise<void> {
+    await this.#edit(
+      node,
+      () => id,
+      (owner) => ({ maintenance: maintenance && (owner.maintenance ?? maintenance) }),
+    );
+  }
+
+  /** Sets the state of a check. */
+  async setState(node: string, checkId: string, { state, lease }: LeasedState): Promise<void> {
+    const { keys } = this.#catalog;
+    await this.commit(() => {
+      const { instance } = this.#findCheck(node, checkId);
+      const owner = this.#find(node, instance?.definition.id ?? "");
+      return {
+        conditions: [compare.modRevision(owner.key, "==", owner.modRevision)],
+        operations: [op.put(keys.state(node, checkId), JSON.stringify(state), { lease })],
+      };
+    });
+  }
+
+  /** Commits what `plan` returns, and asks it again whenever the catalog in memory was behind. */
+  async commit(plan: () => Plan): Promise<void> {
+    const { client } = this.#catalog;
+    for (let attempt = 1; attempt <= maxAttempts; attempt++) {
+      if (attempt > 1) await this.#catalog.sync(visibleMillis);
+      let planned: Plan;
+      try {
+        planned = plan();
+      } catch (error) {
+        // Another agent may have registered it a moment ago.
+        if (error instanceof CatalogError && attempt === 1) continue;
+        throw error;
+      }
+      const { conditions, operations } = planned;
+      const { succeeded, revision } = await client
+        .txn()
+        .if(...conditions)
+        .then(...operations)
+        .commit();
+      if (!succeeded) continue;
+      if (operations.length > 0) await this.#catalog.waitFor(revision, visibleMillis);
+      return;
+    }
+    throw new CatalogError(
+      "conflict",
+      `Cannot change the catalog: others came first ${maxAttempts} times`,
+    );
+  }
+
+  async #edit(
+    node: string,
+    findId: () => string,
+    change: (owner: Owner) => Partial<Owner>,
+    states?: RegisterOptions["states"],
+  ): Promise<void> {
+    await this.commit(() => {
+      const id = findId();
+      const { key, definition } = this.#find(node, id);
+      return this.#replace(node, id, key, { ...definition, ...change(definition) }, states);
+    });
+  }
+
+  /** Plans to write or delete the row of an instance or node, with the states of its checks. */
+  #replace(
+    node: string,
+    id: string,
+    key: string,
+    next: Owner | undefined,
+    states: RegisterOptions["states"] = new Map(),
+  ): Plan {
+    const { keys } = this.#catalog;
+    const present = this.#look(node, id);
+    const conditions = [compare.modRevision(present?.key ?? key, "==", present?.modRevision ?? 0)];
+    const value = JSON.stringify(next ?? null);
+    if (present?.key === key && isDeepStrictEqual(JSON.parse(value), present.definition))
+      return { conditions, operations: [] };
+    const [before, after] = [present?.definition, next].map(
+      (owner) => new Set(owner?.checks.map((check) => check.id)),
+    );
+    const operations: Operation<unknown>[] = [
+      next ? op.put(key, value) : op.delete(key),
+      op.put(keys.writes(node), ""),
+    ];
+    if ((after?.size ?? 0) > maxChecks)
+      throw new CatalogError(
+        "conflict",
+        `Cannot register "${id}": it has more than ${maxChecks} checks`,
+      );
+    for (const checkId of before ?? [])
+      if (!after?.has(checkId)) operations.push(op.delete(keys.state(node, checkId)));
+    for (const checkId of after ?? []) {
+      if (before?.has(checkId)) continue;
+      if (this.#catalog.check(node, checkId) !== undefined)
+        throw new CatalogError(
+          "conflict",
+          `Cannot register check "${checkId}": another service on node "${node}" has this id`,
+        );
+      const [first, stateKey] = [states.get(checkId), keys.state(node, checkId)];
+      operations.push(
+        first
+          ? op.put(stateKey, JSON.stringify(first.state), { lease: first.lease })
+          : op.delete(stateKey),
+      );
+    }
+    return { conditions, operations };
+  }
+
+  #look(
+    node: string,
+    id: string,
+  ):
+    | { readonly key: string; readonly modRevision: number; readonly definition: Owner }
+    | undefined {
+    if (id !== "") return this.#catalog.instancesOf(node).get(id);
+    const found = this.#catalog.node(node);
+    return found && { ...found, key: this.#catalog.keys.node(node) };
+  }
+
+  #find(
+    node: string,
+    id: string,
+  ): { readonly key: string; readonly modRevision: number; readonly definition: Owner } {
+    const found = this.#look(node, id);
+    if (found !== undefined) return found;
+    throw new CatalogError(
+      "not-found",
+      id === "" ? `Unknown node "${node}"` : `Unknown service ID "${id}" on node "${node}"`,
+    );
+  }
+
+  #findCheck(node: string, checkId: string): NonNullable<ReturnType<Catalog["check"]>> {
+    const found = this.#catalog.check(node, checkId);
+    if (found?.check.definition !== undefined) return found;
+    throw new CatalogError("not-found", `Unknown check ID "${checkId}" on node "${node}"`);
+  }
+}
+
+function mergeChecks(
+  present: readonly CheckDefinition[],
+  given: readonly CheckDefinition[],
+): readonly CheckDefinition[] {
+  return [...new Map([...present, ...given].map((check) => [check.id, check])).values()];
+}

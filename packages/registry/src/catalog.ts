@@ -1,0 +1,301 @@
+import { isDeepStrictEqual } from "node:util";
+import { Mirror, type Client, type MirrorUpdate } from "@quorate/client";
+import { Deadline } from "@quorate/platform";
+import {
+  foreignFormats,
+  parseForeignRow,
+  type ForeignRow,
+  type ForeignSource,
+} from "./foreign-rows.ts";
+import { NodeRows } from "./node-rows.ts";
+import { CatalogKeys, parseRow, type Row } from "./rows.ts";
+import { ServiceGroup } from "./service-group.ts";
+import { Topics } from "./topics.ts";
+import type { Check, Instance, Node, Service } from "./views.ts";
+import { CatalogError } from "./errors.ts";
+
+/** Options of a {@link Catalog}. */
+export interface CatalogOptions {
+  /** Prefix of its rows. @default "/quorate/catalog/" */
+  readonly root?: string;
+  /** Where `Registry` of `@quorate/recipes` has its rows. @default "/quorate/registry/" */
+  readonly registryRoot?: string;
+  /** Registrations of other programs to show as well. @default none */
+  readonly sources?: readonly ForeignSource[];
+  /** The healthy share of a service below which instances that failed together stay. @default 0 */
+  readonly protectionThreshold?: number;
+}
+
+/** What a listener is told, after the views have changed. None of these may throw. */
+export interface CatalogListener {
+  /** The rows of the catalog itself; it comes before the others. */
+  readonly onRows?: (update: MirrorUpdate<Row>) => void;
+  readonly onNode?: (node: Node) => void;
+  readonly onInstance?: (previous: Instance | undefined, next: Instance | undefined) => void;
+  /** A copy for users of `Registry` was written or deleted. */
+  readonly onCopy?: (key: string, copy: Extract<ForeignRow, { kind: "copy" }>) => void;
+}
+
+/** What can be waited for: a service by name, a node by name, or a list of the whole catalog. */
+export type Topic = `service:${string}` | `node:${string}` | "services" | "nodes" | "checks";
+
+/** The topic of a service. */
+export function serviceTopic(name: string): Topic {
+  return `service:${name.toLowerCase()}`;
+}
+
+type Change = readonly [previous: Instance | undefined, next: Instance | undefined];
+
+const noService: Service = { instances: [], available: [], protected: new Set() };
+
+/**
+ * All services of a store, in memory. It keeps what it knew while the store is away; `ageMillis`
+ * says how old that is. Reads cost nothing but a look-up.
+ *
+ * @example
+ * ```ts
+ * import { Catalog } from "@quorate/registry";
+ *
+ * using catalog = new Catalog(client);
+ * await catalog.start();
+ * console.log(catalog.service("web").available.map(({ address }) => address));
+ * ```
+ */
+export class Catalog implements Disposable {
+  readonly client: Client;
+  readonly keys: CatalogKeys;
+  readonly registryRoot: string;
+  /** Rows that are skipped, by key, with the reason. */
+  readonly invalid: Map<string, string> = new Map();
+  readonly #threshold: number;
+  readonly #own: Mirror<Row>;
+  /** The first is the registry. */
+  readonly #foreign: readonly Mirror<ForeignRow>[];
+  readonly #nodes = new Map<string, NodeRows>();
+  readonly #services = new Map<string, ServiceGroup>();
+  readonly #topics = new Topics();
+  readonly #listeners = new Set<CatalogListener>();
+
+  constructor(client: Client, options: CatalogOptions = {}) {
+    const { registryRoot = foreignFormats.registry, sources = [] } = options;
+    const keys = new CatalogKeys(options.root);
+    this.client = client;
+    this.keys = keys;
+    this.registryRoot = registryRoot;
+    this.#threshold = options.protectionThreshold ?? 0;
+    this.#own = new Mirror(client, { prefix: keys.root }, { parse: (kv) => parseRow(keys, kv) });
+    this.#foreign = [{ format: "registry", prefix: registryRoot } as const, ...sources].map(
+      (source) =>
+        new Mirror(
+          client,
+          { prefix: source.prefix },
+          { parse: (kv) => parseForeignRow(source, kv) },
+        ),
+    );
+  }
+
+  /** How long ago a quorum confirmed all of it; `Infinity` before the first read. */
+  get ageMillis(): number {
+    return this.#foreign.reduce((age, each) => Math.max(age, each.ageMillis), this.#own.ageMillis);
+  }
+
+  /** Begins to follow the store. Resolves when everything has been read once, or it is closed. */
+  async start(): Promise<void> {
+    const { logger } = this.client.runtime;
+    const onError = (error: unknown): void =>
+      logger?.warn("cannot read the catalog", { error: String(error) });
+    this.#own.start({ onUpdate: (update) => this.#applyOwn(update), onError });
+    for (const mirror of this.#foreign)
+      mirror.start({ onUpdate: (update) => this.#applyForeign(update), onError });
+    const mirrors = [this.#own, ...this.#foreign];
+    await Promise.all(mirrors.map((mirror) => mirror.waitForChange(0)));
+    this.#topics.raise(Math.max(...mirrors.map(({ changedRevision }) => changedRevision)));
+  }
+
+  /** The instances of a service; none for an unknown name. */
+  service(name: string): Service {
+    return this.#services.get(name.toLowerCase())?.view ?? noService;
+  }
+
+  /** All services that have an instance. */
+  services(): readonly Service[] {
+    return Array.from(this.#services.values(), ({ view }) => view);
+  }
+
+  node(name: string): Node | undefined {
+    const rows = this.#nodes.get(name);
+    return rows?.isRegistered === true ? rows.view : undefined;
+  }
+
+  /** In the order of their names. */
+  nodes(): readonly Node[] {
+    return [...this.#nodes.keys()].sort().flatMap((name) => this.node(name) ?? []);
+  }
+
+  /** The instances of a node, by id. */
+  instancesOf(node: string): ReadonlyMap<string, Instance> {
+    return this.#nodes.get(node)?.instances ?? new Map();
+  }
+
+  /** A check that was registered on a node, and its instance unless it is the node's own. */
+  check(
+    node: string,
+    checkId: string,
+  ): { readonly check: Check; readonly instance: Instance | undefined } | undefined {
+    const rows = this.#nodes.get(node);
+    const instance = rows?.instances.get(rows.ownerOf(checkId) ?? "");
+    const check = (instance ?? rows?.view)?.checks.find(({ id }) => id === checkId);
+    return check && { check, instance };
+  }
+
+  /** The row at a key of the registry. @internal */
+  registryRow(key: string): ForeignRow | undefined {
+    return this.#foreign[0]?.rows.get(key);
+  }
+
+  /** A number that changes whenever the topic does: the index of a blocking query. */
+  indexOf(topic: Topic): number {
+    return this.#topics.indexOf(topic);
+  }
+
+  /** Calls back after each change of a topic. @returns A function that ends this. */
+  subscribe(topic: Topic, listener: () => void): () => void {
+    return this.#topics.subscribe(topic, listener);
+  }
+
+  /** Tells a listener of every change from now on. */
+  listen(listener: CatalogListener): void {
+    this.#listeners.add(listener);
+  }
+
+  /** Waits until the catalog's own rows hold a revision, such as that of a write, or time is up. */
+  async waitFor(revision: number, timeoutMillis: number): Promise<void> {
+    if (this.#own.revision >= revision) return;
+    using deadline = new Deadline(this.client.runtime.timers, timeoutMillis);
+    await this.#own.waitFor(revision, deadline.signal);
+  }
+
+  /** Waits until it holds everything written before this call. @throws Errors of the store. */
+  async sync(timeoutMillis: number): Promise<void> {
+    using deadline = new Deadline(this.client.runtime.timers, timeoutMillis);
+    const options = { signal: deadline.signal };
+    const synced = await Promise.all(
+      [this.#own, ...this.#foreign].map((mirror) => mirror.sync(options)),
+    );
+    if (synced.includes(false))
+      throw new CatalogError(
+        "outdated",
+        "Cannot read the catalog: the store does not send its changes",
+      );
+  }
+
+  /** Stops following. Idempotent. */
+  close(): void {
+    for (const mirror of [this.#own, ...this.#foreign]) mirror.close();
+  }
+
+  /** As {@link Catalog.close}. */
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
+  #applyOwn(update: MirrorUpdate<Row>): void {
+    const nowMillis = this.client.runtime.clock.wallMillis();
+    const touched = new Set<NodeRows>();
+    for (const { key, row, previous, revision } of update.changes) {
+      this.#noteInvalid(key, row);
+      const name = (row ?? previous)?.node;
+      if (name === undefined || (update.isReload && isDeepStrictEqual(row, previous))) continue;
+      const rows = this.#nodes.get(name) ?? new NodeRows(name);
+      this.#nodes.set(name, rows);
+      touched.add(rows);
+      if (previous !== undefined && previous.kind !== row?.kind)
+        rows.delete(key, previous, revision, nowMillis);
+      if (row !== undefined) rows.set(key, row, nowMillis);
+    }
+    const topics = new Set<Topic>();
+    const nodes: Node[] = [];
+    const changes = [...touched].flatMap((rows) => {
+      const before = rows.view;
+      const changed = rows.refresh();
+      if (rows.view !== before && rows.view !== undefined) {
+        nodes.push(rows.view);
+        topics.add("nodes").add("checks").add(`node:${rows.name}`);
+      }
+      if (rows.isEmpty) this.#nodes.delete(rows.name);
+      return changed;
+    });
+    this.#group(changes, topics);
+    for (const { onRows, onNode, onInstance } of this.#listeners) {
+      onRows?.(update);
+      for (const node of nodes) onNode?.(node);
+      for (const [previous, next] of changes) onInstance?.(previous, next);
+    }
+    this.#publish(topics, update.revision);
+  }
+
+  #applyForeign({ changes, revision, isReload }: MirrorUpdate<ForeignRow>): void {
+    const topics = new Set<Topic>();
+    for (const { key, row, previous } of changes) {
+      this.#noteInvalid(key, row);
+      const copy = [row, previous].find((each) => each?.kind === "copy");
+      if (copy !== undefined) for (const { onCopy } of this.#listeners) onCopy?.(key, copy);
+      if (isReload && isDeepStrictEqual(row, previous)) continue;
+      const gone = previous?.kind === "instances" ? previous.instances : [];
+      const come = row?.kind === "instances" ? row.instances : [];
+      this.#group(
+        [
+          ...gone.map((each): Change => [each, undefined]),
+          ...come.map((each): Change => [undefined, each]),
+        ],
+        topics,
+      );
+    }
+    this.#publish(topics, revision);
+  }
+
+  /** Files changed instances under their services, and adds what that changes to the topics. */
+  #group(changes: readonly Change[], topics: Set<Topic>): void {
+    const nowMillis = this.client.runtime.clock.monotonicMillis();
+    for (const [previous, next] of changes) {
+      if (previous !== undefined && previous.key !== next?.key) {
+        const name = previous.definition.service.toLowerCase();
+        const group = this.#services.get(name);
+        group?.delete(previous.key);
+        if (group?.isEmpty === true) this.#services.delete(name);
+      }
+      if (next !== undefined) {
+        const name = next.definition.service.toLowerCase();
+        const group = this.#services.get(name) ?? new ServiceGroup(this.#threshold);
+        this.#services.set(name, group);
+        group.set(next, nowMillis);
+      }
+      if (previous?.definition !== next?.definition) topics.add("services");
+      for (const instance of [previous, next]) {
+        if (instance === undefined) continue;
+        topics
+          .add(serviceTopic(instance.definition.service))
+          .add(`node:${instance.node.name}`)
+          .add("checks");
+      }
+    }
+  }
+
+  #publish(topics: ReadonlySet<Topic>, revision: number): void {
+    this.#topics.publish(topics, revision, (topic) => {
+      if (topic.startsWith("node:")) return !this.#nodes.has(topic.slice("node:".length));
+      return topic.startsWith("service:") && !this.#services.has(topic.slice("service:".length));
+    });
+  }
+
+  #noteInvalid(key: string, row: Row | ForeignRow | undefined): void {
+    if (row?.kind !== "invalid") this.invalid.delete(key);
+    else if (this.invalid.get(key) !== row.problem) {
+      this.invalid.set(key, row.problem);
+      this.client.runtime.logger?.warn("a row of the catalog is skipped", {
+        key,
+        problem: row.problem,
+      });
+    }
+  }
+}

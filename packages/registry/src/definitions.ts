@@ -1,0 +1,110 @@
+/** What is registered, in the form in which it is stored. `rows.ts` has the keys. */
+
+/** The health of a check, an instance or a node. */
+export type Status = "passing" | "warning" | "critical";
+
+/** An instance of a service on a node. */
+export interface ServiceDefinition {
+  readonly service: string;
+  /** Unique on its node. */
+  readonly id: string;
+  /** Empty: that of the node. */
+  readonly address: string;
+  readonly port: number;
+  readonly tags: readonly string[];
+  readonly meta: Readonly<Record<string, string>>;
+  /** The share of traffic in each state. */
+  readonly weights: { readonly passing: number; readonly warning: number };
+  /** Further addresses by purpose, such as `grpc` or `wan`. */
+  readonly taggedAddresses: Readonly<
+    Record<string, { readonly address: string; readonly port: number }>
+  >;
+  readonly enableTagOverride: boolean;
+  readonly checks: readonly CheckDefinition[];
+  readonly maintenance?: Maintenance | undefined;
+  /** Whether it comes from a file of the agent, and goes with that file. */
+  readonly isFromFile?: boolean | undefined;
+}
+
+/** A host. Its checks and its maintenance apply to all its instances. */
+export interface NodeDefinition {
+  readonly address: string;
+  readonly taggedAddresses: Readonly<Record<string, string>>;
+  readonly meta: Readonly<Record<string, string>>;
+  /** It has no agent: nobody runs its checks, and it never counts as dead. */
+  readonly isExternal: boolean;
+  readonly checks: readonly CheckDefinition[];
+  readonly maintenance?: Maintenance | undefined;
+}
+
+/** Why an instance or a node is out of service. */
+export interface Maintenance {
+  readonly reason: string;
+  readonly sinceMillis: number;
+  readonly by: string;
+}
+
+/** A health check. */
+export interface CheckDefinition {
+  /** Unique on its node. */
+  readonly id: string;
+  readonly name: string;
+  readonly notes: string;
+  readonly probe: Probe;
+  /** The TTL of a `ttl` check, or the time between two probes. */
+  readonly intervalMillis: number;
+  readonly timeoutMillis: number;
+  /** Results in a row that it takes to reach each status; 0 and 1 mean at once. */
+  readonly thresholds: Readonly<Record<Status, number>>;
+  /** The instance is removed when the check has been critical for this long; 0: never. */
+  readonly deregisterAfterMillis: number;
+}
+
+/** How a check gets its results. */
+export type Probe =
+  /** The service sends heartbeats. */
+  | { readonly kind: "ttl" }
+  /** Whoever registered it sets its status. */
+  | { readonly kind: "external" }
+  | {
+      readonly kind: "http";
+      readonly url: string;
+      readonly method: string;
+      readonly headers: Readonly<Record<string, readonly string[]>>;
+      readonly body: string;
+      readonly followsRedirects: boolean;
+      readonly tls: ProbeTls;
+    }
+  | { readonly kind: "tcp"; readonly address: string; readonly tls?: ProbeTls | undefined }
+  | {
+      readonly kind: "grpc";
+      readonly address: string;
+      /** Empty: the whole server. */
+      readonly service: string;
+      readonly tls?: ProbeTls | undefined;
+    };
+
+/** How a probe verifies its server. */
+export interface ProbeTls {
+  /** Empty: the host of the address. */
+  readonly serverName: string;
+  readonly skipVerify: boolean;
+}
+
+/** The last change of a check's status. */
+export interface CheckState {
+  readonly status: Status;
+  readonly output: string;
+  /** Since 1970, by the clock of the agent that saw it. */
+  readonly sinceMillis: number;
+  /** The agent, and the user if there is one. */
+  readonly by: string;
+  /** Of the row's lease; 0 if it has none. */
+  readonly ttlSeconds: number;
+}
+
+/** The worst of some statuses; `passing` if there are none. */
+export function worstOf(checks: readonly { readonly status: Status }[]): Status {
+  if (checks.some(({ status }) => status === "critical")) return "critical";
+  return checks.some(({ status }) => status === "warning") ? "warning" : "passing";
+}

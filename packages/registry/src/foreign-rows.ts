@@ -1,0 +1,184 @@
+/**
+ * Registrations that other programs write to the store, as instances of the catalog. None of these
+ * formats has a health state: to exist is to be healthy. In all of them the last two parts of the
+ * key are the service and the instance.
+ */
+import { parseInstance, type KeyValue } from "@quorate/client";
+import { z } from "zod";
+import type { ServiceDefinition } from "./definitions.ts";
+import type { Instance } from "./views.ts";
+
+/** The formats, with their usual prefixes. `registry` is that of `Registry` in `@quorate/recipes`. */
+export const foreignFormats = {
+  registry: "/quorate/registry/",
+  grpc: "",
+  "go-zero": "",
+  kratos: "/microservices/",
+  "go-micro": "/micro/registry/",
+  skydns: "/skydns/",
+} as const;
+
+/** Where another program registers, and how. */
+export interface ForeignSource {
+  readonly format: keyof typeof foreignFormats;
+  readonly prefix: string;
+}
+
+/** A row of another program. */
+export type ForeignRow =
+  | { readonly kind: "instances"; readonly instances: readonly Instance[] }
+  /** An agent wrote it, for users of `Registry`: see `registry-copies.ts`. */
+  | {
+      readonly kind: "copy";
+      readonly node: string;
+      readonly id: string;
+      readonly value: string;
+      readonly lease: bigint;
+    }
+  | { readonly kind: "invalid"; readonly problem: string };
+
+interface Found extends Partial<Pick<ServiceDefinition, "id" | "tags" | "meta" | "weights">> {
+  /** `host:port` or a URL. The first is the main one. */
+  readonly endpoints: readonly string[];
+}
+
+const meta = z
+  .record(z.string(), z.unknown())
+  .catch({})
+  .transform((fields) =>
+    Object.fromEntries(
+      Object.entries(fields).map(([name, value]) => [
+        name,
+        typeof value === "string" ? value : JSON.stringify(value),
+      ]),
+    ),
+  );
+const version = z
+  .string()
+  .catch("")
+  .transform((text) => (text === "" ? {} : { version: text }));
+const copy = z.object({ catalog: z.object({ node: z.string(), id: z.string() }) });
+const grpc = z.object({ Addr: z.string(), Metadata: meta });
+const kratos = z.object({ version, metadata: meta, endpoints: z.array(z.string()).min(1) });
+const goMicro = z.object({
+  version,
+  nodes: z.array(z.object({ id: z.string(), address: z.string(), metadata: meta })),
+});
+const skydns = z.object({
+  host: z.string(),
+  port: z.int().default(0),
+  weight: z.int().min(0).max(65_535).default(0),
+});
+
+const readers: Record<ForeignSource["format"], (kv: KeyValue, prefix: string) => readonly Found[]> =
+  {
+    registry: (kv, prefix) => {
+      const parsed = parseInstance(kv.keyText().slice(prefix.length), kv.text());
+      if ("problem" in parsed) throw new Error(parsed.problem);
+      const { address, metadata, tags } = parsed.instance;
+      return [{ endpoints: [address], meta: metadata, tags }];
+    },
+    grpc: (kv) => {
+      const { Addr, Metadata } = grpc.parse(kv.json());
+      return [{ endpoints: [Addr], meta: Metadata }];
+    },
+    "go-zero": (kv) => [{ endpoints: [kv.text().trim()] }],
+    kratos: (kv) => {
+      const row = kratos.parse(kv.json());
+      return [{ endpoints: row.endpoints, meta: { ...row.version, ...row.metadata } }];
+    },
+    "go-micro": (kv) => {
+      const row = goMicro.parse(kv.json());
+      return row.nodes.map(({ id, address, metadata }) => ({
+        id,
+        endpoints: [address],
+        meta: { ...row.version, ...metadata },
+      }));
+    },
+    skydns: (kv) => {
+      const { host, port, weight } = skydns.parse(kv.json());
+      const endpoint = `${host.includes(":") ? `[${host}]` : host}:${port}`;
+      return [{ endpoints: [endpoint], weights: { passing: weight || 1, warning: 1 } }];
+    },
+  };
+
+/** Reads a row; never throws. */
+export function parseForeignRow({ format, prefix }: ForeignSource, kv: KeyValue): ForeignRow {
+  try {
+    if (format === "registry" && kv.text().includes('"catalog"')) {
+      const { data } = copy.safeParse(kv.json());
+      if (data !== undefined)
+        return { kind: "copy", ...data.catalog, value: kv.text(), lease: kv.lease };
+    }
+    const instances = readers[format](kv, prefix).map((found) => toInstance(found, kv, format));
+    return { kind: "instances", instances };
+  } catch (error) {
+    const [issue] = error instanceof z.ZodError ? error.issues : [];
+    if (issue !== undefined)
+      return { kind: "invalid", problem: `${issue.path.join(".")}: ${issue.message}` };
+    const isOurs = error instanceof Error && !(error instanceof SyntaxError);
+    return { kind: "invalid", problem: isOurs ? error.message : "the value is not JSON" };
+  }
+}
+
+function toInstance({ endpoints, ...found }: Found, kv: KeyValue, source: string): Instance {
+  const { createRevision, modRevision } = kv;
+  const [id = "", service = ""] = kv.keyText().split("/").reverse();
+  if (service === "") throw new Error("the key does not end with <service>/<instance>");
+  const parsed = endpoints.map(parseEndpoint);
+  const { address = "", port = 0 } = parsed[0] ?? {};
+  const tagged = parsed.flatMap(({ scheme, ...each }) =>
+    scheme === "" ? [] : [[scheme, each] as const],
+  );
+  const definition: ServiceDefinition = {
+    service,
+    id,
+    address,
+    port,
+    tags: [],
+    meta: {},
+    weights: { passing: 1, warning: 1 },
+    taggedAddresses: Object.fromEntries(tagged),
+    enableTagOverride: false,
+    checks: [],
+    ...found,
+  };
+  const host = { address, taggedAddresses: {}, meta: {}, isExternal: true, checks: [] };
+  const node = {
+    name: address,
+    definition: host,
+    isAlive: true,
+    checks: [],
+    createRevision,
+    modRevision,
+  };
+  const key = `${kv.keyText()}\0${definition.id}`;
+  return {
+    key,
+    definition,
+    node,
+    address,
+    checks: [],
+    status: "passing",
+    source,
+    createRevision,
+    modRevision,
+  };
+}
+
+function parseEndpoint(endpoint: string): { scheme: string; address: string; port: number } {
+  const [, scheme = "", bracketed, plain, digits] =
+    /^(?:([a-z][a-z0-9+.-]*):\/\/)?(?:\[([^\]]+)\]|([^\s:/?]+))(?::(\d{1,5}))?(?:[/?].*)?$/i.exec(
+      endpoint,
+    ) ?? [];
+  const address = bracketed ?? plain;
+  const port = digits === undefined ? (defaultPorts.get(scheme) ?? 0) : Number(digits);
+  if (address === undefined || port > 65_535)
+    throw new Error("the address is not host:port or a URL");
+  return { scheme, address, port };
+}
+
+const defaultPorts = new Map([
+  ["http", 80],
+  ["https", 443],
+]);

@@ -1,0 +1,35 @@
+export {
+  Catalog,
+  type CatalogListener,
+  type CatalogOptions,
+  serviceTopic,
+  type Topic,
+} from "./catalog.ts";
+export { CatalogWriter, type LeasedState, type RegisterOptions } from "./catalog-writer.ts";
+export type { CheckResult } from "./check-reports.ts";
+export {
+  type CheckDefinition,
+  type CheckState,
+  type Maintenance,
+  type NodeDefinition,
+  type Probe,
+  type ProbeTls,
+  type ServiceDefinition,
+  type Status,
+  worstOf,
+} from "./definitions.ts";
+export { CatalogError } from "./errors.ts";
+export { foreignFormats, type ForeignSource } from "./foreign-rows.ts";
+export { LocalNode, type LocalNodeOptions, type RegistrationOptions } from "./local-node.ts";
+export { CatalogKeys, defaultCatalogRoot } from "./rows.ts";
+export {
+  agentCheckId,
+  type Check,
+  hasTags,
+  hostPortOf,
+  type Instance,
+  isInMaintenance,
+  type Node,
+  type Service,
+  weightOf,
+} from "./views.ts";

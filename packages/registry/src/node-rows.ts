@@ -1,0 +1,232 @@
+import {
+  worstOf,
+  type CheckDefinition,
+  type CheckState,
+  type Maintenance,
+  type NodeDefinition,
+} from "./definitions.ts";
+import type { Row, Stamp } from "./rows.ts";
+import { agentCheckId, type Check, type Instance, type Node } from "./views.ts";
+
+type RowOf<Kind> = Extract<Row, { readonly kind: Kind }>;
+type State = Pick<RowOf<"state">, "state" | "lease" | keyof Stamp>;
+
+/** The rows of one node, and the views made of them. */
+export class NodeRows {
+  readonly name: string;
+  /** By id, as of the last {@link NodeRows.refresh}. */
+  readonly instances: Map<string, Instance> = new Map();
+  /** Undefined until the first refresh. */
+  view: Node | undefined;
+  #row: RowOf<"node"> | undefined;
+  #alive: RowOf<"alive"> | undefined;
+  /** When this process saw the lease of the node appear or go. */
+  #aliveChange = { sinceMillis: 0, revision: 0 };
+  readonly #definitions = new Map<string, RowOf<"instance"> & { readonly key: string }>();
+  readonly #states = new Map<string, State>();
+  /** The instance of each check; empty for those of the node. */
+  readonly #owners = new Map<string, string>();
+  /** Instances whose views are outdated; the empty id stands for the node, and so for all. */
+  readonly #outdated = new Set<string>();
+
+  constructor(name: string) {
+    this.name = name;
+  }
+
+  /** Whether the node has a row of its own. */
+  get isRegistered(): boolean {
+    return this.#row !== undefined;
+  }
+
+  /** Whether nothing is left of it. */
+  get isEmpty(): boolean {
+    return !this.#row && !this.#alive && this.#definitions.size + this.#states.size === 0;
+  }
+
+  /** The id of the instance that has a check; empty if the node has it. */
+  ownerOf(checkId: string): string | undefined {
+    return this.#owners.get(checkId);
+  }
+
+  /** Takes a row that was written. */
+  set(key: string, row: Row, nowMillis: number): void {
+    if (row.kind === "state") {
+      this.#states.set(row.checkId, row);
+      this.#outdate(this.#owners.get(row.checkId));
+    } else if (row.kind === "instance") {
+      const { id, checks } = row.definition;
+      this.#own(id, this.#definitions.get(id)?.definition.checks, checks);
+      this.#definitions.set(id, { ...row, key });
+    } else if (row.kind === "node") {
+      this.#own("", this.#row?.definition.checks, row.definition.checks);
+      this.#row = row;
+    } else if (row.kind === "alive") {
+      this.#alive = row;
+      this.#aliveChange = { sinceMillis: nowMillis, revision: row.modRevision };
+      this.#outdate("");
+    }
+  }
+
+  /** Takes a row that was deleted. */
+  delete(key: string, row: Row, revision: number, nowMillis: number): void {
+    if (row.kind === "state") {
+      const owner = this.#owners.get(row.checkId);
+      const state = { ...noState, output: "TTL expired", sinceMillis: nowMillis };
+      if (owner === undefined) this.#states.delete(row.checkId);
+      else this.#states.set(row.checkId, { ...row, state, lease: 0n, modRevision: revision });
+      this.#outdate(owner);
+    } else if (row.kind === "instance") {
+      const { id, checks } = row.definition;
+      // An instance that moves to another service has had its new row set already.
+      if (this.#definitions.get(id)?.key !== key) return;
+      this.#own(id, checks, []);
+      this.#definitions.delete(id);
+    } else if (row.kind === "node") {
+      this.#own("", row.definition.checks, []);
+      this.#row = undefined;
+    } else if (row.kind === "alive") {
+      this.#alive = undefined;
+      this.#aliveChange = { sinceMillis: nowMillis, revision };
+      this.#outdate("");
+    }
+  }
+
+  /**
+   * Makes new views of what has changed.
+   *
+   * @returns The instances that changed, before and after. O(changes), or O(instances) if the node
+   *   itself has changed.
+   */
+  refresh(): readonly (readonly [previous: Instance | undefined, next: Instance | undefined])[] {
+    if (this.#outdated.delete("") || this.view === undefined) {
+      this.view = this.#toNode();
+      for (const id of this.#definitions.keys()) this.#outdated.add(id);
+    }
+    const node = this.view;
+    const ids = [...this.#outdated];
+    this.#outdated.clear();
+    return ids.map((id) => {
+      const [previous, next] = [this.instances.get(id), this.#toInstance(id, node)];
+      if (next === undefined) this.instances.delete(id);
+      else this.instances.set(id, next);
+      return [previous, next];
+    });
+  }
+
+  #outdate(id: string | undefined): void {
+    if (id !== undefined) this.#outdated.add(id);
+  }
+
+  #own(
+    id: string,
+    before: readonly CheckDefinition[] | undefined,
+    after: readonly CheckDefinition[],
+  ): void {
+    const kept = new Set(after.map((check) => check.id));
+    for (const check of before ?? []) {
+      if (kept.has(check.id) || this.#owners.get(check.id) !== id) continue;
+      this.#owners.delete(check.id);
+      // A state that only stands for a row that has expired.
+      if (this.#states.get(check.id)?.state.by === "") this.#states.delete(check.id);
+    }
+    for (const checkId of kept) this.#owners.set(checkId, id);
+    this.#outdated.add(id);
+  }
+
+  #toNode(): Node {
+    const { definition = unregistered, createRevision = 0, modRevision = 0 } = this.#row ?? {};
+    const stamp = { createRevision, modRevision };
+    const isAlive = definition.isExternal || this.#alive !== undefined;
+    const checks = this.#toChecks(definition, stamp, "_node_maintenance", "Node Maintenance Mode");
+    if (!definition.isExternal) {
+      const { sinceMillis, revision } = this.#aliveChange;
+      checks.unshift({
+        ...toFixedCheck(agentCheckId, "Serf Health Status", stamp),
+        status: isAlive ? "passing" : "critical",
+        output: isAlive ? "Agent alive and reachable" : "Agent not live or unreachable",
+        sinceMillis,
+        modRevision: Math.max(modRevision, revision),
+        lease: this.#alive?.lease ?? 0n,
+      });
+    }
+    return { ...stamp, name: this.name, definition, isAlive, checks };
+  }
+
+  #toInstance(id: string, node: Node): Instance | undefined {
+    const row = this.#definitions.get(id);
+    if (row === undefined) return undefined;
+    const { key, definition, createRevision, modRevision } = row;
+    const checks = this.#toChecks(
+      definition,
+      row,
+      `_service_maintenance:${id}`,
+      "Service Maintenance Mode",
+    );
+    const status = worstOf([...node.checks, ...checks]);
+    const address = definition.address || node.definition.address;
+    return {
+      key,
+      definition,
+      node,
+      address,
+      checks,
+      status,
+      source: "catalog",
+      createRevision,
+      modRevision,
+    };
+  }
+
+  #toChecks(
+    owner: {
+      readonly checks: readonly CheckDefinition[];
+      readonly maintenance?: Maintenance | undefined;
+    },
+    { createRevision, modRevision }: Stamp,
+    maintenanceId: string,
+    maintenanceName: string,
+  ): Check[] {
+    const checks = owner.checks.map((definition): Check => {
+      const { id, name, notes } = definition;
+      const { state = noState, lease = 0n, modRevision: changed = 0 } = this.#states.get(id) ?? {};
+      const { status, output, sinceMillis, by, ttlSeconds } = state;
+      return {
+        id,
+        name,
+        notes,
+        definition,
+        status,
+        output,
+        sinceMillis,
+        by,
+        ttlSeconds,
+        lease,
+        createRevision,
+        modRevision: Math.max(modRevision, changed),
+      };
+    });
+    if (owner.maintenance === undefined) return checks;
+    const { reason: notes, sinceMillis, by } = owner.maintenance;
+    const fixed = toFixedCheck(maintenanceId, maintenanceName, { createRevision, modRevision });
+    return [...checks, { ...fixed, notes, sinceMillis, by }];
+  }
+}
+
+const noState: CheckState = {
+  status: "critical",
+  output: "",
+  sinceMillis: 0,
+  by: "",
+  ttlSeconds: 0,
+};
+const unregistered: NodeDefinition = {
+  address: "",
+  taggedAddresses: {},
+  meta: {},
+  isExternal: false,
+  checks: [],
+};
+
+function toFixedCheck(id: string, name: string, stamp: Stamp): Check {
+  return { ...noState, ...stamp, id, name, notes: "", definition: undefined, lease: 0n };
+}

@@ -1,0 +1,149 @@
+/**
+ * Copies healthy instances to where `Registry` of `@quorate/recipes` finds them. That class knows no
+ * health, so a copy exists only while its instance is not critical.
+ *
+ * A copy stands under the shortest lease that the instance's health depends on: when the host dies,
+ * the store removes it as the instance turns critical. All else is up to the agents of its node; for
+ * external nodes, to every agent. They compare what is there with what should be, so it does no harm
+ * that several do it.
+ */
+import { createHash } from "node:crypto";
+import { isServiceName, op, type Operation } from "@quorate/client";
+import { sleep } from "@quorate/platform";
+import type { Catalog, CatalogListener } from "./catalog.ts";
+import { agentCheckId, hostPortOf, type Instance } from "./views.ts";
+
+/** Changes within this time are written together. */
+const gatherMillis = 50;
+const retryMillis = 1_000;
+const copiesPerTransaction = 100;
+const bytesPerTransaction = 512 * 1024;
+
+/** See the head of the file. */
+export class RegistryCopies {
+  readonly #catalog: Catalog;
+  readonly #own: { readonly name: string; readonly ttlSeconds: number };
+  readonly #signal: AbortSignal;
+  /** Keys of copies that may be wrong, with their instances. */
+  readonly #doubtful = new Map<string, { readonly node: string; readonly id: string }>();
+  #isWriting = false;
+
+  constructor(
+    catalog: Catalog,
+    own: { readonly name: string; readonly ttlSeconds: number },
+    signal: AbortSignal,
+  ) {
+    this.#catalog = catalog;
+    this.#own = own;
+    this.#signal = signal;
+  }
+
+  /** What the catalog must tell it. */
+  get listener(): CatalogListener {
+    return {
+      onCopy: (key, copy) => this.#doubt(key, copy),
+      onInstance: (...both) => {
+        for (const each of both)
+          if (each)
+            this.#doubt(this.#keyOf(each), { node: each.node.name, id: each.definition.id });
+      },
+    };
+  }
+
+  #doubt(
+    key: string | undefined,
+    { node, id }: { readonly node: string; readonly id: string },
+  ): void {
+    const isOthers =
+      node !== this.#own.name && this.#catalog.node(node)?.definition.isExternal === false;
+    if (key === undefined || isOthers) return;
+    this.#doubtful.set(key, { node, id });
+    if (!this.#isWriting) void this.#write();
+  }
+
+  async #write(): Promise<void> {
+    const { client } = this.#catalog;
+    this.#isWriting = true;
+    let delayMillis = gatherMillis;
+    while (
+      this.#doubtful.size > 0 &&
+      (await sleep(client.runtime.timers, delayMillis, this.#signal))
+    ) {
+      delayMillis = retryMillis;
+      // Before both the catalog and the registry are read, every copy would seem wrong.
+      if (this.#catalog.ageMillis === Infinity) continue;
+      const taken = new Map<string, { readonly node: string; readonly id: string }>();
+      const operations = this.#plan(taken);
+      try {
+        if (operations.length > 0)
+          await client
+            .txn()
+            .then(...operations)
+            .commit({ signal: this.#signal });
+        delayMillis = operations.length < copiesPerTransaction ? gatherMillis : 0;
+      } catch (error) {
+        if (client.closed.aborted) return;
+        client.runtime.logger?.debug("cannot copy instances to the registry", {
+          error: String(error),
+        });
+        for (const [key, owner] of taken) this.#doubtful.set(key, owner);
+      }
+    }
+    this.#isWriting = false;
+  }
+
+  #plan(taken: Map<string, { readonly node: string; readonly id: string }>): Operation<unknown>[] {
+    const operations: Operation<unknown>[] = [];
+    let bytes = 0;
+    for (const [key, owner] of this.#doubtful) {
+      if (operations.length === copiesPerTransaction || bytes > bytesPerTransaction) break;
+      this.#doubtful.delete(key);
+      taken.set(key, owner);
+      const present = this.#catalog.registryRow(key);
+      const instance = this.#catalog.instancesOf(owner.node).get(owner.id);
+      if (present !== undefined && present.kind !== "copy") continue;
+      if (
+        instance === undefined ||
+        instance.status === "critical" ||
+        this.#keyOf(instance) !== key
+      ) {
+        if (present !== undefined) operations.push(op.delete(key));
+        continue;
+      }
+      const { meta: metadata, tags } = instance.definition;
+      const value = JSON.stringify({
+        address: hostPortOf(instance),
+        metadata,
+        tags,
+        catalog: owner,
+      });
+      const lease = this.#leaseOf(instance);
+      if (present?.value === value && present.lease === lease) continue;
+      operations.push(op.put(key, value, { lease }));
+      bytes += value.length;
+    }
+    return operations;
+  }
+
+  #leaseOf({ node, checks }: Instance): bigint {
+    let shortest = { lease: 0n, ttlSeconds: Infinity };
+    for (const { id, lease, ...check } of [...node.checks, ...checks]) {
+      const ttlSeconds = id === agentCheckId ? this.#own.ttlSeconds : check.ttlSeconds;
+      if (lease !== 0n && ttlSeconds < shortest.ttlSeconds) shortest = { lease, ttlSeconds };
+    }
+    return shortest.lease;
+  }
+
+  /** Undefined for a service whose name `Registry` cannot ask for. */
+  #keyOf({ node, definition: { service, id } }: Instance): string | undefined {
+    if (!isServiceName(service)) return undefined;
+    const both = `${node.name}:${id}`;
+    const isPlain = /^[\w.-]+:[\w.:-]+$/.test(both) && both.length <= 256;
+    const name = isPlain
+      ? both
+      : createHash("sha256")
+          .update(JSON.stringify([node.name, id]))
+          .digest("hex");
+    return `${this.#catalog.registryRoot}${service}/${name}`;
+  }
+}

@@ -1,0 +1,172 @@
+/**
+ * The rows of the catalog. Values are JSON; `%` and `/` in names are percent-encoded.
+ *
+ * ```text
+ * <root>nodes/<node>                       NodeDefinition
+ * <root>alive/<node>                       empty, under the lease that the node's agents renew
+ * <root>writes/<node>                      empty; its version counts the node's registrations
+ * <root>services/<service>/<node>/<id>     ServiceDefinition
+ * <root>states/<node>/<check id>           CheckState, under a lease unless it is critical
+ * ```
+ *
+ * A check without a state is critical. So a status that nobody confirms ends by itself, in the
+ * store, whatever has become of the agent.
+ */
+import type { KeyValue } from "@quorate/client";
+import { z } from "zod";
+import type { CheckState, NodeDefinition, ServiceDefinition } from "./definitions.ts";
+
+/** The default prefix of the catalog's rows. */
+export const defaultCatalogRoot = "/quorate/catalog/";
+
+/** Makes the keys below a root. */
+export class CatalogKeys {
+  readonly root: string;
+
+  constructor(root: string = defaultCatalogRoot) {
+    this.root = root;
+  }
+
+  node(node: string): string {
+    return this.#key("nodes", node);
+  }
+
+  alive(node: string): string {
+    return this.#key("alive", node);
+  }
+
+  writes(node: string): string {
+    return this.#key("writes", node);
+  }
+
+  /** The prefix of a service's rows: a permission for it is one for the service. */
+  service(service: string): string {
+    return this.#key("services", service, "");
+  }
+
+  instance(node: string, { service, id }: Pick<ServiceDefinition, "service" | "id">): string {
+    return this.#key("services", service, node, id);
+  }
+
+  state(node: string, checkId: string): string {
+    return this.#key("states", node, checkId);
+  }
+
+  #key(...parts: readonly string[]): string {
+    return this.root + parts.map((part) => part.replace(/[%/]/g, encodeURIComponent)).join("/");
+  }
+}
+
+/** What every row has. */
+export interface Stamp {
+  readonly createRevision: number;
+  readonly modRevision: number;
+}
+
+/** A row as it was read. */
+export type Row = Stamp & { readonly node: string } & (
+    | { readonly kind: "node"; readonly definition: NodeDefinition }
+    | { readonly kind: "alive"; readonly lease: bigint }
+    | { readonly kind: "writes"; readonly version: number }
+    | { readonly kind: "instance"; readonly definition: ServiceDefinition }
+    | {
+        readonly kind: "state";
+        readonly checkId: string;
+        readonly state: CheckState;
+        readonly lease: bigint;
+      }
+    | { readonly kind: "invalid"; readonly problem: string }
+  );
+
+/** Reads a row. Anybody with the permission can write there, so it never throws. */
+export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
+  const { createRevision, modRevision, lease, version } = kv;
+  const key = kv.keyText();
+  const [kind, ...names] = key.slice(keys.root.length).split("/");
+  const [first = "", second = ""] = names.map((name) =>
+    name.replace(/%2[5F]/g, decodeURIComponent),
+  );
+  const stamp = { createRevision, modRevision, node: kind === "services" ? second : first };
+  try {
+    if (key === keys.alive(first)) return { ...stamp, kind: "alive", lease };
+    if (key === keys.writes(first)) return { ...stamp, kind: "writes", version };
+    if (key === keys.node(first))
+      return { ...stamp, kind: "node", definition: node.parse(kv.json()) };
+    if (key === keys.state(first, second))
+      return { ...stamp, kind: "state", checkId: second, state: state.parse(kv.json()), lease };
+    const definition = service.parse(kv.json());
+    if (key === keys.instance(second, definition))
+      return { ...stamp, kind: "instance", definition };
+    return { ...stamp, kind: "invalid", problem: "the key does not fit the value" };
+  } catch (error) {
+    const [issue] = error instanceof z.ZodError ? error.issues : [];
+    const problem = issue ? `${issue.path.join(".")}: ${issue.message}` : "the value is not JSON";
+    return { ...stamp, kind: "invalid", problem };
+  }
+}
+
+const text = z.string();
+const count = z.number().min(0);
+const port = z.int().min(0).max(65_535);
+const texts = z.record(text, text);
+const tls = z.object({ serverName: text, skipVerify: z.boolean() });
+const maintenance = z.object({ reason: text, sinceMillis: count, by: text }).optional();
+
+const checks = z.array(
+  z.object({
+    id: text,
+    name: text,
+    notes: text,
+    probe: z.discriminatedUnion("kind", [
+      z.object({ kind: z.literal("ttl") }),
+      z.object({ kind: z.literal("external") }),
+      z.object({
+        kind: z.literal("http"),
+        url: text,
+        method: text,
+        headers: z.record(text, z.array(text)),
+        body: text,
+        followsRedirects: z.boolean(),
+        tls,
+      }),
+      z.object({ kind: z.literal("tcp"), address: text, tls: tls.optional() }),
+      z.object({ kind: z.literal("grpc"), address: text, service: text, tls: tls.optional() }),
+    ]),
+    intervalMillis: count,
+    timeoutMillis: count,
+    thresholds: z.object({ passing: count, warning: count, critical: count }),
+    deregisterAfterMillis: count,
+  }),
+);
+
+const service: z.ZodType<ServiceDefinition> = z.object({
+  service: text,
+  id: text,
+  address: text,
+  port,
+  tags: z.array(text),
+  meta: texts,
+  weights: z.object({ passing: port, warning: port }),
+  taggedAddresses: z.record(text, z.object({ address: text, port })),
+  enableTagOverride: z.boolean(),
+  checks,
+  maintenance,
+  isFromFile: z.boolean().optional(),
+});
+
+const node: z.ZodType<NodeDefinition> = z.object({
+  address: text,
+  taggedAddresses: texts,
+  meta: texts,
+  isExternal: z.boolean(),
+  checks,
+  maintenance,
+});
+
+const state: z.ZodType<CheckState> = z.object({
+  status: z.enum(["passing", "warning", "critical"]),
+  output: text,
+  sinceMillis: count,
+  by: text,
+  ttlSeconds: count,
+});

@@ -1,0 +1,77 @@
+/**
+ * The instances of one service, and their protection.
+ *
+ * When most instances fail at once, the fault is often the checks' or the network's, and sending
+ * all traffic to the rest would overload it. With a threshold of 0.5, and ten instances:
+ *
+ *     four fail within a minute      six of ten are healthy: the four are left out
+ *     six fail within a minute       four of ten: the six stay available, marked as protected
+ *     two of the six recover         six of ten: the other four are left out
+ *
+ * A single failure is never protected, nor is maintenance. Failures count only if this process saw
+ * the instance healthy before.
+ */
+import { isInMaintenance, type Instance, type Service } from "./views.ts";
+
+/** Failures this close to the last one count as one event. */
+const togetherMillis = 60_000;
+
+/** See the head of the file. */
+export class ServiceGroup {
+  readonly #threshold: number;
+  readonly #instances = new Map<string, Instance>();
+  /** When instances that are critical now stopped being healthy; monotonic. */
+  readonly #failedMillis = new Map<string, number>();
+  #view: Service | undefined;
+
+  /** @param threshold - The healthy share below which failed instances are kept; 0: never. */
+  constructor(threshold: number) {
+    this.#threshold = threshold;
+  }
+
+  get isEmpty(): boolean {
+    return this.#instances.size === 0;
+  }
+
+  /** O(n log n) after a change, else constant. */
+  get view(): Service {
+    if (this.#view !== undefined) return this.#view;
+    const instances = [...this.#instances.values()].sort(
+      (a, b) => compare(a.node.name, b.node.name) || compare(a.definition.id, b.definition.id),
+    );
+    const kept = new Set(this.#findProtected(instances));
+    const available = instances.filter((each) => each.status !== "critical" || kept.has(each));
+    this.#view = { instances, available, protected: kept };
+    return this.#view;
+  }
+
+  set(instance: Instance, nowMillis: number): void {
+    const { key, status } = instance;
+    const wasHealthy = (this.#instances.get(key)?.status ?? "critical") !== "critical";
+    if (status !== "critical" || isInMaintenance(instance)) this.#failedMillis.delete(key);
+    else if (wasHealthy) this.#failedMillis.set(key, nowMillis);
+    this.#instances.set(key, instance);
+    this.#view = undefined;
+  }
+
+  delete(key: string): void {
+    this.#instances.delete(key);
+    this.#failedMillis.delete(key);
+    this.#view = undefined;
+  }
+
+  #findProtected(instances: readonly Instance[]): readonly Instance[] {
+    if (this.#threshold === 0) return [];
+    let lastMillis = -Infinity;
+    for (const millis of this.#failedMillis.values()) lastMillis = Math.max(lastMillis, millis);
+    const failed = instances.filter(
+      ({ key }) => (this.#failedMillis.get(key) ?? Number.NaN) >= lastMillis - togetherMillis,
+    );
+    const healthy = instances.filter(({ status }) => status !== "critical").length;
+    return failed.length > 1 && healthy / (healthy + failed.length) < this.#threshold ? failed : [];
+  }
+}
+
+function compare(a: string, b: string): number {
+  return a < b ? -1 : Number(a > b);
+}

@@ -1,0 +1,46 @@
+/**
+ * When each part of the catalog last changed, and who waits for it. An index is a revision of the
+ * store, so clients can carry it from one agent to another.
+ */
+export class Topics {
+  readonly #indexes = new Map<string, number>();
+  readonly #listeners = new Map<string, Set<() => void>>();
+  /** Of all topics that have no index of their own; never below one that they have had. */
+  #floor = 1;
+
+  /** At least 1. It grows with every change of the topic, and may fall after a restore. */
+  indexOf(topic: string): number {
+    return this.#indexes.get(topic) ?? this.#floor;
+  }
+
+  /** @returns A function that ends the subscription. */
+  subscribe(topic: string, listener: () => void): () => void {
+    const listeners = this.#listeners.get(topic) ?? new Set();
+    this.#listeners.set(topic, listeners.add(listener));
+    return () => {
+      if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(topic);
+    };
+  }
+
+  /** @param isGone - Whether nothing is left of a topic, so that it need not be remembered. */
+  publish(topics: Iterable<string>, revision: number, isGone: (topic: string) => boolean): void {
+    const changed = [...topics].map((topic) => {
+      // The catalog has several mirrors, so a revision can arrive after a later one.
+      return [topic, Math.max(revision, this.indexOf(topic) + 1)] as const;
+    });
+    for (const [topic, index] of changed) {
+      this.#indexes.set(topic, index);
+      if (!isGone(topic)) continue;
+      this.#indexes.delete(topic);
+      this.#floor = Math.max(this.#floor, index);
+    }
+    for (const [topic] of changed)
+      for (const listener of this.#listeners.get(topic) ?? []) listener();
+  }
+
+  /** After a first read: what was deleted before it is not known, so all topics count as changed. */
+  raise(revision: number): void {
+    this.#floor = Math.max(this.#floor, revision);
+    for (const [topic, index] of this.#indexes) if (index < revision) this.#indexes.delete(topic);
+  }
+}

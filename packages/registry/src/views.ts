@@ -1,0 +1,81 @@
+/** What a `Catalog` returns. Views never change; a change makes new ones, so they can key caches. */
+import type {
+  CheckDefinition,
+  CheckState,
+  NodeDefinition,
+  ServiceDefinition,
+  Status,
+} from "./definitions.ts";
+import type { Stamp } from "./rows.ts";
+
+/** The id of the check that says whether a node's agent lives; Consul's name for it. */
+export const agentCheckId = "serfHealth";
+
+/** A check with its state. Maintenance and the life of the agent appear as checks, too. */
+export interface Check extends CheckState, Stamp {
+  readonly id: string;
+  readonly name: string;
+  readonly notes: string;
+  /** Undefined for maintenance and for the life of the agent. */
+  readonly definition: CheckDefinition | undefined;
+  /** Of the row with the state; 0n if there is none. */
+  readonly lease: bigint;
+}
+
+/** A host with its checks. */
+export interface Node extends Stamp {
+  readonly name: string;
+  readonly definition: NodeDefinition;
+  /** Whether an agent renews its lease; an external node always lives. */
+  readonly isAlive: boolean;
+  readonly checks: readonly Check[];
+}
+
+/** An instance with its health. */
+export interface Instance extends Stamp {
+  /** Of its row. */
+  readonly key: string;
+  readonly definition: ServiceDefinition;
+  readonly node: Node;
+  /** Its own address, or else that of its node. */
+  readonly address: string;
+  /** Without those of the node. */
+  readonly checks: readonly Check[];
+  /** The worst of its own checks and those of its node. */
+  readonly status: Status;
+  /** `catalog`, or the format in which another program has registered it; those are read-only. */
+  readonly source: string;
+}
+
+/** All instances of one name, which is compared without case. */
+export interface Service {
+  /** In the order of node and id. */
+  readonly instances: readonly Instance[];
+  /** Those that should get traffic: all that are not critical, and the protected ones. */
+  readonly available: readonly Instance[];
+  /** Critical instances that stay available because too many failed at once. */
+  readonly protected: ReadonlySet<Instance>;
+}
+
+/** Whether an instance, or its node, was taken out of service on purpose. */
+export function isInMaintenance({ definition, node }: Instance): boolean {
+  return definition.maintenance !== undefined || node.definition.maintenance !== undefined;
+}
+
+/** Whether an instance has all of these tags, which are compared without case. */
+export function hasTags({ definition }: Instance, tags: readonly string[]): boolean {
+  return tags.every((tag) =>
+    definition.tags.some((own) => own.toLowerCase() === tag.toLowerCase()),
+  );
+}
+
+/** An instance's weight in its present state. A protected one counts as a warning. */
+export function weightOf({ definition, status }: Instance): number {
+  return definition.weights[status === "passing" ? "passing" : "warning"];
+}
+
+/** `host:port`, with an IPv6 address in brackets; the host alone if there is no port. */
+export function hostPortOf({ address, definition: { port } }: Instance): string {
+  if (port === 0) return address;
+  return address.includes(":") ? `[${address}]:${port}` : `${address}:${port}`;
+}
