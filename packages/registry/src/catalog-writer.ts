@@ -15,6 +15,7 @@ import type {
   ServiceDefinition,
 } from "./definitions.ts";
 import { CatalogError } from "./errors.ts";
+import { findProblem, type Writes } from "./rows.ts";
 
 /** A state with the lease of its row; 0n for none. */
 export interface LeasedState {
@@ -30,7 +31,8 @@ export interface RegisterOptions {
   readonly states?: ReadonlyMap<string, LeasedState>;
 }
 
-interface Plan {
+/** A transaction: nothing happens unless all conditions hold. */
+export interface Plan {
   readonly conditions: readonly Comparison[];
   readonly operations: readonly Operation<unknown>[];
 }
@@ -47,8 +49,11 @@ const visibleMillis = 5_000;
 /** See the head of the file. All methods throw {@link CatalogError} and errors of the store. */
 export class CatalogWriter {
   readonly #catalog: Catalog;
+  readonly #prepare: (() => Promise<void> | undefined) | undefined;
 
-  constructor(catalog: Catalog) {
+  /** @param prepare - Called before each plan, which waits for the promise if it returns one. */
+  constructor(catalog: Catalog, prepare?: () => Promise<void> | undefined) {
+    this.#prepare = prepare;
     this.#catalog = catalog;
   }
 
@@ -95,13 +100,16 @@ export class CatalogWriter {
 
   /** Removes a node with all its instances, one after the other. */
   async deregisterNode(node: string): Promise<void> {
-    const { keys } = this.#catalog;
     for (const id of this.#catalog.instancesOf(node).keys()) await this.deregister(node, id);
-    await this.commit(() => {
-      const { conditions } = this.#replace(node, "", keys.node(node), undefined);
-      const gone = [keys.node(node), keys.writes(node), { prefix: keys.state(node, "") }];
-      return { conditions, operations: gone.map((range) => op.delete(range)) };
-    });
+    await this.commit(() => this.planNodeRemoval(node));
+  }
+
+  /** Plans to remove a node that has no instances left. */
+  planNodeRemoval(node: string): Plan {
+    const { keys } = this.#catalog;
+    const { conditions } = this.#replace(node, "", keys.node(node), undefined);
+    const gone = [keys.node(node), keys.writes(node), { prefix: keys.state(node, "") }];
+    return { conditions, operations: gone.map((range) => op.delete(range)) };
   }
 
   /** Adds or replaces a check. @param id - Of its instance; empty for a check of the node. */
@@ -162,6 +170,8 @@ export class CatalogWriter {
     const { client } = this.#catalog;
     for (let attempt = 1; attempt <= maxAttempts; attempt++) {
       if (attempt > 1) await this.#catalog.sync(visibleMillis);
+      const preparing = this.#prepare?.();
+      if (preparing !== undefined) await preparing;
       let planned: Plan;
       try {
         planned = plan();
@@ -209,7 +219,11 @@ export class CatalogWriter {
   ): Plan {
     const { keys } = this.#catalog;
     const present = this.#look(node, id);
-    const conditions = [compare.modRevision(present?.key ?? key, "==", present?.modRevision ?? 0)];
+    const writes = this.#catalog.writesOf(node);
+    const conditions = [
+      compare.modRevision(present?.key ?? key, "==", present?.modRevision ?? 0),
+      ...notGoneBack(keys.writes(node), writes),
+    ];
     const value = JSON.stringify(next ?? null);
     if (present?.key === key && isDeepStrictEqual(JSON.parse(value), present.definition))
       return { conditions, operations: [] };
@@ -218,13 +232,9 @@ export class CatalogWriter {
     );
     const operations: Operation<unknown>[] = [
       next ? op.put(key, value) : op.delete(key),
-      op.put(keys.writes(node), ""),
+      op.put(keys.writes(node), writes?.text ?? "0"),
     ];
-    if ((after?.size ?? 0) > maxChecks)
-      throw new CatalogError(
-        "conflict",
-        `Cannot register "${id}": it has more than ${maxChecks} checks`,
-      );
+    if (next !== undefined) checkRow(id === "" ? "node" : "instance", id || node, next);
     for (const checkId of before ?? [])
       if (!after?.has(checkId)) operations.push(op.delete(keys.state(node, checkId)));
     for (const checkId of after ?? []) {
@@ -272,6 +282,22 @@ export class CatalogWriter {
     if (found?.check.definition !== undefined) return found;
     throw new CatalogError("not-found", `Unknown check ID "${checkId}" on node "${node}"`);
   }
+}
+
+/** A store that went back in time takes no write before the catalog in memory has noticed. */
+function notGoneBack(key: string, writes: Writes | undefined): readonly Comparison[] {
+  if (writes === undefined) return [compare.missing(key)];
+  return [compare.version(key, ">", writes.version - 1), compare.value(key, "==", writes.text)];
+}
+
+/** Refuses what would be stored, but skipped by every reader. */
+function checkRow(kind: "instance" | "node", name: string, owner: Owner): void {
+  const problem =
+    owner.checks.length > maxChecks
+      ? `it has more than ${maxChecks} checks`
+      : findProblem(kind, owner);
+  if (problem !== undefined)
+    throw new CatalogError("conflict", `Cannot register "${name}": ${problem}`);
 }
 
 function mergeChecks(

@@ -8,7 +8,7 @@ import {
   type ForeignSource,
 } from "./foreign-rows.ts";
 import { NodeRows } from "./node-rows.ts";
-import { CatalogKeys, parseRow, type Row } from "./rows.ts";
+import { CatalogKeys, parseRow, type Row, type Writes } from "./rows.ts";
 import { ServiceGroup } from "./service-group.ts";
 import { Topics } from "./topics.ts";
 import type { Check, Instance, Node, Service } from "./views.ts";
@@ -72,6 +72,7 @@ export class Catalog implements Disposable {
   /** The first is the registry. */
   readonly #foreign: readonly Mirror<ForeignRow>[];
   readonly #nodes = new Map<string, NodeRows>();
+  readonly #writes = new Map<string, Writes>();
   readonly #services = new Map<string, ServiceGroup>();
   readonly #topics = new Topics();
   readonly #listeners = new Set<CatalogListener>();
@@ -153,6 +154,11 @@ export class Catalog implements Disposable {
     return this.#foreign[0]?.rows.get(key);
   }
 
+  /** The write count of a node. @internal */
+  writesOf(node: string): Writes | undefined {
+    return this.#writes.get(node);
+  }
+
   /** A number that changes whenever the topic does: the index of a blocking query. */
   indexOf(topic: Topic): number {
     return this.#topics.indexOf(topic);
@@ -204,8 +210,11 @@ export class Catalog implements Disposable {
     const touched = new Set<NodeRows>();
     for (const { key, row, previous, revision } of update.changes) {
       this.#noteInvalid(key, row);
-      const name = (row ?? previous)?.node;
+      const { node: name, kind } = row ?? previous ?? {};
       if (name === undefined || (update.isReload && isDeepStrictEqual(row, previous))) continue;
+      if (row?.kind === "writes") this.#writes.set(name, row);
+      else if (kind === "writes") this.#writes.delete(name);
+      if (kind === "writes" || kind === "reaped") continue;
       const rows = this.#nodes.get(name) ?? new NodeRows(name);
       this.#nodes.set(name, rows);
       touched.add(rows);
@@ -261,7 +270,7 @@ export class Catalog implements Disposable {
       if (previous !== undefined && previous.key !== next?.key) {
         const name = previous.definition.service.toLowerCase();
         const group = this.#services.get(name);
-        group?.delete(previous.key);
+        group?.delete(previous.key, nowMillis);
         if (group?.isEmpty === true) this.#services.delete(name);
       }
       if (next !== undefined) {

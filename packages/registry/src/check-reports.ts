@@ -12,7 +12,7 @@
  */
 import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter, LeasedState } from "./catalog-writer.ts";
-import type { CheckDefinition, Status } from "./definitions.ts";
+import type { CheckDefinition, ServiceDefinition, Status } from "./definitions.ts";
 import { CatalogError } from "./errors.ts";
 import type { LeaseRenewer } from "./lease-renewer.ts";
 import type { Check } from "./views.ts";
@@ -88,7 +88,7 @@ export class CheckReports {
     report.result = result;
     report.untilMillis = untilMillis;
     this.#reports.set(check.id, report);
-    if (report.writing !== undefined || !isStored(check, definition, result))
+    if (report.writing !== undefined || !this.#isStored(check, definition, result))
       return this.#save(check.id, report);
     if (check.lease !== 0n && definition.probe.kind === "ttl")
       this.#renewer.renew(check.lease, check.ttlSeconds);
@@ -99,6 +99,14 @@ export class CheckReports {
   lastOf(checkId: string): CheckResult | undefined {
     const report = this.#reports.get(checkId);
     return report !== undefined && report.untilMillis > this.#now() ? report.result : undefined;
+  }
+
+  /** Whether all checks that can get an instance removed have a healthy result here. */
+  isLiving({ checks }: ServiceDefinition): boolean {
+    return checks.every(
+      ({ id, deregisterAfterMillis }) =>
+        deregisterAfterMillis === 0 || (this.lastOf(id)?.status ?? "critical") !== "critical",
+    );
   }
 
   /** The row for a result, with a lease if it needs one. */
@@ -116,7 +124,8 @@ export class CheckReports {
     if (ttlSeconds === 0) return { state, lease: 0n };
     if (definition.probe.kind !== "ttl")
       return { state, lease: await this.#sharedLease(ttlSeconds) };
-    if (present?.ttlSeconds !== ttlSeconds) return { state, lease: await this.#grant(ttlSeconds) };
+    if (present?.ttlSeconds !== ttlSeconds || this.#probeLeases.has(present.lease))
+      return { state, lease: await this.#grant(ttlSeconds) };
     this.#renewer.renew(present.lease, ttlSeconds);
     return { state, lease: present.lease };
   }
@@ -139,11 +148,6 @@ export class CheckReports {
   forget(checks: readonly Check[]): void {
     for (const { id } of checks)
       if (this.#catalog.check(this.#node, id) === undefined) this.#reports.delete(id);
-  }
-
-  /** Forgets the results of checks that are about to be removed. */
-  withdraw(checks: readonly Check[]): void {
-    for (const { id } of checks) this.#reports.delete(id);
   }
 
   /** The store has gone back in time: every row may be outdated. */
@@ -170,12 +174,21 @@ export class CheckReports {
     }
   }
 
+  /** A check that has no row is critical, but says nothing of the result that made it so. */
+  #isStored(check: Check, definition: CheckDefinition, { status }: CheckResult): boolean {
+    if (check.status !== status || check.by === "") return false;
+    if (status === "critical") return true;
+    // A probed check that has become a TTL check must leave the lease that the agent renews.
+    if (definition.probe.kind === "ttl" && this.#probeLeases.has(check.lease)) return false;
+    return check.ttlSeconds === ttlOf(definition);
+  }
+
   #save(id: string, report: Report): Promise<void> {
     const write = async (): Promise<void> => {
       const { check } = this.#catalog.check(this.#node, id) ?? {};
       if (check?.definition === undefined)
         throw new CatalogError("not-found", `Unknown check ID "${id}"`);
-      if (isStored(check, check.definition, report.result)) return;
+      if (this.#isStored(check, check.definition, report.result)) return;
       const state = await this.toState(check.definition, report.result, check);
       await this.#writer.setState(this.#node, id, state);
     };
@@ -218,12 +231,6 @@ export class CheckReports {
 function ttlOf({ probe, intervalMillis }: CheckDefinition): number {
   if (probe.kind === "external") return 0;
   return Math.ceil(intervalMillis / 1_000) + (probe.kind === "ttl" ? 0 : graceSeconds);
-}
-
-/** A check that has no row is critical, but says nothing of the result that made it so. */
-function isStored(check: Check, definition: CheckDefinition, { status }: CheckResult): boolean {
-  if (check.status !== status || check.by === "") return false;
-  return status === "critical" || check.ttlSeconds === ttlOf(definition);
 }
 
 function ignoreRemoved(error: unknown): void {

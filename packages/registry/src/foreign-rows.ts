@@ -6,6 +6,7 @@
 import { parseInstance, type KeyValue } from "@quorate/client";
 import { z } from "zod";
 import type { ServiceDefinition } from "./definitions.ts";
+import { problemOf } from "./rows.ts";
 import type { Instance } from "./views.ts";
 
 /** The formats, with their usual prefixes. `registry` is that of `Registry` in `@quorate/recipes`. */
@@ -66,7 +67,7 @@ const goMicro = z.object({
 });
 const skydns = z.object({
   host: z.string(),
-  port: z.int().default(0),
+  port: z.int().min(0).default(0),
   weight: z.int().min(0).max(65_535).default(0),
 });
 
@@ -113,11 +114,7 @@ export function parseForeignRow({ format, prefix }: ForeignSource, kv: KeyValue)
     const instances = readers[format](kv, prefix).map((found) => toInstance(found, kv, format));
     return { kind: "instances", instances };
   } catch (error) {
-    const [issue] = error instanceof z.ZodError ? error.issues : [];
-    if (issue !== undefined)
-      return { kind: "invalid", problem: `${issue.path.join(".")}: ${issue.message}` };
-    const isOurs = error instanceof Error && !(error instanceof SyntaxError);
-    return { kind: "invalid", problem: isOurs ? error.message : "the value is not JSON" };
+    return { kind: "invalid", problem: problemOf(error) };
   }
 }
 

@@ -2,14 +2,9 @@
  * The node of an agent: keeps it alive in the catalog, and its registrations in the store.
  *
  * The store is the only record, so several agents can serve one node, and an agent needs no disk.
- * What an agent has seen, it writes again in two cases:
- *
- * - **The store went back in time.** Every registration on the node raises the version of one row.
- *   If that falls, the node's rows are put back as they were.
- * - **The node was taken for dead.** An instance that is removed then, although its checks pass
- *   here, was removed by another agent that could not know.
+ * What the store loses of the node, its agents write again from memory: see `repairs.ts`.
  */
-import { compare, op, type MirrorUpdate } from "@quorate/client";
+import { compare, op } from "@quorate/client";
 import { sleep } from "@quorate/platform";
 import type { Catalog } from "./catalog.ts";
 import { CatalogWriter, type LeasedState } from "./catalog-writer.ts";
@@ -19,7 +14,7 @@ import { CatalogError } from "./errors.ts";
 import { LeaseRenewer } from "./lease-renewer.ts";
 import { Reaper } from "./reaper.ts";
 import { RegistryCopies } from "./registry-copies.ts";
-import type { Row } from "./rows.ts";
+import { Repairs } from "./repairs.ts";
 import { agentCheckId, type Check, type Instance, type Node } from "./views.ts";
 
 /** Options of a {@link LocalNode}. */
@@ -45,7 +40,6 @@ export interface RegistrationOptions {
 }
 
 const tickMillis = 1_000;
-const repairsPerTransaction = 50;
 
 /** See the head of the file. Make it before the catalog is started. */
 export class LocalNode {
@@ -58,8 +52,7 @@ export class LocalNode {
   readonly #renewer: LeaseRenewer;
   readonly #reports: CheckReports;
   readonly #reaper: Reaper;
-  /** Rows to put back, or to delete if undefined. */
-  readonly #repairs = new Map<string, string | undefined>();
+  readonly #repairs: Repairs;
   #node: Node | undefined;
 
   constructor(catalog: Catalog, options: LocalNodeOptions) {
@@ -70,7 +63,8 @@ export class LocalNode {
       ttlSeconds = 15,
       removeDeadAfterMillis = 72 * 3_600_000,
     } = options;
-    const writer = new CatalogWriter(catalog);
+    // Repairs come first: they would undo a later change.
+    const writer = new CatalogWriter(catalog, () => this.#repairs.write());
     this.name = name;
     this.catalog = catalog;
     this.writer = writer;
@@ -83,10 +77,14 @@ export class LocalNode {
     this.#ttlSeconds = ttlSeconds;
     this.#renewer = new LeaseRenewer(catalog.client, this.#closed.signal);
     this.#reports = new CheckReports(name, { catalog, writer, renewer: this.#renewer });
+    this.#repairs = new Repairs(catalog, name, this.#reports);
     catalog.listen(new RegistryCopies(catalog, { name, ttlSeconds }, this.#closed.signal).listener);
-    this.#reaper = new Reaper(catalog, writer, { name, removeDeadAfterMillis });
+    this.#reaper = new Reaper(
+      { name, removeDeadAfterMillis },
+      { catalog, writer, reports: this.#reports },
+    );
     catalog.listen({
-      onRows: (update) => this.#findLostWrites(update),
+      onRows: (update) => this.#repairs.handleUpdate(update),
       onNode: (node) => this.#handleNode(node),
       onInstance: (previous, next) => this.#handleInstance(previous, next),
     });
@@ -109,14 +107,12 @@ export class LocalNode {
   async register(definition: ServiceDefinition, options: RegistrationOptions): Promise<void> {
     const states = await this.#firstStates(definition.checks, options);
     const { isReplacingChecks = false } = options;
-    this.#repairs.delete(this.catalog.keys.instance(this.name, definition));
     await this.writer.register(this.name, definition, { states, isReplacingChecks });
     await this.#confirm(definition.checks, options.by);
   }
 
-  /** Removes an instance, so that it is not put back. */
+  /** Removes an instance and its checks. */
   async deregister(id: string): Promise<void> {
-    this.#reports.withdraw(this.catalog.instancesOf(this.name).get(id)?.checks ?? []);
     await this.writer.deregister(this.name, id);
   }
 
@@ -178,22 +174,8 @@ export class LocalNode {
   }
 
   async #repair(): Promise<void> {
-    const { client, keys } = this.catalog;
-    // Rows of states first have to find their instances, and these must not seem dead.
     await this.#stayAlive();
-    while (this.#repairs.size > 0) {
-      const some = [...this.#repairs].slice(0, repairsPerTransaction);
-      const operations = some.map(([key, value]) =>
-        value === undefined ? op.delete(key) : op.put(key, value),
-      );
-      const { revision } = await client
-        .txn()
-        .then(...operations, op.put(keys.writes(this.name), ""))
-        .commit();
-      for (const [key, value] of some)
-        if (this.#repairs.get(key) === value) this.#repairs.delete(key);
-      await this.catalog.waitFor(revision, 5_000);
-    }
+    await this.#repairs.write();
     const isMissing = this.catalog.node(this.name)?.definition.isExternal !== false;
     if (isMissing) await this.writer.registerNode(this.name, this.#definition);
     await this.#reports.saveLost();
@@ -233,29 +215,6 @@ export class LocalNode {
     }
   }
 
-  #findLostWrites({ changes }: MirrorUpdate<Row>): void {
-    const own = changes.filter(({ row, previous }) => (row ?? previous)?.node === this.name);
-    const hasGoneBack = own.some(
-      ({ row, previous }) =>
-        previous?.kind === "writes" &&
-        (row?.kind !== "writes" ||
-          row.version < previous.version ||
-          row.createRevision !== previous.createRevision),
-    );
-    if (!hasGoneBack) return;
-    for (const { key, row, previous } of own) {
-      const [was, is] = [previous, row].map((each) =>
-        each && "definition" in each ? JSON.stringify(each.definition) : undefined,
-      );
-      if (was !== is && !this.#repairs.has(key)) this.#repairs.set(key, was);
-    }
-    this.#reports.distrustStore();
-    const { logger } = this.catalog.client.runtime;
-    logger?.warn("the store has lost registrations of this node; writing them again", {
-      rows: this.#repairs.size,
-    });
-  }
-
   #handleNode(node: Node): void {
     if (node.name !== this.name) return;
     const before = this.#node?.checks ?? [];
@@ -267,12 +226,7 @@ export class LocalNode {
   #handleInstance(previous: Instance | undefined, next: Instance | undefined): void {
     if ((next ?? previous)?.node.name !== this.name) return;
     this.#reports.handleChange(previous?.checks ?? [], next?.checks ?? []);
-    if (previous === undefined) return;
-    const isLiving = previous.checks.some(
-      ({ id }) => (this.#reports.lastOf(id)?.status ?? "critical") !== "critical",
-    );
-    if (next === undefined && isLiving && this.#node?.isAlive !== true)
-      this.#repairs.set(previous.key, JSON.stringify(previous.definition));
-    if (!this.#repairs.has(previous.key)) this.#reports.forget(previous.checks);
+    if (previous !== undefined && !this.#repairs.has(previous.key))
+      this.#reports.forget(previous.checks);
   }
 }

@@ -1,7 +1,14 @@
-import { compare } from "@quorate/client";
+import { compare, op, type Comparison } from "@quorate/client";
 import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter } from "./catalog-writer.ts";
+import type { CheckReports } from "./check-reports.ts";
 import type { Check, Instance } from "./views.ts";
+
+/** How long the note of a removal stays, for an agent that was cut off. */
+const noteSeconds = 24 * 3_600;
+/** How long new notes share a lease. */
+const noteLeaseMillis = 3_600_000;
+const noPlan = { conditions: [], operations: [] };
 
 /**
  * Removes instances whose checks have been critical for longer than they allow, and nodes that have
@@ -12,6 +19,7 @@ import type { Check, Instance } from "./views.ts";
 export class Reaper {
   readonly #catalog: Catalog;
   readonly #writer: CatalogWriter;
+  readonly #reports: CheckReports;
   readonly #name: string;
   readonly #removeDeadAfterMillis: number;
   /** By the key of the instance. */
@@ -21,17 +29,27 @@ export class Reaper {
   >();
   /** When dead nodes are removed. */
   readonly #dead = new Map<string, number>();
+  #noteLease: { readonly id: bigint; readonly untilMillis: number } | undefined;
 
   constructor(
-    catalog: Catalog,
-    writer: CatalogWriter,
     own: { readonly name: string; readonly removeDeadAfterMillis: number },
+    parts: {
+      readonly catalog: Catalog;
+      readonly writer: CatalogWriter;
+      readonly reports: CheckReports;
+    },
   ) {
+    const { catalog, writer, reports } = parts;
+    this.#reports = reports;
     this.#catalog = catalog;
     this.#writer = writer;
     this.#name = own.name;
     this.#removeDeadAfterMillis = own.removeDeadAfterMillis;
     catalog.listen({
+      onRows: ({ isReload }) => {
+        // A restore may have lost it.
+        if (isReload) this.#noteLease = undefined;
+      },
       onInstance: (previous, next) => this.#handleInstance(previous, next),
       onNode: ({ name, isAlive }) => {
         if (isAlive || name === this.#name) this.#dead.delete(name);
@@ -46,28 +64,58 @@ export class Reaper {
     const { client, keys } = this.#catalog;
     // What it has not heard of may be a recovery.
     if (this.#catalog.ageMillis > 5_000) return;
-    for (const [key, { instance, dueMillis }] of this.#failing) {
+    for (const { instance, dueMillis } of this.#failing.values()) {
       const { node, definition } = instance;
-      if (dueMillis > this.#now() || (node.isAlive && node.name !== this.#name)) continue;
-      await this.#writer.commit(() => {
-        if (this.#failing.get(key)?.instance !== instance)
-          return { conditions: [], operations: [] };
-        const { conditions, operations } = this.#writer.planRemoval(node.name, definition.id);
-        const unchanged = fatalChecks(instance).map(({ id, modRevision }) =>
-          compare.modRevision(keys.state(node.name, id), "<", modRevision + 1),
-        );
-        return { conditions: [...conditions, ...unchanged], operations };
-      });
-      const fields = { node: node.name, service: definition.service, id: definition.id };
-      if (!this.#failing.has(key))
-        client.runtime.logger?.info("removed an instance that stayed critical", fields);
+      const isOwn = node.name === this.#name;
+      if (dueMillis > this.#now() || (isOwn ? this.#reports.isLiving(definition) : node.isAlive))
+        continue;
+      const unchanged = fatalChecks(instance).map(({ id, modRevision }) =>
+        compare.modRevision(keys.state(node.name, id), "<", modRevision + 1),
+      );
+      await this.#remove(instance, unchanged);
     }
     for (const [node, dueMillis] of this.#dead) {
       if (dueMillis > this.#now()) continue;
-      await this.#writer.deregisterNode(node);
-      this.#dead.delete(node);
-      client.runtime.logger?.info("removed a node that stayed dead", { node });
+      for (const instance of this.#catalog.instancesOf(node).values())
+        if (this.#dead.has(node)) await this.#remove(instance, []);
+      await this.#writer.commit(() => {
+        if (!this.#dead.has(node) || this.#catalog.instancesOf(node).size > 0) return noPlan;
+        const { conditions, operations } = this.#writer.planNodeRemoval(node);
+        return { conditions: [...conditions, compare.missing(keys.alive(node))], operations };
+      });
+      if (this.#catalog.node(node) === undefined && this.#dead.delete(node))
+        client.runtime.logger?.info("removed a node that stayed dead", { node });
     }
+  }
+
+  /** Removes an instance unless it has changed, or its node has come back to life. */
+  async #remove(instance: Instance, further: readonly Comparison[]): Promise<void> {
+    const { client, keys } = this.#catalog;
+    const [node, { service, id }] = [instance.node.name, instance.definition];
+    const stillDead = node === this.#name ? [] : [compare.missing(keys.alive(node))];
+    const lease = await this.#leaseForNotes();
+    await this.#writer.commit(() => {
+      if (this.#catalog.instancesOf(node).get(id) !== instance) return noPlan;
+      const { conditions, operations } = this.#writer.planRemoval(node, id);
+      return {
+        conditions: [...conditions, ...further, ...stillDead],
+        operations: [...operations, op.put(keys.reaped(node, id), this.#name, { lease })],
+      };
+    });
+    if (!this.#catalog.instancesOf(node).has(id))
+      client.runtime.logger?.info("removed an instance that stayed critical", {
+        node,
+        service,
+        id,
+      });
+  }
+
+  async #leaseForNotes(): Promise<bigint> {
+    if (this.#noteLease === undefined || this.#noteLease.untilMillis <= this.#now()) {
+      const { id } = await this.#catalog.client.lease.grant(noteSeconds);
+      this.#noteLease = { id, untilMillis: this.#now() + noteLeaseMillis };
+    }
+    return this.#noteLease.id;
   }
 
   #handleInstance(previous: Instance | undefined, next: Instance | undefined): void {

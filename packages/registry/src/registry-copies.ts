@@ -50,13 +50,15 @@ export class RegistryCopies {
     };
   }
 
+  #isOthers(node: string): boolean {
+    return node !== this.#own.name && this.#catalog.node(node)?.definition.isExternal === false;
+  }
+
   #doubt(
     key: string | undefined,
     { node, id }: { readonly node: string; readonly id: string },
   ): void {
-    const isOthers =
-      node !== this.#own.name && this.#catalog.node(node)?.definition.isExternal === false;
-    if (key === undefined || isOthers) return;
+    if (key === undefined || this.#isOthers(node)) return;
     this.#doubtful.set(key, { node, id });
     if (!this.#isWriting) void this.#write();
   }
@@ -101,7 +103,8 @@ export class RegistryCopies {
       taken.set(key, owner);
       const present = this.#catalog.registryRow(key);
       const instance = this.#catalog.instancesOf(owner.node).get(owner.id);
-      if (present !== undefined && present.kind !== "copy") continue;
+      if (this.#isOthers(owner.node) || (present !== undefined && present.kind !== "copy"))
+        continue;
       if (
         instance === undefined ||
         instance.status === "critical" ||

@@ -4,7 +4,8 @@
  * ```text
  * <root>nodes/<node>                       NodeDefinition
  * <root>alive/<node>                       empty, under the lease that the node's agents renew
- * <root>writes/<node>                      empty; its version counts the node's registrations
+ * <root>writes/<node>                      a number; with the row's version, the node's write count
+ * <root>reaped/<node>/<id>                 the node whose agent removed it, under a lease of a day
  * <root>services/<service>/<node>/<id>     ServiceDefinition
  * <root>states/<node>/<check id>           CheckState, under a lease unless it is critical
  * ```
@@ -39,6 +40,10 @@ export class CatalogKeys {
     return this.#key("writes", node);
   }
 
+  reaped(node: string, id: string): string {
+    return this.#key("reaped", node, id);
+  }
+
   /** The prefix of a service's rows: a permission for it is one for the service. */
   service(service: string): string {
     return this.#key("services", service, "");
@@ -63,11 +68,21 @@ export interface Stamp {
   readonly modRevision: number;
 }
 
+/** How often the registrations of a node were changed: the sum of both numbers. */
+export interface Writes extends Stamp {
+  readonly version: number;
+  /** Makes up for the versions that restores have lost. */
+  readonly offset: number;
+  /** The offset as it is stored. */
+  readonly text: string;
+}
+
 /** A row as it was read. */
 export type Row = Stamp & { readonly node: string } & (
     | { readonly kind: "node"; readonly definition: NodeDefinition }
     | { readonly kind: "alive"; readonly lease: bigint }
-    | { readonly kind: "writes"; readonly version: number }
+    | ({ readonly kind: "writes" } & Writes)
+    | { readonly kind: "reaped"; readonly id: string; readonly by: string }
     | { readonly kind: "instance"; readonly definition: ServiceDefinition }
     | {
         readonly kind: "state";
@@ -89,7 +104,12 @@ export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
   const stamp = { createRevision, modRevision, node: kind === "services" ? second : first };
   try {
     if (key === keys.alive(first)) return { ...stamp, kind: "alive", lease };
-    if (key === keys.writes(first)) return { ...stamp, kind: "writes", version };
+    if (key === keys.writes(first)) {
+      const offset = /^\d{1,15}$/.test(kv.text()) ? Number(kv.text()) : 0;
+      return { ...stamp, kind: "writes", version, offset, text: kv.text() };
+    }
+    if (key === keys.reaped(first, second))
+      return { ...stamp, kind: "reaped", id: second, by: kv.text() };
     if (key === keys.node(first))
       return { ...stamp, kind: "node", definition: node.parse(kv.json()) };
     if (key === keys.state(first, second))
@@ -99,10 +119,22 @@ export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
       return { ...stamp, kind: "instance", definition };
     return { ...stamp, kind: "invalid", problem: "the key does not fit the value" };
   } catch (error) {
-    const [issue] = error instanceof z.ZodError ? error.issues : [];
-    const problem = issue ? `${issue.path.join(".")}: ${issue.message}` : "the value is not JSON";
-    return { ...stamp, kind: "invalid", problem };
+    return { ...stamp, kind: "invalid", problem: problemOf(error) };
   }
+}
+
+/** Why the row of an instance or a node would be skipped by its readers; undefined if it is not. */
+export function findProblem(kind: "instance" | "node", definition: unknown): string | undefined {
+  const { error } = (kind === "node" ? node : service).safeParse(definition);
+  return error && problemOf(error);
+}
+
+/** Says in a few words why a value could not be read. */
+export function problemOf(error: unknown): string {
+  const [issue] = error instanceof z.ZodError ? error.issues : [];
+  if (issue !== undefined) return `${issue.path.join(".") || "the value"}: ${issue.message}`;
+  const isOurs = error instanceof Error && !(error instanceof SyntaxError);
+  return isOurs ? error.message : "the value is not JSON";
 }
 
 const text = z.string();
@@ -140,8 +172,8 @@ const checks = z.array(
 );
 
 const service: z.ZodType<ServiceDefinition> = z.object({
-  service: text,
-  id: text,
+  service: text.min(1),
+  id: text.min(1),
   address: text,
   port,
   tags: z.array(text),

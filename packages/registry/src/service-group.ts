@@ -9,19 +9,20 @@
  *     two of the six recover         six of ten: the other four are left out
  *
  * A single failure is never protected, nor is maintenance. Failures count only if this process saw
- * the instance healthy before.
+ * the instance healthy before. While instances are protected, later failures join them.
  */
 import { isInMaintenance, type Instance, type Service } from "./views.ts";
 
-/** Failures this close to the last one count as one event. */
+/** Failures within this time count as one event. */
 const togetherMillis = 60_000;
 
 /** See the head of the file. */
 export class ServiceGroup {
   readonly #threshold: number;
   readonly #instances = new Map<string, Instance>();
-  /** When instances that are critical now stopped being healthy; monotonic. */
+  /** When the instances of the present event failed, oldest first; monotonic. */
   readonly #failedMillis = new Map<string, number>();
+  #healthyCount = 0;
   #view: Service | undefined;
 
   /** @param threshold - The healthy share below which failed instances are kept; 0: never. */
@@ -39,37 +40,49 @@ export class ServiceGroup {
     const instances = [...this.#instances.values()].sort(
       (a, b) => compare(a.node.name, b.node.name) || compare(a.definition.id, b.definition.id),
     );
-    const kept = new Set(this.#findProtected(instances));
+    const kept = new Set(
+      this.#isProtecting() ? instances.filter(({ key }) => this.#failedMillis.has(key)) : [],
+    );
     const available = instances.filter((each) => each.status !== "critical" || kept.has(each));
     this.#view = { instances, available, protected: kept };
     return this.#view;
   }
 
   set(instance: Instance, nowMillis: number): void {
-    const { key, status } = instance;
-    const wasHealthy = (this.#instances.get(key)?.status ?? "critical") !== "critical";
-    if (status !== "critical" || isInMaintenance(instance)) this.#failedMillis.delete(key);
+    const { key } = instance;
+    const wasHealthy = isHealthy(this.#instances.get(key));
+    this.#forgetOldFailures(nowMillis);
+    if (isHealthy(instance) || isInMaintenance(instance)) this.#failedMillis.delete(key);
     else if (wasHealthy) this.#failedMillis.set(key, nowMillis);
+    this.#healthyCount += Number(isHealthy(instance)) - Number(wasHealthy);
     this.#instances.set(key, instance);
     this.#view = undefined;
   }
 
-  delete(key: string): void {
+  delete(key: string, nowMillis: number): void {
+    this.#forgetOldFailures(nowMillis);
+    this.#healthyCount -= Number(isHealthy(this.#instances.get(key)));
     this.#instances.delete(key);
     this.#failedMillis.delete(key);
     this.#view = undefined;
   }
 
-  #findProtected(instances: readonly Instance[]): readonly Instance[] {
-    if (this.#threshold === 0) return [];
-    let lastMillis = -Infinity;
-    for (const millis of this.#failedMillis.values()) lastMillis = Math.max(lastMillis, millis);
-    const failed = instances.filter(
-      ({ key }) => (this.#failedMillis.get(key) ?? Number.NaN) >= lastMillis - togetherMillis,
-    );
-    const healthy = instances.filter(({ status }) => status !== "critical").length;
-    return failed.length > 1 && healthy / (healthy + failed.length) < this.#threshold ? failed : [];
+  #isProtecting(): boolean {
+    const [healthy, failed] = [this.#healthyCount, this.#failedMillis.size];
+    return failed > 1 && healthy / (healthy + failed) < this.#threshold;
   }
+
+  #forgetOldFailures(nowMillis: number): void {
+    if (this.#isProtecting()) return;
+    for (const [key, millis] of this.#failedMillis) {
+      if (millis >= nowMillis - togetherMillis) return;
+      this.#failedMillis.delete(key);
+    }
+  }
+}
+
+function isHealthy(instance: Instance | undefined): boolean {
+  return instance !== undefined && instance.status !== "critical";
 }
 
 function compare(a: string, b: string): number {

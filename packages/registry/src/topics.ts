@@ -8,7 +8,7 @@ export class Topics {
   /** Of all topics that have no index of their own; never below one that they have had. */
   #floor = 1;
 
-  /** At least 1. It grows with every change of the topic, and may fall after a restore. */
+  /** At least 1. It grows with every change of the topic. */
   indexOf(topic: string): number {
     return this.#indexes.get(topic) ?? this.#floor;
   }
@@ -41,6 +41,6 @@ export class Topics {
   /** After a first read: what was deleted before it is not known, so all topics count as changed. */
   raise(revision: number): void {
     this.#floor = Math.max(this.#floor, revision);
-    for (const [topic, index] of this.#indexes) if (index < revision) this.#indexes.delete(topic);
+    for (const [topic, index] of this.#indexes) this.#indexes.set(topic, Math.max(index, revision));
   }
 }
