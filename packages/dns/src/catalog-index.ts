@@ -1,0 +1,81 @@
+/**
+ * The look-ups that DNS needs and the catalog lacks. Each table is built when it is first used
+ * after a change of registrations, in linear time. A change of an instance's health rebuilds none.
+ */
+import { isIP } from "node:net";
+import type { Catalog, Node } from "@quorate/registry";
+import { cached, parentsOf } from "./catalog-records.ts";
+import { toHost } from "./records.ts";
+
+/** What DNS reads of a `Catalog`. */
+export type CatalogReader = Pick<
+  Catalog,
+  "keys" | "service" | "services" | "node" | "nodes" | "indexOf"
+>;
+
+/** The names of the nodes and services that have an address. */
+export type Holders = Readonly<Record<"node" | "service", Set<string>>>;
+
+/** See the head of the file. Names are given in lower case. */
+export class CatalogIndex {
+  readonly #catalog: CatalogReader;
+  readonly #nodes: () => { byName: Map<string, Node>; parents: Set<string> };
+  readonly #serviceParents: () => Set<string>;
+  readonly #holders: () => Map<string, Holders>;
+
+  constructor(catalog: CatalogReader) {
+    this.#catalog = catalog;
+    const nodesIndex = (): number => catalog.indexOf("nodes");
+    const servicesIndex = (): number => catalog.indexOf("services");
+    this.#nodes = rebuilt(nodesIndex, () => {
+      const byName = new Map(catalog.nodes().map((node) => [node.name.toLowerCase(), node]));
+      return { byName, parents: new Set([...byName.keys()].flatMap(parentsOf)) };
+    });
+    this.#serviceParents = rebuilt(servicesIndex, () => {
+      const names = catalog.services().map(({ instances }) => instances[0]?.definition.service);
+      return new Set(names.flatMap((name = "") => parentsOf(name.toLowerCase())));
+    });
+    this.#holders = rebuilt(
+      () => nodesIndex() + servicesIndex(),
+      () => findHolders(catalog),
+    );
+  }
+
+  node(name: string): Node | undefined {
+    return this.#catalog.node(name) ?? this.#nodes().byName.get(name);
+  }
+
+  /** Whether the name of a node or a service ends with a dot and this. */
+  isParent(kind: "node" | "service", name: string): boolean {
+    return (kind === "node" ? this.#nodes().parents : this.#serviceParents()).has(name);
+  }
+
+  holdersOf(address: string): Holders | undefined {
+    return this.#holders().get(canonical(address));
+  }
+}
+
+function findHolders(catalog: CatalogReader): Map<string, Holders> {
+  const holders = new Map<string, Holders>();
+  const at = (address: string): Holders =>
+    cached(holders, canonical(address), () => ({ node: new Set(), service: new Set() }));
+  for (const { name, definition } of catalog.nodes()) at(definition.address).node.add(name);
+  for (const { instances } of catalog.services())
+    for (const { definition } of instances)
+      if (definition.address !== "") at(definition.address).service.add(definition.service);
+  return holders;
+}
+
+/** An IPv6 address can be written in many ways. */
+function canonical(address: string): string {
+  const host = address.includes(":") && isIP(address) === 6 ? toHost(address, 0) : undefined;
+  return host?.type === "AAAA" ? `:${host.hex}` : address;
+}
+
+function rebuilt<Table>(version: () => number, build: () => Table): () => Table {
+  let last: { readonly version: number; readonly table: Table } | undefined;
+  return () => {
+    if (last?.version !== version()) last = { version: version(), table: build() };
+    return last.table;
+  };
+}

@@ -1,0 +1,92 @@
+import type { Socket } from "node:net";
+import type { Timer, Timers } from "@quorate/platform";
+import type { Responder } from "./responder.ts";
+
+export const connectionsMax = 1_024;
+/** Only a complete query restarts it, so a client cannot hold on by sending single bytes. */
+export const idleMillis = 10_000;
+/** After this many pipelined queries, others get their turn. */
+const queriesPerTurn = 32;
+
+/**
+ * DNS over TCP (RFC 7766). Pipelined queries are answered in order, and a connection is not read
+ * while its client does not take the responses.
+ */
+export class TcpConnections {
+  readonly #respond: Responder;
+  readonly #timers: Timers;
+  /** With their deadlines; the one that has been idle longest comes first. */
+  readonly #open = new Map<Socket, Timer>();
+
+  constructor(respond: Responder, timers: Timers) {
+    this.#respond = respond;
+    this.#timers = timers;
+  }
+
+  /** @param socket - It must allow half-open connections. */
+  accept(socket: Socket): void {
+    const [idlest] = this.#open.keys();
+    if (idlest !== undefined && this.#open.size >= connectionsMax) this.#drop(idlest);
+    this.#renew(socket);
+    /** Of the query whose prefix has been read. */
+    let length: number | undefined;
+    let isYielding = false;
+    const serve = (): void => {
+      for (let count = 0; !isYielding && !socket.destroyed && !socket.writableNeedDrain; count++) {
+        if (count === queriesPerTurn) {
+          isYielding = true;
+          this.#timers.setImmediate(() => {
+            isYielding = false;
+            serve();
+          });
+          return;
+        }
+        length ??= readExactly(socket, 2)?.readUInt16BE();
+        if (length === 0) return this.#drop(socket);
+        const packet = length === undefined ? undefined : readExactly(socket, length);
+        if (packet === undefined) return;
+        length = undefined;
+        this.#answer(socket, packet);
+      }
+    };
+    socket.on("readable", serve).on("drain", serve);
+    socket.on("end", () => socket.end());
+    socket.on("error", () => this.#drop(socket)).on("close", () => this.#drop(socket));
+  }
+
+  /** Ends all connections at once. */
+  close(): void {
+    for (const socket of this.#open.keys()) this.#drop(socket);
+  }
+
+  #answer(socket: Socket, packet: Buffer): void {
+    const response = this.#respond(packet, "tcp");
+    if (response === undefined) return this.#drop(socket);
+    this.#renew(socket);
+    socket.write(Buffer.concat([Uint8Array.of(response.length >> 8, response.length), response]));
+  }
+
+  #renew(socket: Socket): void {
+    this.#forget(socket);
+    this.#open.set(
+      socket,
+      this.#timers.setTimer(idleMillis, () => this.#drop(socket)),
+    );
+  }
+
+  #drop(socket: Socket): void {
+    this.#forget(socket);
+    socket.destroy();
+  }
+
+  #forget(socket: Socket): void {
+    this.#open.get(socket)?.cancel();
+    this.#open.delete(socket);
+  }
+}
+
+/** At the end of its input, a stream returns what is left even if that is less. */
+function readExactly(socket: Socket, length: number): Buffer | undefined {
+  const bytes: unknown = socket.read(length);
+  return Buffer.isBuffer(bytes) && bytes.length === length ? bytes : undefined;
+}
