@@ -71,6 +71,26 @@ export class ForeignKeyError extends RecipeError {
   }
 }
 
+/** The holders and waiters of a semaphore use another limit, or the name is not a semaphore's. */
+export class LimitMismatchError extends RecipeError {
+  override readonly name = "LimitMismatchError";
+  override readonly code = "limit-mismatch";
+  readonly limit: number;
+  /** The limit of the others; undefined if the key that was found is not a semaphore's. */
+  readonly limitInUse: number | undefined;
+
+  constructor(name: string, limit: number, key: string, limitInUse: number | undefined) {
+    super(
+      `Cannot acquire semaphore "${name}" with limit ${limit}: ` +
+        (limitInUse === undefined
+          ? `"${key}" does not belong to it; keep other keys and locks outside "${name}/"`
+          : `it is in use with limit ${limitInUse}; use that limit, or wait until all permits are released`),
+    );
+    this.limit = limit;
+    this.limitInUse = limitInUse;
+  }
+}
+
 /** The caller's signal ended the wait. `cause` is its reason. */
 export class WaitCancelledError extends RecipeError {
   override readonly name = "WaitCancelledError";

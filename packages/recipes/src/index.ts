@@ -1,5 +1,7 @@
 export { openSession, Session, type SessionOptions } from "./session.ts";
 export { Lock, Mutex, type WaitOptions } from "./mutex.ts";
+export { ReadWriteLock } from "./read-write-lock.ts";
+export { Permit, Semaphore, type SemaphoreOptions } from "./semaphore.ts";
 export { Election, Leadership, type Leader } from "./election.ts";
 export { Ownership } from "./ownership.ts";
 export { ownerKey } from "./owner-queue.ts";
@@ -8,6 +10,7 @@ export {
   ForeignKeyError,
   InstanceConflictError,
   InvalidInstanceError,
+  LimitMismatchError,
   NotOwnerError,
   OwnershipLostError,
   RecipeError,

@@ -16,6 +16,8 @@
  * keys at one revision and checks its clock. There must be no older key, its own key must still
  * exist, and its session must still be alive.
  *
+ * Readers and semaphores use the same queue, with another {@link Admission}.
+ *
  * All keys in a queue have a lease. One without was put there by mistake, and waiting for it could
  * last forever. It is reported as an error.
  */
@@ -26,6 +28,7 @@ import {
   WatchCompactedError,
   type Bytes,
   type Client,
+  type KeyRange,
   type KeyValue,
 } from "@quorate/client";
 import { sleep, LinkedSignal } from "@quorate/platform";
@@ -59,6 +62,26 @@ export interface HeadPlace extends QueuePlace {
   readonly revision: number;
 }
 
+/** Which older keys a place has to wait for. @internal */
+export interface Admission {
+  /** How many of the nearest older keys are read; 0 means all. */
+  readonly limit: number;
+  /**
+   * @param older - Newest first.
+   * @returns None if the place is admitted; else keys of which one must go before it can be.
+   */
+  blockersOf(older: readonly KeyValue[]): readonly KeyValue[];
+}
+
+/** Admits a place when there is no older one. @internal */
+export const exclusive: Admission = { limit: 1, blockersOf: (older) => older };
+
+/** Ranges that must be empty for a session to join a queue. @internal */
+export interface Conflicts {
+  readonly ranges: readonly KeyRange[];
+  toError(found: KeyValue): RecipeError;
+}
+
 /** The key of a session in the queue of a name. */
 export function ownerKey(name: string, session: Session): string {
   return `${name}/${session.leaseId.toString(16)}`;
@@ -77,7 +100,9 @@ export async function joinQueue(
   name: string,
   value: Bytes,
   signal: AbortSignal | undefined,
+  conflicts?: Conflicts,
 ): Promise<QueuePlace> {
+  const ranges = conflicts?.ranges ?? [];
   const key = ownerKey(name, session);
   const prefix = `${name}/`;
   using either = new LinkedSignal(signal, session.lost);
@@ -89,12 +114,14 @@ export async function joinQueue(
     try {
       const joined = await session.client
         .txn()
-        .if(compare.missing(key))
+        .if(compare.missing(key), ...ranges.map((range) => compare.createRevision(range, "==", 0)))
         .then(op.put(key, value, { lease: session.leaseId }))
-        .else(op.get(key))
+        .else(op.get(key), ...ranges.map((range) => op.get(range, { limit: 1 })))
         .commit({ signal: either.signal });
       if (joined.succeeded) return { session, prefix, key, createRevision: joined.revision };
-      const pair = joined.results[0].kvs[0];
+      const [pair, ...others] = joined.results.map(({ kvs }) => kvs[0]);
+      const conflict = others.find((other) => other !== undefined);
+      if (pair === undefined && conflicts && conflict) throw conflicts.toError(conflict);
       if (!isRepeated) throw new AlreadyQueuedError(key);
       if (pair !== undefined) return { session, prefix, key, createRevision: pair.createRevision };
     } catch (error) {
@@ -110,12 +137,21 @@ export async function joinQueue(
 }
 
 /** Finds the place that the session took earlier, in this process or a previous one. @internal */
-export async function findPlace(session: Session, name: string): Promise<QueuePlace> {
+export async function findPlace(
+  session: Session,
+  name: string,
+): Promise<QueuePlace & { readonly value: string }> {
   const key = ownerKey(name, session);
   // Not keysOnly, because etcd 3.7 would omit the lease.
   const pair = await session.client.get(key);
   if (pair?.lease !== session.leaseId) throw new NotOwnerError("resume", key);
-  return { session, prefix: `${name}/`, key, createRevision: pair.createRevision };
+  return {
+    session,
+    prefix: `${name}/`,
+    key,
+    createRevision: pair.createRevision,
+    value: pair.text(),
+  };
 }
 
 /**
@@ -125,26 +161,32 @@ export async function findPlace(session: Session, name: string): Promise<QueuePl
  *   leaving the queue; or the store's error.
  * @internal
  */
-export async function waitForHead(
+export function waitForHead(
   place: QueuePlace,
   signal: AbortSignal | undefined,
+  admission: Admission = exclusive,
 ): Promise<HeadPlace> {
-  const doing = `wait for "${place.prefix}"`;
-  try {
+  return leaveOnError(place, signal, async () => {
     for (;;) {
-      assertWaiting(place.session, signal, doing);
-      const { revision, predecessor } = await look(place, signal);
-      if (predecessor === undefined) {
-        assertWaiting(place.session, signal, doing);
-        return { ...place, revision };
-      }
-      await waitForChange(place, predecessor, revision, signal);
+      const { revision, blockers } = await look(place, signal, admission);
+      if (blockers.length === 0) return { ...place, revision };
+      await waitForChange(place, blockers, revision, signal);
     }
-  } catch (error) {
-    await abandonPlace(place);
-    if (!(error instanceof RecipeError)) assertWaiting(place.session, signal, doing);
-    throw error;
-  }
+  });
+}
+
+/** As {@link waitForHead}, but leaves the queue instead of waiting. @internal */
+export async function tryForHead(
+  place: QueuePlace,
+  signal: AbortSignal | undefined,
+  admission: Admission,
+): Promise<HeadPlace | undefined> {
+  const { revision, blockers } = await leaveOnError(place, signal, () =>
+    look(place, signal, admission),
+  );
+  if (blockers.length === 0) return { ...place, revision };
+  await abandonPlace(place);
+  return undefined;
 }
 
 /** @throws {@link ForeignKeyError} if a key in the queue has no lease. @internal */
@@ -180,16 +222,34 @@ export async function abandonPlace(place: QueuePlace): Promise<void> {
   }
 }
 
-/** Reads our key and its predecessor at one revision. */
+async function leaveOnError<Result>(
+  place: QueuePlace,
+  signal: AbortSignal | undefined,
+  wait: () => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await wait();
+  } catch (error) {
+    await abandonPlace(place);
+    if (!(error instanceof RecipeError))
+      assertWaiting(place.session, signal, `wait for "${place.prefix}"`);
+    throw error;
+  }
+}
+
+/** Reads our key and those that block it at one revision, then checks the session. */
 async function look(
   place: QueuePlace,
   signal: AbortSignal | undefined,
-): Promise<{ readonly revision: number; readonly predecessor: KeyValue | undefined }> {
+  admission: Admission,
+): Promise<{ readonly revision: number; readonly blockers: readonly KeyValue[] }> {
   const { session, key, prefix, createRevision } = place;
+  const doing = `wait for "${prefix}"`;
+  assertWaiting(session, signal, doing);
   const newestOlder = {
     maxCreateRevision: createRevision - 1,
     sort: { by: "create-revision", order: "descending" },
-    limit: 1,
+    limit: admission.limit,
     // Not keysOnly, because etcd 3.7 would omit the lease.
   } as const;
   using either = new LinkedSignal(signal, session.lost);
@@ -204,17 +264,18 @@ async function look(
   if (!seen.succeeded) throw new NotOwnerError("look at", key);
   const [own, older] = seen.results;
   if (own.kvs[0]?.createRevision !== createRevision) {
-    throw new SessionLostError(`wait for "${prefix}"`, new NotOwnerError("hold", key));
+    throw new SessionLostError(doing, new NotOwnerError("hold", key));
   }
-  const predecessor = older.kvs[0];
-  assertQueued(prefix, predecessor);
-  return { revision: seen.revision, predecessor };
+  const blockers = admission.blockersOf(older.kvs);
+  for (const blocker of blockers) assertQueued(prefix, blocker);
+  assertWaiting(session, signal, doing);
+  return { revision: seen.revision, blockers };
 }
 
-/** Waits until the predecessor or our own key is deleted, or until the watch is interrupted. */
+/** Waits until a blocker or our own key is deleted, or until the watch is interrupted. */
 async function waitForChange(
   place: QueuePlace,
-  predecessor: KeyValue,
+  blockers: readonly KeyValue[],
   revision: number,
   signal: AbortSignal | undefined,
 ): Promise<void> {
@@ -226,15 +287,22 @@ async function waitForChange(
     only: "deletes",
     signal: either.signal,
   } as const;
-  const deleted = async (watched: Bytes): Promise<void> => {
+  const awaited = new Set([key, ...blockers.map((blocker) => blocker.keyText())]);
+  const deleted = async (watched: KeyRange): Promise<void> => {
     try {
-      await session.client.watch(watched, options).batches().next();
+      for await (const batch of session.client.watch(watched, options).batches()) {
+        if (batch.kind !== "events" || batch.events.some(({ kv }) => awaited.has(kv.keyText())))
+          return;
+      }
     } catch (error) {
       // Reading the queue again shows what happened, even if the history was compacted.
       if (!either.aborted && !(error instanceof WatchCompactedError)) throw error;
     }
   };
-  const watches = [deleted(predecessor.key), deleted(key)];
+  const watches =
+    blockers.length > 1
+      ? [deleted({ prefix: place.prefix })]
+      : [...blockers.map((blocker) => deleted(blocker.key)), deleted(key)];
   try {
     await Promise.race(watches);
   } finally {

@@ -11,7 +11,7 @@ import type { Session } from "./session.ts";
 const recheckMillis = 200;
 
 /**
- * The right to act as the owner of a name: the common part of a `Lock` and a `Leadership`.
+ * The right to act as an owner of a name: the base of a `Lock`, a `Permit` and a `Leadership`.
  *
  * Owning a name stops nobody else from writing. Suppose A owns `jobs` and its process is suspended
  * for longer than the session's TTL. The store gives `jobs` to B. When A wakes up in the middle of

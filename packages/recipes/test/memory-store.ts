@@ -241,8 +241,12 @@ export class MemoryStore {
     return id === 0n || this.#leases.has(id);
   }
 
-  #holds({ key, result, targetUnion }: Comparison): boolean {
-    const pair = this.#pairs.get(textOf(key));
+  #holds(comparison: Comparison): boolean {
+    const { kvs } = this.#range({ key: comparison.key, rangeEnd: comparison.rangeEnd });
+    return (kvs.length === 0 ? [undefined] : kvs).every((pair) => this.#holdsFor(pair, comparison));
+  }
+
+  #holdsFor(pair: Pair | undefined, { result, targetUnion }: Comparison): boolean {
     if (targetUnion === undefined || targetUnion.case === "value") throw new Error("Not compared");
     const stored = pair?.[targetUnion.case] ?? 0;
     const difference = Number(BigInt(stored) - BigInt(targetUnion.value));

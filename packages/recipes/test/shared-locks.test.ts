@@ -1,0 +1,192 @@
+/** The read-write lock and the semaphore, on virtual time. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import { connect, op } from "@quorate/client";
+import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import {
+  Mutex,
+  openSession,
+  ReadWriteLock,
+  RecipeError,
+  Semaphore,
+  type Ownership,
+  type Session,
+  type WaitOptions,
+} from "@quorate/recipes";
+
+import { MemoryStore } from "./memory-store.ts";
+
+type Acquire = (session: Session, options?: WaitOptions) => Promise<Ownership>;
+
+interface Contender {
+  readonly session: Session;
+  held?: Ownership;
+  failure?: unknown;
+}
+
+const lock = new ReadWriteLock("l");
+const read: Acquire = (session, options) => lock.read(session, options);
+const write: Acquire = (session, options) => lock.write(session, options);
+const semaphore = new Semaphore("s", { limit: 2 });
+const acquire: Acquire = (session, options) => semaphore.acquire(session, options);
+
+function start() {
+  const scheduler = new SimScheduler();
+  const store = new MemoryStore(scheduler);
+  const runtime = {
+    clock: new SimClock(scheduler),
+    timers: new SimTimers(scheduler),
+    random: new SeededRandom(1n),
+    createChannel: store.factory,
+  };
+  const client = connect({ endpoints: ["a:1"], runtime });
+  const contenders: Contender[] = [];
+  const run = async <Result>(promise: Promise<Result>): Promise<Result> => {
+    promise.catch(() => undefined);
+    await scheduler.advanceAndDrain(100);
+    return promise;
+  };
+  const open = () => run(openSession(client, { ttlSeconds: 5 }));
+  const enter = async (how: Acquire): Promise<Contender> => {
+    const contender: Contender = { session: await open() };
+    contenders.push(contender);
+    how(contender.session).then(
+      (held) => (contender.held = held),
+      (error: unknown) => (contender.failure = error instanceof RecipeError ? error.code : error),
+    );
+    await scheduler.advanceAndDrain(100);
+    return contender;
+  };
+  const leave = (index: number) =>
+    run(contenders[index]?.held?.[Symbol.asyncDispose]() ?? assert.fail());
+  /** A character for each contender: `H` holds, `w` waits, `-` is gone. */
+  const states = () =>
+    contenders
+      .map(({ held, failure }) => (held?.isHeld() ? "H" : held || failure ? "-" : "w"))
+      .join("");
+  return {
+    scheduler,
+    store,
+    client,
+    run,
+    open,
+    enter,
+    leave,
+    states,
+    [Symbol.dispose]: () => client.close(),
+  };
+}
+
+test("ReadWriteLock admits readers together, and in order of arrival with writers", async () => {
+  using world = start();
+  const mutex: Acquire = (session) => new Mutex("l").lock(session);
+  for (const how of [read, read, write, read, read, mutex, read]) await world.enter(how);
+  const seen = [world.states()];
+  for (const index of [1, 0, 2, 3, 4, 5]) {
+    await world.leave(index);
+    seen.push(world.states());
+  }
+  assert.deepEqual(seen, [
+    "HHwwwww",
+    "H-wwwww",
+    "--Hwwww",
+    "---HHww",
+    "----Hww",
+    "-----Hw",
+    "------H",
+  ]);
+});
+
+test("Semaphore admits in order of arrival, whichever holder leaves", async () => {
+  using world = start();
+  for (let count = 0; count < 6; count += 1) await world.enter(acquire);
+  const seen = [world.states()];
+  for (const index of [1, 2, 0, 4]) {
+    await world.leave(index);
+    seen.push(world.states());
+  }
+  assert.deepEqual(seen, ["HHwwww", "H-Hwww", "H--Hww", "---HHw", "---H-H"]);
+});
+
+test("attempts that would have to wait leave no key, and a reader cannot upgrade", async () => {
+  using world = start();
+  const { run, open, store } = world;
+  const [first, second, third] = [await open(), await open(), await open()];
+  assert.ok(await run(lock.tryRead(first)));
+  assert.equal(await run(lock.tryWrite(second)), undefined);
+  assert.ok(await run(lock.tryRead(second)));
+  await assert.rejects(run(lock.write(first)), { code: "already-queued" });
+  await world.enter(write);
+  assert.equal(await run(lock.tryRead(third)), undefined);
+  assert.ok(await run(semaphore.tryAcquire(first)));
+  assert.ok(await run(semaphore.tryAcquire(second)));
+  assert.equal(await run(semaphore.tryAcquire(third)), undefined);
+  assert.equal(store.copy().pairs.size, 5);
+  assert.ok((await run(lock.resume(second))).isHeld());
+  assert.ok((await run(semaphore.resume(second))).isHeld());
+});
+
+test("Semaphore rejects a limit that is not a positive integer", () => {
+  for (const limit of [0, -1, 1.5, Number.NaN, Infinity])
+    assert.throws(() => new Semaphore("s", { limit }), /expected a positive integer/);
+});
+
+const cases = [
+  ["a reader", [write], read],
+  ["a writer", [read], write],
+  ["a waiter for a permit", [acquire, acquire], acquire],
+] as const;
+
+for (const [who, holders, how] of cases) {
+  const kept = "H".repeat(holders.length - 1);
+
+  test(`${who} whose lease ends around its turn does not keep the lock`, async () => {
+    // A call takes 5 ms: this covers the time before the release, the last read, and after it.
+    for (let offsetMillis = -6; offsetMillis <= 12; offsetMillis += 1) {
+      using world = start();
+      const { scheduler, client } = world;
+      for (const each of holders) await world.enter(each);
+      const victim = await world.enter(how);
+      const next = await world.enter(how);
+      scheduler.schedule(10 + offsetMillis, () => void client.lease.revoke(victim.session.leaseId));
+      await scheduler.advanceAndDrain(10);
+      await world.leave(0);
+      assert.equal(world.states(), `-${kept}-H`, `at ${offsetMillis} ms`);
+      if (offsetMillis < 5) assert.equal(victim.failure, "session-lost", `at ${offsetMillis} ms`);
+      if (offsetMillis > 5)
+        assert.ok(victim.held && next.held && next.held.token > victim.held.token);
+      if (victim.held === undefined) continue;
+      const late = await world.run(victim.held.txn().then(op.put("data", "late")).commit());
+      assert.equal(late.succeeded, false);
+    }
+  });
+
+  test(`${who} that gives up lets nobody past the holders`, async () => {
+    using world = start();
+    for (const each of holders) await world.enter(each);
+    const enough = new AbortController();
+    const impatient = await world.enter((session) => how(session, { signal: enough.signal }));
+    await world.enter(how);
+    enough.abort();
+    await world.scheduler.advanceAndDrain(100);
+    assert.equal(impatient.failure, "wait-cancelled");
+    assert.equal(world.states(), `H${kept}-w`);
+    await world.leave(0);
+    assert.equal(world.states(), `-${kept}-H`);
+  });
+
+  test(`${who} is admitted only after a holder without renewals knows of its loss`, async () => {
+    using world = start();
+    const entered = [];
+    for (const each of holders) entered.push(await world.enter(each));
+    await world.enter(how);
+    entered[0]?.session.detach();
+    const seen = new Set<string>();
+    for (let step = 0; step < 70; step += 1) {
+      await world.scheduler.advanceAndDrain(100);
+      seen.add(world.states());
+    }
+    assert.deepEqual([...seen].slice(-2), [`-${kept}w`, `-${kept}H`]);
+  });
+}
