@@ -1,0 +1,6 @@
+export {
+  startTestCluster,
+  type TestCluster,
+  type TestClusterOptions,
+  type TestMember,
+} from "./test-cluster.ts";
