@@ -18,7 +18,7 @@ const { NODE_EXTRA_CA_CERTS: certificates, ...testEnvironment } = process.env;
 if (certificates !== undefined) testEnvironment["npm_config_cafile"] ??= certificates;
 // These would lead the programs that tests start to the user's own store or data.
 for (const name of Object.keys(testEnvironment)) {
-  const isSetting = /^(ETCD_(?!BINARY$)|ETCDCTL_|QUORATECTL_|QUORATE_(AGGREGATOR|EXPORTER)_)/;
+  const isSetting = /^(ETCD_(?!BINARY$)|ETCDCTL_|QUORATECTL_|QUORATE_(AGENT|AGGREGATOR|EXPORTER)_)/;
   if (isSetting.test(name) || /^QUORATE_\w+_(DIR|FILE|URLS)$/.test(name))
     delete testEnvironment[name];
 }
@@ -214,7 +214,7 @@ function run(command, given, { listen, env } = {}) {
 }
 
 /**
- * Says what to type next once a member serves clients.
+ * Once a member serves clients, starts an agent beside it and says what to type next.
  *
  * @param {string} log
  */
@@ -222,16 +222,31 @@ function announceMember(log) {
   const [, url, endpoint] =
     /"ready to serve client requests".*"((?:http:..)([^"]+))"/.exec(log) ?? [];
   if (url === undefined) return;
+  const env = {
+    QUORATE_AGENT_ENDPOINTS: endpoint,
+    QUORATE_AGENT_ADVERTISE_ADDRESS: "127.0.0.1",
+    ...process.env,
+  };
+  // The member goes on if the agent cannot, for example because Consul has its ports.
+  const agent = spawn(process.execPath, ["packages/agent/bin/quorate-agent.js"], {
+    cwd: root,
+    env,
+    stdio: "inherit",
+  });
+  agent.unref();
+  process.on("exit", () => agent.kill());
   console.log(`
-Quorate serves ${url}. In another terminal:
+Quorate serves ${url}; an agent serves Consul's API and DNS. In another terminal:
 
   curl ${url}/health
   curl ${url}/metrics
   npx quoratectl --endpoints=${endpoint} rules --help
   etcdctl --endpoints=${endpoint} put greeting hello
   etcdctl --endpoints=${endpoint} get greeting
+  curl -X PUT -d '{"Name": "web", "Port": 8080}' http://127.0.0.1:8500/v1/agent/service/register
+  dig @127.0.0.1 -p 8600 web.service.consul SRV
 
-Ctrl-C stops the member; the data stays.
+Ctrl-C stops both; the data stays.
 `);
 }
 

@@ -13,7 +13,7 @@ import { commandLine as aggregatorLine } from "../../packages/aggregator/src/opt
 import { findExpressions } from "../../packages/rule-tools/src/expressions/find-expressions.ts";
 import { selectorsOf } from "../../packages/rule-tools/src/expressions/selectors.ts";
 import { commandLine } from "../../packages/exporter/src/standalone/exporter-options.ts";
-import { parseTargetQuery } from "../../packages/exporter/src/standalone/http-sd.ts";
+import { parseTargetQuery } from "../../packages/registry/src/http-sd.ts";
 import { loadOptions } from "../../packages/server/src/config/load.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";

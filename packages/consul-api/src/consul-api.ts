@@ -77,6 +77,11 @@ export class ConsulApi {
     return this.#context.tokens.access;
   }
 
+  /** What a caller without a token may do. */
+  get anonymous(): Caller {
+    return this.#context.tokens.anonymous;
+  }
+
   /** How many blocking queries wait. */
   get waitingQueries(): number {
     return this.#context.queries.waiting;

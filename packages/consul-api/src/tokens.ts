@@ -36,6 +36,8 @@ const nobody: Caller = { user: "", identity: 1, token: "", may: () => false };
 export class Tokens {
   /** The rule of access of routes that check the caller's permissions themselves. */
   readonly access: Access<Caller>;
+  /** A caller without a token, as last known: DNS cannot wait for the store. */
+  anonymous: Caller = nobody;
   readonly #client: Client;
   readonly #defaultToken: string;
   readonly #callers = new Map<string, Promise<Caller>>();
@@ -86,6 +88,13 @@ export class Tokens {
     if (revision === null) return false;
     if (revision !== this.#revision) this.#callers.clear();
     this.#revision = revision;
+    this.anonymous = await this.callerOf("").catch((error: unknown) => {
+      if (!(error instanceof HttpError)) return this.anonymous;
+      this.#client.runtime.logger?.error(
+        "the default token is not NAME:PASSWORD of a user of the store",
+      );
+      return nobody;
+    });
     return true;
   }
 

@@ -4,7 +4,7 @@ import { parseInstance } from "@quorate/client";
 import { damage, fuzz, fuzzDamage } from "../../../test/support/fuzz.ts";
 import { growsLinearly } from "../../../test/support/growth.ts";
 import { fc } from "../../../test/support/property.ts";
-import { targetGroups } from "../src/standalone/http-sd.ts";
+import { targetGroups } from "../../registry/src/http-sd.ts";
 
 /** Reads a row as the exporter does, up to the labels that Prometheus gets. */
 function read(text: string): void {

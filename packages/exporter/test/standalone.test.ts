@@ -6,7 +6,7 @@ import { createInterface } from "node:readline";
 import { describe, it } from "node:test";
 import { type Instance, KeyValue } from "@quorate/client";
 import { toCandidate, viewElection } from "../src/standalone/election-view.ts";
-import { parseTargetQuery, targetGroups, type TargetQuery } from "../src/standalone/http-sd.ts";
+import { parseTargetQuery, targetGroups, type TargetQuery } from "../../registry/src/http-sd.ts";
 
 function candidate(
   createRevision: number,

@@ -24,7 +24,8 @@ export class HttpListener {
 
   /** @throws CertificateError for files that cannot be used. */
   constructor(handler: RequestListener, logger: Logger = noopLogger, tls?: ListenTls) {
-    const http = createServer(handler);
+    // With Node's five seconds, a client that calls at that interval would often find its connection reset.
+    const http = createServer({ keepAliveTimeout: 600_000 }, handler);
     this.scheme = tls === undefined ? "http" : "https";
     this.#http = http;
     this.#port = http;

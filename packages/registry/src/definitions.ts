@@ -58,6 +58,8 @@ export interface CheckDefinition {
   readonly thresholds: Readonly<Record<Status, number>>;
   /** The instance is removed when the check has been critical for this long; 0: never. */
   readonly deregisterAfterMillis: number;
+  /** Whether it comes from a file of the agent, and goes with that file. */
+  readonly isFromFile?: boolean | undefined;
 }
 
 /** How a check gets its results. */

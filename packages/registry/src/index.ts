@@ -20,6 +20,7 @@ export {
 } from "./definitions.ts";
 export { CatalogError } from "./errors.ts";
 export { foreignFormats, type ForeignSource } from "./foreign-rows.ts";
+export { parseTargetQuery, scrapeTarget, targetGroups, type TargetQuery } from "./http-sd.ts";
 export { LocalNode, type LocalNodeOptions, type RegistrationOptions } from "./local-node.ts";
 export { CatalogKeys, defaultCatalogRoot } from "./rows.ts";
 export {

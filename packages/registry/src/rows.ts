@@ -168,6 +168,7 @@ const checks = z.array(
     timeoutMillis: count,
     thresholds: z.object({ passing: count, warning: count, critical: count }),
     deregisterAfterMillis: count,
+    isFromFile: z.boolean().optional(),
   }),
 );
 

@@ -20,6 +20,7 @@ import {
 } from "@quorate/http";
 import { createApp } from "@quorate/http/express";
 import type { Clock, Logger } from "@quorate/platform";
+import { parseTargetQuery, scrapeTarget, targetGroups } from "@quorate/registry";
 import {
   collectProcessMetrics,
   createMetricsHandler,
@@ -30,7 +31,6 @@ import { ClusterPoller } from "./cluster-poller.ts";
 import { type Candidate, toCandidate, viewElection } from "./election-view.ts";
 import { exporterCatalogue } from "./exporter-catalogue.ts";
 import type { ExporterOptions } from "./exporter-options.ts";
-import { parseTargetQuery, scrapeTarget, targetGroups } from "./http-sd.ts";
 
 /** With more keys, a prefix is probably wrong. */
 const maxRows = 200_000;

@@ -49,7 +49,7 @@ export function parseTargetQuery(parameters: URLSearchParams): ParsedQuery {
  * `.*,a,.*` matches whole tags) and `__meta_quorate_metadata_<name>`.
  */
 export function targetGroups(
-  records: Iterable<Instance>,
+  records: Iterable<Instance & { readonly labels?: TargetGroup["labels"] }>,
   query: TargetQuery,
 ): readonly TargetGroup[] {
   const wanted = [...records].filter((record) => matches(record, query));
@@ -59,6 +59,7 @@ export function targetGroups(
     if ("problem" in group) return [];
     const labels = {
       ...group.labels,
+      ...record.labels,
       __meta_quorate_service: record.service,
       __meta_quorate_instance: record.id,
       __meta_quorate_tags: record.tags.length === 0 ? "" : `,${record.tags.join(",")},`,

@@ -1,0 +1,39 @@
+/** The metrics of an agent. */
+export const agentCatalogue = {
+  quorate_agent_instances: {
+    type: "gauge",
+    help: "Instances in the whole catalog, by service and state.",
+    labels: { service: "text", state: ["passing", "warning", "critical", "maintenance"] },
+  },
+  quorate_agent_protected_instances: {
+    type: "gauge",
+    help: "Critical instances that stay available because too many failed at once.",
+    labels: { service: "text" },
+  },
+  quorate_agent_catalog_age_seconds: {
+    type: "gauge",
+    help: "Time since the store last confirmed the agent's copy of the catalog.",
+  },
+  quorate_agent_catalog_invalid_rows: {
+    type: "gauge",
+    help: "Rows of the catalog that are skipped because they cannot be read.",
+  },
+  quorate_agent_service_files_applied: {
+    type: "gauge",
+    help: "Whether the files of --config-dir are in effect as they are: 1 or 0.",
+  },
+  quorate_agent_blocking_queries: {
+    type: "gauge",
+    help: "Blocking queries that are waiting.",
+  },
+  quorate_agent_probes_total: {
+    type: "counter",
+    help: "Probes of HTTP, TCP and gRPC checks, by their result.",
+    labels: { kind: ["http", "tcp", "grpc"], status: ["passing", "warning", "critical"] },
+  },
+  quorate_agent_dns_responses_total: {
+    type: "counter",
+    help: "DNS responses, by their code.",
+    labels: { rcode: "text" },
+  },
+} as const;

@@ -1,0 +1,184 @@
+import { readFileSync } from "node:fs";
+import type { Client } from "@quorate/client";
+import { ConsulApi, notServed } from "@quorate/consul-api";
+import { DnsServer } from "@quorate/dns";
+import {
+  anyone,
+  createRouter,
+  guardOf,
+  healthRoutes,
+  HttpError,
+  HttpListener,
+  type Route,
+  route,
+} from "@quorate/http";
+import { decodeSecret, type Logger } from "@quorate/platform";
+import { Catalog, type CheckDefinition, LocalNode } from "@quorate/registry";
+import {
+  collectProcessMetrics,
+  createMetricsHandler,
+  type Instruments,
+  MetricRegistry,
+} from "@quorate/telemetry";
+import { agentCatalogue } from "./agent-catalogue.ts";
+import { CheckScheduler } from "./checks/check-scheduler.ts";
+import { runProbe } from "./checks/probes.ts";
+import { FileRegistrations } from "./file-registrations.ts";
+import type { AgentOptions } from "./options.ts";
+import { serveScrapeTargets, stateOf } from "./scrape-targets.ts";
+
+/** One node's checks, and the whole catalog over HTTP and DNS. */
+export class Agent {
+  /** All that it serves over HTTP. */
+  readonly routes: readonly Route[];
+  readonly #options: AgentOptions;
+  readonly #logger: Logger;
+  readonly #catalog: Catalog;
+  readonly #local: LocalNode;
+  readonly #scheduler: CheckScheduler;
+  readonly #files: FileRegistrations | undefined;
+  readonly #api: ConsulApi;
+  readonly #http: HttpListener;
+  readonly #dns: DnsServer;
+  readonly #metrics = new MetricRegistry();
+  readonly #instruments: Instruments<typeof agentCatalogue> = this.#metrics.add(agentCatalogue);
+  readonly #closed = new AbortController();
+  #problem: string | undefined = "This agent has not read the catalog yet.";
+
+  /** @param client - The agent does not close it. @throws For files that cannot be read. */
+  constructor(options: AgentOptions, client: Client, logger: Logger) {
+    const { node, datacenter, prefix, allowedTargets, configDir, defaultTokenFile } = options;
+    const refusalOf = ({ probe }: CheckDefinition): string | undefined =>
+      allowedTargets.refusalOf(probe);
+    this.#options = options;
+    this.#logger = logger;
+    this.#catalog = new Catalog(client, {
+      ...options,
+      root: `${prefix}catalog/`,
+      registryRoot: `${prefix}registry/`,
+    });
+    this.#local = new LocalNode(this.#catalog, {
+      name: node,
+      address: options.advertiseAddress,
+      meta: options.nodeMeta,
+      ttlSeconds: Math.ceil(options.nodeTtlMillis / 1_000),
+      removeDeadAfterMillis: options.removeDeadAfterMillis,
+    });
+    this.#scheduler = new CheckScheduler(this.#local, async (probe, deadline) => {
+      const result = await runProbe(probe, allowedTargets, deadline);
+      this.#instruments.quorate_agent_probes_total
+        .with({ kind: probe.kind, status: result.status })
+        .add();
+      return result;
+    });
+    this.#files =
+      configDir === undefined
+        ? undefined
+        : new FileRegistrations(this.#local, configDir, refusalOf);
+    const defaultToken = defaultTokenFile && decodeSecret(readFileSync(defaultTokenFile));
+    this.#api = new ConsulApi(this.#local, {
+      datacenter,
+      root: `${prefix}consul/`,
+      defaultToken,
+      refusalOf,
+    });
+    const router = createRouter([this.#api.table, { routes: this.#ownRoutes() }], {
+      guard: guardOf(options),
+      logger,
+      notFound: notServed,
+    });
+    this.routes = router.routes;
+    this.#http = new HttpListener(router, logger, options.listenTls);
+    this.#dns = this.#createDns();
+    collectProcessMetrics(this.#metrics);
+    this.#metrics.onCollect(() => this.#collect());
+  }
+
+  /**
+   * Listens at once, and resolves when it has read the catalog, however long the store is away.
+   *
+   * @returns The addresses in use.
+   * @throws For an invalid service file, and for an address that is taken.
+   */
+  async start(): Promise<{ readonly httpPort: number; readonly dnsPort: number }> {
+    const { httpAddress, dnsAddress } = this.#options;
+    await this.#files?.read();
+    const { port: httpPort } = await this.#http.listen(httpAddress.host, httpAddress.port);
+    const { port: dnsPort } = await this.#dns.listen(dnsAddress.host, dnsAddress.port);
+    await this.#catalog.start();
+    await this.#local.start();
+    await this.#api.start();
+    this.#problem = undefined;
+    void this.#files?.follow(this.#closed.signal);
+    return { httpPort, dnsPort };
+  }
+
+  /** Stops. The node's instances stay in the catalog, for an agent that starts in time. */
+  async close(): Promise<void> {
+    this.#closed.abort();
+    this.#api.close();
+    await Promise.all([this.#http.close(), this.#dns.close(), this.#local.close()]);
+    this.#catalog.close();
+    this.#scheduler.close();
+  }
+
+  #createDns(): DnsServer {
+    const { node, datacenter, dnsZone, dnsTtlMillis, dnsOnlyPassing } = this.#options;
+    return new DnsServer(this.#catalog, {
+      node,
+      datacenter,
+      zone: dnsZone.replace(/\.?$/, "."),
+      ttlSeconds: Math.ceil(dnsTtlMillis / 1_000),
+      isOnlyPassing: dnsOnlyPassing,
+      problem: () => this.#problem,
+      mayRead: (key) => this.#api.anonymous.may("read", key),
+      onResponse: (rcode) =>
+        this.#instruments.quorate_agent_dns_responses_total.with({ rcode }).add(),
+      logger: this.#logger,
+    });
+  }
+
+  #ownRoutes(): readonly Route[] {
+    const metrics = createMetricsHandler(this.#metrics);
+    return [
+      route({
+        methods: "any",
+        path: "/metrics",
+        access: anyone,
+        handle: ({ request, response }) => metrics(request, response),
+      }),
+      route({
+        methods: ["GET"],
+        path: "/sd",
+        access: this.#api.access,
+        handle: (call, caller) => {
+          if (this.#problem !== undefined) throw new HttpError(503, this.#problem);
+          serveScrapeTargets(this.#catalog, call, caller);
+        },
+      }),
+      ...healthRoutes(() => this.#problem),
+    ];
+  }
+
+  #collect(): void {
+    const { quorate_agent_instances: instances, quorate_agent_protected_instances: kept } =
+      this.#instruments;
+    instances.clear();
+    kept.clear();
+    for (const each of this.#catalog.services()) {
+      const service = each.instances[0]?.definition.service.toLowerCase() ?? "";
+      // Zeros, too: an alert needs a series for a service that has no healthy instance.
+      for (const state of agentCatalogue.quorate_agent_instances.labels.state)
+        instances.with({ service, state }).set(0);
+      for (const instance of each.instances)
+        instances.with({ service, state: stateOf(instance) }).shift(1);
+      kept.with({ service }).set(each.protected.size);
+    }
+    this.#instruments.quorate_agent_catalog_age_seconds.set(this.#catalog.ageMillis / 1_000);
+    this.#instruments.quorate_agent_catalog_invalid_rows.set(this.#catalog.invalid.size);
+    this.#instruments.quorate_agent_service_files_applied.set(
+      this.#files?.problem === undefined ? 1 : 0,
+    );
+    this.#instruments.quorate_agent_blocking_queries.set(this.#api.waitingQueries);
+  }
+}

@@ -1,0 +1,71 @@
+import { lookup } from "node:dns/promises";
+import { BlockList, isIP } from "node:net";
+import type { Probe } from "@quorate/registry";
+
+/** Where clouds serve credentials; checks reach these only if an operator names them. */
+const reserved = ["169.254.0.0/16", "fe80::/10", "fd00:ec2::254", "100.100.100.200"];
+
+/**
+ * Which addresses checks may call. A host name is judged by the addresses that it has at each probe,
+ * and the probe connects to exactly those.
+ */
+export class AllowedTargets {
+  readonly #networks = new BlockList();
+  /** Whether the networks are the forbidden ones. */
+  readonly #isInverted: boolean;
+
+  /**
+   * @param networks - Addresses and CIDR ranges. None: all but the link-local and metadata addresses.
+   * @throws RangeError for one that is neither.
+   */
+  constructor(networks: readonly string[]) {
+    this.#isInverted = networks.length === 0;
+    for (const network of this.#isInverted ? reserved : networks) {
+      const [, address = "", bits] = /^([^/]+)(?:\/(\d{1,3}))?$/.exec(network) ?? [];
+      const maxBits = isIP(address) === 4 ? 32 : 128;
+      if (isIP(address) === 0 || Number(bits) > maxBits)
+        throw new RangeError(`expected an address or a range such as 10.0.0.0/8, not "${network}"`);
+      this.#networks.addSubnet(address, Number(bits ?? maxBits), familyOf(address));
+    }
+  }
+
+  /** Why a probe is not accepted, as far as that is known without a look-up. */
+  refusalOf(probe: Probe): string | undefined {
+    if (probe.kind === "ttl" || probe.kind === "external") return undefined;
+    const host =
+      probe.kind === "http" ? hostOf(new URL(probe.url)) : splitAddress(probe.address).host;
+    return isIP(host) === 0 || this.#allows(host) ? undefined : refusal(host);
+  }
+
+  /** The addresses of a host that may be called. @throws If it has none. */
+  async resolve(host: string): Promise<readonly { address: string; family: number }[]> {
+    const all = await lookup(host, { all: true });
+    const allowed = all.filter(({ address }) => this.#allows(address));
+    if (allowed.length === 0) throw new Error(refusal(all[0]?.address ?? host));
+    return allowed;
+  }
+
+  #allows(address: string): boolean {
+    return this.#networks.check(address.replace(/%.*/, ""), familyOf(address)) !== this.#isInverted;
+  }
+}
+
+/** Without the brackets of an IPv6 address. */
+export function hostOf({ hostname }: { readonly hostname: string }): string {
+  return hostname.replace(/^\[|\]$/g, "");
+}
+
+/** Splits `host:port`. No host means this one. */
+export function splitAddress(address: string): { readonly host: string; readonly port: number } {
+  const colon = address.lastIndexOf(":");
+  const host = hostOf({ hostname: address.slice(0, colon) });
+  return { host: host || "localhost", port: Number(address.slice(colon + 1)) };
+}
+
+function familyOf(address: string): "ipv4" | "ipv6" {
+  return address.includes(":") ? "ipv6" : "ipv4";
+}
+
+function refusal(address: string): string {
+  return `checks may not call ${address}; see --check-allowed-networks of the agent`;
+}

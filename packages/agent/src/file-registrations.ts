@@ -1,0 +1,123 @@
+import { isDeepStrictEqual } from "node:util";
+import { sleep } from "@quorate/platform";
+import type { CheckDefinition, LocalNode } from "@quorate/registry";
+import { type Declared, parseServiceFiles, readServiceFiles } from "./service-files.ts";
+
+/** Polling also notices what `fs.watch` does not: swapped symbolic links, and network file systems. */
+const pollMillis = 1_000;
+
+/** Keeps a node's registrations as the files of a directory have them. */
+export class FileRegistrations {
+  /** Why the files are not in effect; undefined if they are. */
+  problem: string | undefined;
+  readonly #local: LocalNode;
+  readonly #directory: string;
+  readonly #refusalOf: (check: CheckDefinition) => string | undefined;
+  #files: ReadonlyMap<string, string> | undefined;
+  /** What has been read, but is not yet in the store. */
+  #pending: Declared | undefined;
+
+  constructor(
+    local: LocalNode,
+    directory: string,
+    refusalOf: (check: CheckDefinition) => string | undefined,
+  ) {
+    this.#local = local;
+    this.#directory = directory;
+    this.#refusalOf = refusalOf;
+  }
+
+  /** Reads the files if they have changed. @throws If one is invalid; then none of them counts. */
+  async read(): Promise<void> {
+    const files = await readServiceFiles(this.#directory);
+    if (isDeepStrictEqual(files, this.#files)) return;
+    const ignored: string[] = [];
+    const declared = parseServiceFiles(files, (path, key) => ignored.push(`${path}: ${key}`));
+    const checks = [
+      ...declared.services.flatMap(({ definition }) => definition.checks),
+      ...declared.checks.map(({ definition }) => definition),
+    ];
+    for (const check of checks) {
+      const refusal = this.#refusalOf(check);
+      if (refusal !== undefined) throw new Error(`check "${check.id}": ${refusal}`);
+    }
+    if (ignored.length > 0)
+      this.#local.catalog.client.runtime.logger?.warn("keys of service files are ignored", {
+        keys: ignored,
+      });
+    this.#files = files;
+    this.#pending = declared;
+  }
+
+  /** Registers what has been read, and every change of the files, until the signal aborts. */
+  async follow(signal: AbortSignal): Promise<void> {
+    const { timers, logger } = this.#local.catalog.client.runtime;
+    do {
+      try {
+        await this.read();
+        if (this.#pending !== undefined) await this.#apply(this.#pending);
+        this.problem = undefined;
+      } catch (error) {
+        const problem = error instanceof Error ? error.message : String(error);
+        if (problem !== this.problem && !signal.aborted)
+          logger?.error("cannot apply the service files; the registrations stay as they are", {
+            error: problem,
+          });
+        this.problem = problem;
+      }
+    } while (await sleep(timers, pollMillis, signal));
+  }
+
+  /** Leaves what is unchanged alone, so that a restart neither writes nor ends a maintenance. */
+  async #apply({ services, checks }: Declared): Promise<void> {
+    const local = this.#local;
+    const { catalog, name: by } = local;
+    const present = (): readonly CheckDefinition[] => [
+      ...(catalog.node(by)?.definition.checks ?? []),
+      ...[...catalog.instancesOf(by).values()].flatMap(({ definition }) => definition.checks),
+    ];
+    const isStored = (check: CheckDefinition): boolean =>
+      isSame(catalog.check(by, check.id)?.check.definition, check);
+    const ids = new Set(services.map(({ definition }) => definition.id));
+    for (const [id, { definition }] of new Map(catalog.instancesOf(by)))
+      if (definition.isFromFile === true && !ids.has(id)) await local.deregister(id);
+    const checkIds = new Set(
+      [
+        ...services.flatMap(({ definition }) => definition.checks),
+        ...checks.map(({ definition }) => definition),
+      ].map(({ id }) => id),
+    );
+    for (const { id, isFromFile } of present())
+      if (isFromFile === true && !checkIds.has(id)) await local.writer.removeCheck(by, id);
+    for (const { definition: given, statuses } of services) {
+      const definition = {
+        ...given,
+        checks: given.checks.map((check) => ({ ...check, isFromFile: true })),
+        isFromFile: true,
+      };
+      const [stored, wanted] = [catalog.instancesOf(by).get(given.id)?.definition, definition].map(
+        (each) => ({ ...each, checks: [], maintenance: undefined }),
+      );
+      if (!isSame(stored, wanted) || !definition.checks.every(isStored))
+        await local.register(definition, { by, statuses });
+    }
+    for (const { definition, serviceId, status } of checks) {
+      const check = { ...definition, isFromFile: true };
+      if (!isStored(check))
+        await local.addCheck(serviceId, check, { by, statuses: new Map([[check.id, status]]) });
+    }
+    this.#pending = undefined;
+    catalog.client.runtime.logger?.info("applied the service files", {
+      services: services.length,
+      checks: checks.length,
+    });
+  }
+}
+
+/** Compares as stored: a field that is undefined is the same as none. */
+function isSame(stored: object | undefined, wanted: object | undefined): boolean {
+  const [one, other] = [stored, wanted].map((each): unknown =>
+    JSON.parse(JSON.stringify(each ?? null)),
+  );
+  return isDeepStrictEqual(one, other);
+}

@@ -1,0 +1,18 @@
+/** The command `quorate-agent`. */
+import { connectToStore } from "@quorate/client";
+import { runService } from "@quorate/program/service";
+import { Agent } from "./agent.ts";
+import { commandLine } from "./options.ts";
+
+await runService(commandLine, process, (options, logger) => {
+  const client = connectToStore(options, { logger });
+  const agent = new Agent(options, client, logger);
+  const { node, advertiseAddress, endpoints } = options;
+  return {
+    start: async () => ({ ...(await agent.start()), node, advertiseAddress, endpoints }),
+    close: async () => {
+      await agent.close();
+      client.close();
+    },
+  };
+});

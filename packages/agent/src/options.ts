@@ -1,0 +1,199 @@
+import { isIP } from "node:net";
+import { hostname, networkInterfaces } from "node:os";
+import type { StoreConnection } from "@quorate/client";
+import type { GuardSettings } from "@quorate/http";
+import type { LogLevel } from "@quorate/platform";
+import {
+  type Address,
+  address,
+  duration,
+  guardSettings,
+  keyPrefix,
+  list,
+  type ListenTls,
+  listenTlsSettings,
+  logLevel,
+  parsed,
+  storeSettings,
+  text,
+  toggle,
+  withListenTls,
+} from "@quorate/program";
+import { defineService, type ServiceCommandLine } from "@quorate/program/service";
+import { foreignFormats, type ForeignSource } from "@quorate/registry";
+import { AllowedTargets } from "./checks/allowed-targets.ts";
+
+/** Settings of an agent; `--help` describes them. */
+export interface AgentOptions extends StoreConnection, GuardSettings {
+  readonly node: string;
+  readonly nodeMeta: Readonly<Record<string, string>>;
+  readonly advertiseAddress: string;
+  readonly datacenter: string;
+  readonly httpAddress: Address;
+  readonly listenTls?: ListenTls;
+  readonly defaultTokenFile: string | undefined;
+  readonly dnsAddress: Address;
+  readonly dnsZone: string;
+  readonly dnsTtlMillis: number;
+  readonly dnsOnlyPassing: boolean;
+  readonly configDir: string | undefined;
+  readonly allowedTargets: AllowedTargets;
+  readonly protectionThreshold: number;
+  readonly nodeTtlMillis: number;
+  readonly removeDeadAfterMillis: number;
+  readonly prefix: string;
+  readonly sources: readonly ForeignSource[];
+  readonly logLevel: LogLevel;
+}
+
+const matching = (pattern: RegExp) => (typed: string) => (pattern.test(typed) ? typed : undefined);
+const formats = Object.keys(foreignFormats).join(", ");
+
+/** The command line of `quorate-agent`. */
+export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
+  name: "quorate-agent",
+  prefix: "QUORATE_AGENT_",
+  summary: "registers, checks and finds services, on a cluster of Quorate or etcd",
+  details: `It serves DNS, and over HTTP:
+  /v1/...    Consul's API
+  /sd        scrape targets for http_sd; ?service= ?tag= ?health=any
+  /metrics   instances by state, and the agent itself
+  /livez     whether this process runs
+  /readyz    whether it has read the catalog`,
+  examples: [
+    [
+      "--node host-1 --advertise-address 10.0.0.7 --config-dir /etc/quorate/services",
+      "beside the services of a host",
+    ],
+  ],
+  settings: {
+    node: parsed(matching(/^[\w.-]{1,128}$/), "a name of letters, digits, dots, _ and -", {
+      placeholder: "NAME",
+      help: "name of the node; agents with the same name are interchangeable (default: the host name)",
+    }),
+    nodeMeta: list({ help: "metadata of the node, as NAME=VALUE" }),
+    advertiseAddress: parsed(
+      (typed) => (isIP(typed) !== 0 && !/^[0.:]+$/.test(typed) ? typed : undefined),
+      "an IP address that others can reach",
+      {
+        placeholder: "IP",
+        help: "address of instances that have none of their own (default: the host's first IPv4 address)",
+      },
+    ),
+    datacenter: parsed(matching(/^[a-z\d_-]{1,63}$/), "a name of small letters, digits, _ and -", {
+      default: "dc1",
+      placeholder: "NAME",
+      help: "name of the only datacenter",
+    }),
+    httpAddress: address({
+      default: "127.0.0.1:8500",
+      help: "where HTTP is served; port 0 takes a free one",
+    }),
+    defaultTokenFile: text({
+      placeholder: "FILE",
+      help: "file with NAME:PASSWORD of the user whose permissions DNS and anonymous users have",
+    }),
+    dnsAddress: address({ default: "127.0.0.1:8600", help: "where DNS is served, by UDP and TCP" }),
+    dnsZone: parsed(
+      matching(/^(?=.{1,200}$)[\w-]{1,63}(\.[\w-]{1,63})*\.?$/),
+      "a domain such as consul.",
+      { default: "consul.", placeholder: "DOMAIN", help: "the zone that DNS serves" },
+    ),
+    dnsTtlMillis: duration({
+      flag: "dns-ttl",
+      default: "0s",
+      range: ["0s", "24h"],
+      help: "how long DNS responses may be cached",
+    }),
+    dnsOnlyPassing: toggle({ help: "leave instances with a warning out of DNS" }),
+    configDir: text({
+      placeholder: "DIRECTORY",
+      help: "JSON files of services and checks; they are read again when they change",
+    }),
+    checkAllowedNetworks: list({
+      help: "addresses and CIDR ranges that checks may call (default: all but link-local and metadata addresses)",
+    }),
+    protectionThreshold: parsed(
+      (typed) => (/^(0?\.\d+|[01](\.0*)?)$/.test(typed) ? Number(typed) : undefined),
+      "a number from 0 to 1",
+      {
+        default: "0",
+        placeholder: "SHARE",
+        help: "keep instances that fail together available if the healthy share falls below this",
+      },
+    ),
+    nodeTtlMillis: duration({
+      flag: "node-ttl",
+      default: "15s",
+      range: ["3s", "1h"],
+      help: "how long after its last agent has stopped the node counts as dead",
+    }),
+    removeDeadAfterMillis: duration({
+      flag: "remove-dead-nodes-after",
+      default: "72h",
+      range: ["1m", "1y"],
+      help: "when a dead node and its instances are removed",
+    }),
+    prefix: keyPrefix({
+      default: "/quorate/",
+      help: "where catalog/, consul/ and registry/ are in the store",
+    }),
+    show: list({
+      help: `registrations of other programs to show, as FORMAT or FORMAT=PREFIX; of ${formats}`,
+    }),
+    ...storeSettings,
+    ...listenTlsSettings,
+    ...guardSettings,
+    logLevel,
+  },
+  toOptions: (
+    { node, nodeMeta, advertiseAddress, checkAllowedNetworks, show, ...values },
+    problems,
+  ) => {
+    const convert = <Value>(flag: string, fallback: Value, read: () => Value): Value => {
+      try {
+        return read();
+      } catch (error) {
+        problems.push(`--${flag}: ${error instanceof Error ? error.message : ""}`);
+        return fallback;
+      }
+    };
+    return {
+      ...withListenTls(values),
+      listenHost: values.httpAddress.host,
+      node: node ?? hostname(),
+      advertiseAddress: advertiseAddress ?? firstAddress(),
+      nodeMeta: convert("node-meta", {}, () => Object.fromEntries(nodeMeta.map(toPair))),
+      allowedTargets: convert(
+        "check-allowed-networks",
+        new AllowedTargets([]),
+        () => new AllowedTargets(checkAllowedNetworks),
+      ),
+      sources: convert("show", [], () => show.map(toSource)),
+    };
+  },
+});
+
+function firstAddress(): string {
+  const all = Object.values(networkInterfaces()).flat();
+  return all.find((each) => each?.family === "IPv4" && !each.internal)?.address ?? "127.0.0.1";
+}
+
+function toPair(typed: string): readonly [string, string] {
+  const [, name, value = ""] = /^([\w-]{1,128})[=:](.{0,512})$/.exec(typed) ?? [];
+  if (name === undefined) throw new RangeError(`expected NAME=VALUE, not "${typed}"`);
+  return [name, value];
+}
+
+function toSource(typed: string): ForeignSource {
+  const [, format = "", given] = /^([^=]*)(?:=(.*))?$/.exec(typed) ?? [];
+  if (!isFormat(format)) throw new RangeError(`expected one of ${formats}, not "${format}"`);
+  const prefix = given ?? foreignFormats[format];
+  if (prefix === "")
+    throw new RangeError(`${format} has no usual prefix: expected ${format}=PREFIX`);
+  return { format, prefix };
+}
+
+function isFormat(name: string): name is ForeignSource["format"] {
+  return Object.hasOwn(foreignFormats, name);
+}

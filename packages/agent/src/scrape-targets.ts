@@ -1,0 +1,60 @@
+import type { Caller } from "@quorate/consul-api";
+import { type Call, HttpError, respondWithText } from "@quorate/http";
+import {
+  type Catalog,
+  hostPortOf,
+  type Instance,
+  isInMaintenance,
+  parseTargetQuery,
+  targetGroups,
+} from "@quorate/registry";
+
+/** The health of an instance, with maintenance as a state of its own. */
+export function stateOf(instance: Instance): Instance["status"] | "maintenance" {
+  return isInMaintenance(instance) ? "maintenance" : instance.status;
+}
+
+/** Serves `http_sd`: the available instances that the caller may read, or all with `health=any`. */
+export function serveScrapeTargets(
+  catalog: Catalog,
+  { response, query: given }: Call,
+  caller: Caller,
+): void {
+  const parameters = new URLSearchParams(given);
+  const health = parameters.get("health") ?? "available";
+  for (const name of ["health", "token"]) parameters.delete(name);
+  const parsed = parseTargetQuery(parameters);
+  if (parsed.kind === "invalid") throw new HttpError(400, `${parsed.problem}, or health`);
+  if (health !== "available" && health !== "any")
+    throw new HttpError(400, "health: expected available or any");
+  const { services: names, tags } = parsed.query;
+  // Prometheus drops its targets for an empty list, but keeps them after an error.
+  const denied = names.find((name) => !caller.may("read", catalog.keys.service(name)));
+  if (denied !== undefined || (caller.user === "" && !caller.may("read", catalog.keys.root)))
+    throw new HttpError(
+      403,
+      "Permission denied: send the name and password of a user who may read these services",
+    );
+  const services =
+    names.length === 0 ? catalog.services() : new Set(names.map((name) => catalog.service(name)));
+  const records = [...services]
+    .flatMap((service) => (health === "any" ? service.instances : service.available))
+    .filter(({ definition }) => caller.may("read", catalog.keys.service(definition.service)))
+    .map((instance) => {
+      const { service, id, tags: own, meta } = instance.definition;
+      const labels = {
+        __meta_quorate_node: instance.node.name,
+        __meta_quorate_health: stateOf(instance),
+      };
+      return { service, id, address: hostPortOf(instance), tags: own, metadata: meta, labels };
+    });
+  response
+    .setHeader("Age", Math.floor(catalog.ageMillis / 1_000))
+    .setHeader("Cache-Control", "no-cache");
+  respondWithText(
+    response,
+    200,
+    JSON.stringify(targetGroups(records, { services: [], tags })),
+    "application/json; charset=utf-8",
+  );
+}
