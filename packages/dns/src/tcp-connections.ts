@@ -1,4 +1,4 @@
-import type { Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import type { Timer, Timers } from "@quorate/platform";
 import type { Responder } from "./responder.ts";
 
@@ -16,7 +16,7 @@ export class TcpConnections {
   readonly #respond: Responder;
   readonly #timers: Timers;
   /** With their deadlines; the one that has been idle longest comes first. */
-  readonly #open = new Map<Socket, Timer>();
+  readonly #open = new Map<Duplex, Timer>();
 
   constructor(respond: Responder, timers: Timers) {
     this.#respond = respond;
@@ -24,7 +24,7 @@ export class TcpConnections {
   }
 
   /** @param socket - It must allow half-open connections. */
-  accept(socket: Socket): void {
+  accept(socket: Duplex): void {
     const [idlest] = this.#open.keys();
     if (idlest !== undefined && this.#open.size >= connectionsMax) this.#drop(idlest);
     this.#renew(socket);
@@ -59,14 +59,14 @@ export class TcpConnections {
     for (const socket of this.#open.keys()) this.#drop(socket);
   }
 
-  #answer(socket: Socket, packet: Buffer): void {
+  #answer(socket: Duplex, packet: Buffer): void {
     const response = this.#respond(packet, "tcp");
     if (response === undefined) return this.#drop(socket);
     this.#renew(socket);
     socket.write(Buffer.concat([Uint8Array.of(response.length >> 8, response.length), response]));
   }
 
-  #renew(socket: Socket): void {
+  #renew(socket: Duplex): void {
     this.#forget(socket);
     this.#open.set(
       socket,
@@ -74,19 +74,19 @@ export class TcpConnections {
     );
   }
 
-  #drop(socket: Socket): void {
+  #drop(socket: Duplex): void {
     this.#forget(socket);
     socket.destroy();
   }
 
-  #forget(socket: Socket): void {
+  #forget(socket: Duplex): void {
     this.#open.get(socket)?.cancel();
     this.#open.delete(socket);
   }
 }
 
 /** At the end of its input, a stream returns what is left even if that is less. */
-function readExactly(socket: Socket, length: number): Buffer | undefined {
+function readExactly(socket: Duplex, length: number): Buffer | undefined {
   const bytes: unknown = socket.read(length);
   return Buffer.isBuffer(bytes) && bytes.length === length ? bytes : undefined;
 }
