@@ -247,9 +247,12 @@ export class MemoryStore {
   }
 
   #holdsFor(pair: Pair | undefined, { result, targetUnion }: Comparison): boolean {
-    if (targetUnion === undefined || targetUnion.case === "value") throw new Error("Not compared");
-    const stored = pair?.[targetUnion.case] ?? 0;
-    const difference = Number(BigInt(stored) - BigInt(targetUnion.value));
+    if (targetUnion === undefined) throw new Error("Not compared");
+    if (targetUnion.case === "value" && pair === undefined) return false;
+    const difference =
+      targetUnion.case === "value"
+        ? Buffer.compare(pair?.value ?? Buffer.alloc(0), targetUnion.value)
+        : Number(BigInt(pair?.[targetUnion.case] ?? 0) - BigInt(targetUnion.value));
     return [difference === 0, difference > 0, difference < 0, difference !== 0][result] ?? false;
   }
 

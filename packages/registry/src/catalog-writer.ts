@@ -15,7 +15,7 @@ import type {
   ServiceDefinition,
 } from "./definitions.ts";
 import { CatalogError } from "./errors.ts";
-import { findProblem, type Writes } from "./rows.ts";
+import { findProblem, maxChecks, type Writes } from "./rows.ts";
 
 /** A state with the lease of its row; 0n for none. */
 export interface LeasedState {
@@ -40,8 +40,6 @@ export interface Plan {
 /** What instances and nodes have in common. */
 type Owner = Pick<ServiceDefinition, "checks" | "maintenance">;
 
-/** With its states, a registration must fit into one transaction of 128 operations. */
-const maxChecks = 50;
 const maxAttempts = 20;
 /** How long a write waits for the catalog in memory; it is safe in the store by then. */
 const visibleMillis = 5_000;

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { Mirror, type Client, type MirrorUpdate } from "@quorate/client";
-import { Deadline } from "@quorate/platform";
+import { Deadline, sleep } from "@quorate/platform";
 import {
   foreignFormats,
   parseForeignRow,
@@ -74,6 +74,8 @@ export class Catalog implements Disposable {
   readonly #nodes = new Map<string, NodeRows>();
   readonly #writes = new Map<string, Writes>();
   readonly #services = new Map<string, ServiceGroup>();
+  /** The revision of each mirror's last update that the views hold. */
+  readonly #shown = new Map<{ readonly changedRevision: number }, number>();
   readonly #topics = new Topics();
   readonly #listeners = new Set<CatalogListener>();
 
@@ -105,9 +107,19 @@ export class Catalog implements Disposable {
     const { logger } = this.client.runtime;
     const onError = (error: unknown): void =>
       logger?.warn("cannot read the catalog", { error: String(error) });
-    this.#own.start({ onUpdate: (update) => this.#applyOwn(update), onError });
-    for (const mirror of this.#foreign)
-      mirror.start({ onUpdate: (update) => this.#applyForeign(update), onError });
+    const follow = <Each>(
+      mirror: Mirror<Each>,
+      apply: (update: MirrorUpdate<Each>) => void,
+    ): void =>
+      mirror.start({
+        onUpdate: (update) => {
+          this.#shown.set(mirror, update.revision);
+          apply(update);
+        },
+        onError,
+      });
+    follow(this.#own, (update) => this.#applyOwn(update));
+    for (const mirror of this.#foreign) follow(mirror, (update) => this.#applyForeign(update));
     const mirrors = [this.#own, ...this.#foreign];
     await Promise.all(mirrors.map((mirror) => mirror.waitForChange(0)));
     this.#topics.raise(Math.max(...mirrors.map(({ changedRevision }) => changedRevision)));
@@ -176,9 +188,11 @@ export class Catalog implements Disposable {
 
   /** Waits until the catalog's own rows hold a revision, such as that of a write, or time is up. */
   async waitFor(revision: number, timeoutMillis: number): Promise<void> {
-    if (this.#own.revision >= revision) return;
-    using deadline = new Deadline(this.client.runtime.timers, timeoutMillis);
-    await this.#own.waitFor(revision, deadline.signal);
+    if (this.#own.revision < revision) {
+      using deadline = new Deadline(this.client.runtime.timers, timeoutMillis);
+      await this.#own.waitFor(revision, deadline.signal);
+    }
+    await this.#waitForViews();
   }
 
   /** Waits until it holds everything written before this call. @throws Errors of the store. */
@@ -193,6 +207,7 @@ export class Catalog implements Disposable {
         "outdated",
         "Cannot read the catalog: the store does not send its changes",
       );
+    await this.#waitForViews();
   }
 
   /** Stops following. Idempotent. */
@@ -203,6 +218,12 @@ export class Catalog implements Disposable {
   /** As {@link Catalog.close}. */
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  /** A mirror has its rows a few microtasks before it reports them. */
+  async #waitForViews(): Promise<void> {
+    for (const [mirror, revision] of this.#shown)
+      if (mirror.changedRevision !== revision) await sleep(this.client.runtime.timers, 0);
   }
 
   #applyOwn(update: MirrorUpdate<Row>): void {

@@ -20,6 +20,9 @@ import type { CheckState, NodeDefinition, ServiceDefinition } from "./definition
 /** The default prefix of the catalog's rows. */
 export const defaultCatalogRoot = "/quorate/catalog/";
 
+/** With its states, a registration must fit into one transaction of 128 operations. */
+export const maxChecks = 50;
+
 /** Makes the keys below a root. */
 export class CatalogKeys {
   readonly root: string;
@@ -144,33 +147,32 @@ const texts = z.record(text, text);
 const tls = z.object({ serverName: text, skipVerify: z.boolean() });
 const maintenance = z.object({ reason: text, sinceMillis: count, by: text }).optional();
 
-const checks = z.array(
-  z.object({
-    id: text,
-    name: text,
-    notes: text,
-    probe: z.discriminatedUnion("kind", [
-      z.object({ kind: z.literal("ttl") }),
-      z.object({ kind: z.literal("external") }),
-      z.object({
-        kind: z.literal("http"),
-        url: text,
-        method: text,
-        headers: z.record(text, z.array(text)),
-        body: text,
-        followsRedirects: z.boolean(),
-        tls,
-      }),
-      z.object({ kind: z.literal("tcp"), address: text, tls: tls.optional() }),
-      z.object({ kind: z.literal("grpc"), address: text, service: text, tls: tls.optional() }),
-    ]),
-    intervalMillis: count,
-    timeoutMillis: count,
-    thresholds: z.object({ passing: count, warning: count, critical: count }),
-    deregisterAfterMillis: count,
-    isFromFile: z.boolean().optional(),
-  }),
-);
+const check = z.object({
+  id: text,
+  name: text,
+  notes: text,
+  probe: z.discriminatedUnion("kind", [
+    z.object({ kind: z.literal("ttl") }),
+    z.object({ kind: z.literal("external") }),
+    z.object({
+      kind: z.literal("http"),
+      url: text,
+      method: text,
+      headers: z.record(text, z.array(text)),
+      body: text,
+      followsRedirects: z.boolean(),
+      tls,
+    }),
+    z.object({ kind: z.literal("tcp"), address: text, tls: tls.optional() }),
+    z.object({ kind: z.literal("grpc"), address: text, service: text, tls: tls.optional() }),
+  ]),
+  intervalMillis: count,
+  timeoutMillis: count,
+  thresholds: z.object({ passing: count, warning: count, critical: count }),
+  deregisterAfterMillis: count,
+  isFromFile: z.boolean().optional(),
+});
+const checks = z.array(z.unknown()).max(maxChecks).pipe(z.array(check));
 
 const service: z.ZodType<ServiceDefinition> = z.object({
   service: text.min(1),

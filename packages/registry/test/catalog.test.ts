@@ -1,0 +1,254 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Registry } from "@quorate/recipes";
+import {
+  Catalog,
+  CatalogWriter,
+  foreignFormats,
+  hostPortOf,
+  LocalNode,
+  serviceTopic,
+  type CatalogOptions,
+  type CheckDefinition,
+  type Instance,
+  type Status,
+} from "@quorate/registry";
+import { SimulatedStore } from "../../rule-store/test/simulated-store.ts";
+import { checkOf, serviceOf } from "./definitions.ts";
+
+/** An agent of the node `host`, on virtual time. */
+class Host {
+  readonly world = new SimulatedStore();
+  readonly client = this.world.connect();
+  readonly catalog: Catalog;
+  readonly node: LocalNode;
+
+  constructor(options: CatalogOptions) {
+    this.catalog = new Catalog(this.client, options);
+    this.node = new LocalNode(this.catalog, {
+      ...{ name: "host", address: "10.0.0.1" },
+      removeDeadAfterMillis: 60_000,
+    });
+  }
+
+  wait(millis: number): Promise<void> {
+    return new Promise((resolve) => this.world.scheduler.schedule(millis, resolve));
+  }
+
+  /** Registers instances with a passing check of the same id. */
+  async add(ids: readonly string[], check: Partial<CheckDefinition> = {}): Promise<void> {
+    for (const id of ids) {
+      const options = { by: "test", statuses: new Map([[id, "passing" as const]]) };
+      await this.node.register(serviceOf(id, { checks: [checkOf(id, check)] }), options);
+    }
+  }
+
+  async report(ids: readonly string[], status: Status, output = ""): Promise<void> {
+    for (const id of ids) await this.node.report(id, { status, output, by: "test" });
+  }
+}
+
+function testHost(title: string, run: (host: Host) => Promise<void>, options: CatalogOptions = {}) {
+  test(title, async () => {
+    const host = new Host(options);
+    await host.world.settle(host.catalog.start().then(() => host.node.start()));
+    await host.world.settle(run(host));
+  });
+}
+
+function idsOf(instances: Iterable<Instance>): string {
+  return Array.from(instances, ({ definition }) => definition.id).join("");
+}
+
+testHost("a heartbeat or registration that changes nothing writes nothing", async (host) => {
+  await host.add(["a"]);
+  await host.add(["b"], { probe: { kind: "tcp", address: "b:80" } });
+  await host.wait(1_000);
+  let writes = 0;
+  host.world.store.onRevision = () => (writes += 1);
+  for (let beat = 0; beat < 10; beat += 1) {
+    await host.report(["a", "b"], "passing", `beat ${beat}`);
+    await host.wait(9_000);
+  }
+  await host.add(["a"]);
+  assert.equal(writes, 0);
+  const { available } = host.catalog.service("web");
+  assert.deepEqual(
+    available.flatMap(({ checks }) => checks.map((check) => host.node.outputOf(check))),
+    ["", "beat 9"],
+  );
+});
+
+testHost("a probed check that becomes a TTL check expires", async (host) => {
+  await host.add(["a", "b"], { probe: { kind: "tcp", address: "a:80" }, intervalMillis: 6_000 });
+  await host.add(["a"], { intervalMillis: 10_000 });
+  await host.wait(11_000);
+  assert.equal(idsOf(host.catalog.service("web").available), "b");
+});
+
+testHost(
+  "instances that fail together stay available, marked, until enough are healthy",
+  async (host) => {
+    const state = (): string[] => {
+      const service = host.catalog.service("web");
+      return [idsOf(service.available), idsOf(service.protected)];
+    };
+    await host.add(["a", "b", "c", "d", "e", "f"], { intervalMillis: 3_600_000 });
+    await host.report(["a"], "critical");
+    await host.wait(61_000);
+    await host.report(["b", "c"], "critical");
+    assert.deepEqual(state(), ["def", ""], "three of five are healthy");
+    await host.report(["d"], "critical");
+    assert.deepEqual(state(), ["bcdef", "bcd"], "the old failure is not part of it");
+    await host.wait(61_000);
+    await host.report(["e"], "critical");
+    assert.deepEqual(state(), ["bcdef", "bcde"], "a later failure joins");
+    await host.node.writer.setMaintenance("host", "b", { reason: "", sinceMillis: 0, by: "ann" });
+    assert.deepEqual(state(), ["cdef", "cde"], "maintenance is meant");
+    await host.report(["c"], "passing");
+    assert.deepEqual(state(), ["cf", ""]);
+  },
+  { protectionThreshold: 0.5 },
+);
+
+testHost("maintenance and changes of state say why, by whom and when", async (host) => {
+  const { catalog, node } = host;
+  const checks = (): unknown =>
+    catalog
+      .service("web")
+      .instances[0]?.checks.map((it) => [it.status, it.output || it.notes, it.by, it.sinceMillis]);
+  await host.add(["a"]);
+  const nowMillis = host.client.runtime.clock.wallMillis();
+  await node.report("a", { status: "warning", output: "slow", by: "bob" });
+  await node.writer.setMaintenance("host", "a", { reason: "new disk", sinceMillis: 7, by: "ann" });
+  await node.register(serviceOf("a", { port: 81 }), { by: "a" });
+  assert.deepEqual(checks(), [
+    ["warning", "slow", "bob", nowMillis],
+    ["critical", "new disk", "ann", 7],
+  ]);
+  assert.equal(idsOf(catalog.service("web").available), "");
+  await node.writer.setMaintenance("host", "a", undefined);
+  assert.equal(idsOf(catalog.service("web").available), "a");
+  await node.writer.setMaintenance("host", "", { reason: "reboot", sinceMillis: 8, by: "ann" });
+  assert.equal(idsOf(catalog.service("web").available), "");
+});
+
+testHost("an instance is removed when it has been critical for its time in a row", async (host) => {
+  await host.add(["a"], { deregisterAfterMillis: 30_000 });
+  await host.add(["b"]);
+  await host.wait(35_000);
+  await host.report(["a"], "passing");
+  await host.wait(39_000);
+  assert.equal(idsOf(host.catalog.service("web").instances), "ab");
+  await host.wait(4_000);
+  assert.equal(idsOf(host.catalog.service("web").instances), "b");
+  assert.throws(() => host.node.report("a", { status: "passing", output: "", by: "a" }), {
+    code: "not-found",
+  });
+});
+
+testHost("a node that stays dead is removed, and an external one never", async (host) => {
+  const writer = new CatalogWriter(host.catalog);
+  for (const isExternal of [false, true]) {
+    const name = isExternal ? "external" : "dead";
+    await writer.registerNode(name, { address: name, meta: {}, taggedAddresses: {}, isExternal });
+    await writer.register(name, serviceOf(name));
+  }
+  const names = (): string[] => host.catalog.nodes().map(({ name }) => name);
+  await host.wait(58_000);
+  assert.deepEqual(names(), ["dead", "external", "host"]);
+  await host.wait(4_000);
+  assert.deepEqual(names(), ["external", "host"]);
+  assert.equal(idsOf(host.catalog.service("web").instances), "external");
+});
+
+testHost("what readers could not use is refused, and a foreign row skipped", async (host) => {
+  const register = (...given: Parameters<typeof serviceOf>): Promise<void> =>
+    host.node.register(serviceOf(...given), { by: "test" });
+  await host.add(["a"]);
+  await assert.rejects(register("b", { port: 65_536 }), /Cannot register "b": port/);
+  await assert.rejects(register("b", { checks: [checkOf("a")] }), /another service/);
+  const checks = Array.from({ length: 51 }, (_, place) => checkOf(`${place}`));
+  await assert.rejects(register("b", { checks }), /more than 50 checks/);
+  const key = host.catalog.keys.instance("host", serviceOf("a"));
+  await host.catalog.waitFor((await host.client.put(key, "{")).revision, 1_000);
+  assert.deepEqual([...host.catalog.invalid], [[key, "the value is not JSON"]]);
+  assert.equal(idsOf(host.catalog.service("web").instances), "");
+});
+
+testHost("the index of a service changes with that service only", async (host) => {
+  await host.add(["a"]);
+  const late = new Catalog(host.world.connect());
+  await host.node.register(serviceOf("b", { service: "api" }), { by: "test" });
+  await late.start();
+  const [topic, indexes] = [serviceTopic("WEB"), [] as number[]];
+  const before = late.indexOf(topic);
+  late.subscribe(topic, () => indexes.push(late.indexOf(topic)));
+  await host.node.deregister("b");
+  assert.equal(late.indexOf(topic), before);
+  await host.node.deregister("a");
+  assert.deepEqual(
+    indexes.map((index) => index > before),
+    [true],
+  );
+});
+
+testHost("Registry's instances appear, and it finds the healthy ones of agents", async (host) => {
+  const registry = new Registry(host.world.connect());
+  const own = { service: "web", id: "r", address: "10.0.0.9:90", tags: ["blue"] };
+  const registration = await registry.register(own);
+  await host.add(["a", "b", "c"]);
+  await host.report(["b"], "warning");
+  await host.report(["c"], "critical");
+  await host.wait(200);
+  const { instances } = await registry.resolve("web");
+  assert.deepEqual(instances.map(({ id, address }) => `${id} ${address}`).sort(), [
+    "host:a 10.0.0.1:80",
+    "host:b 10.0.0.1:80",
+    "r 10.0.0.9:90",
+  ]);
+  const [first, ...others] = host.catalog.service("web").instances;
+  assert.deepEqual([first && hostPortOf(first), first?.definition.tags], [own.address, own.tags]);
+  assert.equal(idsOf(others), "abc", "copies are not shown");
+  await registration.close();
+  assert.equal(idsOf(host.catalog.service("web").instances), "abc");
+});
+
+const foreignRows = [
+  ["grpc", "g/web/h:1", '{"Op":0,"Addr":"h:1","Metadata":null}', "h:1 h:1 {}"],
+  ["go-zero", "z/web/7587", "[::1]:2", "7587 [::1]:2 {}"],
+  [
+    "kratos",
+    "/microservices/web/k",
+    '{"id":"k","name":"web","version":"v1","metadata":null,"endpoints":["grpc://h:3?isSecure=false","http://h:4"]}',
+    'k h:3 {"version":"v1"}',
+  ],
+  [
+    "go-micro",
+    "/micro/registry/web/m",
+    '{"name":"web","version":"","endpoints":[{}],"nodes":[{"id":"m","address":"h:5","metadata":{"a":"b"}}]}',
+    'm h:5 {"a":"b"}',
+  ],
+  ["skydns", "/skydns/local/web/x1", '{"host":"10.0.0.6","port":6,"ttl":60}', "x1 10.0.0.6:6 {}"],
+] as const;
+
+for (const [format, key, value, expected] of foreignRows) {
+  const prefix = foreignFormats[format] || key.slice(0, 2);
+  testHost(
+    `a registration of ${format} is shown as long as it exists`,
+    async ({ client, catalog }) => {
+      await client.put(key, value);
+      await client.put(`${key}-bad`, "not an address");
+      const shown = catalog
+        .service("web")
+        .available.map(
+          (it) => `${it.definition.id} ${hostPortOf(it)} ${JSON.stringify(it.definition.meta)}`,
+        );
+      await client.delete(key);
+      await catalog.sync(1_000);
+      assert.deepEqual(shown, [expected]);
+      assert.deepEqual([catalog.services(), [...catalog.invalid.keys()]], [[], [`${key}-bad`]]);
+    },
+    { sources: [{ format, prefix }] },
+  );
+}
