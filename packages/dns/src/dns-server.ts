@@ -90,7 +90,9 @@ export class DnsServer {
     udp.on("message", (packet, peer) => this.#answer(udp, packet, peer));
     try {
       // With that look-up, `bind` emits its result before it returns.
-      await Promise.all([once(udp, "listening"), udp.bind(bound.port, bound.address)]);
+      const listening = once(udp, "listening");
+      udp.bind(bound.port, bound.address);
+      await listening;
       enlargeReceiveBuffer(udp);
     } catch (error) {
       await closeAll([tcp, udp]);
