@@ -1,5 +1,5 @@
 #!/bin/bash
-# Makes the programs of the interop suite available: etcd's own tools, the Python client, h2load,
+# Makes the programs of the interop suite available: etcd's own tools, the Python clients, h2load,
 # curl, dig, Prometheus and systemd's checker. Debian and Ubuntu only; does nothing when all of them are present.
 set -euo pipefail
 
@@ -12,6 +12,7 @@ command -v dig >/dev/null || missing+=(bind9-dnsutils)
 command -v promtool >/dev/null || missing+=(prometheus)
 command -v systemd-analyze >/dev/null || missing+=(systemd)
 /usr/bin/python3 -c 'import etcd3' 2>/dev/null || missing+=(python3-etcd3)
+/usr/bin/python3 -c 'import consul' 2>/dev/null || missing+=(python3-consul)
 
 if [ ${#missing[@]} -eq 0 ]; then
   exit 0

@@ -1,5 +1,5 @@
 /** One attempt of each kind of check. Each opens a connection of its own, as a new client would. */
-import { once } from "node:events";
+import { once, setMaxListeners } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
 import { connect, isIP, type Socket } from "node:net";
@@ -33,6 +33,8 @@ export async function runProbe(
   deadline: AbortSignal,
 ): Promise<ProbeResult> {
   const ended = new AbortController();
+  // Each redirect has a connection of its own.
+  setMaxListeners(0, ended.signal);
   const attempt = { targets, signal: ended.signal };
   const what =
     probe.kind === "http"

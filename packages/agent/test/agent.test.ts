@@ -1,0 +1,88 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { test, type TestContext } from "node:test";
+import { startTestCluster } from "@quorate/server/testing";
+import {
+  type AgentProcess,
+  agentProgram,
+  startAgent,
+} from "../../../test/support/agent-process.ts";
+import { ChildProgram } from "../../../test/support/child-program.ts";
+import { until } from "../../../test/support/deadline.ts";
+
+function directoryWith(context: TestContext, name: string, text: string): string {
+  const directory = mkdtempSync(join(tmpdir(), "quorate services "));
+  context.after(() => rmSync(directory, { recursive: true }));
+  writeFileSync(join(directory, name), text);
+  return directory;
+}
+
+async function untilText({ url }: AgentProcess, path: string, pattern: RegExp): Promise<string> {
+  return await until(120_000, `${pattern} in ${path}`, async () => {
+    const text = await (await fetch(url + path)).text();
+    return pattern.test(text) ? text : undefined;
+  });
+}
+
+test("services follow their files, and keep their state when the agent restarts", async (context) => {
+  await using cluster = await startTestCluster();
+  const [tcp = ""] = cluster.endpoints.map((endpoint) => endpoint.replace(/^http:../, ""));
+  const web = { name: "web", port: 80, tags: ["blue"], check: { tcp, interval: "1s" } };
+  const directory = directoryWith(
+    context,
+    "a.json",
+    `\uFEFF${JSON.stringify({ services: [web, { name: "db", port: 5432 }] })}\r\n`,
+  );
+  const write = (text: string) => {
+    writeFileSync(join(directory, ".new"), text);
+    renameSync(join(directory, ".new"), join(directory, "a.json"));
+  };
+  {
+    await using agent = await startAgent(cluster.endpoints, `--config-dir=${directory}`);
+    await untilText(
+      agent,
+      "/sd?tag=blue",
+      /^\[{"targets":\["127.0.0.1:80"\].*"__meta_quorate_health":"passing"/,
+    );
+    await fetch(`${agent.url}/v1/agent/service/maintenance/web?enable=true`, { method: "PUT" });
+    await untilText(agent, "/sd?service=web", /^\[\]$/);
+
+    write('{"services": [');
+    await agent.child.errorOutput(/cannot apply the service files.*a\.json/);
+    const metrics = await untilText(agent, "/metrics", /service_files_applied 0/);
+    assert.match(metrics, /^quorate_agent_instances{service="db",state="passing"} 1$/m);
+    agent.child.signal("SIGTERM");
+    assert.equal((await agent.child.end()).code, 0);
+  }
+
+  write(JSON.stringify({ service: web }));
+  await using agent = await startAgent(cluster.endpoints, `--config-dir=${directory}`);
+  await untilText(agent, "/v1/catalog/services", /^{"web":\["blue"\]}$/);
+  await untilText(agent, "/sd?health=any", /"__meta_quorate_health":"maintenance"/);
+});
+
+test("an agent does not start with a service file that it cannot use", async (context) => {
+  const cases = [
+    ["a.hcl", "service {}", /a\.hcl: HCL is not supported/],
+    ["a.json", '{"services":[{"name":"a"},{"name":"a"}]}', /a\.json: the id \\"a\\" is used twice/],
+    [
+      "a.json",
+      '{"check":{"name":"a","args":["true"],"interval":"1s"}}',
+      /a\.json: .*script checks are not supported/,
+    ],
+  ] as const;
+  await using cluster = await startTestCluster();
+  for (const [name, text, message] of cases) {
+    const flags = [
+      `--endpoints=${cluster.endpoints.join(",")}`,
+      `--config-dir=${directoryWith(context, name, text)}`,
+    ];
+    const { code, stderr } = await ChildProgram.run(process.execPath, [agentProgram, ...flags], {
+      timeoutMillis: 120_000,
+    });
+    assert.equal(code, 1);
+    assert.match(stderr, message);
+  }
+});

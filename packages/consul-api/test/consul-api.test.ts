@@ -1,0 +1,140 @@
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { connect } from "@quorate/client";
+import { ConsulApi, notServed } from "@quorate/consul-api";
+import { createRouter, guardOf, HttpListener } from "@quorate/http";
+import { Catalog, LocalNode } from "@quorate/registry";
+import { startTestCluster } from "@quorate/server/testing";
+import { until } from "../../../test/support/deadline.ts";
+
+const cluster = await startTestCluster();
+const client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 60_000 });
+const catalog = new Catalog(client);
+const node = new LocalNode(catalog, { name: "host", address: "10.0.0.1", ttlSeconds: 600 });
+const api = new ConsulApi(node);
+const listener = new HttpListener(
+  createRouter([api.table], { guard: guardOf({ listenHost: "127.0.0.1" }), notFound: notServed }),
+);
+const { port } = await listener.listen("127.0.0.1", 0);
+await catalog.start();
+await node.start();
+await api.start();
+after(async () => {
+  api.close();
+  await Promise.all([listener.close(), node.close()]);
+  catalog.close();
+  client.close();
+  await cluster[Symbol.asyncDispose]();
+});
+
+async function call(method: string, path: string, body?: unknown) {
+  const response = await fetch(`http://127.0.0.1:${port}/v1/${path}`, {
+    method,
+    body: typeof body === "string" ? body : (JSON.stringify(body) ?? null),
+  });
+  const { status, headers } = response;
+  return { status, headers, index: headers.get("x-consul-index"), text: await response.text() };
+}
+const put = (path: string, body?: unknown) => call("PUT", path, body);
+const get = (path: string) => call("GET", path);
+const idsOf = ({ text }: { text: string }): string[] =>
+  JSON.parse(text).map(({ Service }: { Service: { ID: string } }) => Service.ID);
+
+test("a blocking query wakes only for its own result", async () => {
+  const path = "health/service/web?tag=blue";
+  const waiting = get(`${path}&index=${(await get(path)).index}`);
+  await until(60_000, "a waiting query", async () => api.waitingQueries === 1 || undefined);
+
+  await put("agent/service/register", { Name: "other", Tags: ["blue"] });
+  await put("agent/service/register", { Name: "web", ID: "green", Tags: ["green"] });
+  await put("agent/service/register", {
+    name: "web",
+    id: "blue",
+    tags: ["blue"],
+    enable_tag_override: true,
+  });
+
+  assert.deepEqual(idsOf(await waiting), ["blue"]);
+});
+
+test("filters select by any field", async () => {
+  await put("agent/service/register", {
+    Name: "db",
+    ID: "a",
+    Port: 1,
+    Tags: ["v1"],
+    Meta: { zone: "x" },
+  });
+  await put("agent/service/register", { Name: "db", ID: "b", Port: 2, Check: { TTL: "10m" } });
+  const cases = {
+    "Service.Meta.zone == x": ["a"],
+    'Service.Meta["zone"] != "x"': ["b"],
+    "v1 in Service.Tags or Service.Port == 2": ["a", "b"],
+    "not (Service.Tags is empty) and Node.Node matches `^h`": ["a"],
+    "Checks.Status == critical": ["b"],
+  };
+  for (const [filter, ids] of Object.entries(cases))
+    assert.deepEqual(
+      idsOf(await get(`health/service/db?filter=${encodeURIComponent(filter)}`)),
+      ids,
+      filter,
+    );
+});
+
+test("a transaction changes all of its keys or none", async () => {
+  const set = { KV: { Verb: "set", Key: "txn/a", Value: btoa("1") } };
+  const failed = await put("txn", [set, { KV: { Verb: "check-index", Key: "txn/b", Index: 1 } }]);
+  assert.deepEqual([failed.status, (await get("kv/txn/a")).status], [409, 404]);
+
+  const done = await put("txn", [set, { KV: { Verb: "cas", Key: "txn/b", Index: 0 } }]);
+  assert.deepEqual([done.status, (await get("kv/txn?keys")).text], [200, '["txn/a","txn/b"]']);
+});
+
+test("flags keep all 64 bits, and a value its bytes", async () => {
+  await put("kv/b%C3%A4r%20x?flags=18446744073709551615", "é\n");
+  assert.match((await get("kv/b%C3%A4r%20x")).text, /"Flags":18446744073709551615\b/);
+  assert.equal((await get("kv/b%C3%A4r%20x?raw")).text, "é\n");
+});
+
+test("a session ends when one of its checks fails", async () => {
+  await put("agent/check/register", { Name: "disk", TTL: "10m", Status: "passing" });
+  const { ID } = JSON.parse(
+    (await put("session/create", { Checks: ["disk"], Behavior: "delete" })).text,
+  );
+  assert.equal((await put(`kv/leader?acquire=${ID}`, "me")).text.trim(), "true");
+
+  await put("agent/check/fail/disk");
+
+  assert.equal((await get("kv/leader")).status, 404);
+});
+
+test("what cannot be served is refused with its cause", async () => {
+  const cases = [
+    [put("agent/service/register", { Name: "a", Port: "80" }), 400, /port: .*expected number/],
+    [
+      put("agent/service/register", { Name: "a", Kind: "connect-proxy" }),
+      400,
+      /mesh is not supported/,
+    ],
+    [put("agent/check/pass/nothing"), 404, /Unknown check ID "nothing"/],
+    [get("health/service/a?filter=Service.Nme==a"), 400, /Nme/],
+    [get("acl/tokens"), 404, /not served/],
+  ] as const;
+  for (const [response, status, message] of cases) {
+    assert.equal((await response).status, status);
+    assert.match((await response).text, message);
+  }
+});
+
+test("without the store, reads go on and say how old they are", async () => {
+  await put("agent/service/register", { Name: "last" });
+  await cluster[Symbol.asyncDispose]();
+
+  const response = await until(60_000, "a stale response", async () => {
+    const each = await get("health/service/last");
+    return each.headers.get("x-consul-knownleader") === "false" ? each : undefined;
+  });
+
+  assert.deepEqual(idsOf(response), ["last"]);
+  assert.ok(Number(response.headers.get("x-consul-lastcontact")) >= 3_000);
+});
