@@ -33,7 +33,8 @@ RUN install -d -m 0700 -o node -g node /var/lib/quorate
 USER node
 VOLUME /var/lib/quorate
 # 7206: the aggregator, if the image runs with packages/aggregator/bin/quorate-aggregator.js.
-EXPOSE 2379 2380 7206
+# 8500 and 8600: the agent, with packages/agent/bin/quorate-agent.js.
+EXPOSE 2379 2380 7206 8500 8600 8600/udp
 STOPSIGNAL SIGTERM
 HEALTHCHECK --interval=10s --timeout=5s --start-period=30s --retries=3 \
   CMD ["node", "/opt/quorate/deploy/healthcheck.mjs"]

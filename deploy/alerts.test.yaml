@@ -183,3 +183,70 @@ tests:
         exp_samples:
           - { labels: '{alertname="QuorateCertificateExpiring", instance="one"}', value: 1 }
           - { labels: '{alertname="QuorateCertificateReloadFailed", instance="one"}', value: 1 }
+
+  - name: alerts on services fire once for all agents, though one is stale and knows no failure
+    interval: 1m
+    input_series:
+      - series: 'up{job="quorate-agent", instance="fresh"}'
+        values: "1x20"
+      - series: 'up{job="quorate-agent", instance="down"}'
+        values: "0x20"
+      - series: 'quorate_agent_catalog_age_seconds{instance="fresh"}'
+        values: "1x20"
+      - series: 'quorate_agent_catalog_age_seconds{instance="stale"}'
+        values: "0+60x20"
+      - series: 'quorate_agent_instances{instance="fresh", service="web", state="passing"}'
+        values: "0x20"
+      - series: 'quorate_agent_instances{instance="fresh", service="web", state="warning"}'
+        values: "0x20"
+      - series: 'quorate_agent_instances{instance="fresh", service="web", state="critical"}'
+        values: "2x20"
+      - series: 'quorate_agent_instances{instance="stale", service="web", state="passing"}'
+        values: "2x20"
+      - series: 'quorate_agent_protected_instances{instance="fresh", service="web"}'
+        values: "2x20"
+      - series: 'quorate_agent_protected_instances{instance="stale", service="web"}'
+        values: "0x20"
+      - series: 'quorate_agent_service_files_applied{instance="fresh"}'
+        values: "0x20"
+      - series: 'quorate_agent_service_files_applied{instance="stale"}'
+        values: "1x20"
+      - series: 'quorate_agent_catalog_invalid_rows{instance="fresh"}'
+        values: "1x20"
+      - series: 'quorate_agent_catalog_invalid_rows{instance="stale"}'
+        values: "1x20"
+    promql_expr_test:
+      - expr: count by (alertname, instance, service) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="QuorateAgentDown", instance="down"}', value: 1 }
+          - { labels: '{alertname="QuorateServiceNoHealthyInstance", service="web"}', value: 1 }
+          - { labels: '{alertname="QuorateServiceProtected", service="web"}', value: 1 }
+          - { labels: '{alertname="QuorateAgentCatalogStale", instance="stale"}', value: 1 }
+          - {
+              labels: '{alertname="QuorateAgentServiceFilesNotApplied", instance="fresh"}',
+              value: 1,
+            }
+          - { labels: '{alertname="QuorateCatalogInvalidRows"}', value: 1 }
+
+  - name: a warning, maintenance, and a new instance before its first check are no failure
+    interval: 15s
+    input_series:
+      - series: 'quorate_agent_instances{instance="a", service="slow", state="passing"}'
+        values: "0x40"
+      - series: 'quorate_agent_instances{instance="a", service="slow", state="warning"}'
+        values: "1x40"
+      - series: 'quorate_agent_instances{instance="a", service="slow", state="critical"}'
+        values: "1x40"
+      - series: 'quorate_agent_instances{instance="a", service="paused", state="passing"}'
+        values: "0x40"
+      - series: 'quorate_agent_instances{instance="a", service="paused", state="critical"}'
+        values: "0x40"
+      - series: 'quorate_agent_instances{instance="a", service="paused", state="maintenance"}'
+        values: "1x40"
+      - series: 'quorate_agent_instances{instance="a", service="new", state="passing"}'
+        values: "0 0 1x38"
+      - series: 'quorate_agent_instances{instance="a", service="new", state="critical"}'
+        values: "1 1 0x38"
+    promql_expr_test:
+      - { expr: 'max_over_time(ALERTS{alertstate="firing"}[10m])', eval_time: 10m, exp_samples: [] }

@@ -148,3 +148,55 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} heard of a change of the rules too late"
           description: Some results follow the rules of before. Change rules with a longer propagation delay.
+
+  # Every agent reports the whole catalog, so alerts on services take one value for all agents.
+  - name: quorate-agent
+    rules:
+      - alert: QuorateAgentDown
+        expr: up{job="quorate-agent"} == 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Agent {{ $labels.instance }} does not respond"
+          description: Unless another agent serves its node, the node's instances are critical. Start it again.
+      - alert: QuorateServiceNoHealthyInstance
+        # An agent with a stale catalog must not hide a failure. Maintenance alone is no failure.
+        expr: >-
+          max by (service) (
+            quorate_agent_instances{state=~"passing|warning"}
+            unless on (job, instance) quorate_agent_catalog_age_seconds > 30
+          ) == 0
+          and on (service) quorate_agent_instances{state="critical"} > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Service {{ $labels.service }} has no healthy instance"
+          description: "/v1/health/service/{{ $labels.service }} on any agent shows which checks fail, and their output."
+      - alert: QuorateServiceProtected
+        expr: max by (service) (quorate_agent_protected_instances) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} critical instances of {{ $labels.service }} still get traffic"
+          description: Too many failed at once. Repair them or their checks; deregister those that are gone.
+      - alert: QuorateAgentCatalogStale
+        expr: quorate_agent_catalog_age_seconds > 30
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has not heard from the store for {{ $value | humanizeDuration }}"
+          description: It serves the last catalog that it knew, and cannot register anything. Check its connection and the store's quorum.
+      - alert: QuorateAgentServiceFilesNotApplied
+        expr: quorate_agent_service_files_applied == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The service files of {{ $labels.instance }} are not in effect"
+          description: Its log says why. Correct them now, because the agent does not start with an invalid file.
+      - alert: QuorateCatalogInvalidRows
+        expr: max(quorate_agent_catalog_invalid_rows) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} rows of the catalog cannot be read"
+          description: Their instances cannot be found. The agents log the keys; correct or delete them.

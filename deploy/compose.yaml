@@ -1,4 +1,4 @@
-# Three members, the exporter, two aggregators and Prometheus: docker compose -f deploy/compose.yaml up --build
+# Three members, an agent, the exporter, two aggregators and Prometheus: docker compose -f deploy/compose.yaml up --build
 name: quorate
 
 x-member: &member
@@ -66,6 +66,17 @@ services:
       - --initial-cluster=one=http://one:2380,two=http://two:2380,three=http://three:2380
       - --initial-cluster-token=compose
       - --initial-cluster-state=new
+  agent:
+    <<: *member
+    hostname: agent
+    entrypoint: [node, /opt/quorate/packages/agent/bin/quorate-agent.js]
+    ports: ["127.0.0.1:8500:8500", "127.0.0.1:8600:8600", "127.0.0.1:8600:8600/udp"]
+    command:
+      - --endpoints=one:2379,two:2379,three:2379
+      - --http-address=0.0.0.0:8500
+      - --dns-address=0.0.0.0:8600
+    healthcheck:
+      test: [CMD, node, /opt/quorate/deploy/healthcheck.mjs, "http://127.0.0.1:8500/readyz"]
   exporter:
     <<: *member
     hostname: exporter
@@ -108,7 +119,7 @@ services:
   prometheus:
     image: prom/prometheus:v2.53.2
     restart: always
-    depends_on: [one, two, three, exporter]
+    depends_on: [one, two, three, agent, exporter]
     ports: ["127.0.0.1:9090:9090"]
     command:
       - --config.file=/etc/prometheus/prometheus.yml

@@ -23,13 +23,20 @@ scrape_configs:
     static_configs:
       - targets: [a1:7206, a2:7206]
 
-  # What is registered in the store: asked again every refresh_interval.
+  - job_name: quorate-agent
+    static_configs:
+      - targets: [agent:8500]
+
+  # What is registered, with an agent or in the store. Failing instances stay, and show as down.
   - job_name: registered
     http_sd_configs:
-      - url: http://exporter:9379/sd
+      - url: http://agent:8500/sd?health=any
         refresh_interval: 15s
     relabel_configs:
       - source_labels: [__meta_quorate_service]
         target_label: service
       - source_labels: [__meta_quorate_instance]
         target_label: instance
+      # An id is unique only on its node.
+      - source_labels: [__meta_quorate_node]
+        target_label: node

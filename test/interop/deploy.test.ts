@@ -8,13 +8,15 @@ import { after, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { parse } from "yaml";
 import { memberCatalogue, type MetricDefinition } from "@quorate/telemetry";
+import { agentCatalogue } from "../../packages/agent/src/agent-catalogue.ts";
+import { commandLine as agentLine } from "../../packages/agent/src/options.ts";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
 import { commandLine as aggregatorLine } from "../../packages/aggregator/src/options.ts";
 import { findExpressions } from "../../packages/rule-tools/src/expressions/find-expressions.ts";
 import { selectorsOf } from "../../packages/rule-tools/src/expressions/selectors.ts";
 import { commandLine } from "../../packages/exporter/src/standalone/exporter-options.ts";
-import { parseTargetQuery } from "../../packages/registry/src/http-sd.ts";
 import { loadOptions } from "../../packages/server/src/config/load.ts";
+import { startAgent } from "../support/agent-program.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
 
@@ -58,41 +60,53 @@ test("the systemd unit starts the server, restarts it, and passes systemd's own 
   assert.match(read("deploy/quorate.service"), /^RestartPreventExitStatus=0$/m);
 });
 
+/** @returns The variables that the unit of a program gives it, in place of flags. */
+async function environmentOf(program: string): Promise<Readonly<Record<string, string>>> {
+  assert.equal(await assertUnit(`quorate-${program}.service`), "");
+  const unit = read(`deploy/quorate-${program}.service`).split("\n");
+  assert.ok(unit.includes(`EnvironmentFile=/etc/quorate/${program}.env`));
+  const lines = read(`deploy/${program}.env`).matchAll(/^(\w+)=(.*)$/gm);
+  return Object.fromEntries([...lines].map(([, name = "", value = ""]) => [name, value]));
+}
+
 test("the systemd unit of the aggregator does the same, with settings that it accepts", async () => {
-  assert.equal(await assertUnit("quorate-aggregator.service"), "");
-  assert.match(
-    read("deploy/quorate-aggregator.service"),
-    /^EnvironmentFile=\/etc\/quorate\/aggregator\.env$/m,
-  );
-  const lines = read("deploy/aggregator.env").matchAll(/^(\w+)=(.*)$/gm);
-  const environment = Object.fromEntries([...lines].map(([, name, value]) => [name, value]));
-  const parsed = aggregatorLine.parse([], environment);
+  const parsed = aggregatorLine.parse([], await environmentOf("aggregator"));
   assert.ok(parsed.kind === "run", JSON.stringify(parsed));
   assert.deepEqual(parsed.warnings, []);
   assert.equal(parsed.options.dataDirectory, "/var/lib/quorate-aggregator");
 });
 
-test("members and aggregators serve with the system calls that their units allow", async () => {
+test("the systemd unit of the agent does the same, with settings that it accepts", async () => {
+  const parsed = agentLine.parse([], await environmentOf("agent"));
+  assert.ok(parsed.kind === "run", JSON.stringify(parsed));
+  assert.deepEqual(parsed.warnings, []);
+  assert.equal(parsed.options.configDir, "/etc/quorate/services");
+});
+
+test("members, aggregators and agents serve with the system calls that their units allow", async () => {
   const member = await limitedTo("quorate.service");
   await using cluster = await ClusterProcesses.create(1, { wrapper: () => member });
   await cluster.member(0).start();
 
   const directory = mkdtempSync(join(tmpdir(), "quorate-deploy-"));
   after(() => rmSync(directory, { recursive: true }));
-  const [python, ...words] = await limitedTo("quorate-aggregator.service");
-  const main = join(root, "packages/aggregator/bin/quorate-aggregator.js");
-  const flags = [
-    `--endpoints=${cluster.endpoints.join()}`,
-    "--listen-url=http://127.0.0.1:0",
-    "--remote-write-url=http://127.0.0.1:1/api/v1/write",
-    `--data-dir=${directory}`,
-  ];
-  await using aggregator = new ChildProgram(python, [...words, process.execPath, main, ...flags], {
-    timeoutMillis: 120_000,
-  });
-  await aggregator.errorOutput(/"serving"/);
-  aggregator.signal("SIGTERM");
-  assert.equal((await aggregator.end()).code, 0);
+  const programs = {
+    aggregator: [
+      "--listen-url=http://127.0.0.1:0",
+      "--remote-write-url=http://127.0.0.1:1/api/v1/write",
+      `--data-dir=${directory}`,
+    ],
+    agent: ["--http-address=127.0.0.1:0", "--dns-address=127.0.0.1:0"],
+  };
+  for (const [name, flags] of Object.entries(programs)) {
+    const [python, ...words] = await limitedTo(`quorate-${name}.service`);
+    const main = join(root, `packages/${name}/bin/quorate-${name}.js`);
+    words.push(process.execPath, main, `--endpoints=${cluster.endpoints.join()}`, ...flags);
+    await using program = new ChildProgram(python, words, { timeoutMillis: 120_000 });
+    await program.errorOutput(/"serving"/);
+    program.signal("SIGTERM");
+    assert.equal((await program.end()).code, 0, name);
+  }
 });
 
 /** Begins a command whose program ends at any other system call. */
@@ -176,7 +190,7 @@ test("compose.yaml builds its image once, and restarts what failed, not what was
   assert.deepEqual(new Set(ours.map(({ restart }) => restart)), new Set(["on-failure"]));
 });
 
-test("compose.yaml gives members, exporter and aggregators flags that fit together", async () => {
+test("compose.yaml gives all programs flags that fit together", async () => {
   const compose = parse(read("deploy/compose.yaml"), { merge: true }) as {
     readonly services: Readonly<Record<string, ComposeService>>;
     readonly volumes: Readonly<Record<string, null>>;
@@ -204,6 +218,10 @@ test("compose.yaml gives members, exporter and aggregators flags that fit togeth
     names.map((name) => `${name}:2379`),
   );
   assertProgram(exporter?.entrypoint?.[1] ?? "");
+  const agent = agentLine.parse(compose.services["agent"]?.command ?? [], {});
+  assert.ok(agent.kind === "run", JSON.stringify(agent));
+  assert.deepEqual(agent.options.endpoints, parsed.options.endpoints);
+  assertProgram(compose.services["agent"]?.entrypoint?.[1] ?? "");
   for (const name of ["a1", "a2"]) {
     const { command = [], entrypoint, hostname } = compose.services[name] ?? {};
     const aggregator = aggregatorLine.parse(command, {});
@@ -227,12 +245,17 @@ describe("prometheus.yaml", () => {
     assert.equal(code, 0, stderr);
   });
 
-  test("asks for registered targets where the exporter lists them", () => {
-    const [, url = ""] =
-      /http_sd_configs:\s+- url: (\S+)/.exec(read("deploy/prometheus.yaml")) ?? [];
-    const { port, searchParams } = new URL(url);
-    assert.equal(port, "9379");
-    assert.equal(parseTargetQuery(searchParams).kind, "query");
+  test("asks for registered targets where the agent lists them, with the labels it has", async () => {
+    const config = read("deploy/prometheus.yaml");
+    const { host, pathname, search } = new URL(/- url: (\S+\/sd\S*)/.exec(config)?.[1] ?? "");
+    assert.equal(host, "agent:8500");
+    await using cluster = await ClusterProcesses.start(1);
+    await using agent = await startAgent([`--endpoints=${cluster.endpoints.join()}`]);
+    const body = JSON.stringify({ Name: "web", Port: 80, Check: { TTL: "1h" } });
+    await fetch(`${agent.url}/v1/agent/service/register`, { method: "PUT", body });
+    const targets = await (await fetch(agent.url + pathname + search)).text();
+    for (const label of config.match(/__meta_\w+/g) ?? assert.fail("no labels"))
+      assert.ok(targets.includes(`"${label}"`), `${label} is not in ${targets}`);
   });
 });
 
@@ -250,7 +273,7 @@ for (const file of ["alerts.yaml", "dashboard.json"]) {
   test(`${file} asks for metrics and labels that exist`, () => {
     const definitions = new Map<string, MetricDefinition>([
       ["up", { type: "gauge", help: "" }],
-      ...Object.entries({ ...memberCatalogue, ...aggregatorCatalogue }),
+      ...Object.entries({ ...memberCatalogue, ...aggregatorCatalogue, ...agentCatalogue }),
     ]);
     const expressions = findExpressions(file, read(`deploy/${file}`));
     assert.ok(expressions.length > 10);
