@@ -7,6 +7,7 @@ import { sourceArguments } from "../../support/typescript/arguments.mjs";
 import { focuses } from "../plan/focus.ts";
 import { schedules } from "../schedules/schedules.ts";
 import { consensusMutants } from "./consensus-mutants.ts";
+import { discoveryMutants } from "./discovery-mutants.ts";
 import type { Mutant, Order, Play, Played } from "./mutant.ts";
 import { serviceMutants } from "./service-mutants.ts";
 import { storageMutants } from "./storage-mutants.ts";
@@ -30,7 +31,12 @@ Exit code: 0 when all were found, 1 when one was not (or a replay broke a promis
 that cannot be used.
 `;
 
-const mutants: readonly Mutant[] = [...consensusMutants, ...storageMutants, ...serviceMutants];
+const mutants: readonly Mutant[] = [
+  ...consensusMutants,
+  ...storageMutants,
+  ...serviceMutants,
+  ...discoveryMutants,
+];
 
 /** Each schedule is played with so many different chances. */
 const seedsPerSchedule = 3;

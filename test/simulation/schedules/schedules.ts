@@ -1,5 +1,6 @@
 import { backupSchedules } from "./backup-schedules.ts";
 import { consensusSchedules } from "./consensus-schedules.ts";
+import { discoverySchedules } from "./discovery-schedules.ts";
 import type { Schedule } from "./schedule.ts";
 import { recoverySchedules } from "./recovery-schedules.ts";
 import { serviceSchedules } from "./service-schedules.ts";
@@ -14,4 +15,5 @@ export const schedules: readonly Schedule[] = [
   ...serviceSchedules,
   ...recoverySchedules,
   ...backupSchedules,
+  ...discoverySchedules,
 ];

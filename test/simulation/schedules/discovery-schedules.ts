@@ -1,0 +1,149 @@
+import { plainPlan } from "../plan/plan.ts";
+import { Fleet, removalMillis, ttlMillis, type Agent } from "./fleet.ts";
+import type { Schedule } from "./schedule.ts";
+import type { Stage } from "./stage.ts";
+
+/** The usual election timeout in fewer ticks: minutes of idle members are most of the cost. */
+const timing = { ...plainPlan.timing, tickMillis: 200, electionTicks: 5 };
+const plan = { workloads: [], probeMillis: 0, timing };
+
+/** Nobody vanishes who lives, nobody stays who is dead. */
+export const discoverySchedules: readonly Schedule[] = [
+  {
+    name: "agents restart, and one of a node's two agents dies",
+    rows: ["H3"],
+    plan,
+    script: async (stage) => {
+      const { fleet, first } = await startFleet(stage);
+      let agent = first;
+      await fleet.steadily(async () => {
+        for (const how of ["kill", "close"] as const) {
+          await fleet.stop(agent, how);
+          await stage.wait(stage.random.between(0, 3_000));
+          agent = await fleet.startAgent("a");
+          await stage.wait(stage.random.between(3_000, 8_000));
+        }
+        const twin = await fleet.startAgent("a");
+        await fleet.deregister(twin, await fleet.addServices(agent));
+        await fleet.stop(agent, "kill");
+      });
+    },
+  },
+  {
+    name: "services die, and then a whole host",
+    rows: ["H2"],
+    plan,
+    script: async (stage) => {
+      const { fleet, second } = await startFleet(stage);
+      await fleet.startAgent("a");
+      for (const host of ["a", "b"]) {
+        const own = fleet.services.filter((service) => service.host === host);
+        const checked = own.filter(({ kind }) => kind !== "none");
+        await stage.wait(stage.random.between(0, 2_000));
+        for (const service of host === "b" ? own : checked) service.state = "dead";
+        if (host === "b") await fleet.stop(second, "kill");
+        await fleet.expectTruth("H2");
+        await fleet.expectRemoved(checked);
+      }
+    },
+  },
+  {
+    name: "the store is away for longer than any TTL, and its leader is cut off",
+    rows: ["H3", "H4"],
+    plan,
+    script: async (stage) => {
+      const { fleet, first } = await startFleet(stage);
+      const { present } = stage.world;
+      await fleet.steadily(async () => {
+        for (const machine of present) stage.kill(machine);
+        await expectLastKnown(stage, first, stage.random.between(ttlMillis, 3 * ttlMillis));
+        stage.up(...present);
+        await stage.leader();
+      });
+      stage.expect(first.node.catalog.ageMillis < 5_000, "H4: the catalog stays old");
+      await fleet.steadily(async () => stage.isolate(await stage.leader()));
+      stage.healLinks();
+      for (const machine of present) stage.kill(machine);
+      for (const service of fleet.services) if (service.kind !== "none") service.state = "dead";
+      await stage.wait(stage.random.between(0, ttlMillis));
+      stage.up(...present);
+      await stage.leader();
+      await fleet.expectTruth("H2");
+    },
+  },
+  {
+    name: "an agent is cut off, and later paused, until others have removed its instances",
+    rows: ["H1", "H4"],
+    plan,
+    script: async (stage) => {
+      const { fleet, first } = await startFleet(stage);
+      const checked = fleet.services.filter(({ host, kind }) => host === "a" && kind !== "none");
+      const reconnect = fleet.cutOff(first);
+      await expectLastKnown(stage, first, ttlMillis + removalMillis / 2);
+      await fleet.expectRemoved(checked);
+      if (stage.random.chance(0.5)) await compact(stage);
+      reconnect();
+      await fleet.expectTruth("H1");
+      first.machine.timers.pause();
+      await stage.wait(ttlMillis + removalMillis / 2);
+      await fleet.expectRemoved(checked);
+      first.machine.timers.goOn();
+      await fleet.expectTruth("H1");
+    },
+  },
+  {
+    name: "the store is restored and then wiped, and one of a node's two agents learns of it late",
+    rows: ["H5"],
+    plan,
+    script: async (stage) => {
+      const { world, random } = stage;
+      const { fleet, first, second } = await startFleet(stage);
+      const twin = await fleet.startAgent("a");
+      let leaving = await fleet.addServices(first);
+      await stage.settled();
+      const copy = world.machines.map(({ files }) => files.image());
+      for (const images of [copy, undefined]) {
+        // The young store must not have come as far before everybody is connected to it.
+        await Promise.all(Array.from({ length: 60 }, () => stage.anyone.put("filler", "")));
+        await fleet.deregister(first, leaving);
+        leaving = await fleet.addServices(first);
+        await fleet.addServices(second);
+        await fleet.expectTruth("H1");
+        const reconnect = fleet.cutOff(twin);
+        world.replaceStore(images);
+        await stage.wait(random.between(0, 5_000));
+        for (const machine of world.machines) machine.start();
+        // These reach the store before their agents have read it again.
+        await Promise.all([fleet.addServices(second), fleet.deregister(first, leaving.slice(2))]);
+        leaving = [...leaving.slice(0, 2), ...(await fleet.addServices(first))];
+        await fleet.expectTruth("H5");
+        reconnect();
+        await stage.wait(ttlMillis);
+        await fleet.expectTruth("H5");
+      }
+    },
+  },
+];
+
+/** Two hosts, `a` and `b`, on which all is well. */
+async function startFleet(stage: Stage): Promise<{ fleet: Fleet; first: Agent; second: Agent }> {
+  const fleet = new Fleet(stage);
+  const [first, second] = [await fleet.addHost("a"), await fleet.addHost("b")];
+  await fleet.expectTruth("H1");
+  return { fleet, first, second };
+}
+
+/** Lets time pass in which an agent cannot reach the store. */
+async function expectLastKnown(stage: Stage, { node }: Agent, millis: number): Promise<void> {
+  const { catalog } = node;
+  const before = catalog.service("web");
+  await stage.wait(millis);
+  stage.expect(catalog.service("web") === before, "H4: the catalog changes without the store");
+  const age = catalog.ageMillis;
+  stage.expect(age >= millis && age < millis + 5_000, `H4: the age is ${age} after ${millis} ms`);
+}
+
+/** Whoever is away has to read everything again. */
+async function compact({ anyone }: Stage): Promise<void> {
+  await anyone.compact((await anyone.put("compacted", "")).revision);
+}

@@ -1,0 +1,218 @@
+/** Hosts with agents and services, and the truth about which of those live. */
+import { EtcdError } from "@quorate/client";
+import { Registry } from "@quorate/recipes";
+import { Catalog, CatalogError, hostPortOf, LocalNode } from "@quorate/registry";
+import { checkOf, serviceOf } from "../../../packages/registry/test/definitions.ts";
+import { CheckFailure } from "../checkers/check-failure.ts";
+import type { ClientMachine } from "../world/client-machine.ts";
+import type { Stage } from "./stage.ts";
+
+/** Of TTL checks and of nodes. */
+export const ttlMillis = 8_000;
+/** After which a critical instance is removed. */
+export const removalMillis = 10_000;
+/** What every promise allows beside one TTL. */
+const slackMillis = 5_000;
+/** Between two heartbeats, and two probes. */
+const beatMillis = 2_000;
+const kinds = ["ttl", "tcp", "none"] as const;
+
+/** A process with a catalog and a local node. */
+export interface Agent {
+  readonly machine: ClientMachine;
+  readonly node: LocalNode;
+}
+
+/** A process that has registered once, and never does so again. */
+export interface Service {
+  readonly host: string;
+  readonly id: string;
+  readonly port: number;
+  /** Its check. Without one it is healthy as long as its host is. */
+  readonly kind: (typeof kinds)[number];
+  state: "living" | "dead" | "deregistered";
+}
+
+/** See the head of the file. */
+export class Fleet {
+  readonly services: Service[] = [];
+  /** Those that run. */
+  readonly agents: Set<Agent> = new Set();
+  readonly #stage: Stage;
+  /** Of a host that has no services, and is never disturbed. */
+  readonly #witness: Catalog;
+  readonly #registry: Registry;
+  readonly #cutOff = new Set<Agent>();
+  #isSteady = false;
+
+  constructor(stage: Stage) {
+    const { client } = stage.client(...stage.world.present);
+    this.#stage = stage;
+    this.#registry = new Registry(client);
+    this.#witness = new Catalog(client);
+    this.#witness.listen({
+      onInstance: (previous, next) => {
+        const service = this.services.find(({ id }) => id === previous?.definition.id);
+        const isOut = (next?.status ?? "critical") === "critical";
+        if (this.#isSteady && isOut && service?.state === "living")
+          stage.world.fail(new CheckFailure("H3", `${service.id} lives, but is taken out`));
+      },
+    });
+    void this.#witness.start();
+  }
+
+  /** Starts an agent, and a service with each kind of check. */
+  async addHost(host: string): Promise<Agent> {
+    const agent = await this.startAgent(host);
+    await this.addServices(agent);
+    return agent;
+  }
+
+  /** Starts a process that knows nothing but the name of its node. */
+  async startAgent(host: string): Promise<Agent> {
+    const machine = this.#stage.client(...this.#stage.world.present);
+    const catalog = new Catalog(machine.client);
+    const node = new LocalNode(catalog, { name: host, address: host, ttlSeconds: ttlMillis / 1e3 });
+    await catalog.start();
+    await node.start();
+    const agent = { machine, node };
+    const probe = (): void => {
+      for (const { id, kind, state, ...service } of this.services)
+        if (service.host === host && kind === "tcp") report(agent, id, state === "living");
+      machine.timers.setTimer(beatMillis, probe);
+    };
+    probe();
+    this.agents.add(agent);
+    return agent;
+  }
+
+  /** Registers a service with each kind of check. */
+  async addServices({ node }: Agent): Promise<readonly Service[]> {
+    const added = kinds.map((kind, place): Service => {
+      const port = this.services.length + place + 1;
+      return { host: node.name, id: `${node.name}-${kind}-${port}`, port, kind, state: "living" };
+    });
+    for (const service of added) {
+      const { id, port, kind } = service;
+      const check = checkOf(id, {
+        deregisterAfterMillis: removalMillis,
+        ...(kind === "tcp"
+          ? { probe: { kind, address: id }, intervalMillis: beatMillis }
+          : { intervalMillis: ttlMillis }),
+      });
+      const definition = serviceOf(id, { port, checks: kind === "none" ? [] : [check] });
+      await this.#insist(() => node.register(definition, { by: "service" }));
+      this.services.push(service);
+      if (kind === "ttl") void this.#sendHeartbeats(service);
+    }
+    return added;
+  }
+
+  async deregister({ node }: Agent, services: readonly Service[]): Promise<void> {
+    for (const service of services) {
+      service.state = "deregistered";
+      await this.#insist(() => node.deregister(service.id).catch(ignoreNotFound));
+    }
+  }
+
+  /** Ends an agent, as SIGTERM or SIGKILL does. */
+  async stop(agent: Agent, how: "close" | "kill"): Promise<void> {
+    this.agents.delete(agent);
+    if (how === "close") await agent.node.close();
+    agent.machine.kill();
+  }
+
+  /** Cuts an agent off from the store; its services still reach it. @returns Ends that. */
+  cutOff(agent: Agent): () => void {
+    const { clients, present } = this.#stage.world;
+    const only = { clientName: agent.machine.name };
+    const ends = present.map(({ address }) => clients.cut(address, only));
+    this.#cutOff.add(agent);
+    return () => {
+      for (const end of ends) end();
+      this.#cutOff.delete(agent);
+    };
+  }
+
+  /** Does something during which, and for a TTL after which, no living instance may fail (H3). */
+  async steadily(act: () => Promise<void>): Promise<void> {
+    this.#isSteady = true;
+    await act();
+    await this.#stage.wait(ttlMillis + 1_000);
+    this.#isSteady = false;
+    await this.expectTruth("H3", 0);
+  }
+
+  /** Waits until all connected agents, and `Registry`, offer the living services and no others. */
+  async expectTruth(promise: string, withinMillis = ttlMillis + slackMillis): Promise<void> {
+    const stage = this.#stage;
+    const end = stage.nowMillis + withinMillis;
+    for (let wrong = await this.#findWrong(); wrong !== ""; wrong = await this.#findWrong()) {
+      stage.expect(stage.nowMillis < end, `${promise}: after ${withinMillis} ms, ${wrong}`);
+      await stage.wait(200);
+    }
+  }
+
+  /** Waits until instances are not even listed as critical. */
+  async expectRemoved(services: readonly Service[]): Promise<void> {
+    const isGone = (): boolean =>
+      services.every(({ host, id }) => !this.#witness.instancesOf(host).has(id));
+    await this.#stage.until("a removal", isGone, removalMillis + slackMillis, "H2");
+  }
+
+  async #findWrong(): Promise<string> {
+    const listed = await this.#stage.insist("a list", () => this.#registry.resolve("web"));
+    const views = new Map([["Registry", listed.instances.map(({ address }) => address)]]);
+    for (const agent of this.agents) {
+      const { available } = agent.node.catalog.service("web");
+      if (!this.#cutOff.has(agent)) views.set(agent.machine.name, available.map(hostPortOf));
+    }
+    for (const [who, addresses] of views) {
+      for (const { host, id, port, state } of this.services)
+        if (addresses.includes(`${host}:${port}`) !== (state === "living"))
+          return `${who} ${state === "living" ? "lacks" : "offers"} ${id}, which is ${state}`;
+    }
+    return "";
+  }
+
+  /** Each goes to any agent of the host, as behind a balancer. */
+  async #sendHeartbeats(service: Service): Promise<void> {
+    while (service.state === "living") {
+      const agents = [...this.agents].filter(({ node }) => node.name === service.host);
+      const connected = agents.filter((agent) => !this.#cutOff.has(agent));
+      const choice = connected.length > 0 ? connected : agents;
+      const agent = choice.length > 0 ? this.#stage.random.pick(choice) : undefined;
+      agent?.machine.timers.run(() => report(agent, service.id, true));
+      await this.#stage.wait(beatMillis);
+    }
+  }
+
+  /** Repeats a change until it is acknowledged. */
+  async #insist(change: () => Promise<void>): Promise<void> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await change();
+      } catch (error) {
+        if (attempt === 50 || !isRefusal(error)) throw error;
+        await this.#stage.wait(200);
+      }
+    }
+  }
+}
+
+function report({ node }: Agent, id: string, isHealthy: boolean): void {
+  if (node.catalog.check(node.name, id) === undefined) return;
+  const result = { status: isHealthy ? "passing" : "critical", output: "", by: "check" } as const;
+  void node.report(id, result)?.catch((error: unknown) => {
+    if (!isRefusal(error)) throw error;
+  });
+}
+
+/** An earlier attempt may have removed it. */
+function ignoreNotFound(error: unknown): void {
+  if (!(error instanceof CatalogError && error.code === "not-found")) throw error;
+}
+
+function isRefusal(error: unknown): boolean {
+  return error instanceof EtcdError || error instanceof CatalogError;
+}
