@@ -22,6 +22,7 @@ export { CatalogError } from "./errors.ts";
 export { foreignFormats, type ForeignSource } from "./foreign-rows.ts";
 export { parseTargetQuery, scrapeTarget, targetGroups, type TargetQuery } from "./http-sd.ts";
 export { LocalNode, type LocalNodeOptions, type RegistrationOptions } from "./local-node.ts";
+export { NoInstanceError, Picker, type PickerCatalog, type PickerOptions } from "./picker.ts";
 export { CatalogKeys, defaultCatalogRoot } from "./rows.ts";
 export {
   agentCheckId,

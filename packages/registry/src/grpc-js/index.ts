@@ -1,0 +1,1 @@
+export { registerResolver, type ResolverOptions } from "./resolver.ts";

@@ -1,0 +1,73 @@
+import type { Catalog } from "./catalog.ts";
+import { hasTags, weightOf, type Instance, type Service } from "./views.ts";
+import { WeightedRoundRobin } from "./weighted-round-robin.ts";
+
+/** What a picker reads of a `Catalog`. */
+export type PickerCatalog = Pick<Catalog, "service" | "ageMillis">;
+
+/** Options of a {@link Picker}. */
+export interface PickerOptions {
+  /** Only instances with all of these tags are picked. @default none */
+  readonly tags?: readonly string[];
+}
+
+/** No instance of a service can take a request. The message says why. */
+export class NoInstanceError extends Error {
+  override readonly name = "NoInstanceError";
+  readonly code = "no-instance";
+  readonly service: string;
+
+  constructor(catalog: PickerCatalog, service: string, tags: readonly string[]) {
+    const tagged =
+      tags.length === 0 ? "" : ` tagged ${tags.map((tag) => `"${tag}"`).join(" and ")}`;
+    super(
+      `Cannot find an instance of service "${service}"${tagged}: ${reasonOf(catalog, service, tags)}`,
+    );
+    this.service = service;
+  }
+}
+
+/**
+ * Spreads requests over the available instances of a service, by the weight that each has in its
+ * present state. It follows the catalog and needs no closing.
+ */
+export class Picker {
+  readonly #catalog: PickerCatalog;
+  readonly #service: string;
+  readonly #tags: readonly string[];
+  readonly #rotation = new WeightedRoundRobin<Instance>();
+  #view: Service | undefined;
+
+  constructor(catalog: PickerCatalog, service: string, options: PickerOptions = {}) {
+    this.#catalog = catalog;
+    this.#service = service;
+    this.#tags = options.tags ?? [];
+  }
+
+  /** The instance for the next request. O(instances). @throws {@link NoInstanceError} */
+  pick(): Instance {
+    const view = this.#catalog.service(this.#service);
+    if (view !== this.#view) {
+      this.#view = view;
+      const matching = view.available.filter((instance) => hasTags(instance, this.#tags));
+      // One row of another program can hold several instances.
+      const keyOf = ({ key, definition }: Instance): string => `${key}\0${definition.id}`;
+      this.#rotation.update(
+        matching.map((value) => ({ key: keyOf(value), weight: weightOf(value), value })),
+      );
+    }
+    const instance = this.#rotation.pick();
+    if (instance === undefined) throw new NoInstanceError(this.#catalog, this.#service, this.#tags);
+    return instance;
+  }
+}
+
+function reasonOf(catalog: PickerCatalog, service: string, tags: readonly string[]): string {
+  if (catalog.ageMillis === Infinity) return "the catalog has not been read from the store yet";
+  const { instances, available } = catalog.service(service);
+  const matches = (instance: Instance): boolean => hasTags(instance, tags);
+  // Only a caller that needs a port rejects an available instance.
+  if (available.some(matches)) return "no available instance has a port";
+  const count = instances.filter(matches).length;
+  return count === 0 ? "none is registered" : `${count} registered, all critical or in maintenance`;
+}
