@@ -8,6 +8,7 @@ import { promisify } from "node:util";
 
 import { etcdBinary } from "../support/etcd-process.ts";
 import { measureAggregator } from "./aggregator/aggregator-bench.ts";
+import { measureDiscovery } from "./discovery/discovery-bench.ts";
 import { runBench } from "./bench.ts";
 import { questions } from "./catalogue.ts";
 import { helpText, parseOptions, type BenchOptions } from "./options.ts";
@@ -32,7 +33,8 @@ switch (parsed.kind) {
     }
     process.stdout.write(
       `${"".padEnd(20)}rules       metrics matched against rules, in this process\n` +
-        `${"".padEnd(20)}aggregator  metrics added up, beside Prometheus with a recording rule\n`,
+        `${"".padEnd(20)}aggregator  metrics aggregated, beside Prometheus with a recording rule\n` +
+        `${"".padEnd(20)}discovery   an agent and its member, beside Consul\n`,
     );
     break;
   case "invalid":
@@ -64,7 +66,11 @@ async function run(options: BenchOptions): Promise<void> {
   if (hasAggregator)
     for await (const line of measureAggregator([options.scale.series, options.scale.series * 10]))
       process.stdout.write(`${line}\n`);
-  if (chosen.length === 0 && (hasRules || hasAggregator)) return;
+  const hasDiscovery = groups.includes("discovery");
+  if (hasDiscovery)
+    for await (const line of measureDiscovery(options.versus !== "none"))
+      process.stdout.write(`${line}\n`);
+  if (chosen.length === 0 && (hasRules || hasAggregator || hasDiscovery)) return;
   if (chosen.length === 0) {
     process.stderr.write("Cannot measure: no question has that name and group, see --list\n");
     process.exitCode = 2;

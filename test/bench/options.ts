@@ -24,7 +24,7 @@ export interface BenchOptions {
 /** Text of `--help`. */
 export const helpText = `usage: npm run bench -- [options]
 
-  --group NAME      only the group table, many-keys, scale or rules (repeatable)
+  --group NAME      only one of the groups that --list shows (repeatable)
   --row NAME        only questions whose name contains NAME (repeatable); --list names them
   --list            names of the questions, and nothing else
   --vs etcd|none    compare with etcd, or measure Quorate alone; default etcd
@@ -142,7 +142,7 @@ function versusOf(text: string): "etcd" | "none" {
   throw new Error(`Cannot compare with "${text}": say --vs etcd or --vs none`);
 }
 
-const groups = ["table", "many-keys", "scale", "rules", "aggregator"] as const;
+const groups = ["table", "many-keys", "scale", "rules", "aggregator", "discovery"] as const;
 
 function groupOf(text: string): QuestionGroup {
   const group = groups.find((name) => name === text);

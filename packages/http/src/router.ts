@@ -27,10 +27,13 @@ export interface Router {
 export function createRouter(tables: readonly RouteTable[], options: RouterOptions): Router {
   const { guard, logger, notFound = "404 page not found" } = options;
   const routes = routesOf(tables);
+  const matchers = routes.map(({ methods, path, serve, table }) => {
+    return { methods, serve, table, isPrefix: path.endsWith("*"), begin: path.replace(/\*$/, "") };
+  });
   const listener = (request: IncomingMessage, response: ServerResponse, next?: () => void) => {
     const { path, query } = targetOf(request);
-    const here = routes.filter((route) =>
-      route.path.endsWith("*") ? path.startsWith(route.path.slice(0, -1)) : path === route.path,
+    const here = matchers.filter(({ isPrefix, begin }) =>
+      isPrefix ? path.startsWith(begin) : path === begin,
     );
     if (here.length === 0 && next !== undefined) return next();
     if (!admitRequest(guard, request, response)) return;

@@ -1,0 +1,61 @@
+/** Service discovery, beside Consul. Quorate's processor time is that of the agent and its member. */
+import { memoryOf } from "../process-usage.ts";
+import { digits, mebibytes } from "../table.ts";
+import { consulVersion, startDiscoveryServer } from "./servers.ts";
+import { Workload } from "./workload.ts";
+
+const operations = [
+  "registration",
+  "heartbeat",
+  "health read",
+  "DNS response",
+  "change to 500 queries",
+];
+
+/** @returns The lines of its report. */
+export async function* measureDiscovery(hasPeer: boolean): AsyncGenerator<string> {
+  if (hasPeer) yield `compared with ${await consulVersion()}`;
+  const peer = hasPeer ? await measureConsul() : [];
+  await using server = await startDiscoveryServer("quorate");
+  using workload = new Workload(server);
+  await workload.register(500);
+  const small = await measure(workload, 1_000);
+  const large = await measure(workload, 10_000);
+  const line = (name: string, cells: readonly string[]) =>
+    name.padEnd(24) + cells.map((cell) => cell.padStart(12)).join("");
+  yield line("µs of processor time", ["Consul", "Quorate", "ratio", "at 10,000"]);
+  for (const [at, name] of operations.entries())
+    yield line(
+      name,
+      [peer[at], small[at], peer[at] && (small[at] ?? 0) / peer[at], large[at]].map(digits),
+    );
+  const share = await workload.steadyShare();
+  const { lastMillis } = await workload.change(1_000);
+  const { residentBytes } = await memoryOf(server.pids.slice(0, 1));
+  yield `10,000 instances, a heartbeat every 10 s: the agent takes ${digits(share)} of a core and ${mebibytes(residentBytes)} MiB`;
+  yield `a change reaches 1,000 waiting queries in ${digits(lastMillis)} ms`;
+}
+
+async function measureConsul(): Promise<readonly number[]> {
+  await using server = await startDiscoveryServer("consul");
+  using workload = new Workload(server);
+  // Its heartbeats get dearer with every instance; this is its best case.
+  await workload.register(100);
+  const heartbeat = await workload.heartbeat();
+  await workload.register(500);
+  return await measure(workload, 1_000, heartbeat);
+}
+
+async function measure(
+  workload: Workload,
+  instances: number,
+  heartbeat?: number,
+): Promise<readonly number[]> {
+  return [
+    await workload.register(instances),
+    heartbeat ?? (await workload.heartbeat()),
+    await workload.healthRead(),
+    await workload.dns(),
+    (await workload.change(500)).cost,
+  ];
+}
