@@ -4,6 +4,7 @@
  * - `ts` is compiled and run, `sh` is run by bash in the repository; both must end with code 0.
  * - `sh serves` stays: it is ended once it listens on one of its addresses.
  * - `sh needs=etcdctl` is left to the interop suite, which has installed that program.
+ * - `sh with-agent` has an agent on 127.0.0.1:8500 and 8600 while it runs.
  * - `sh tested-by=PATH` is run by the file at PATH, which must contain each of its lines.
  * - `text output` is what the block before it prints; a line `...` stands for any lines.
  * - `json` and `yaml` are parsed; other languages are only shown.
@@ -27,6 +28,7 @@ import { noopLogger } from "@quorate/platform";
 import { loadOptions, startServer } from "@quorate/server";
 import { transform } from "esbuild";
 import { parse as parseYaml } from "yaml";
+import { startAgent } from "../support/agent-program.ts";
 import { freePorts } from "../support/free-port.ts";
 
 /** Absolute path of the repository, with a slash at its end. */
@@ -103,7 +105,14 @@ async function run(path: string, block: Block, addresses: Addresses): Promise<st
     case "ts":
       return await runTypeScript(nameOf(path, block), await addresses.actual(block.text));
     case "sh": {
-      const script = await addresses.actual(block.text);
+      await using agent = block.attributes.has("with-agent")
+        ? await startAgent([`--endpoints=${await addresses.actual("127.0.0.1:2379")}`])
+        : undefined;
+      const script = agent
+        ? block.text
+            .replaceAll("http://127.0.0.1:8500", agent.url)
+            .replaceAll(/\b8600\b/g, String(agent.dnsPort))
+        : await addresses.actual(block.text);
       const settings = /\bquoratectl\b/.test(script) ? await ctlSettings(addresses) : "";
       const isServer = block.attributes.has("serves");
       const given = ["-euo", "pipefail", "-c", npxFunction + settings + script];

@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, test } from "node:test";
 import { memberCatalogue } from "@quorate/telemetry";
+import { agentCatalogue } from "../../packages/agent/src/agent-catalogue.ts";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
 import { exporterCatalogue } from "../../packages/exporter/src/standalone/exporter-catalogue.ts";
 import { root, testBlocks } from "./blocks.ts";
@@ -17,7 +18,7 @@ const files = [".github", ".scripts", "deploy", "examples", "packages", "test"]
   .filter((path) => !/(^|\/)(node_modules|dist)\//.test(path))
   .concat("README.md");
 const documents = files.filter((path) => path.endsWith(".md"));
-const catalogues = [memberCatalogue, exporterCatalogue, aggregatorCatalogue];
+const catalogues = [memberCatalogue, exporterCatalogue, aggregatorCatalogue, agentCatalogue];
 const metrics = new Set(catalogues.flatMap((catalogue) => Object.keys(catalogue)));
 
 function toAnchor(heading: string): string {
