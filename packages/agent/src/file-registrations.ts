@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import { sleep } from "@quorate/platform";
+import { messageOf, sleep } from "@quorate/platform";
 import type { CheckDefinition, LocalNode } from "@quorate/registry";
 import { type Declared, parseServiceFiles, readServiceFiles } from "./service-files.ts";
 
@@ -58,7 +58,7 @@ export class FileRegistrations {
         if (this.#pending !== undefined) await this.#apply(this.#pending);
         this.problem = undefined;
       } catch (error) {
-        const problem = error instanceof Error ? error.message : String(error);
+        const problem = messageOf(error);
         if (problem !== this.problem && !signal.aborted)
           logger?.error("cannot apply the service files; the registrations stay as they are", {
             error: problem,

@@ -2,7 +2,7 @@ import { isIP } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 import type { StoreConnection } from "@quorate/client";
 import type { GuardSettings } from "@quorate/http";
-import type { LogLevel } from "@quorate/platform";
+import { type LogLevel, messageOf } from "@quorate/platform";
 import {
   type Address,
   address,
@@ -154,7 +154,7 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
       try {
         return read();
       } catch (error) {
-        problems.push(`--${flag}: ${error instanceof Error ? error.message : ""}`);
+        problems.push(`--${flag}: ${messageOf(error)}`);
         return fallback;
       }
     };

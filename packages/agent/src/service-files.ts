@@ -8,7 +8,7 @@ import {
   parseService,
   type ServiceRegistration,
 } from "@quorate/consul-api";
-import { decodeText } from "@quorate/platform";
+import { decodeText, messageOf } from "@quorate/platform";
 
 /** What the files of a directory declare. */
 export interface Declared {
@@ -57,7 +57,7 @@ export function parseServiceFiles(
         else onIgnored(path, key);
       }
     } catch (error) {
-      throw new Error(`${path}: ${error instanceof Error ? error.message : ""}`, { cause: error });
+      throw new Error(`${path}: ${messageOf(error)}`, { cause: error });
     }
   }
   return { services: [...services.values()], checks: [...checks.values()] };

@@ -1,7 +1,7 @@
 /** Bodies as Consul reads them: names in any case and with or without underscores, null for absent. */
 import type { IncomingMessage } from "node:http";
 import { HttpError, jsonLimitProblem, readBody } from "@quorate/http";
-import { parseDuration } from "@quorate/platform";
+import { messageOf, parseDuration } from "@quorate/platform";
 import { z } from "zod";
 
 /** Limits of a body, other than a value of the key-value store. */
@@ -56,10 +56,7 @@ export function parseJson(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(json.trim() || "{}") ?? {};
   } catch (error) {
-    throw new HttpError(
-      400,
-      `Request decode failed: ${error instanceof Error ? error.message : ""}`,
-    );
+    throw new HttpError(400, `Request decode failed: ${messageOf(error)}`);
   }
 }
 

@@ -9,6 +9,7 @@
  * nothing. Parsing and matching take linear time.
  */
 import { HttpError } from "@quorate/http";
+import { messageOf } from "@quorate/platform";
 import { RE2JS } from "re2js";
 import type { Shape } from "./shapes.ts";
 
@@ -162,7 +163,7 @@ class Parser {
     try {
       return RE2JS.compile(source);
     } catch (error) {
-      throw invalid(error instanceof Error ? error.message : "a regular expression is wrong");
+      throw invalid(messageOf(error));
     }
   }
 

@@ -4,7 +4,7 @@ import { encode, type Answer } from "dns-packet";
 import { headerBytes, labelMaxBytes, nameMaxBytes } from "./query.ts";
 
 /** Type, class, TTL and the length of the data. */
-export const fieldsBytes = 10;
+const fieldsBytes = 10;
 
 /** An encoded record. */
 export interface WireRecord {

@@ -4,7 +4,7 @@ import { type IncomingMessage, request } from "node:http";
 import { connect as connectHttp2 } from "node:http2";
 import { connect, isIP, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { redactUrl } from "@quorate/platform";
+import { messageOf, redactUrl } from "@quorate/platform";
 import type { Probe, ProbeTls, Status } from "@quorate/registry";
 import { type AllowedTargets, hostOf, splitAddress } from "./allowed-targets.ts";
 
@@ -50,7 +50,7 @@ export async function runProbe(
     const [cause] = error instanceof AggregateError ? error.errors : [error];
     return {
       status: "critical",
-      output: `${what}: ${cause instanceof Error ? cause.message : "failed"}`,
+      output: `${what}: ${messageOf(cause)}`,
     };
   } finally {
     ended.abort();

@@ -62,7 +62,7 @@ export function encodeEntry({ value, flags, lockIndex, holder }: Entry): Uint8Ar
 }
 
 /** Reads a row. One whose header cannot be read is a plain value. */
-export function decodeEntry({ value, createRevision, modRevision }: KeyValue): StoredEntry {
+function decodeEntry({ value, createRevision, modRevision }: KeyValue): StoredEntry {
   const plain = { value, flags: "0", lockIndex: 0, createRevision, modRevision };
   if (!hasMagic(value)) return plain;
   const end = value.indexOf(0x0a);
