@@ -45,7 +45,7 @@ export function checkReceiver(receiver: Receiver): void {
     throw new Error(`Cannot send to receiver "${shown}": ${problem}`);
   };
   if (parsed?.protocol !== "http:" && parsed?.protocol !== "https:") {
-    fail("expected a URL such as http://prometheus:9090/api/v1/write");
+    fail("expected a URL such as http://prometheus:9090/api/v1/write; write a comma in it as %2C");
   }
   const logins = [parsed?.username || undefined, basicAuth, bearerToken, bearerTokenFile];
   if (logins.filter((each) => each !== undefined).length > 1) {
