@@ -104,9 +104,11 @@ export class Tokens {
       const { enabled, authRevision } = await auth.authStatus({}, { signal });
       return enabled ? authRevision : undefined;
     } catch (error) {
-      if (codeOf(error) !== "unimplemented") throw error;
+      if (!["unimplemented", "permission-denied", "user-empty"].includes(codeOf(error)))
+        throw error;
     }
-    // etcd 3.4 tells only who tries to sign in, and has no revision: roles are read every 30 s.
+    // etcd 3.4 has no status, and 3.5 tells it only to root. An attempt to sign in shows whether
+    // there are users, but no revision: roles are read every 30 s.
     const code = await auth.authenticate({ name: "", password: "" }, { signal }).catch(codeOf);
     if (code === "auth-not-enabled") return undefined;
     if (code !== "authentication-failed")

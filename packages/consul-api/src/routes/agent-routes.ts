@@ -173,8 +173,14 @@ export function agentReadRoutes(context: Context): readonly Route[] {
       ({ definition }, name) => definition.service === name,
       true,
     ),
-    get("/agent/self", () => {
-      const node = catalog.node(local.name) ?? example.node;
+    get("/agent/self", ({ caller }) => {
+      // Prometheus needs the datacenter, whatever its token may read of the node.
+      const isReadable = caller.may("read", keyOf(context, local));
+      const node = (isReadable ? catalog.node(local.name) : undefined) ?? {
+        ...example.node,
+        name: local.name,
+        isAlive: true,
+      };
       const Config = {
         Datacenter: context.datacenter,
         PrimaryDatacenter: context.datacenter,

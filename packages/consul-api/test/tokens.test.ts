@@ -1,0 +1,25 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { connect, ServerError } from "@quorate/client";
+import { Tokens } from "../src/tokens.ts";
+
+const failure = { grpcCode: 3, method: "", endpoint: "", isOutcomeUnknown: false };
+
+for (const code of ["permission-denied", "user-empty"] as const) {
+  test(`Tokens knows of users if the store refuses its status with ${code}, as etcd 3.5 does`, async () => {
+    const client = connect({ endpoints: "127.0.0.1:1" });
+    const closed = new AbortController();
+    const auth = {
+      authStatus: () => Promise.reject(new ServerError(code, code, failure)),
+      authenticate: () => Promise.reject(new ServerError("authentication-failed", "", failure)),
+    };
+    const tokens = new Tokens({ auth, runtime: client.runtime } as unknown as typeof client);
+    try {
+      await tokens.start(closed.signal);
+      await assert.rejects(tokens.callerOf("made:up"), { status: 403 });
+    } finally {
+      closed.abort();
+      client.close();
+    }
+  });
+}
