@@ -10,6 +10,7 @@ import { FrameKind } from "@quorate/member";
 import { jsonRoutes } from "../../packages/gateway/src/json/json-routes.ts";
 import { encodeFrame } from "../../packages/server/src/peer/frame.ts";
 import { until } from "../support/deadline.ts";
+import { AgentRequests, consulToken } from "./agent-requests.ts";
 import { type Listener, password, Programs, type Setup, tls } from "./programs.ts";
 import {
   ask,
@@ -82,7 +83,8 @@ function expected(setup: Setup, listener: Listener, rule: string, caller: Caller
   const isStore = listener === "grpc" || listener === "http" || listener === "peer";
   if (isStore && hasCertificates && caller === "anonymous") return "no connection";
   if (rule === "anyone") return "admitted";
-  if (!hasUsers) return hasCertificates && !isStore ? "refused" : "admitted";
+  if (!hasUsers)
+    return hasCertificates && !isStore && listener !== "agent" ? "refused" : "admitted";
   const byCertificate = hasCertificates && listener === "grpc" ? "keys" : "anyone";
   const most = {
     anonymous: "anyone",
@@ -175,6 +177,22 @@ async function tryRows(programs: Programs, caller: Caller): Promise<readonly str
   return wrong;
 }
 
+/** The same for the agent. A token is sent as Consul's clients do, and as basic authentication. */
+async function tryAgentRows(programs: Programs, caller: Caller): Promise<readonly string[]> {
+  const requests = new AgentRequests(programs);
+  const basic = await proofOf(programs, caller, "password");
+  const proofs = "authorization" in basic.headers ? [basic, consulToken(caller)] : [basic];
+  const wrong: string[] = [];
+  for (const { method, path, rule } of rowsOf("agent")) {
+    for (const proof of method === "GET" ? proofs : proofs.slice(-1)) {
+      const outcome = outcomeOf(await requests.send(method, path, proof));
+      if (outcome !== expected(programs.setup, "agent", rule, caller))
+        wrong.push(`${caller}, agent ${method} ${path}: ${outcome}`);
+    }
+  }
+  return wrong;
+}
+
 /** Sends a peer's first frame. It is malformed, which a member tells only those who get through. */
 function greet(url: string, { hasCertificate }: Proof): Promise<Response | undefined> {
   const { hostname: host, port, protocol } = new URL(url);
@@ -195,7 +213,7 @@ async function checkGuards(programs: Programs): Promise<void> {
     headers: { ...root.headers, ...headers },
   });
   const page = as({ origin: "http://other.example" });
-  for (const listener of ["http", "metrics", "aggregator", "rules", "exporter"] as const) {
+  for (const listener of ["http", "metrics", "aggregator", "rules", "exporter", "agent"] as const) {
     const url = urls[listener];
     for (const { method, path } of rowsOf(listener)) {
       const what = `${listener} ${method} ${path}`;
@@ -272,6 +290,9 @@ describe("the running programs", { concurrency: 2 }, () => {
             (hasUsers || !/^(guest|alice)$/.test(each)),
         );
         const wrong: string[] = [];
+        // First: root's rows disable the users for a moment, which the agent notices late.
+        await new AgentRequests(programs).checkPermissions();
+        for (const caller of tried) wrong.push(...(await tryAgentRows(programs, caller)));
         for (const caller of tried) wrong.push(...(await tryRows(programs, caller)));
         assert.deepEqual(wrong, []);
       });

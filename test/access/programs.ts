@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Client, connect } from "@quorate/client";
+import { type Client, connect, prefixEnd, toBytes } from "@quorate/client";
 import { ChildProgram } from "../support/child-program.ts";
 import { freePorts } from "../support/free-port.ts";
 
@@ -21,22 +21,33 @@ export const password = "s3cret@/:";
 
 /** How the store knows its clients. */
 export interface Setup {
-  /** `alice` may write all keys, `guest` none, and `root` may do everything. */
+  /** `alice` may write all keys, `shop` those of one service, `guest` none; `root` may do everything. */
   readonly hasUsers: boolean;
   readonly hasCertificates: boolean;
 }
 
-const listeners = ["grpc", "http", "metrics", "peer", "aggregator", "rules", "exporter"] as const;
+const listeners = [
+  "grpc",
+  "http",
+  "metrics",
+  "peer",
+  "aggregator",
+  "rules",
+  "exporter",
+  "agent",
+] as const;
 
 /** A port of one of the programs. */
 export type Listener = (typeof listeners)[number];
 
-/** See the head of the file. The other programs are the user `alice`. */
+/** See the head of the file. The other programs are the user `alice`, but for an agent with a password. */
 export class Programs implements AsyncDisposable {
   readonly setup: Setup;
   readonly urls: Readonly<Record<Listener, string>>;
   /** Has the role root, if there are users. */
   readonly client: Client;
+  /** The agent's. */
+  dnsPort = 0;
   readonly #directory = mkdtempSync(join(tmpdir(), "quorate-access-"));
   readonly #children: ChildProgram[] = [];
 
@@ -68,6 +79,15 @@ export class Programs implements AsyncDisposable {
     const [exporter, rules] = [new URL(urls.exporter).host, new URL(urls.rules).host];
     await Promise.all([
       programs.startAggregator("a1", urls.aggregator),
+      programs
+        .run("quorate-agent", [
+          ...storeFlags.map((flag) => flag.replace("--user=alice", "--user=agent")),
+          ...["--node=n", "--node-meta=rack=7", "--node-ttl=1h", "--advertise-address=127.0.0.1"],
+          `--http-address=${new URL(urls.agent).host}`,
+          "--dns-address=127.0.0.1:0",
+        ])
+        .errorOutput(/"serving".*\n/)
+        .then((log) => (programs.dnsPort = Number(/"dnsPort":(\d+)/.exec(log)?.[1]))),
       programs
         .run("quorate-exporter", [...storeFlags, `--listen-address=${exporter}`])
         .errorOutput(/"serving"/),
@@ -127,7 +147,7 @@ export class Programs implements AsyncDisposable {
 
   async #enableUsers(): Promise<void> {
     const { auth } = this.client;
-    for (const name of ["root", "alice", "guest"]) {
+    for (const name of ["root", "alice", "guest", "agent", "shop"]) {
       await auth.userAdd({ name, password });
       await auth.roleAdd({ name });
       await auth.userGrantRole({ user: name, role: name });
@@ -137,6 +157,15 @@ export class Programs implements AsyncDisposable {
       name: "alice",
       perm: { permType: 2, key: all, rangeEnd: all },
     });
+    // No more than deploy/DISCOVERY.md says that they need.
+    const prefixes = { agent: "/quorate/", shop: "/quorate/catalog/services/shop/" };
+    for (const [name, prefix] of Object.entries(prefixes)) {
+      const key = toBytes(prefix);
+      await auth.roleGrantPermission({
+        name,
+        perm: { permType: 2, key, rangeEnd: prefixEnd(key) },
+      });
+    }
     await auth.authEnable({});
   }
 }

@@ -5,6 +5,7 @@ import { createMemberMetrics } from "@quorate/telemetry";
 import type { Route, Router } from "@quorate/http";
 import { NodeClock, NodeFileSystem, noopLogger as logger } from "@quorate/platform";
 import { ruleApi, RuleStore } from "@quorate/rule-store";
+import { Agent, commandLine as agentLine } from "../../packages/agent/src/index.ts";
 import { AggregatorProcess } from "../../packages/aggregator/src/aggregator-process.ts";
 import { commandLine as aggregatorLine } from "../../packages/aggregator/src/options.ts";
 import { commandLine as exporterLine } from "../../packages/exporter/src/standalone/exporter-options.ts";
@@ -28,7 +29,9 @@ export function httpRoutes(): Readonly<Record<string, readonly Route[]>> {
   const client = connect({ endpoints: "127.0.0.1:1" });
   const aggregator = aggregatorLine.parse(["--remote-write-url=none"], {});
   const exporter = exporterLine.parse([], {});
-  if (aggregator.kind !== "run" || exporter.kind !== "run") throw new Error("Invalid flags");
+  const agent = agentLine.parse([], {});
+  if (aggregator.kind !== "run" || exporter.kind !== "run" || agent.kind !== "run")
+    throw new Error("Invalid flags");
   // Only the handlers use the member.
   const [context, metrics, options] = [
     { options: {} },
@@ -44,6 +47,7 @@ export function httpRoutes(): Readonly<Record<string, readonly Route[]>> {
     rules: ruleApi(new RuleStore(client)).routes,
     exporter: new ExporterProcess(exporter.options, { client, clock: new NodeClock(), logger })
       .routes,
+    agent: new Agent(agent.options, client, logger).routes,
   };
   client.close();
   return routes;
