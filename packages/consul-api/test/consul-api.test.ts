@@ -57,6 +57,16 @@ test("a blocking query wakes only for its own result", async () => {
   assert.deepEqual(idsOf(await waiting), ["blue"]);
 });
 
+test("a query for an empty folder wakes for a write beside it, which Spring relies on", async () => {
+  const path = "kv/config/application/?recurse";
+  const waiting = get(`${path}&index=${(await get(path)).index}`);
+  await until(60_000, "a waiting query", async () => api.waitingQueries === 1 || undefined);
+
+  await put("kv/config/orders/greeting", "hello");
+
+  assert.equal((await waiting).status, 404);
+});
+
 test("filters select by any field", async () => {
   await put("agent/service/register", {
     Name: "db",

@@ -82,13 +82,23 @@ async function serve(
   evaluate: Query["evaluate"],
 ): Promise<void> {
   if (!call.query.has("stale")) await rows.sync();
+  // Spring waits for its folders one after the other, also for those that do not exist. It gets to
+  // one that has changed only because, in Consul, any write ends the wait for an empty one.
+  const isFolder = call.query.has("recurse") && !call.query.has("keys");
+  const isEmptyFolder = (): boolean => isFolder && rows.names("kv", call.rest).length === 0;
+  const top = rows.keyOf("kv", call.rest.slice(0, call.rest.indexOf("/") + 1));
+  const isWanted = (each: string): boolean => (isPrefix ? each.startsWith(key) : each === key);
   queries.serve(call, call.caller, {
-    index: () => rows.indexOf(key, isPrefix),
-    subscribe: (listener) =>
-      rows.subscribe(({ changes }) => {
-        if (changes.some((change) => (isPrefix ? change.key.startsWith(key) : change.key === key)))
+    index: () =>
+      Math.max(rows.indexOf(key, isPrefix), isEmptyFolder() ? rows.mirror.changedRevision : 0),
+    subscribe: (listener) => {
+      const isWide = isEmptyFolder();
+      return rows.subscribe(({ changes }) => {
+        if (changes.some((change) => (isWide ? change.key.startsWith(top) : isWanted(change.key))))
           listener();
-      }),
+      });
+    },
+    isSignal: isFolder,
     ageMillis: () => rows.mirror.ageMillis,
     evaluate,
   });
