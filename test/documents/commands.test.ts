@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { after, describe, test } from "node:test";
 import { promisify } from "node:util";
 import { connect } from "@quorate/client";
+import { until } from "../support/deadline.ts";
 import { freePorts } from "../support/free-port.ts";
 import { root } from "./blocks.ts";
 
@@ -17,8 +18,19 @@ after(() => {
 });
 
 describe("npm start", () => {
-  test("serves, says what to type next, and keeps its data over a SIGTERM", async () => {
-    const [port, peerPort] = await freePorts(2);
+  test("serves with an agent, says what to type next, and keeps its data over a SIGTERM", async () => {
+    const [port, peerPort, httpPort] = await freePorts(3);
+    const agent = `127.0.0.1:${httpPort}`;
+    const env = {
+      ...process.env,
+      QUORATE_AGENT_HTTP_ADDRESS: agent,
+      QUORATE_AGENT_DNS_ADDRESS: "127.0.0.1:0",
+    };
+    const isReady = (): Promise<boolean | undefined> =>
+      fetch(`http://${agent}/readyz`).then(
+        ({ ok }) => ok,
+        () => undefined,
+      );
     const endpoint = `127.0.0.1:${port}`;
     const urls = [
       `--listen-client-urls=http://${endpoint}`,
@@ -29,6 +41,7 @@ describe("npm start", () => {
     for (const expected of [undefined, "hello"]) {
       const child = spawn("npm", ["start", "--", `--data-dir=${directory}`, ...urls], {
         cwd: root,
+        env,
         stdio: ["ignore", "pipe", "ignore"],
         detached: true,
       });
@@ -40,11 +53,17 @@ describe("npm start", () => {
         await using client = connect({ endpoints: [endpoint] });
         assert.equal((await client.get("greeting"))?.text(), expected);
         await client.put("greeting", "hello");
+        await until(120_000, "the agent", async () => (await isReady()) || undefined);
       } finally {
         // The whole group, as Ctrl-C does.
         if (child.pid !== undefined) process.kill(-child.pid, "SIGTERM");
         await ended;
       }
+      await until(
+        120_000,
+        "the agent's end",
+        async () => (await isReady()) === undefined || undefined,
+      );
     }
   });
 });

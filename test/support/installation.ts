@@ -1,10 +1,12 @@
 /** Installs Quorate as a user does, in a scratch folder, and uses it. Needs the npm registry. */
 import assert from "node:assert/strict";
+import { Resolver } from "node:dns/promises";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { startAgent } from "./agent-program.ts";
 import { ChildProgram } from "./child-program.ts";
 import { ClusterProcesses } from "./cluster-processes.ts";
 
@@ -49,6 +51,7 @@ export function testInstallation(way: Installation): void {
     const rules = ["rules", "apply", "-f", join(root, "examples/rules/connections.yaml")];
     await run(join(commands, "quoratectl"), [...flags, ...rules], folder);
     await assertAggregates(commands, endpoint, folder);
+    await assertDiscovers(commands, endpoint);
     if (scope === "local") await assertImports(manager === "npm" ? "@quorate" : "quorate", folder);
   });
 }
@@ -149,4 +152,19 @@ async function assertAggregates(commands: string, endpoint: string, folder: stri
   assert.equal(response.status, 200, await response.text());
   const status: unknown = await (await fetch(`${url}/status`)).json();
   assert.equal(Reflect.get(Object(status), "samples"), 1);
+}
+
+/** The agent registers a service, and finds it by a filter and by DNS: each needs a library. */
+async function assertDiscovers(commands: string, endpoint: string): Promise<void> {
+  await using agent = await startAgent(
+    [`--endpoints=${endpoint}`],
+    join(commands, "quorate-agent"),
+  );
+  const body = JSON.stringify({ Name: "web", Address: "127.0.0.2" });
+  await fetch(`${agent.url}/v1/agent/service/register`, { method: "PUT", body });
+  const found = await fetch(`${agent.url}/v1/catalog/services?filter=ServiceName matches "w.b"`);
+  assert.deepEqual(await found.json(), { web: [] });
+  const resolver = new Resolver();
+  resolver.setServers([`127.0.0.1:${agent.dnsPort}`]);
+  assert.deepEqual(await resolver.resolve4("web.service.consul"), ["127.0.0.2"]);
 }
