@@ -5,6 +5,7 @@
  * Reads come from the agent's memory, so the store cannot check them. The agent reads the caller's
  * roles with the caller's own credentials, and keeps them until users or roles change.
  */
+import { isUtf8 } from "node:buffer";
 import type { IncomingMessage } from "node:http";
 import { EtcdError, type Client } from "@quorate/client";
 import { type Access, HttpError, targetOf } from "@quorate/http";
@@ -175,9 +176,11 @@ function tokenOf(request: IncomingMessage): string {
   // Prometheus and browsers can send a user and password only this way.
   const basic = /^basic +(\S+)$/i.exec(authorization)?.[1];
   const fromAuthorization = basic
-    ? Buffer.from(basic, "base64").toString()
-    : authorization.replace(/^bearer +/i, "");
-  return targetOf(request).query.get("token") || String(header ?? "") || fromAuthorization;
+    ? Buffer.from(basic, "base64")
+    : Buffer.from(authorization.replace(/^bearer +/i, ""), "latin1");
+  const bytes = header ? Buffer.from(String(header), "latin1") : fromAuthorization;
+  // Go and curl send UTF-8, Python and Node send Latin-1.
+  return targetOf(request).query.get("token") || bytes.toString(isUtf8(bytes) ? "utf8" : "latin1");
 }
 
 function codeOf(error: unknown): string {

@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import type { IncomingMessage } from "node:http";
 import { test } from "node:test";
 import { connect, ServerError } from "@quorate/client";
 import { Tokens } from "../src/tokens.ts";
@@ -23,3 +24,23 @@ for (const code of ["permission-denied", "user-empty"] as const) {
     }
   });
 }
+
+test("a token in a header may be UTF-8 or Latin-1", async () => {
+  await using client = connect({ endpoints: "127.0.0.1:1" });
+  const tokens = new Tokens(client);
+  const seen: string[] = [];
+  tokens.callerOf = (token) => {
+    seen.push(token);
+    return Promise.resolve(tokens.anonymous);
+  };
+  for (const encoding of ["utf8", "latin1"] as const) {
+    const bytes = Buffer.from("zoë:clé", encoding);
+    for (const headers of [
+      { "x-consul-token": bytes.toString("latin1") },
+      { authorization: `Bearer ${bytes.toString("latin1")}` },
+      { authorization: `Basic ${bytes.toString("base64")}` },
+    ])
+      await tokens.access.admit({ url: "/", headers } as IncomingMessage, () => undefined);
+  }
+  assert.deepEqual(seen, Array(6).fill("zoë:clé"));
+});
