@@ -26,13 +26,15 @@ const name = z
   .default("");
 const port = z.int().min(0).max(65_535).default(0);
 const count = z.int().min(0).default(0);
-const texts = z.array(z.string()).default([]);
+/** As in Go, null in a list or a map is the empty value. Templates write it for what is not set. */
+const element = z.preprocess((value) => value ?? "", z.string());
+const texts = z.preprocess((value) => value ?? [], z.array(element)).default([]);
 
 /** Metadata of a service or a node, within Consul's limits. */
 export const meta: z.ZodType<Record<string, string>> = z
   .record(
     z.string().regex(/^(?!consul-)[\w-]{1,128}$/),
-    z.string().max(512),
+    element.pipe(z.string().max(512)),
     "expected names of letters, digits, _ and -, not beginning with consul-",
   )
   .refine((pairs) => Object.keys(pairs).length <= 64, "expected at most 64 pairs")
@@ -58,7 +60,7 @@ const checkBody = fields({
     .string()
     .regex(/^[A-Za-z]*$/)
     .default(""),
-  header: z.record(z.string(), z.array(z.string())).default({}),
+  header: z.record(z.string(), texts).default({}),
   body: text,
   disableredirects: flag,
   tcp: text,

@@ -91,6 +91,14 @@ test("filters select by any field", async () => {
     );
 });
 
+test("null in tags, metadata and headers is the empty value", async () => {
+  const Check = { HTTP: "http://127.0.0.1:1", Interval: "1m", Header: { Accept: null } };
+  const service = { Name: "nulls", Tags: ["a", null], Meta: { version: null }, Check };
+  assert.equal((await put("agent/service/register", service)).text, "");
+  const { Tags, Meta } = JSON.parse((await get("agent/service/nulls")).text);
+  assert.deepEqual([Tags, Meta], [["a", ""], { version: "" }]);
+});
+
 test("a transaction changes all of its keys or none", async () => {
   const set = { KV: { Verb: "set", Key: "txn/a", Value: btoa("1") } };
   const failed = await put("txn", [set, { KV: { Verb: "check-index", Key: "txn/b", Index: 1 } }]);
