@@ -61,8 +61,8 @@ function findHolders(catalog: CatalogReader): Map<string, Holders> {
     cached(holders, canonical(address), () => ({ node: new Set(), service: new Set() }));
   for (const { name, definition } of catalog.nodes()) at(definition.address).node.add(name);
   for (const { instances } of catalog.services())
-    for (const { definition } of instances)
-      if (definition.address !== "") at(definition.address).service.add(definition.service);
+    for (const { address, definition } of instances)
+      if (definition.address !== "") at(address).service.add(definition.service);
   return holders;
 }
 

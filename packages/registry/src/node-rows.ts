@@ -163,7 +163,7 @@ export class NodeRows {
       "Service Maintenance Mode",
     );
     const status = worstOf([...node.checks, ...checks]);
-    const address = definition.address || node.definition.address;
+    const address = (definition.address || node.definition.address).replace(/^\[(.*)\]$/, "$1");
     return {
       key,
       definition,

@@ -37,7 +37,7 @@ export interface Instance extends Stamp {
   readonly key: string;
   readonly definition: ServiceDefinition;
   readonly node: Node;
-  /** Its own address, or else that of its node. */
+  /** Its own address, or else that of its node; an IPv6 address has no brackets. */
   readonly address: string;
   /** Without those of the node. */
   readonly checks: readonly Check[];

@@ -79,6 +79,11 @@ testHost("a heartbeat or registration that changes nothing writes nothing", asyn
   );
 });
 
+testHost("an IPv6 address may be registered in brackets", async ({ node, catalog }) => {
+  await node.register(serviceOf("a", { address: "[2001:db8::1]" }), { by: "test" });
+  assert.deepEqual(catalog.service("web").available.map(hostPortOf), ["[2001:db8::1]:80"]);
+});
+
 testHost("a probed check that becomes a TTL check expires", async (host) => {
   await host.add(["a", "b"], { probe: { kind: "tcp", address: "a:80" }, intervalMillis: 6_000 });
   await host.add(["a"], { intervalMillis: 10_000 });
