@@ -98,6 +98,8 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
   #rows = new Map<string, Row>();
   #watcher: Watcher | undefined;
   #changedRevision = 0;
+  /** Whether an update is on its way to the listener. No wait ends then: its views are behind. */
+  #isTelling = (): boolean => false;
 
   constructor(client: Client, range: KeyRange, options: MirrorOptions<Row>) {
     this.#client = client;
@@ -132,8 +134,13 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
 
   /** Follows the range in the background until the mirror is closed, whatever fails meanwhile. */
   start({ onUpdate, onError = () => undefined }: MirrorListener<Row> = {}): void {
+    let told = this.#changedRevision;
     void (async () => {
-      for await (const update of this.updates(onError)) onUpdate?.(update);
+      this.#isTelling = () => told !== this.#changedRevision;
+      for await (const update of this.updates(onError)) {
+        onUpdate?.(update);
+        told = this.#changedRevision;
+      }
     })();
   }
 
@@ -301,7 +308,8 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     return { revision, isReload: false, changes };
   }
 
-  async #until(isDone: () => boolean, outer: AbortSignal | undefined): Promise<boolean> {
+  async #until(isSo: () => boolean, outer: AbortSignal | undefined): Promise<boolean> {
+    const isDone = (): boolean => isSo() && !this.#isTelling();
     if (isDone()) return true;
     using linked = new LinkedSignal(outer, this.#closed.signal);
     if (linked.aborted) return false;
