@@ -9,6 +9,7 @@ import type { Row, Stamp } from "./rows.ts";
 import { agentCheckId, type Check, type Instance, type Node } from "./views.ts";
 
 type RowOf<Kind> = Extract<Row, { readonly kind: Kind }>;
+type InstanceRow = RowOf<"instance"> & { readonly key: string };
 type State = Pick<RowOf<"state">, "state" | "lease" | keyof Stamp>;
 
 /** The rows of one node, and the views made of them. */
@@ -22,7 +23,9 @@ export class NodeRows {
   #alive: RowOf<"alive"> | undefined;
   /** When this process saw the lease of the node appear or go. */
   #aliveChange = { sinceMillis: 0, revision: 0 };
-  readonly #definitions = new Map<string, RowOf<"instance"> & { readonly key: string }>();
+  readonly #definitions = new Map<string, InstanceRow>();
+  /** By key: rows with an id that an older row of another service has. They are not shown. */
+  readonly #rivals = new Map<string, InstanceRow>();
   readonly #states = new Map<string, State>();
   /** The instance of each check; empty for those of the node. */
   readonly #owners = new Map<string, string>();
@@ -54,9 +57,7 @@ export class NodeRows {
       this.#states.set(row.checkId, row);
       this.#outdate(this.#owners.get(row.checkId));
     } else if (row.kind === "instance") {
-      const { id, checks } = row.definition;
-      this.#own(id, this.#definitions.get(id)?.definition.checks, checks);
-      this.#definitions.set(id, { ...row, key });
+      this.#offer({ ...row, key });
     } else if (row.kind === "node") {
       this.#own("", this.#row?.definition.checks, row.definition.checks);
       this.#row = row;
@@ -77,10 +78,12 @@ export class NodeRows {
       this.#outdate(owner);
     } else if (row.kind === "instance") {
       const { id, checks } = row.definition;
+      if (this.#rivals.delete(key) || this.#definitions.get(id)?.key !== key) return;
       // An instance that moves to another service has had its new row set already.
-      if (this.#definitions.get(id)?.key !== key) return;
-      this.#own(id, checks, []);
+      const heirs = [...this.#rivals.values()].filter(({ definition }) => definition.id === id);
       this.#definitions.delete(id);
+      for (const heir of heirs) this.#offer(heir);
+      this.#own(id, checks, this.#definitions.get(id)?.definition.checks ?? []);
     } else if (row.kind === "node") {
       this.#own("", row.definition.checks, []);
       this.#row = undefined;
@@ -111,6 +114,19 @@ export class NodeRows {
       else this.instances.set(id, next);
       return [previous, next];
     });
+  }
+
+  #offer(row: InstanceRow): void {
+    const { id, checks } = row.definition;
+    const present = this.#definitions.get(id);
+    if (present !== undefined && present.key !== row.key) {
+      const younger = present.createRevision > row.createRevision ? present : row;
+      this.#rivals.set(younger.key, younger);
+      if (younger === row) return;
+    }
+    this.#rivals.delete(row.key);
+    this.#own(id, present?.definition.checks, checks);
+    this.#definitions.set(id, row);
   }
 
   #outdate(id: string | undefined): void {

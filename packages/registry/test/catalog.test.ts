@@ -257,3 +257,22 @@ for (const [format, key, value, expected] of foreignRows) {
     { sources: [{ format, prefix }] },
   );
 }
+
+testHost(
+  "a row of another service with the same id does not displace an instance",
+  async (host) => {
+    await host.add(["a"]);
+    const rival = serviceOf("a", { service: "db" });
+    const key = host.catalog.keys.instance("host", rival);
+    for (const write of [
+      () => host.client.put(key, JSON.stringify(rival)),
+      () => host.client.delete(key),
+    ]) {
+      await host.catalog.waitFor((await write()).revision, 5_000);
+      assert.deepEqual(
+        ["web", "db"].map((name) => idsOf(host.catalog.service(name).available)),
+        ["a", ""],
+      );
+    }
+  },
+);
