@@ -1,4 +1,6 @@
 /** A member with an agent, and a Consul server: each on disk, on loopback, and empty. */
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -30,7 +32,8 @@ export async function consulVersion(): Promise<string> {
 /** Resolves when the server takes registrations. */
 export async function startDiscoveryServer(kind: "quorate" | "consul"): Promise<DiscoveryServer> {
   const directory = mkdtempSync(join(tmpdir(), "quorate-bench-"));
-  const [http = 0, dns = 0, third, fourth] = await freePorts(4);
+  const [http = 0, third] = await freePorts(2);
+  const [dns, fourth] = await Promise.all([freeUdpPort(), freeUdpPort()]);
   const children = [];
   if (kind === "consul") {
     const config = {
@@ -89,4 +92,13 @@ export async function startDiscoveryServer(kind: "quorate" | "consul"): Promise<
       rmSync(directory, { recursive: true });
     },
   };
+}
+
+/** The ports of `freePorts` are taken for UDP, which DNS and Consul's gossip need. */
+async function freeUdpPort(): Promise<number> {
+  const socket = createSocket("udp4").bind(0, "127.0.0.1");
+  await once(socket, "listening");
+  const { port } = socket.address();
+  socket.close();
+  return port;
 }

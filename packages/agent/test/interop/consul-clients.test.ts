@@ -22,7 +22,7 @@ test("Node's client registers, sends heartbeats and watches", async (context) =>
   let seen = "";
   const watch = consul.watch({
     method: consul.health.service,
-    options: { service: "web", passing: true },
+    options: { service: "web", passing: "true" },
   });
   watch.on(
     "change",
