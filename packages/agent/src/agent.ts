@@ -81,6 +81,7 @@ export class Agent {
       root: `${prefix}consul/`,
       defaultToken,
       refusalOf,
+      reload: () => this.#files?.reload(),
     });
     const router = createRouter([this.#api.table, { routes: this.#ownRoutes() }], {
       guard: guardOf(options),

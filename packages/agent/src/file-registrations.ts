@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { HttpError } from "@quorate/http";
 import { messageOf, sleep } from "@quorate/platform";
 import type { CheckDefinition, LocalNode } from "@quorate/registry";
 import { type Declared, parseServiceFiles, readServiceFiles } from "./service-files.ts";
@@ -16,6 +17,8 @@ export class FileRegistrations {
   #files: ReadonlyMap<string, string> | undefined;
   /** What has been read, but is not yet in the store. */
   #pending: Declared | undefined;
+  /** Settles when the last update has ended. */
+  #lastUpdate: Promise<unknown> = Promise.resolve();
 
   constructor(
     local: LocalNode,
@@ -54,8 +57,7 @@ export class FileRegistrations {
     const { timers, logger } = this.#local.catalog.client.runtime;
     do {
       try {
-        await this.read();
-        if (this.#pending !== undefined) await this.#apply(this.#pending);
+        await this.#update(() => this.read());
         this.problem = undefined;
       } catch (error) {
         const problem = messageOf(error);
@@ -66,6 +68,30 @@ export class FileRegistrations {
         this.problem = problem;
       }
     } while (await sleep(timers, pollMillis, signal));
+  }
+
+  /**
+   * Applies the files even if they have not changed, which puts back what has been deregistered.
+   *
+   * @throws HttpError 400 if one is invalid.
+   */
+  reload(): Promise<void> {
+    return this.#update(async () => {
+      this.#files = undefined;
+      await this.read().catch((error: unknown) => {
+        throw new HttpError(400, `Cannot apply the service files: ${messageOf(error)}`);
+      });
+    });
+  }
+
+  /** One at a time, so that older files never overwrite newer ones. */
+  #update(read: () => Promise<void>): Promise<void> {
+    const update = this.#lastUpdate.then(async () => {
+      await read();
+      if (this.#pending !== undefined) await this.#apply(this.#pending);
+    });
+    this.#lastUpdate = update.catch(() => undefined);
+    return update;
   }
 
   /** Leaves what is unchanged alone, so that a restart neither writes nor ends a maintenance. */

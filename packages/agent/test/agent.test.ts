@@ -63,6 +63,23 @@ test("services follow their files, and keep their state when the agent restarts"
   await untilText(agent, "/sd?health=any", /"__meta_quorate_health":"maintenance"/);
 });
 
+test("a reload puts back a service of a file, or says why it cannot", async (context) => {
+  await using cluster = await startTestCluster();
+  const directory = directoryWith(context, "a.json", '{"service":{"name":"web"}}');
+  await using agent = await startAgent(cluster.endpoints, `--config-dir=${directory}`);
+  const put = (path: string) => fetch(`${agent.url}/v1/agent/${path}`, { method: "PUT" });
+  await untilText(agent, "/v1/agent/services", /"web"/);
+  assert.equal((await put("service/deregister/web")).status, 200);
+
+  assert.equal((await put("reload")).status, 200);
+  assert.equal((await fetch(`${agent.url}/v1/agent/service/web`)).status, 200);
+
+  writeFileSync(join(directory, "b.json"), "{");
+  const refused = await put("reload");
+  assert.equal(refused.status, 400);
+  assert.match(await refused.text(), /b\.json/);
+});
+
 test("an agent does not start with a service file that it cannot use", async (context) => {
   const cases = [
     ["a.hcl", "service {}", /a\.hcl: HCL is not supported/],

@@ -22,6 +22,8 @@ export interface ConsulApiOptions {
   readonly defaultToken?: string | undefined;
   /** Why a check is not accepted; undefined if it is. @default all are */
   readonly refusalOf?: (check: CheckDefinition) => string | undefined;
+  /** Applies the service files, for `consul reload`. @default there are none */
+  readonly reload?: () => Promise<void> | undefined;
 }
 
 /** What to say of a path that is not served. */
@@ -58,6 +60,7 @@ export class ConsulApi {
       sessions,
       transactions,
       refusalOf,
+      reload: options.reload ?? (() => undefined),
       isReady,
     };
     this.#context = context;

@@ -89,6 +89,10 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
     }),
     put("/agent/service/maintenance/*", (call) => maintain(call, serviceIdOf(call))),
     put("/agent/maintenance", (call) => maintain(call, "")),
+    put("/agent/reload", async (call) => {
+      await permit(context, call, "");
+      await context.reload();
+    }),
     put("/agent/check/register", async (call) => {
       const { definition, serviceId, status } = parseCheck(
         parseJson(await readBody(call.request, bodyLimits.maxBytes)),

@@ -20,6 +20,8 @@ export interface Context {
   readonly transactions: KvTransactions;
   /** Why this agent will not run a check; undefined if it will. */
   readonly refusalOf: (check: CheckDefinition) => string | undefined;
+  /** Applies the service files. */
+  readonly reload: () => Promise<void> | undefined;
   /** Whether the store has been read once. */
   readonly isReady: () => boolean;
 }
