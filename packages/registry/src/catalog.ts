@@ -71,6 +71,7 @@ export class Catalog implements Disposable {
   readonly #own: Mirror<Row>;
   /** The first is the registry. */
   readonly #foreign: readonly Mirror<ForeignRow>[];
+  readonly #foreignPrefixes: readonly string[];
   readonly #nodes = new Map<string, NodeRows>();
   readonly #writes = new Map<string, Writes>();
   readonly #services = new Map<string, ServiceGroup>();
@@ -87,6 +88,7 @@ export class Catalog implements Disposable {
     this.registryRoot = registryRoot;
     this.#threshold = options.protectionThreshold ?? 0;
     this.#own = new Mirror(client, { prefix: keys.root }, { parse: (kv) => parseRow(keys, kv) });
+    this.#foreignPrefixes = [registryRoot, ...sources.map(({ prefix }) => prefix)];
     this.#foreign = [{ format: "registry", prefix: registryRoot } as const, ...sources].map(
       (source) =>
         new Mirror(
@@ -105,10 +107,9 @@ export class Catalog implements Disposable {
   /** Begins to follow the store. Resolves when everything has been read once, or it is closed. */
   async start(): Promise<void> {
     const { logger } = this.client.runtime;
-    const onError = (error: unknown): void =>
-      logger?.warn("cannot read the catalog", { error: String(error) });
     const follow = <Each>(
       mirror: Mirror<Each>,
+      prefix: string,
       apply: (update: MirrorUpdate<Each>) => void,
     ): void =>
       mirror.start({
@@ -116,10 +117,12 @@ export class Catalog implements Disposable {
           this.#shown.set(mirror, update.revision);
           apply(update);
         },
-        onError,
+        onError: (error) =>
+          logger?.warn("cannot read the catalog", { prefix, error: String(error) }),
       });
-    follow(this.#own, (update) => this.#applyOwn(update));
-    for (const mirror of this.#foreign) follow(mirror, (update) => this.#applyForeign(update));
+    follow(this.#own, this.keys.root, (update) => this.#applyOwn(update));
+    for (const [at, mirror] of this.#foreign.entries())
+      follow(mirror, this.#foreignPrefixes[at] ?? "", (update) => this.#applyForeign(update));
     const mirrors = [this.#own, ...this.#foreign];
     await Promise.all(mirrors.map((mirror) => mirror.waitForChange(0)));
     this.#topics.raise(Math.max(...mirrors.map(({ changedRevision }) => changedRevision)));

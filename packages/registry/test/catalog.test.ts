@@ -84,6 +84,23 @@ testHost("an IPv6 address may be registered in brackets", async ({ node, catalog
   assert.deepEqual(catalog.service("web").available.map(hostPortOf), ["[2001:db8::1]:80"]);
 });
 
+test("the log names each prefix that cannot be read", async () => {
+  const world = new SimulatedStore();
+  const client = world.connect();
+  const prefixes = new Set<unknown>();
+  const logged = new Promise<void>((resolve) => {
+    const warn = (_: string, { prefix }: { prefix?: string }) => {
+      if (prefix !== undefined && prefixes.add(prefix).size === 3) resolve();
+    };
+    Object.assign(client.runtime, { logger: { warn, info() {}, debug() {} } });
+  });
+  world.store.stop();
+  using catalog = new Catalog(client, { sources: [{ format: "go-zero", prefix: "rpc/" }] });
+  void catalog.start();
+  await world.settle(logged);
+  assert.deepEqual(prefixes, new Set(["/quorate/catalog/", "/quorate/registry/", "rpc/"]));
+});
+
 testHost("a probed check that becomes a TTL check expires", async (host) => {
   await host.add(["a", "b"], { probe: { kind: "tcp", address: "a:80" }, intervalMillis: 6_000 });
   await host.add(["a"], { intervalMillis: 10_000 });
