@@ -17,8 +17,8 @@ export { codeOf, type Fields, messageOf, parseFields, toFields } from "./untyped
 export type { Counter, Gauge, Histogram } from "./meter.ts";
 export { noopCounter, noopGauge, noopHistogram, noopLogger } from "./noop.ts";
 export { Backoff, type BackoffBounds, backoffMillis } from "./waiting/backoff.ts";
-export { type Deferred, deferred } from "./waiting/deferred.ts";
 export { Deadline } from "./waiting/deadline.ts";
+export { type Deferred, deferred } from "./waiting/deferred.ts";
 export { LinkedSignal } from "./waiting/linked-signal.ts";
 export { onAbort } from "./waiting/on-abort.ts";
 export { nextTurn, sleep } from "./waiting/sleep.ts";
