@@ -46,7 +46,14 @@ export function serveScrapeTargets(
         __meta_quorate_node: instance.node.name,
         __meta_quorate_health: stateOf(instance),
       };
-      return { service, id, address: hostPortOf(instance), tags: own, metadata: meta, labels };
+      return {
+        service,
+        id,
+        address: instance.url ?? hostPortOf(instance),
+        tags: own,
+        metadata: meta,
+        labels,
+      };
     });
   response
     .setHeader("Age", Math.floor(catalog.ageMillis / 1_000))

@@ -3,6 +3,7 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
+import { connect } from "@quorate/client";
 import { startTestCluster } from "@quorate/server/testing";
 import {
   type AgentProcess,
@@ -102,4 +103,13 @@ test("an agent does not start with a service file that it cannot use", async (co
     assert.equal(code, 1);
     assert.match(stderr, message);
   }
+});
+
+test("a URL in the registry gives the scheme and path of its scrape", async () => {
+  await using cluster = await startTestCluster();
+  await using client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 60_000 });
+  await client.put("/quorate/registry/web/a", '{"address":"https://127.0.0.1:8443/app/metrics"}');
+  await using agent = await startAgent(cluster.endpoints);
+
+  await untilText(agent, "/sd", /"__scheme__":"https","__metrics_path__":"\/app\/metrics"/);
 });

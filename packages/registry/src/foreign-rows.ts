@@ -158,6 +158,7 @@ function toInstance({ endpoints, ...found }: Found, kv: KeyValue, source: string
     checks: [],
     status: "passing",
     source,
+    url: defaultPorts.has(parsed[0]?.scheme ?? "") ? endpoints[0] : undefined,
     createRevision,
     modRevision,
   };

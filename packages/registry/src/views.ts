@@ -45,6 +45,8 @@ export interface Instance extends Stamp {
   readonly status: Status;
   /** `catalog`, or the format in which another program has registered it; those are read-only. */
   readonly source: string;
+  /** The address as another program has registered it, if that is an HTTP URL. */
+  readonly url?: string | undefined;
 }
 
 /** All instances of one name, which is compared without case. */
