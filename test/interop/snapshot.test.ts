@@ -109,7 +109,7 @@ test("a member saves backups by itself, and keeps the last of them", async () =>
       .sort()
       .at(-1) ?? "";
   const { code, stdout } = await restore(join(folder, last), "from-backup");
-  assert.deepEqual([code, stdout.startsWith("Restored 1 versions of keys")], [0, true]);
+  assert.deepEqual([code, stdout.startsWith("Restored 1 version of keys")], [0, true]);
 });
 
 test("a snapshot of etcd is restored, or refused if it is damaged", async () => {
