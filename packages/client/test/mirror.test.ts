@@ -82,3 +82,20 @@ test("a changed value that no count shows is found by the periodic reload", asyn
   await pass(61_000);
   assert.equal(mirror.rows.get("a/1"), "one");
 });
+
+test("a wait ends only after the listener has the update", async () => {
+  let toldAtEnd: Promise<string[]> | undefined;
+  const { put, mirror, told, pass } = await start({
+    // Begins to wait while the update is on its way.
+    parse: (kv) => {
+      if (kv.text() === "two")
+        queueMicrotask(() => {
+          toldAtEnd = mirror.waitFor(kv.modRevision).then(() => [...told]);
+        });
+      return kv.text();
+    },
+  });
+  await put("a/2", "two");
+  await pass(1_000);
+  assert.deepEqual(await toldAtEnd, ["a/1=one", "a/2=two"]);
+});

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { Mirror, type Client, type MirrorUpdate } from "@quorate/client";
-import { Deadline, sleep } from "@quorate/platform";
+import { Deadline } from "@quorate/platform";
 import {
   foreignFormats,
   parseForeignRow,
@@ -75,8 +75,6 @@ export class Catalog implements Disposable {
   readonly #nodes = new Map<string, NodeRows>();
   readonly #writes = new Map<string, Writes>();
   readonly #services = new Map<string, ServiceGroup>();
-  /** The revision of each mirror's last update that the views hold. */
-  readonly #shown = new Map<{ readonly changedRevision: number }, number>();
   readonly #topics = new Topics();
   readonly #listeners = new Set<CatalogListener>();
 
@@ -110,13 +108,10 @@ export class Catalog implements Disposable {
     const follow = <Each>(
       mirror: Mirror<Each>,
       prefix: string,
-      apply: (update: MirrorUpdate<Each>) => void,
+      onUpdate: (update: MirrorUpdate<Each>) => void,
     ): void =>
       mirror.start({
-        onUpdate: (update) => {
-          this.#shown.set(mirror, update.revision);
-          apply(update);
-        },
+        onUpdate,
         onError: (error) =>
           logger?.warn("cannot read the catalog", { prefix, error: String(error) }),
       });
@@ -191,11 +186,8 @@ export class Catalog implements Disposable {
 
   /** Waits until the catalog's own rows hold a revision, such as that of a write, or time is up. */
   async waitFor(revision: number, timeoutMillis: number): Promise<void> {
-    if (this.#own.revision < revision) {
-      using deadline = new Deadline(this.client.runtime.timers, timeoutMillis);
-      await this.#own.waitFor(revision, deadline.signal);
-    }
-    await this.#waitForViews();
+    using deadline = new Deadline(this.client.runtime.timers, timeoutMillis);
+    await this.#own.waitFor(revision, deadline.signal);
   }
 
   /** Waits until it holds everything written before this call. @throws Errors of the store. */
@@ -210,7 +202,6 @@ export class Catalog implements Disposable {
         "outdated",
         "Cannot read the catalog: the store does not send its changes",
       );
-    await this.#waitForViews();
   }
 
   /** Stops following. Idempotent. */
@@ -221,12 +212,6 @@ export class Catalog implements Disposable {
   /** As {@link Catalog.close}. */
   [Symbol.dispose](): void {
     this.close();
-  }
-
-  /** A mirror has its rows a few microtasks before it reports them. */
-  async #waitForViews(): Promise<void> {
-    for (const [mirror, revision] of this.#shown)
-      if (mirror.changedRevision !== revision) await sleep(this.client.runtime.timers, 0);
   }
 
   #applyOwn(update: MirrorUpdate<Row>): void {
