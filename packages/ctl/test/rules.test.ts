@@ -278,7 +278,9 @@ describe("quoratectl rules", () => {
     const later = await rules(["apply", "-f", path, "-n", "soon", "--at", "2100-01-01"]);
     assert.match(later.stderr, /in force from 2100-01-01 00:00:00Z\./);
     const odd = await rules(["apply", "-f", path, "-n", "odd", "--at", "2100-01-01T00:00:03Z"]);
-    assert.match(odd.stderr, /in force from 2100-01-01 00:00:10Z\./);
+    assert.match(odd.stderr, /in force from 2100-01-01 00:00:03Z\./);
+    const ended = ["delete", "odd", "connections by service", "--at", "2100-01-02T00:00:03Z"];
+    assert.match((await rules(ended)).stderr, /2100-01-02 00:00:10Z/);
     const series = file("soon.txt", 'connections_open{namespace="soon",service="a"}');
     const tried = await output(["dry-run", "-f", path, "-n", "soon", "--series", series]);
     assert.match(tried, /0 vanish, 0 appear\.\n[^]*connections by service {2}rollup {3}1 {8}1\n/);

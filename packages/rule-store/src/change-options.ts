@@ -17,7 +17,10 @@ export interface ChangeOptions extends CallOptions {
    * propagation delay that begins a window of all changed rules
    */
   readonly cutoverNanos?: bigint;
-  /** Whether `cutoverNanos` is put off until a window of all changed rules begins. @default false */
+  /**
+   * Whether `cutoverNanos` is put off until a window of all changed rules begins. New mapping and
+   * rollup rules do not count. @default false
+   */
   readonly alignsCutover?: boolean;
   /**
    * What becomes of versions of the changed rules that are scheduled for later: the change is

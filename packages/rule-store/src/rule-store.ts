@@ -14,6 +14,7 @@ import {
   type ChangeOptions as RuleChangeOptions,
   type Namespaces,
   type Rule,
+  type RuleChange,
   type RuleSet,
   type RuleSnapshot,
   type ValidationSettings,
@@ -215,7 +216,7 @@ export class RuleStore {
       const times = { nowNanos: atNanos, propagationDelayNanos };
       const chosenNanos =
         options.alignsCutover === true && options.cutoverNanos !== undefined
-          ? suggestCutover(ruleSet, edited, {
+          ? suggestCutover(ruleSet, edited.filter(needsWholeWindows), {
               ...times,
               propagationDelayNanos: cutoverNanos - atNanos,
             })
@@ -400,4 +401,9 @@ function newestVersions<Snapshot extends RuleSnapshot>(
 
 function toKnown(present: Present): Known {
   return { present, stored: present.ruleSet && readRuleSet(present.ruleSet, present) };
+}
+
+/** A new rule of M3's form begins at the very time that was chosen, as in M3. */
+function needsWholeWindows({ op, kind }: RuleChange): boolean {
+  return op !== "add" || kind === "aggregation";
 }
