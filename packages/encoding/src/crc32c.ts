@@ -13,11 +13,16 @@
  * @remarks Hot. Bytes are read four at a time, which saves a third of the time.
  */
 export function crc32c(bytes: Uint8Array, crc: number = 0): number {
+  return ~update(bytes, ~crc) >>> 0;
+}
+
+/** On signed numbers alone: V8 drops its optimized loop each time that it meets a larger one. */
+function update(bytes: Uint8Array, begun: number): number {
   const t = tables;
   const end = bytes.length;
   const endOfWords = end - 7;
   const words = new DataView(bytes.buffer, bytes.byteOffset, end);
-  let c = ~crc;
+  let c = begun;
   let i = 0;
   for (; i < endOfWords; i += 8) {
     c ^= words.getInt32(i, true);
@@ -33,7 +38,7 @@ export function crc32c(bytes: Uint8Array, crc: number = 0): number {
       (t[next >>> 24] ?? 0);
   }
   for (; i < end; i++) c = (c >>> 8) ^ (t[(c ^ (bytes[i] ?? 0)) & 0xff] ?? 0);
-  return ~c >>> 0;
+  return c;
 }
 
 /** Eight tables of 256 words: table `k` holds the effect of a byte followed by `k` zero bytes. */
