@@ -4,19 +4,33 @@ import { HttpError } from "./http-error.ts";
 import { type JsonLimits, jsonLimitProblem } from "./json-limits.ts";
 
 /** Reads the body of a request. @throws {@link HttpError} 413 if it has more bytes than allowed. */
-export async function readBody(request: IncomingMessage, maxBytes: number): Promise<Uint8Array> {
-  const tooLarge = (): Error => new HttpError(413, `The body is larger than ${maxBytes} bytes`);
-  if (Number(request.headers["content-length"] ?? 0) > maxBytes) throw tooLarge();
-  const chunks: Uint8Array[] = [];
-  let sizeBytes = 0;
-  // The connection must stay open for the response.
-  for await (const chunk of request.iterator({ destroyOnReturn: false })) {
-    const bytes: Uint8Array = typeof chunk === "string" ? Buffer.from(chunk) : chunk;
-    sizeBytes += bytes.length;
-    if (sizeBytes > maxBytes) throw tooLarge();
-    chunks.push(bytes);
-  }
-  return Buffer.concat(chunks);
+export function readBody(request: IncomingMessage, maxBytes: number): Promise<Uint8Array> {
+  return new Promise((resolve, reject) => {
+    const tooLarge = (): Error => new HttpError(413, `The body is larger than ${maxBytes} bytes`);
+    if (Number(request.headers["content-length"] ?? 0) > maxBytes) throw tooLarge();
+    const endEarly = (): void => {
+      if (request.readableEnded) resolve(Buffer.alloc(0));
+      else reject(request.errored ?? new Error("The connection ended within the body"));
+    };
+    if (request.destroyed || request.readableEnded) return endEarly();
+    const chunks: Uint8Array[] = [];
+    let sizeBytes = 0;
+    // Hot: an iterator costs more than the rest of a request.
+    const add = (chunk: Uint8Array | string): void => {
+      const bytes = typeof chunk === "string" ? Buffer.from(chunk) : chunk;
+      sizeBytes += bytes.length;
+      if (sizeBytes <= maxBytes) return void chunks.push(bytes);
+      // The connection must stay open for the response.
+      request.off("data", add).pause();
+      chunks.length = 0;
+      reject(tooLarge());
+    };
+    request.on("data", add).on("error", reject).on("close", endEarly);
+    request.resume().on("end", () => {
+      request.off("close", endEarly);
+      resolve(chunks.length === 1 && chunks[0] !== undefined ? chunks[0] : Buffer.concat(chunks));
+    });
+  });
 }
 
 /** What {@link readJson} needs of a schema of zod. */

@@ -1,6 +1,12 @@
 export { readBody, readJson, type Schema } from "./body.ts";
 export { type Credentials, credentialsOf } from "./credentials.ts";
-export { admitRequest, type GuardOptions, type GuardSettings, guardOf } from "./guard.ts";
+export {
+  admitRequest,
+  type GuardOptions,
+  type GuardSettings,
+  guardOf,
+  securityHeaders,
+} from "./guard.ts";
 export { healthRoutes } from "./health-routes.ts";
 export { HttpError } from "./http-error.ts";
 export { type JsonLimits, jsonLimitProblem } from "./json-limits.ts";
