@@ -3,6 +3,8 @@ import { SeriesState, StateArray } from "./series-state.ts";
 
 /** 32 MiB: at a million series, one earlier state of each. */
 const maxEntries = 2 ** 20;
+/** In place of an entry: the state of a series without a sample. It is stored. */
+const blank = -2;
 
 /**
  * The states that series were in before their recent samples, so that a sample that comes out of order
@@ -29,6 +31,10 @@ export class History {
    */
   // Hot: test/bench/aggregator.
   push(row: number, state: SeriesState, atMillis: number, neededMillis: number): void {
+    if (state.lastMillis === -Infinity && state.flags === 0) {
+      state.previous = blank;
+      return;
+    }
     const entries = this.#entries;
     if (this.#next === entries.capacity) this.#wrap(neededMillis);
     if (this.#next === 0) this.#roundMillis = atMillis;
@@ -39,6 +45,7 @@ export class History {
   /** The state before another one; undefined if it is no longer known. */
   before(row: number, { previous, lastMillis }: SeriesState): SeriesState | undefined {
     if (previous === absent) return undefined;
+    if (previous === blank) return new SeriesState();
     const state = this.#entries.read(previous, new SeriesState());
     return state.owner === row && state.lastMillis < lastMillis ? state : undefined;
   }

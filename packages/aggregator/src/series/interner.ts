@@ -11,6 +11,7 @@
  * All strings have four bytes or more, because they are read four at a time.
  */
 import { randomInt } from "node:crypto";
+import { shortLived } from "./short-lived.ts";
 
 /** All strings of an {@link Interner}. */
 export interface InternerImage {
@@ -29,6 +30,8 @@ const multiplier = randomInt(2 ** 32) | 0x4000_0001;
 /** See the head of the file. */
 // Hot: test/bench/aggregator.
 export class Interner {
+  /** Of the bytes that {@link Interner.find} was given last. */
+  searchedHash = 0;
   #arena: DataView = new DataView(new ArrayBuffer(256));
   /** Its length, which V8 is slow to read from a view. */
   #arenaBytes = 256;
@@ -102,7 +105,7 @@ export class Interner {
 
   /** @returns The number of the bytes, or {@link absent}. */
   find(bytes: DataView, begin: number, end: number): number {
-    const hash = hashOf(bytes, begin, end);
+    const hash = (this.searchedHash = hashOf(bytes, begin, end));
     const slots = this.#slots;
     const mask = slots.length - 1;
     for (let slot = hash & mask; ; slot = (slot + 1) & mask) {
@@ -114,12 +117,18 @@ export class Interner {
   }
 
   /** Gives a number to bytes that have none. */
-  add(bytes: DataView, begin: number, end: number): number {
+  add(
+    bytes: DataView,
+    begin: number,
+    end: number,
+    hash: number = hashOf(bytes, begin, end),
+  ): number {
     const length = end - begin;
-    if (this.#usedBytes + length > this.#arenaBytes) this.#grow(2 * (this.#usedBytes + length));
+    if (this.#usedBytes + length > this.#arenaBytes) this.#grow(roomFor(this.#usedBytes + length));
     const id = this.#free.pop() ?? this.#end++;
-    this.#spans = withRoom(this.#spans, 3 * this.#end);
-    this.#setSpan(id, this.#usedBytes, length, hashOf(bytes, begin, end));
+    // Callers may guess one number too far.
+    this.#spans = withRoom(this.#spans, 3 * (this.#end + 1));
+    this.#setSpan(id, this.#usedBytes, length, hash);
     this.#usedBytes = copyBytes(bytes, begin, end, this.#arena, this.#usedBytes);
     if (2 * this.#end > this.#slots.length) this.#index();
     else this.#insert(id);
@@ -149,7 +158,7 @@ export class Interner {
 
   /** The present strings. Later changes do not show in it, as bytes are never overwritten. */
   image(): InternerImage {
-    const places = new Int32Array(2 * this.#end);
+    const places = new Int32Array(shortLived(8 * this.#end), 0, 2 * this.#end);
     for (let id = 0; id < this.#end; id++) {
       places[2 * id] = this.offsetOf(id);
       places[2 * id + 1] = this.lengthOf(id);
@@ -220,10 +229,18 @@ export function copyBytes(
   return end + shift;
 }
 
+/**
+ * The next length of an array that has become too short. Its pages take no memory until they are written,
+ * and copying into fresh pages is most of what growing costs.
+ */
+export function roomFor(length: number): number {
+  return length + Math.min(3 * length, 2 ** 28);
+}
+
 /** The array itself if it has that length, or else a longer copy. */
 export function withRoom(numbers: Int32Array, length: number): Int32Array {
   if (length <= numbers.length) return numbers;
-  const larger = new Int32Array(2 * length);
+  const larger = new Int32Array(roomFor(length));
   larger.set(numbers);
   return larger;
 }

@@ -73,6 +73,11 @@ export class SeriesIndex {
     return this.#rows.lengthOf(row) > 0;
   }
 
+  /** Whether any series has this label. */
+  hasLabel(bytes: DataView, begin: number, end: number): boolean {
+    return this.#labels.find(bytes, begin, end) !== absent;
+  }
+
   /** @returns The row of a series of up to {@link maxLabelBytes}, or {@link absent}. */
   find(series: SeriesRef): number {
     if (this.#guesses && this.#isIn(this.#lastRow + 1, series)) return ++this.#lastRow;
@@ -100,9 +105,12 @@ export class SeriesIndex {
 
   /** Gives a row to the series that {@link SeriesIndex.find} has just not found. */
   add(series: SeriesRef): number {
-    const count = this.#idCount === absent ? this.#readIds(series, true) : this.#idCount;
+    const rows = this.#rows;
+    const row =
+      this.#idCount === absent
+        ? rows.add(this.#idBytes, 0, 4 * this.#readIds(series, true))
+        : rows.add(this.#idBytes, 0, 4 * this.#idCount, rows.searchedHash);
     this.#idCount = absent;
-    const row = this.#rows.add(this.#idBytes, 0, 4 * count);
     this.#uses = withRoom(this.#uses, this.#labels.end);
     this.#countUses(row, 1);
     return row;

@@ -1,8 +1,10 @@
 import type { NativeHistogram } from "@quorate/samples";
 import { History } from "./history.ts";
+import { roomFor } from "./interner.ts";
 import { type IndexImage, SeriesIndex } from "./series-index.ts";
 import type { SeriesRef } from "./series-ref.ts";
 import { SeriesState, StateArray } from "./series-state.ts";
+import { shortLived } from "./short-lived.ts";
 
 /** A {@link SeriesTable} as it was at one instant. */
 export interface TableImage extends IndexImage {
@@ -30,7 +32,7 @@ export class SeriesTable {
   /** Adds the series that the index has just not found. @returns Its row. */
   add(series: SeriesRef, state: SeriesState = noSample): number {
     const row = this.index.add(series);
-    if (row >= this.states.capacity) this.states.grow(2 * row + 16);
+    if (row >= this.states.capacity) this.states.grow(roomFor(row + 4));
     this.states.write(row, state, state.owner);
     return row;
   }
@@ -43,9 +45,12 @@ export class SeriesTable {
 
   /** Copies 40 bytes for each series. */
   image(): TableImage {
+    const present = this.states.bytes(this.index.end);
+    const states = new Uint8Array(shortLived(present.length), 0, present.length);
+    states.set(present);
     return {
       ...this.index.image(),
-      states: this.states.bytes(this.index.end).slice(),
+      states,
       history: this.history.image(),
       histograms: new Map(this.histograms),
     };

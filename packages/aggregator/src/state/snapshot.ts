@@ -2,10 +2,10 @@ import type { Aggregation } from "../aggregate/aggregation.ts";
 import type { Output } from "../aggregate/output.ts";
 import type { Route } from "../routing/route.ts";
 import type { TableImage } from "../series/series-table.ts";
-import { release } from "./release.ts";
+import { free } from "../series/short-lived.ts";
 import { blockNames, type SavedState } from "./saved-state.ts";
 
-const blockBytes = 4 * 1024 * 1024;
+const blockBytes = 1024 * 1024;
 /** Objects in one part. */
 const partLength = 2_000;
 
@@ -87,8 +87,7 @@ function* tableParts({
       const bytes = new Uint8Array(buffer, byteOffset + at, Math.min(blockBytes, totalBytes - at));
       yield { part: "block", name, totalBytes, bytes };
     }
-    const isCopy = name === "states" || name.endsWith("places");
-    if (isCopy) release(buffer);
+    free(buffer);
   }
   for (const part of partsOf(histograms)) yield { part: "histograms", byRow: new Map(part) };
 }

@@ -37,7 +37,6 @@ import {
   text,
   union,
 } from "./record-codec.ts";
-import { release } from "./release.ts";
 import { blockNames, type PassedState, type SavedRoute } from "./saved-state.ts";
 import { histogramCodec, levelCodec, memoriesCodec } from "./value-codecs.ts";
 
@@ -75,11 +74,7 @@ const version = 2;
 
 /** Encodes one part of a state. */
 export function encodeState(state: PassedState): Uint8Array {
-  const encoded = encode(statePart, state);
-  const compressed = compressSync(encoded);
-  // The parts of a state add up to the size of its table.
-  release(encoded.buffer);
-  return compressed;
+  return compressSync(encode(statePart, state));
 }
 
 /** The opposite of {@link encodeState}. @throws {@link StateFormatError} */

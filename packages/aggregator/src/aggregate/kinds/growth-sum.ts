@@ -17,7 +17,8 @@ export class GrowthSum implements Accumulator, ExactSum {
   }
 
   add(growth: number, weight: number): void {
-    addTo(this, growth * weight);
+    // Many counters stand still, and each number of the sum is an object elsewhere in memory.
+    if (growth !== 0) addTo(this, growth * weight);
     this.#count += weight;
   }
 
