@@ -9,6 +9,7 @@ import {
   readFlushRequests,
   writeFlush,
 } from "./flush-file.ts";
+import { type LogPlace, OriginalsLog } from "./originals-log.ts";
 
 /** Where and how much a {@link FlushQueue} keeps. */
 export interface FlushQueueOptions {
@@ -36,8 +37,8 @@ export interface FlushQueueDependencies {
  * The queue takes everything, even beyond its bounds: a window that is closed cannot wait elsewhere.
  * Whoever feeds the windows must look at {@link FlushQueue.isFull} and refuse input meanwhile.
  *
- * With a directory, each flush is written at once. The oldest results stay in memory, too, and the
- * newest originals.
+ * With a directory, each flush is written at once: results to a file of their own, and originals to a
+ * log. The oldest results stay in memory, too, and the newest originals.
  *
  * @example
  * ```ts
@@ -54,6 +55,7 @@ export class FlushQueue {
   readonly #memoryBytesMax: number;
   readonly #diskBytesMax: number;
   readonly #dependencies: FlushQueueDependencies;
+  readonly #log: OriginalsLog;
   /** By window length; each list in the order of the ends. */
   readonly #items = new Map<number, Item[]>();
   /** The last end that was dropped, by window length. */
@@ -69,13 +71,14 @@ export class FlushQueue {
   #savedBytes = 0;
   #samples = 0;
   /** What changes files, one after the other. Never rejects. */
-  #changes: Promise<void> = Promise.resolve();
+  #changes: Promise<unknown> = Promise.resolve();
 
   private constructor(options: FlushQueueOptions, dependencies: FlushQueueDependencies) {
     this.#directory = options.directory;
     this.#memoryBytesMax = options.memoryBytesMax ?? 256 * 1024 * 1024;
     this.#diskBytesMax = options.diskBytesMax ?? 4 * 1024 * 1024 * 1024;
     this.#dependencies = dependencies;
+    this.#log = new OriginalsLog(dependencies.files, options.directory ?? "");
   }
 
   /** Opens the queue with what is in its directory. @throws FileSystemError */
@@ -141,13 +144,12 @@ export class FlushQueue {
    *   not be written. Then it stays in memory and is written with the next change of the queue.
    */
   async push(flush: Flush): Promise<boolean> {
-    const { windowMillis, endMillis, samples } = flush;
+    const { windowMillis, endMillis } = flush;
     if (endMillis <= (this.#dropped.get(windowMillis) ?? -Infinity)) return true;
     const list = this.#items.get(windowMillis) ?? [];
     let item = list[indexAfter(list, endMillis) - 1];
     if (item?.endMillis !== endMillis) {
-      const sizeBytes = flush.requests.reduce((sum, { length }) => sum + length, 0);
-      item = { windowMillis, endMillis, samples, sizeBytes, flush, state: "unsaved" };
+      item = unsavedItemOf(flush);
       this.#add(item);
     }
     await this.#change(() => this.#save());
@@ -186,26 +188,32 @@ export class FlushQueue {
     const dropped = list.splice(0, indexAfter(list, endMillis));
     const saved = dropped.filter(({ state }) => state === "saved");
     for (const item of dropped) this.#forget(item);
+    const removeAll = () => Promise.all(saved.map((item) => this.#removeSaved(item)));
+    // The log takes one change at a time.
+    const isLogged = saved.some(({ place }) => place !== undefined);
+    const removed = isLogged ? this.#change(removeAll) : removeAll();
     // What could not be written may have room now. The caller does not wait for that.
-    const removed = saved.map((item) => this.#remove(this.#pathOf(item)));
-    void this.#change(async () => {
-      await Promise.all(removed);
-      await this.#save();
-    });
-    await Promise.all(removed);
+    void this.#change(() => removed.then(() => this.#save()));
+    await removed;
   }
 
   /** Puts a flush in the place of the one with the same window, if that is there. */
   async replace(flush: Flush): Promise<void> {
-    const { windowMillis, endMillis, samples, requests } = flush;
+    const { windowMillis, endMillis } = flush;
     const list = this.#items.get(windowMillis) ?? [];
     const at = list.findIndex((item) => item.endMillis === endMillis);
     // It may have been dropped meanwhile.
     if (at === -1) return;
-    for (const before of list.splice(at, 1)) this.#forget(before);
-    const sizeBytes = requests.reduce((sum, { length }) => sum + length, 0);
-    this.#add({ windowMillis, endMillis, samples, sizeBytes, flush, state: "unsaved" });
-    await this.#change(() => this.#save());
+    const [before] = list.splice(at, 1);
+    const wasSaved = before?.state === "saved";
+    if (before !== undefined) this.#forget(before);
+    const item = unsavedItemOf(flush);
+    this.#add(item);
+    await this.#change(async () => {
+      await this.#save();
+      // Results have replaced their own file.
+      if (wasSaved && item.place !== undefined) await this.#removeSaved(before);
+    });
   }
 
   /** Removes everything. What comes later is taken, whenever it ends. */
@@ -216,14 +224,15 @@ export class FlushQueue {
 
   /** Waits until the files are as they should be. */
   async close(): Promise<void> {
-    await this.#changes;
+    await this.#change(() => this.#log.close().catch(() => undefined));
   }
 
   async #recover(directory: string): Promise<void> {
     const { files, logger } = this.#dependencies;
     await files.makeDirectory(directory);
     await files.syncDirectory(dirname(directory));
-    for (const name of await files.list(directory)) {
+    const names = await files.list(directory);
+    for (const name of names) {
       const path = `${directory}/${name}`;
       if (name.endsWith(partSuffix)) {
         logger.warn("Removed the results of a window that were not completely written", { path });
@@ -237,9 +246,26 @@ export class FlushQueue {
         continue;
       }
       const { samples, sizeBytes } = head;
-      this.#insert({ ...window, samples, sizeBytes, flush: undefined, state: "saved" });
-      this.#savedBytes += sizeBytes;
+      await this.#addSaved({ ...window, samples, sizeBytes }, undefined);
     }
+    for await (const [flush, place] of this.#log.recover(names, logger))
+      await this.#addSaved(unsavedItemOf(flush), place);
+  }
+
+  /** Adds one that is only on disk, in the place of any with the same window. */
+  async #addSaved(
+    { windowMillis, endMillis, samples, sizeBytes }: Omit<Item, "flush" | "state" | "place">,
+    place: LogPlace | undefined,
+  ): Promise<void> {
+    const list = this.#items.get(windowMillis) ?? [];
+    const at = indexAfter(list, endMillis) - 1;
+    for (const before of list[at]?.endMillis === endMillis ? list.splice(at, 1) : []) {
+      this.#forget(before);
+      await this.#removeSaved(before);
+    }
+    const state = "saved";
+    this.#insert({ windowMillis, endMillis, samples, sizeBytes, flush: undefined, state, place });
+    this.#savedBytes += sizeBytes;
   }
 
   /** Adds one that is only in memory. */
@@ -293,10 +319,13 @@ export class FlushQueue {
     }
   }
 
-  async #read({ windowMillis, endMillis, samples }: Item): Promise<Flush> {
+  async #read(item: Item): Promise<Flush> {
+    const { windowMillis, endMillis, samples, place } = item;
     const { files, logger } = this.#dependencies;
-    const path = this.#pathOf({ windowMillis, endMillis });
-    const found = await readFlushRequests(files, path);
+    const path = this.#pathOf(item);
+    const logged = place && (await this.#log.read(place));
+    if (logged !== undefined) return logged;
+    const found = place === undefined ? await readFlushRequests(files, path) : undefined;
     if (found === undefined || found.damaged > 0) {
       const damagedRequests = found?.damaged ?? "all";
       logger.error("Results of a window are lost: the file is damaged", { path, damagedRequests });
@@ -309,16 +338,18 @@ export class FlushQueue {
     const { files, logger } = this.#dependencies;
     for (const item of Array.from(this.#unsaved)) {
       if (item.state !== "unsaved" || item.flush === undefined) continue;
-      const path = this.#pathOf(item);
+      const isLogged = item.windowMillis === originalsWindow;
       try {
-        await writeFlush(files, path, item.flush);
+        if (isLogged) item.place = await this.#log.append(item.flush);
+        else await writeFlush(files, this.#pathOf(item), item.flush);
       } catch (error) {
+        const path = isLogged ? this.#directory : this.#pathOf(item);
         logger.error("Cannot write the results of a window", { path, reason: String(error) });
-        await this.#remove(`${path}${partSuffix}`);
+        if (!isLogged) await this.#tryRemoving(files.remove(`${path}${partSuffix}`));
         return;
       }
       if (isDropped(item)) {
-        await this.#remove(path);
+        await this.#removeSaved(item);
         continue;
       }
       item.state = "saved";
@@ -326,7 +357,7 @@ export class FlushQueue {
       this.#savedBytes += item.sizeBytes;
       this.#unsaved.delete(item);
       if (this.#memoryBytes > this.#memoryBytesMax) this.#release(item);
-      else if (item.windowMillis === originalsWindow) this.#keepRecent(item);
+      else if (isLogged) this.#keepRecent(item);
     }
   }
 
@@ -340,13 +371,18 @@ export class FlushQueue {
     }
   }
 
+  #removeSaved(item: Item): Promise<void> {
+    const { place } = item;
+    const { files } = this.#dependencies;
+    return this.#tryRemoving(place ? this.#log.release(place) : files.remove(this.#pathOf(item)));
+  }
+
   /** What stays is dropped again after the next start. */
-  async #remove(path: string): Promise<void> {
-    const { files, logger } = this.#dependencies;
+  async #tryRemoving(removal: Promise<void>): Promise<void> {
     try {
-      await files.remove(path);
+      await removal;
     } catch (error) {
-      logger.warn("Cannot remove a file", { path, reason: String(error) });
+      this.#dependencies.logger.warn("Cannot remove a file", { reason: String(error) });
     }
   }
 
@@ -359,13 +395,13 @@ export class FlushQueue {
   }
 
   /** Changes files when all earlier changes are done. */
-  #change(change: () => Promise<void>): Promise<void> {
+  #change(change: () => Promise<unknown>): Promise<unknown> {
     if (this.#directory !== undefined) this.#changes = this.#changes.then(change);
     return this.#changes;
   }
 
-  #pathOf(window: FlushWindow): string {
-    return `${this.#directory}/${flushFileName(window)}`;
+  #pathOf(item: Item): string {
+    return item.place?.file.path ?? `${this.#directory}/${flushFileName(item)}`;
   }
 }
 
@@ -388,6 +424,14 @@ interface Item extends FlushWindow {
   /** Undefined if it is only on disk. */
   flush: Flush | undefined;
   state: "unsaved" | "saved" | "dropped";
+  /** Undefined unless it is in the log. Earlier releases gave originals files of their own, too. */
+  place: LogPlace | undefined;
+}
+
+function unsavedItemOf(flush: Flush): Item {
+  const { windowMillis, endMillis, samples, requests } = flush;
+  const sizeBytes = requests.reduce((sum, { length }) => sum + length, 0);
+  return { windowMillis, endMillis, samples, sizeBytes, flush, state: "unsaved", place: undefined };
 }
 
 /** Asked where the state may have changed during a wait. */

@@ -100,6 +100,30 @@ export async function* readRecords(
   }
 }
 
+/** What a record takes in its file. */
+export function recordBytesOf(record: Uint8Array): number {
+  return headBytes + record.length;
+}
+
+/** Reads the one record that takes so many bytes at a place; undefined unless it is whole. */
+export async function readRecord(
+  files: FileSystem,
+  path: string,
+  offset: number,
+  sizeBytes: number,
+): Promise<Uint8Array | undefined> {
+  const handle = await files.open(path, "read");
+  try {
+    const bytes = Buffer.allocUnsafeSlow(sizeBytes);
+    let filled = 0;
+    for (let count = 1; filled < sizeBytes && count > 0; filled += count)
+      count = await handle.read(bytes.subarray(filled), offset + filled);
+    return recordAt(bytes.subarray(0, filled), 0);
+  } finally {
+    await handle.close();
+  }
+}
+
 /** Undefined unless it is whole. */
 function recordAt(bytes: Buffer, at: number): Buffer | undefined {
   const length = at + headBytes > bytes.length ? 0 : bytes.readUInt32LE(at);

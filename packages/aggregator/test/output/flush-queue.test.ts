@@ -9,6 +9,7 @@ import {
 } from "@quorate/platform/sim";
 import { RecordingLogger } from "@quorate/platform/testing";
 import type { Flush } from "../../src/index.ts";
+import { writeFlush } from "../../src/output/flush-file.ts";
 import { FlushQueue, type FlushQueueOptions } from "../../src/output/flush-queue.ts";
 
 const directory = "/data/flushes";
@@ -128,53 +129,81 @@ describe("FlushQueue", () => {
     );
   });
 
-  test("a power cut at any file operation loses nothing that was on disk", async () => {
-    let crashes = 0;
-    // The first two make the parent of the directory.
-    for (let at = 3; ; at += 1) {
-      const files = new SimFileSystem({ random: new SeededRandom(BigInt(at)) });
-      await files.makeDirectory("/data");
-      await files.syncDirectory("/");
-      let hasCrashed = false;
-      files.setFaultPolicy(({ sequence }) => {
-        if (sequence !== at) return undefined;
-        hasCrashed = true;
-        return { kind: "crash", when: at % 2 === 0 ? "before" : "after", damage: "random" };
-      });
-      const saved = new Set<number>();
-      let last = 0;
-      try {
-        const queue = await open(files);
-        for (let end = 10; end <= 60 && !hasCrashed; end += 10) {
-          last = end;
-          if (await queue.push(flush(end))) saved.add(end);
-          if (end % 30 !== 0 || hasCrashed) continue;
-          for (const each of saved) if (each < end) saved.delete(each);
-          await queue.drop(10, end - 10);
-        }
-      } catch (error) {
-        if (!(error instanceof SimCrashedError)) throw error;
-      }
-      if (!hasCrashed) break;
-      crashes += 1;
-      files.setFaultPolicy(undefined);
-      const logger = new RecordingLogger();
-      const found = await drain(await open(files, { directory }, logger));
-      const ends = found.map(({ endMillis }) => endMillis);
-      const context = `operation ${at}: found ${ends.join()}, saved ${[...saved].join()}`;
-      // Whole flushes only; more than was saved may be there, such as what was being dropped.
-      assert.deepEqual(
-        found,
-        ends.map((end) => flush(end)),
-        context,
-      );
-      assert.ok(
-        [...saved].every((end) => ends.includes(end)),
-        context,
-      );
-      assert.ok((ends.at(-1) ?? 0) <= last, context);
-      assert.ok(!logger.records.some(({ level }) => level === "error"), context);
-    }
-    assert.ok(crashes > 40, `${crashes} crashes`);
+  test("reads originals from its log and from files of their own, and removes both", async () => {
+    const files = new SimFileSystem();
+    await files.makeDirectory(directory);
+    await writeFlush(files, `${directory}/0-1.flush`, flush(1, 0));
+    const queue = await open(files);
+    for (const end of [2, 3, 20_000, 20_001]) await queue.push(flush(end, 0));
+    await queue.replace(flush(2, 0, 7));
+    for (const end of [40_000, 40_001]) await queue.push(flush(end, 0));
+    files.flipBit(`${directory}/originals-3`, 300);
+    files.killProcess();
+    const logger = new RecordingLogger();
+    const found = await drain(await open(files, { directory }, logger));
+    assert.deepEqual(found, [
+      flush(1, 0),
+      flush(2, 0, 7),
+      ...[3, 20_000, 20_001, 40_000].map((end) => flush(end, 0)),
+    ]);
+    assert.match(JSON.stringify(logger.records), /Originals are lost.*originals-3/);
+    assert.deepEqual(await files.list(directory), []);
   });
+
+  // Each file of the log gets two flushes.
+  for (const [what, window, step] of [
+    ["results", 10, 1],
+    ["originals", 0, 600],
+  ] as const) {
+    test(`a power cut at any file operation loses no ${what} that were on disk`, async () => {
+      let crashes = 0;
+      // The first two make the parent of the directory.
+      for (let at = 3; ; at += 1) {
+        const files = new SimFileSystem({ random: new SeededRandom(BigInt(at)) });
+        await files.makeDirectory("/data");
+        await files.syncDirectory("/");
+        let hasCrashed = false;
+        files.setFaultPolicy(({ sequence }) => {
+          if (sequence !== at) return undefined;
+          hasCrashed = true;
+          return { kind: "crash", when: at % 2 === 0 ? "before" : "after", damage: "random" };
+        });
+        const saved = new Set<number>();
+        let last = 0;
+        try {
+          const queue = await open(files);
+          for (let end = 10; end <= 60 && !hasCrashed; end += 10) {
+            last = end;
+            if (await queue.push(flush(end * step, window))) saved.add(end);
+            if (end % 30 !== 0 || hasCrashed) continue;
+            for (const each of saved) if (each < end) saved.delete(each);
+            await queue.drop(window, (end - 10) * step);
+          }
+        } catch (error) {
+          if (!(error instanceof SimCrashedError)) throw error;
+        }
+        if (!hasCrashed) break;
+        crashes += 1;
+        files.setFaultPolicy(undefined);
+        const logger = new RecordingLogger();
+        const found = await drain(await open(files, { directory }, logger));
+        const ends = found.map(({ endMillis }) => endMillis / step);
+        const context = `operation ${at}: found ${ends.join()}, saved ${[...saved].join()}`;
+        // Whole flushes only; more than was saved may be there, such as what was being dropped.
+        assert.deepEqual(
+          found,
+          ends.map((end) => flush(end * step, window)),
+          context,
+        );
+        assert.ok(
+          [...saved].every((end) => ends.includes(end)),
+          context,
+        );
+        assert.ok((ends.at(-1) ?? 0) <= last, context);
+        // In the log, a record that a power cut has torn cannot be told from a damaged one.
+        assert.ok(window === 0 || !logger.records.some(({ level }) => level === "error"), context);
+      }
+      assert.ok(crashes > (window === 0 ? 20 : 40), `${crashes} crashes`);
+    });
+  }
 });
