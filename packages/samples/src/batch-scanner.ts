@@ -66,6 +66,7 @@ export class BatchScanner implements SampleTaker {
       compressed,
       seriesCount: this.#seriesCount,
       layout: this.#layout,
+      isHashed: this.#labels !== undefined,
       sampleCount: this.#sampleCount,
       numbers: this.#numbers,
       histograms: this.#histograms,
@@ -94,8 +95,10 @@ export class BatchScanner implements SampleTaker {
 
   #scanSeries(begin: number): void {
     const reader = this.#reader;
-    const outerEnd = reader.enter();
-    const { offset: labelsBegin, end } = reader;
+    const outerEnd = reader.end;
+    const length = this.#readLength();
+    const labelsBegin = reader.offset;
+    const end = (reader.end = labelsBegin + length);
     const labelsEnd = this.#scanLabels();
     let notesBegin = end;
     let exemplars = 0;
@@ -111,7 +114,8 @@ export class BatchScanner implements SampleTaker {
         reader.skipUnknown(tag, tag >>> 3 <= 4 && (tag & 7) !== 2);
       }
     }
-    reader.leave(outerEnd);
+    reader.offset = end;
+    reader.end = outerEnd;
     this.#exemplarCount += exemplars;
     const at = seriesLayout.stride * this.#seriesCount++;
     if (at + seriesLayout.stride > this.#layout.length) {
@@ -127,6 +131,21 @@ export class BatchScanner implements SampleTaker {
     layout[at + seriesLayout.end] = end;
     layout[at + seriesLayout.samplesEnd] = this.#sampleCount;
     layout[at + seriesLayout.exemplars] = exemplars;
+    const hash = this.#labels?.hash;
+    if (hash === undefined) return;
+    layout[at + seriesLayout.hash] = hash[0] ?? 0;
+    layout[at + seriesLayout.hash + 1] = hash[1] ?? 0;
+  }
+
+  /** The length of most series has two bytes, for which the reader takes its long way. */
+  #readLength(): number {
+    const reader = this.#reader;
+    const content = reader.offset + 2;
+    const both = content <= reader.end ? this.#view.getUint16(reader.offset, true) : 0;
+    const length = (both & 0x7f) | ((both >>> 8) << 7);
+    if ((both & 0x8080) !== 0x80 || content + length > reader.end) return reader.length();
+    reader.offset = content;
+    return length;
   }
 
   /** Moves behind the labels that begin a series. */

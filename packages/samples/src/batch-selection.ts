@@ -33,6 +33,16 @@ export class BatchSelection {
     this.#sampleCount += 1;
   }
 
+  /** Keeps all of the series from one, which is not the first, up to another. */
+  keepWhole(begin: number, end: number): void {
+    const { layout, seriesCount, sampleCount } = this.#batch;
+    const firstSample = layout[(begin - 1) * seriesLayout.stride + seriesLayout.samplesEnd] ?? 0;
+    const endSample = layout[(end - 1) * seriesLayout.stride + seriesLayout.samplesEnd] ?? 0;
+    (this.#series ??= new Uint8Array(seriesCount)).fill(1, begin, end);
+    (this.#samples ??= new Uint8Array(sampleCount)).fill(1, firstSample, endSample);
+    this.#sampleCount += endSample - firstSample;
+  }
+
   /** Adds a staleness marker that the batch does not have. */
   addMarker(key: SeriesKey, timestampMillis: number): void {
     this.#markers.push([key, timestampMillis]);

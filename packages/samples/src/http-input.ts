@@ -34,6 +34,7 @@ export const inputPaths: readonly string[] = Object.keys(protocols);
 
 /** Which protocol a path belongs to; undefined if it takes no samples. */
 export function inputProtocol(path: string): InputProtocol | undefined {
+  if (Object.hasOwn(protocols, path)) return protocols[path];
   const bare = path.replace(/\?.*$/s, "").replace(/(?<=.)\/$/, "");
   return Object.hasOwn(protocols, bare) ? protocols[bare] : undefined;
 }
@@ -92,6 +93,8 @@ export function headerOf({ headers }: Pick<HttpRequest, "headers">, name: string
 }
 
 function formatOf(protocol: InputProtocol, contentType: string): InputFormat {
+  if (protocol === "remote-write" && contentType === "application/x-protobuf")
+    return "prometheus-1";
   const [type = "", ...parameters] = contentType.split(";").map((part) => part.trim());
   const refuse = (expected: string): never => {
     const problem = `content-type is "${contentType}", expected ${expected}`;

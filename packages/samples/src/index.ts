@@ -24,6 +24,7 @@ export { packedHttpInput } from "./http-input.ts";
 export type { PackedInput } from "./sample-sink.ts";
 export { Scratch } from "./scratch.ts";
 export { encodeHistogram } from "./encode-histogram.ts";
+export { hashedLayoutOf } from "./label-hash.ts";
 export { kindOfName } from "./label-scanner.ts";
 export { readBatch, rereadBatch } from "./read-batch.ts";
 export {

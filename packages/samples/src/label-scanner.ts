@@ -1,4 +1,5 @@
 import { isUtf8 } from "node:buffer";
+import { hashLabels } from "./label-hash.ts";
 
 /**
  * Finds series whose labels are encoded as a `SeriesKey` wants them, so that their bytes are the
@@ -13,6 +14,8 @@ import { isUtf8 } from "node:buffer";
 export class LabelScanner {
   /** Behind the last label that was in order. */
   end = 0;
+  /** Of the labels of a valid series. */
+  readonly hash: Int32Array = new Int32Array(2);
   readonly #bytes: Buffer;
   readonly #view: DataView;
   #begin = 0;
@@ -60,10 +63,11 @@ export class LabelScanner {
         if ((valueHead & 0xff) !== 0x12 || nameEnd + 2 + (valueHead >>> 8) !== end) break;
       }
       if (name === nameEnd) break;
-      // Most names begin with another letter than the one before.
-      const first = view.getUint8(name);
+      // Most names differ from the one before in their first three bytes.
+      const nameBytes = nameEnd - name;
+      const first = (view.getInt32(name) >>> 8) & (nameBytes < 3 ? -1 << (24 - 8 * nameBytes) : -1);
       if (first <= firstBefore && !this.#isAfter(before, beforeEnd, name, nameEnd)) break;
-      hasName ||= nameEnd - name === 8 && this.#isMetricName(name);
+      hasName ||= nameBytes === 8 && this.#isMetricName(name);
       before = name;
       beforeEnd = nameEnd;
       firstBefore = first;
@@ -71,7 +75,7 @@ export class LabelScanner {
     }
     this.#begin = begin;
     this.end = at;
-    return hasName && (this.#isAscii() || this.#isText());
+    return hasName && (hashLabels(view, begin, at, this.hash, 0) || this.#isText());
   }
 
   /** Finds the parts of a label of more than 127 bytes; returns whether it is in order. */
@@ -112,22 +116,6 @@ export class LabelScanner {
   #isMetricName(at: number): boolean {
     const view = this.#view;
     return view.getInt32(at) === 0x5f5f6e61 && view.getInt32(at + 4) === 0x6d655f5f;
-  }
-
-  #isAscii(): boolean {
-    const view = this.#view;
-    const end = this.end;
-    let bits = 0;
-    let at = this.#begin;
-    for (; at + 16 <= end; at += 16)
-      bits |=
-        view.getInt32(at, true) |
-        view.getInt32(at + 4, true) |
-        view.getInt32(at + 8, true) |
-        view.getInt32(at + 12, true);
-    for (; at + 4 <= end; at += 4) bits |= view.getInt32(at, true);
-    // A series is longer than four bytes, so the last four may overlap the ones before.
-    return ((bits | view.getInt32(end - 4, true)) & 0x80808080) === 0;
   }
 
   /** Whether all names and values are UTF-8. Lengths above 127 are what makes this necessary. */

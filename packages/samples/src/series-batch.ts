@@ -29,7 +29,9 @@ export const seriesLayout = {
   /** The number of the first sample of the next series. */
   samplesEnd: 5,
   exemplars: 6,
-  stride: 7,
+  /** Two numbers; see `hashedLayoutOf`. */
+  hash: 7,
+  stride: 9,
 } as const;
 
 /**
@@ -43,6 +45,8 @@ export interface SeriesBatch {
   readonly seriesCount: number;
   /** See {@link seriesLayout}. */
   readonly layout: Int32Array;
+  /** Whether the layout has the hashes yet. */
+  readonly isHashed: boolean;
   /** Histograms included. */
   readonly sampleCount: number;
   /** Timestamp and value in turn. A typed array: others lose what makes a NaN a staleness marker. */

@@ -12,10 +12,11 @@ import type { Selection, Treatment } from "../routing/selector.ts";
 import type { SeriesType } from "../routing/series-type.ts";
 import { absent, viewOf } from "../series/interner.ts";
 import { maxLabelBytes, SeriesIndex } from "../series/series-index.ts";
-import { SeriesRef } from "../series/series-ref.ts";
+import { fieldEnd, SeriesRef } from "../series/series-ref.ts";
 import type { Aggregation } from "./aggregation.ts";
 import { type Rejection, rejections, Sample } from "./sample.ts";
 import { lookbackMillis } from "./counter.ts";
+import { countNameRun } from "./name-run.ts";
 
 /** How a batch has come. */
 export interface Arrival {
@@ -66,6 +67,8 @@ export class Intake {
   #row = absent;
   /** Samples of the present series less those rejected so far. A repetition is not one. */
   #notRejected = 0;
+  /** The treatment of its last sample, if no rule can match its name. */
+  #untouched: Treatment | undefined;
 
   constructor(aggregation: Aggregation) {
     this.#aggregation = aggregation;
@@ -98,6 +101,7 @@ export class Intake {
       }
       const isRejectable = at < end || isTooLong;
       this.#notRejected = end - at;
+      this.#untouched = undefined;
       for (; at < end; at++) {
         const atMillis = numbers[2 * at] ?? 0;
         const value = numbers[2 * at + 1] ?? 0;
@@ -105,7 +109,7 @@ export class Intake {
         sample.isMarker = isStaleMarker(value);
         sample.value = sample.isMarker ? Number.NaN : value;
         sample.isSuperseded = at + 1 < end && numbers[2 * at + 2] === atMillis;
-        sample.histogram = undefined;
+        sample.histogram = this.#untouched = undefined;
         const histogram = batch.histograms.size === 0 ? undefined : batch.histograms.get(at);
         if (isTooLong || atMillis > receivedMillis + maxFutureMillis) {
           this.#reject(isTooLong ? "labelsTooLong" : "future", histogram !== undefined);
@@ -120,6 +124,10 @@ export class Intake {
       }
       if (isRejectable && this.#notRejected === 0)
         rejectedExemplars += layout[index * seriesLayout.stride + seriesLayout.exemplars] ?? 0;
+      if (this.#untouched === undefined) continue;
+      const count = this.#takeNameRun(batch, index, this.#untouched, originals);
+      index += count;
+      at += count;
     }
     const [rejected, isWithoutEffect] = [this.#rejected, this.#isWithoutEffect];
     const newSeries = table.index.size - seriesBefore;
@@ -143,6 +151,26 @@ export class Intake {
     const isShort = series.end - series.begin <= maxLabelBytes;
     this.#row = isShort ? this.#aggregation.table.index.find(series) : absent;
     return isShort;
+  }
+
+  /**
+   * Takes the series after an untouched one that differ from it in nothing that decides their treatment,
+   * as the buckets of a histogram do. @returns How many they are.
+   */
+  #takeNameRun(
+    batch: SeriesBatch,
+    index: number,
+    { isPassedOn }: Treatment,
+    originals: BatchSelection,
+  ): number {
+    const { table, options } = this.#aggregation;
+    const { bytes, begin } = this.#series;
+    const count = countNameRun(batch, bytes, index);
+    // An earlier rule may have given rows to series of this name.
+    if (count === 0 || table.index.hasLabel(bytes, begin, fieldEnd(bytes, begin))) return 0;
+    if (isPassedOn && options.ownership.passesOn(this.#sample.atMillis))
+      originals.keepWhole(index + 1, index + 1 + count);
+    return count;
   }
 
   #takeHistogram(
@@ -205,6 +233,7 @@ export class Intake {
     const series = this.#series;
     const { atMillis, histogram } = this.#sample;
     const selection = router.selectNew(series, type, atMillis);
+    if (selection.isUntouched) this.#untouched = selection;
     if (!selection.isTracked) return selection;
     if (this.#isEcho(selection.metric.name)) return selection;
     if (table.index.size >= options.maxSeries || table.index.isFull) {

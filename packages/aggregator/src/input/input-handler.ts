@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import type { Tracer } from "@opentelemetry/api";
-import { type Call, type Route, route } from "@quorate/http";
+import { type Call, type Route, route, securityHeaders } from "@quorate/http";
 import type { Clock, Logger } from "@quorate/platform";
 import { inSpan, inTraceOf } from "@quorate/platform/tracing";
 import {
@@ -38,6 +38,7 @@ export interface InputHandlerDependencies {
   onDelayed(source: string): void;
 }
 
+const commonHeaders = securityHeaders.flat();
 const tenantsMax = 100;
 const vmagentMillis = 600_000;
 
@@ -74,6 +75,7 @@ export class InputHandler {
       route({
         methods: "any",
         path,
+        isPrepared: true,
         access: this.#dependencies.credentials,
         handle: (call) => this.#serve(call),
       }),
@@ -87,7 +89,8 @@ export class InputHandler {
    */
   async accept(received: PackedInput): Promise<InputCounts> {
     const { otlpPromoteResourceAttributes: promotedAttributes, passesOriginals } = this.#options;
-    const input = { ...received, otlp: { promotedAttributes } };
+    const isOtlp = received.format.startsWith("otlp");
+    const input = isOtlp ? { ...received, otlp: { promotedAttributes } } : received;
     const { source, tenant = "" } = input;
     if (this.#limit.isExceeded(source)) {
       this.#dependencies.onDelayed(source);
@@ -105,10 +108,12 @@ export class InputHandler {
   }
 
   async #serve({ request, response, path }: Call): Promise<void> {
-    const { status, headers, body } = await inTraceOf(request.headers, () =>
-      inSpan(this.#dependencies.tracer, `POST ${path}`, {}, () => this.#respond(request, path)),
-    );
-    response.writeHead(status, headers).end(body);
+    const { tracer } = this.#dependencies;
+    const respond = (): Promise<HttpResponse> => this.#respond(request, path);
+    const { status, headers, body } = await (tracer === undefined
+      ? respond()
+      : inTraceOf(request.headers, () => inSpan(tracer, `POST ${path}`, {}, respond)));
+    response.writeHead(status, [...commonHeaders, ...Object.entries(headers).flat()]).end(body);
   }
 
   async #respond(request: IncomingMessage, path: string): Promise<HttpResponse> {

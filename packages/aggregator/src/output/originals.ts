@@ -40,10 +40,7 @@ export class Originals {
 
   constructor(dependencies: OriginalsDependencies) {
     this.#dependencies = dependencies;
-    this.#order = new SeriesOrder(
-      Math.max(dependencies.latenessMillis, memoryMillisMin),
-      dependencies.clock.wallMillis(),
-    );
+    this.#order = new SeriesOrder(Math.max(dependencies.latenessMillis, memoryMillisMin));
   }
 
   /** The end of the last flush with originals, also if it is not in the queue yet; else -Infinity. */

@@ -39,8 +39,13 @@ export function encodeQueued(request: QueuedRequest): Uint8Array {
   const source = sources.get(request);
   if (source !== undefined) return source;
   const { body, ...envelope } = request;
-  const json = Buffer.from(JSON.stringify(envelope));
-  return Buffer.concat([Uint8Array.of(envelopeTag), varintOf(json.length), json, body]);
+  const json = JSON.stringify(envelope);
+  const jsonBytes = Buffer.byteLength(json);
+  const bytes = Buffer.allocUnsafe(1 + varintSize(jsonBytes) + jsonBytes + body.length);
+  bytes[0] = envelopeTag;
+  const begin = writeVarint(bytes, 1, jsonBytes);
+  bytes.set(body, begin + bytes.write(json, begin));
+  return bytes;
 }
 
 /** The opposite of {@link encodeQueued}. The body is a view. */

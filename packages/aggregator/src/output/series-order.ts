@@ -15,7 +15,7 @@
  *
  * Two series with the same hash cost an extra round or a needless sort, never a sample.
  */
-import { type SeriesBatch, seriesLayout } from "@quorate/samples";
+import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
 
 /** Where a request stands among those before it. */
 export interface Position {
@@ -37,7 +37,6 @@ const scanSeriesMax = 512;
 /** See the head of the file. */
 export class SeriesOrder {
   readonly #memorySeconds: number;
-  readonly #seed: number;
   #words = new Int32Array(entriesMin * entryWords);
   #times = new Float64Array(this.#words.buffer);
   /** Open addressing, at most half full: the number of an entry plus one, or 0. */
@@ -50,12 +49,8 @@ export class SeriesOrder {
   #forgottenUntil = 0;
   readonly #scanned = new ScannedSeries();
 
-  /**
-   * @param memoryMillis - How long a series is remembered.
-   * @param seed - Of the hash, so that no fixed set of labels crowds one part of the table.
-   */
-  constructor(memoryMillis: number, seed: number) {
-    this.#seed = mix(seed | 0);
+  /** @param memoryMillis - How long a series is remembered. */
+  constructor(memoryMillis: number) {
     this.#memorySeconds = Math.ceil(memoryMillis / 1_000);
   }
 
@@ -64,12 +59,13 @@ export class SeriesOrder {
     const second = Math.floor(nowMillis / 1_000) | 0;
     if (this.#request === 0x7fff_ffff) this.#startAgain();
     this.#request += 1;
-    let seed = this.#seed;
+    let seed = 1;
     for (let i = 0; i < tenant.length; i += 1) seed = mix(seed ^ tenant.charCodeAt(i));
+    const layout = hashedLayoutOf(request);
     const scanned = this.#scanned;
     const found = { beginsRound: false, isLate: false };
     for (let first = 0; first < request.seriesCount; first += scanned.count) {
-      scanned.scan(request, first, seed);
+      scanned.scan(request, layout, first, seed);
       if ((this.#count + scanned.count) * entryWords > this.#words.length) this.#rebuild(second);
       found.isLate ||= scanned.isUnsorted;
       this.#note(second, found);
@@ -169,14 +165,21 @@ class ScannedSeries {
 
   /** Reads series from the one with a number on. */
   // Hot: once for each series that is passed on.
-  scan({ bytes, layout, numbers, seriesCount }: SeriesBatch, first: number, seed: number): void {
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    const { stride, labelsBegin, labelsEnd, samplesEnd } = seriesLayout;
+  scan(
+    { numbers, seriesCount }: SeriesBatch,
+    layout: Int32Array,
+    first: number,
+    seed: number,
+  ): void {
+    const { stride, hash, samplesEnd } = seriesLayout;
     const count = (this.count = Math.min(seriesCount - first, scanSeriesMax));
     this.isUnsorted = false;
     let sample = first === 0 ? 0 : (layout[(first - 1) * stride + samplesEnd] ?? 0);
     for (let i = 0, at = first * stride; i < count; i += 1, at += stride) {
-      this.#hash(i, view, layout[at + labelsBegin] ?? 0, layout[at + labelsEnd] ?? 0, seed);
+      const low = (layout[at + hash] ?? 0) ^ seed;
+      const high = mix((layout[at + hash + 1] ?? 0) ^ mix(low));
+      this.hashes[2 * i] = mix(low ^ high);
+      this.hashes[2 * i + 1] = high;
       let oldest = Infinity;
       let newest = -Infinity;
       for (const end = layout[at + samplesEnd] ?? 0; sample < end; sample += 1) {
@@ -188,27 +191,6 @@ class ScannedSeries {
       this.oldest[i] = oldest;
       this.newest[i] = newest;
     }
-  }
-
-  /**
-   * Two lanes, each of which takes every other word, and which are mixed into each other. Labels
-   * have more than eight bytes, so the last eight may overlap the ones before.
-   */
-  #hash(index: number, view: DataView, begin: number, end: number, seed: number): void {
-    let low = seed | 0;
-    let high = ~seed ^ (end - begin);
-    const last = (end - 8) | 0;
-    for (let at = begin | 0; ; at = (at + 8) | 0) {
-      if (at > last) at = last;
-      const a = Math.imul(low ^ view.getInt32(at, true), 0x9e3779b1);
-      const b = Math.imul(high ^ view.getInt32((at + 4) | 0, true), 0x85ebca77);
-      low = (((a << 15) | (a >>> 17)) + b) | 0;
-      high = ((b << 13) | (b >>> 19)) ^ low;
-      if (at === last) break;
-    }
-    high = mix(high ^ mix(low));
-    this.hashes[2 * index] = mix(low ^ high);
-    this.hashes[2 * index + 1] = high;
   }
 }
 

@@ -75,8 +75,8 @@ export class Router {
 
   /** Must be called before each input. @returns Whether its metadata has changed a type. */
   begin(tenant: string, metadata: readonly FamilyMetadata[]): boolean {
-    const caches = this.#caches;
-    if (caches && caches.selector.sizeBytes + caches.routes.sizeBytes > maxCacheBytes) {
+    const caches = this.#current();
+    if (caches.selector.sizeBytes + caches.routes.sizeBytes > maxCacheBytes) {
       this.#caches = this.#createCaches(caches.rules);
     }
     const isChanged = metadata.filter((each) => this.types.learn(tenant, each)).length > 0;

@@ -20,7 +20,14 @@ import { prometheusMetric } from "@quorate/rules";
 import { decodeLabels } from "@quorate/samples";
 import { viewOf, withRoom } from "../series/interner.ts";
 import { maxLabelBytes, type SeriesIndex } from "../series/series-index.ts";
-import { fieldEnd, type SeriesRef, textOf } from "../series/series-ref.ts";
+import {
+  contentOf,
+  fieldEnd,
+  isMetricName,
+  isPlainName,
+  type SeriesRef,
+  textOf,
+} from "../series/series-ref.ts";
 import { ByteCache } from "./byte-cache.ts";
 import type { AnyVersion, RuleIndex, Scope } from "./rule-index.ts";
 import { type SeriesType, seriesTypes } from "./series-type.ts";
@@ -43,6 +50,8 @@ export interface Selection extends Treatment {
   readonly id: number;
   /** Whether receivers get originals, and no rule drops these without aggregating them. */
   readonly isKept: boolean;
+  /** Whether no rule concerns any series of its name, and none has to be marked stale. */
+  readonly isUntouched: boolean;
   readonly metric: MetricRules;
   readonly scope: Scope;
   /** By their places, the labels that decide the outputs; undefined if each series has its own. */
@@ -171,7 +180,7 @@ export class Selector {
     const { bytes, end } = series;
     let begin = series.begin;
     // Only capitals and digits sort before it.
-    while (!hasName(bytes, begin, metricName)) begin = fieldEnd(bytes, begin);
+    while (!isMetricName(bytes, begin)) begin = fieldEnd(bytes, begin);
     const nameEnd = fieldEnd(bytes, begin);
     const named =
       this.#names.get(bytes, begin, nameEnd) ??
@@ -182,7 +191,7 @@ export class Selector {
     // Where no filter asks for it, it is safe to assume that there is such a label.
     let hasNameLabel = !this.#asksForName;
     for (let at = nameEnd; at < end && !hasNameLabel; at = fieldEnd(bytes, at))
-      hasNameLabel = hasName(bytes, at, plainName);
+      hasNameLabel = isPlainName(bytes, at);
     return (named.metrics[Number(hasNameLabel)] ??= this.#metricNamed(named.name, hasNameLabel));
   }
 
@@ -247,6 +256,7 @@ export class Selector {
     const { plans, isPassedOn, isOwn, isUnfit, staysAsItIs } = planOf(matched);
     const { fromMillis } = scope;
     const isDropped = this.#options.passesOriginals && !staysAsItIs;
+    const wasPassedOn = isDropped && planOf(this.#rules.match(metric, fromMillis - 1)).staysAsItIs;
     return {
       id: ++this.#lastId,
       metric: rules,
@@ -255,7 +265,8 @@ export class Selector {
       isTracked: plans.length > 0,
       isPassedOn,
       isKept: this.#options.passesOriginals && !dropsSamples(matched),
-      wasPassedOn: isDropped && planOf(this.#rules.match(metric, fromMillis - 1)).staysAsItIs,
+      wasPassedOn,
+      isUntouched: scope.isEmpty && !this.#asksForName && plans.length === 0 && !wasPassedOn,
       isUnfit,
       keeps: isOwn ? undefined : plans.length > 0 ? this.#rules.keptBy(metric, atMillis) : [],
     };
@@ -269,26 +280,6 @@ export function typeNumber(type: SeriesType | undefined): number {
 
 const key = new Int32Array(maxLabelBytes / 8 + 2);
 const keyBytes = viewOf(key);
-
-/** Names with their tag and length. */
-const metricName = viewOf(Buffer.from("\x0a\x08__name__"));
-const plainName = viewOf(Buffer.from("\x0a\x04name"));
-
-function hasName(bytes: DataView, label: number, name: DataView): boolean {
-  const begin = contentOf(bytes, label);
-  if (bytes.getInt32(begin, true) !== name.getInt32(0, true)) return false;
-  // The lengths are equal. Both names have an even one.
-  for (let at = name.getUint8(1); at > 2; at -= 2)
-    if (bytes.getUint16(begin + at, true) !== name.getUint16(at, true)) return false;
-  return true;
-}
-
-/** Behind the tag and the length of a field. */
-function contentOf(bytes: DataView, begin: number): number {
-  let at = begin + 1;
-  while (bytes.getUint8(at) >= 0x80) at++;
-  return at + 1;
-}
 
 function labelAt(bytes: DataView, begin: number, end: number): { name: string; value: string } {
   const [{ name, value } = { name: "", value: "" }] = decodeLabels(textOf(bytes, begin, end));

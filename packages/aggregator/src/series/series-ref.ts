@@ -55,3 +55,33 @@ export function fieldEnd(bytes: DataView, begin: number): number {
 export function textOf({ buffer, byteOffset }: DataView, begin: number, end: number): string {
   return Buffer.from(buffer, byteOffset + begin, end - begin).toString("latin1");
 }
+
+/** Names with their tag and length. */
+const metricName = viewOf(Buffer.from("\x0a\x08__name__"));
+const plainName = viewOf(Buffer.from("\x0a\x04name"));
+
+/** Whether the label that begins there is `__name__`. */
+export function isMetricName(bytes: DataView, label: number): boolean {
+  return hasName(bytes, label, metricName);
+}
+
+/** Whether it is `name`. */
+export function isPlainName(bytes: DataView, label: number): boolean {
+  return hasName(bytes, label, plainName);
+}
+
+function hasName(bytes: DataView, label: number, name: DataView): boolean {
+  const begin = contentOf(bytes, label);
+  if (bytes.getInt32(begin, true) !== name.getInt32(0, true)) return false;
+  // The lengths are equal. Both names have an even one.
+  for (let at = name.getUint8(1); at > 2; at -= 2)
+    if (bytes.getUint16(begin + at, true) !== name.getUint16(at, true)) return false;
+  return true;
+}
+
+/** Behind the tag and the length of a field. */
+export function contentOf(bytes: DataView, begin: number): number {
+  let at = begin + 1;
+  while (bytes.getUint8(at) >= 0x80) at++;
+  return at + 1;
+}

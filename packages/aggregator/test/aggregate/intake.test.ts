@@ -29,6 +29,29 @@ test("what is beyond a limit is rejected; known series and those without a rule 
   assert.deepEqual(it.close(60), { "by_route{route=/a} @60": 6 });
 });
 
+test("a run of series whose name no rule concerns ends where anything else could decide", () => {
+  const rules = "rules: [{ match: up2, without: [pod], interval: 1m }]";
+  const it = new Harness(rules, { passesOriginals: true });
+  const up = (name: string | number) => `up{pod="${name}"}`;
+  const rejected = it.add(
+    [
+      ...[1, 2, 3].map((name): Given => [up(name), 1, name]),
+      [up("x".repeat(70_000)), 1, 1],
+      [up(4), 1, 4],
+      [up(5), 700, 5],
+      [up(6), 700, 6],
+      [up(7), 1, 7],
+      ['up2{pod="1"}', 1, 8],
+      ['up{A="1"}', 1, 9],
+      ['up2{A="1"}', 1, 10],
+    ],
+    { receivedMillis: 0 },
+  );
+  assert.deepEqual(rejected, { labelsTooLong: 1, future: 2 });
+  assert.deepEqual(Object.values(it.passed).filter(Number), [1, 2, 3, 4, 7, 9]);
+  assert.deepEqual(Object.values(it.close(60)).toSorted(), [10, 8]);
+});
+
 test("a forgotten series makes room, and counts from its next sample when it comes back", () => {
   const it = new Harness(rollup(), { maxSeries: 1, seriesTtlMillis: 100_000 });
   const counter = (name: number) => `requests_total{route="/${name}"}`;

@@ -1,0 +1,49 @@
+import { randomInt } from "node:crypto";
+import { type SeriesBatch, seriesLayout } from "./series-batch.ts";
+
+/** Secret, so that no sender can choose labels that collide. No result depends on it. */
+const seed = randomInt(2 ** 32) | 0;
+
+/**
+ * Writes a hash of 64 bits as two words. It has two lanes, each of which takes every other word, and
+ * which are mixed into each other. Labels have more than eight bytes, so the last eight may overlap.
+ *
+ * @returns Whether all bytes are ASCII, which would take another pass otherwise.
+ */
+// Hot: once for each series.
+export function hashLabels(
+  view: DataView,
+  begin: number,
+  end: number,
+  into: Int32Array,
+  place: number,
+): boolean {
+  let low = seed | 0;
+  let high = ~seed ^ (end - begin);
+  let bits = 0;
+  const last = (end - 8) | 0;
+  for (let at = begin | 0; ; at = (at + 8) | 0) {
+    if (at > last) at = last;
+    const first = view.getInt32(at, true);
+    const second = view.getInt32((at + 4) | 0, true);
+    const a = Math.imul(low ^ first, 0x9e3779b1);
+    const b = Math.imul(high ^ second, 0x85ebca77);
+    bits |= first | second;
+    low = (((a << 15) | (a >>> 17)) + b) | 0;
+    high = ((b << 13) | (b >>> 19)) ^ low;
+    if (at === last) break;
+  }
+  into[place] = low;
+  into[place + 1] = high;
+  return (bits & 0x80808080) === 0;
+}
+
+/** The layout of a batch, with the hashes of its series. They are not mixed at their ends. */
+export function hashedLayoutOf({ bytes, layout, seriesCount, isHashed }: SeriesBatch): Int32Array {
+  if (isHashed) return layout;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const { stride, labelsBegin, labelsEnd, hash } = seriesLayout;
+  for (let at = 0; at < seriesCount * stride; at += stride)
+    hashLabels(view, layout[at + labelsBegin] ?? 0, layout[at + labelsEnd] ?? 0, layout, at + hash);
+  return layout;
+}
