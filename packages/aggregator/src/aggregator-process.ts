@@ -47,6 +47,8 @@ export interface ProcessDependencies {
   readonly client: Client;
   readonly files: FileSystem;
   readonly logger: Logger;
+  /** Whether it has its code compiled before it is ready, which takes half a second. @default false */
+  readonly warmsUp?: boolean;
 }
 
 /** For those who scrape the last results: nothing is kept for them. */

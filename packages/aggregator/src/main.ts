@@ -1,5 +1,5 @@
 /** The command `quorate-aggregator`. */
-import { trace } from "@opentelemetry/api";
+import { ProxyTracer, trace } from "@opentelemetry/api";
 import { NodeFileSystem, tuneV8 } from "@quorate/platform";
 import { connectToStore } from "@quorate/client";
 import { runService } from "@quorate/program/service";
@@ -7,13 +7,15 @@ import { AggregatorProcess } from "./aggregator-process.ts";
 import { commandLine } from "./options.ts";
 
 await runService(commandLine, process, (options, logger) => {
+  const tracer = trace.getTracer("quorate-aggregator");
+  // Unless an SDK was loaded before this, spans would cost time and go nowhere.
   const client = connectToStore(options, {
     logger,
-    tracer: trace.getTracer("quorate-aggregator"),
+    ...(!(tracer instanceof ProxyTracer) && { tracer }),
   });
   tuneV8(32 * 1024 * 1024);
   const files = new NodeFileSystem();
-  const aggregator = new AggregatorProcess(options, { client, files, logger });
+  const aggregator = new AggregatorProcess(options, { client, files, logger, warmsUp: true });
   return {
     waitsFor: "the rules in the store, and the state of its replicas",
     start: async () => ({ url: await aggregator.start(), endpoints: options.endpoints }),

@@ -144,11 +144,12 @@ export class Pipeline {
   }
 
   /** Restores what an earlier process knew. */
-  async start(): Promise<void> {
+  async start(): Promise<{ readonly replayedSamples: number }> {
     const { dataDirectory } = this.#options;
     if (dataDirectory !== undefined) await this.#durable.open(dataDirectory);
     this.#noteRestored();
     this.#schedule();
+    return { replayedSamples: this.#durable.replayedSamples };
   }
 
   /**
@@ -201,7 +202,9 @@ export class Pipeline {
     const problem = this.#problem(canRepeat);
     if (problem !== undefined) throw new NotReadyError(`Cannot take samples: ${problem}`);
     const steadyMillis = input.receivedMillis - this.clock.stepMillis();
-    const batch = readBatch({ ...input, receivedMillis: steadyMillis }, { scratch: this.#scratch });
+    const isSteady = steadyMillis === input.receivedMillis;
+    const steady = isSteady ? input : { ...input, receivedMillis: steadyMillis };
+    const batch = readBatch(steady, { scratch: this.#scratch });
     // Until a step of the clock is followed, either time may be the right one.
     const receivedMillis = Math.max(steadyMillis, input.receivedMillis);
     const taken = this.#durable.take(batch, { tenant, receivedMillis, canRepeat });

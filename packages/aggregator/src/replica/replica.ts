@@ -19,6 +19,7 @@ import { originalsWindow } from "../output/flush.ts";
 import { FlushQueue } from "../output/flush-queue.ts";
 import type { OriginalsDelays } from "../output/originals-feed.ts";
 import { SteadyClock } from "../steady-clock.ts";
+import { warmUp } from "../warm-up.ts";
 import { Ownership } from "./ownership.ts";
 import { type ResultReceiver, ShardSet } from "./shard-set.ts";
 
@@ -46,6 +47,8 @@ export interface ReplicaDependencies {
   readonly expectsDisorder?: () => boolean;
   /** Gets each input. @default none */
   readonly taps?: SeriesTaps;
+  /** See `warm-up.ts`. @default false */
+  readonly warmsUp?: boolean;
   /** Reads the state of another replica. */
   fetchState(url: string, signal: AbortSignal): AsyncIterable<PassedState>;
 }
@@ -56,6 +59,8 @@ export interface Candidate {
   readonly url: string;
 }
 
+/** A journal of so many samples has had the code compiled. */
+const warmSamples = 50_000;
 /** Pause after the state of another replica did not arrive. */
 const retryMillis = 1_000;
 /**
@@ -168,7 +173,9 @@ export class Replica {
       taps: this.#dependencies.taps,
       isInformed: () => this.#isInformed(),
     });
-    await this.#pipeline.start();
+    const { replayedSamples } = await this.#pipeline.start();
+    if (this.#dependencies.warmsUp === true && replayedSamples < warmSamples)
+      await warmUp(this.#options, this.#dependencies);
     this.#joined = this.#join(this.#pipeline, queue, this.#ownership.shardSet);
     this.#followed = this.#followPlacement(placements, this.#pipeline, queue);
     await this.#joined;

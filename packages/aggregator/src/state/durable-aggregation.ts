@@ -40,6 +40,8 @@ export class DurableAggregation {
   receivedMillis: number | undefined;
   /** Whether it was read from files in format 1. */
   isMigrated = false;
+  /** How many samples it has read from the journal. */
+  replayedSamples = 0;
   readonly #options: AggregationOptions;
   readonly #dependencies: DurableDependencies;
   readonly #lock = new Lock();
@@ -191,10 +193,13 @@ export class DurableAggregation {
 
   async #redo(entry: JournalEntry, scratch: Scratch): Promise<void> {
     switch (entry.kind) {
-      case "batch":
+      case "batch": {
+        const batch = rereadBatch(uncompress(entry.compressed, scratch), scratch);
         this.receivedMillis = entry.receivedMillis;
-        this.#intake.take(rereadBatch(uncompress(entry.compressed, scratch), scratch), entry);
+        this.replayedSamples += batch.sampleCount;
+        this.#intake.take(batch, entry);
         break;
+      }
       case "input": {
         this.isMigrated = true;
         const { format, receivedMillis } = entry.input;
