@@ -439,5 +439,7 @@ describe("quoratectl rules with unusual input", () => {
     const { stdout, stderr } = await rules(["apply", "-f", "-"], { input });
     assert.deepEqual([stdout, /the store accepts 1568768/.test(stderr)], ["", true], stderr);
     assert.match((await rules(["get", "large"])).stderr, /Cannot find namespace "large"/);
+    const unread = await rules(["apply", "-f", "-"], { input: `[${input.repeat(2)}` });
+    assert.match(unread.stderr, /the file alone takes \d+ bytes, and the store accepts 1568768/);
   });
 });

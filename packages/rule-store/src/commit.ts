@@ -76,6 +76,10 @@ const maxResends = 8;
 const resendPauseMillis = 250;
 /** Keys, conditions and lengths in a request. */
 const overheadBytes = 4_096;
+/** As etcd's. */
+export const defaultMaxRequestBytes = 1_572_864;
+/** What the rules of a namespace may take with their document, unless the limit is changed. */
+export const usualMaxRuleBytes: number = defaultMaxRequestBytes - overheadBytes;
 
 /**
  * Reads the keys of one namespace at one revision. Rules without options need no permission for the

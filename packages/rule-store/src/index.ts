@@ -22,6 +22,7 @@ export { ruleApi, ruleRoutes, type RequestHandler, type RuleApiOptions } from ".
 export type { SimpleAuth } from "./http/authorize.ts";
 // For other packages: to check a change without making it.
 export { checkRules } from "./check-rules.ts";
+export { usualMaxRuleBytes } from "./commit.ts";
 export { pause } from "./pause.ts";
 export {
   /** @deprecated Use `Mirror` of `@quorate/client`. */

@@ -31,6 +31,7 @@ import {
   readPresent,
   type CommitSettings,
   type Present,
+  defaultMaxRequestBytes,
 } from "./commit.ts";
 import { defaultCutover } from "./default-cutover.ts";
 import { encodeWithin } from "./encode-within.ts";
@@ -139,7 +140,7 @@ export class RuleStore {
     this.#settings = {
       client,
       keys: this.keys,
-      maxRequestBytes: options.maxRequestBytes ?? 1_572_864,
+      maxRequestBytes: options.maxRequestBytes ?? defaultMaxRequestBytes,
       maxNotes: options.maxNotes ?? 1_000,
     };
     this.#maxRuleSetBytes = options.maxRuleSetBytes ?? 1_048_576;

@@ -30,7 +30,8 @@ export interface ApplyFlags extends ChangeFlags {
 
 /** Makes stored rules equal to those of a file. */
 export async function apply(context: Context, flags: ApplyFlags): Promise<void> {
-  const files = await readRuleFile(context, flags.file, flags.namespace);
+  const { usualMaxRuleBytes } = await import("@quorate/rule-store");
+  const files = await readRuleFile(context, flags.file, flags.namespace, usualMaxRuleBytes);
   const store = await openRules(context, flags);
   // All are checked before any is written.
   const plans = await Promise.all(files.map((file) => planFile(store, file, flags.prune)));

@@ -28,6 +28,7 @@ export interface RuleFile {
  *
  * @param path - `-` is standard input.
  * @param namespace - Instead of the one that the file names.
+ * @param maxBytes - See {@link checkRuleFile}.
  * @returns One for each namespace of the file.
  * @throws {@link Failure} with every error.
  */
@@ -35,6 +36,7 @@ export async function readRuleFile(
   { input, output }: Pick<Context, "input" | "output">,
   path: string | undefined,
   namespace?: string,
+  maxBytes: number = Infinity,
 ): Promise<readonly RuleFile[]> {
   if (path === undefined) {
     throw new Failure(
@@ -42,7 +44,7 @@ export async function readRuleFile(
       "No file was given: expected -f FILE, or -f - for standard input",
     );
   }
-  const { files, problems } = await checkRuleFile(path, input);
+  const { files, problems } = await checkRuleFile(path, input, { maxBytes });
   const lines = problems.map((problem) => formatProblem(problem, nameOf(path)));
   if (problems.some(({ severity }) => severity === "error")) {
     throw new Failure("invalidInput", lines.join("\n"));
@@ -70,16 +72,27 @@ export interface CheckedRuleFile {
  * Reads and checks the rules of a file.
  *
  * @param options - `comparesNamespaces`: for callers that do not compare them with those of a store.
+ *   `maxBytes`: a larger file of one document is refused before it is parsed, which would take seconds.
  */
 export async function checkRuleFile(
   path: string,
   input: Input,
-  { comparesNamespaces = false }: { readonly comparesNamespaces?: boolean } = {},
+  {
+    comparesNamespaces = false,
+    maxBytes = Infinity,
+  }: { readonly comparesNamespaces?: boolean; readonly maxBytes?: number } = {},
 ): Promise<CheckedRuleFile> {
   const bytes = await readInput(path, input);
+  const texts = splitDocuments(Buffer.from(bytes).toString());
+  if (bytes.length > maxBytes && texts.length === 1) {
+    throw new Failure(
+      "invalidInput",
+      `Cannot store the rules of ${nameOf(path)}: the file alone takes ${bytes.length} bytes, and ` +
+        `the store accepts ${maxBytes}; shorten it, or divide the rules among several namespaces`,
+    );
+  }
   try {
     const documents = parseRules(bytes);
-    const texts = splitDocuments(Buffer.from(bytes).toString());
     const places = new Map<string, number[]>();
     for (const [index, { namespace = defaultNamespace }] of documents.entries())
       places.set(namespace, [...(places.get(namespace) ?? []), index]);
