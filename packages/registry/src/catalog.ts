@@ -269,6 +269,15 @@ export class Catalog implements Disposable {
   /** Files changed instances under their services, and adds what that changes to the topics. */
   #group(changes: readonly Change[], topics: Set<Topic>): void {
     const nowMillis = this.client.runtime.clock.monotonicMillis();
+    /** Neighbours mostly have the same topics. */
+    let last: Instance | undefined;
+    const addTopics = (instance: Instance | undefined): void => {
+      if (instance === undefined) return;
+      const { definition, node } = instance;
+      if (definition.service !== last?.definition.service || node.name !== last.node.name)
+        topics.add(serviceTopic(definition.service)).add(`node:${node.name}`).add("checks");
+      last = instance;
+    };
     for (const [previous, next] of changes) {
       if (previous !== undefined && previous.key !== next?.key) {
         const name = previous.definition.service.toLowerCase();
@@ -283,13 +292,8 @@ export class Catalog implements Disposable {
         group.set(next, nowMillis);
       }
       if (previous?.definition !== next?.definition) topics.add("services");
-      for (const instance of [previous, next]) {
-        if (instance === undefined) continue;
-        topics
-          .add(serviceTopic(instance.definition.service))
-          .add(`node:${instance.node.name}`)
-          .add("checks");
-      }
+      addTopics(previous);
+      addTopics(next);
     }
   }
 

@@ -58,7 +58,7 @@ const version = z
   .string()
   .catch("")
   .transform((text) => (text === "" ? {} : { version: text }));
-const copy = z.object({ catalog: z.object({ node: z.string(), id: z.string() }) });
+const copy = z.compile(z.object({ catalog: z.object({ node: z.string(), id: z.string() }) }));
 const grpc = z.object({ Addr: z.string(), Metadata: meta });
 const kratos = z.object({ version, metadata: meta, endpoints: z.array(z.string()).min(1) });
 const goMicro = z.object({
@@ -106,11 +106,9 @@ const readers: Record<ForeignSource["format"], (kv: KeyValue, prefix: string) =>
 /** Reads a row; never throws. */
 export function parseForeignRow({ format, prefix }: ForeignSource, kv: KeyValue): ForeignRow {
   try {
-    if (format === "registry" && kv.text().includes('"catalog"')) {
-      const { data } = copy.safeParse(kv.json());
-      if (data !== undefined)
-        return { kind: "copy", ...data.catalog, value: kv.text(), lease: kv.lease };
-    }
+    const value = format === "registry" ? kv.text() : "";
+    const { data } = value.includes('"catalog"') ? copy.safeParse(JSON.parse(value)) : {};
+    if (data !== undefined) return { kind: "copy", ...data.catalog, value, lease: kv.lease };
     const instances = readers[format](kv, prefix).map((found) => toInstance(found, kv, format));
     return { kind: "instances", instances };
   } catch (error) {

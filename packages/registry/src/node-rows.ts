@@ -9,7 +9,7 @@ import type { Row, Stamp } from "./rows.ts";
 import { agentCheckId, type Check, type Instance, type Node } from "./views.ts";
 
 type RowOf<Kind> = Extract<Row, { readonly kind: Kind }>;
-type InstanceRow = RowOf<"instance"> & { readonly key: string };
+type InstanceRow = Pick<RowOf<"instance">, "definition" | keyof Stamp> & { readonly key: string };
 type State = Pick<RowOf<"state">, "state" | "lease" | keyof Stamp>;
 
 /** A check, and its instance unless it is the node's own. */
@@ -73,7 +73,8 @@ export class NodeRows {
       this.#states.set(row.checkId, row);
       this.#outdate(this.#owners.get(row.checkId));
     } else if (row.kind === "instance") {
-      this.#offer({ ...row, key });
+      const { definition, createRevision, modRevision } = row;
+      this.#offer({ key, definition, createRevision, modRevision });
     } else if (row.kind === "node") {
       this.#own("", this.#row?.definition.checks, row.definition.checks);
       this.#row = row;

@@ -53,11 +53,11 @@ export class CatalogKeys {
   }
 
   instance(node: string, { service, id }: Pick<ServiceDefinition, "service" | "id">): string {
-    return this.#key("services", service, node, id);
+    return `${this.root}services/${escape(service)}/${escape(node)}/${escape(id)}`;
   }
 
   state(node: string, checkId: string): string {
-    return this.#key("states", node, checkId);
+    return `${this.root}states/${escape(node)}/${escape(checkId)}`;
   }
 
   #key(...parts: readonly string[]): string {
@@ -67,6 +67,10 @@ export class CatalogKeys {
 
 function escape(name: string): string {
   return /[%/]/.test(name) ? name.replace(/[%/]/g, encodeURIComponent) : name;
+}
+
+function unescape(part = ""): string {
+  return part.includes("%") ? part.replace(/%2[5F]/g, decodeURIComponent) : part;
 }
 
 /** What every row has. */
@@ -101,14 +105,14 @@ export type Row = Stamp & { readonly node: string } & (
   );
 
 /** Reads a row. Anybody with the permission can write there, so it never throws. */
+// Hot: a start reads all rows. Spreading the stamp into each one took a third of that.
 export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
   const { createRevision, modRevision, lease, version } = kv;
   const key = kv.keyText();
-  const [kind, ...names] = key.slice(keys.root.length).split("/");
-  const [first = "", second = ""] = names.map((name) =>
-    name.replace(/%2[5F]/g, decodeURIComponent),
-  );
-  const stamp = { createRevision, modRevision, node: kind === "services" ? second : first };
+  const parts = key.slice(keys.root.length).split("/");
+  const [kind, first, second] = [parts[0], unescape(parts[1]), unescape(parts[2])];
+  const name = kind === "services" ? second : first;
+  const stamp = { createRevision, modRevision, node: name };
   try {
     if (kind === "alive" && key === keys.alive(first)) return { ...stamp, kind: "alive", lease };
     if (kind === "writes" && key === keys.writes(first)) {
@@ -119,11 +123,21 @@ export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
       return { ...stamp, kind: "reaped", id: second, by: kv.text() };
     if (kind === "nodes" && key === keys.node(first))
       return { ...stamp, kind: "node", definition: node.parse(kv.json()) };
-    if (kind === "states" && key === keys.state(first, second))
-      return { ...stamp, kind: "state", checkId: second, state: state.parse(kv.json()), lease };
+    if (kind === "states" && key === keys.state(first, second)) {
+      const parsed = state.parse(kv.json());
+      return {
+        createRevision,
+        modRevision,
+        node: name,
+        kind: "state",
+        checkId: second,
+        state: parsed,
+        lease,
+      };
+    }
     const definition = service.parse(kv.json());
     if (key === keys.instance(second, definition))
-      return { ...stamp, kind: "instance", definition };
+      return { createRevision, modRevision, node: name, kind: "instance", definition };
     return { ...stamp, kind: "invalid", problem: "the key does not fit the value" };
   } catch (error) {
     return { ...stamp, kind: "invalid", problem: problemOf(error) };
@@ -178,20 +192,22 @@ const check = z.object({
 });
 const checks = z.array(z.unknown()).max(maxChecks).pipe(z.array(check));
 
-const service: z.ZodType<ServiceDefinition> = z.object({
-  service: text.min(1),
-  id: text.min(1),
-  address: text,
-  port,
-  tags: z.array(text),
-  meta: texts,
-  weights: z.object({ passing: port, warning: port }),
-  taggedAddresses: z.record(text, z.object({ address: text, port })),
-  enableTagOverride: z.boolean(),
-  checks,
-  maintenance,
-  isFromFile: z.boolean().optional(),
-});
+const service: z.ZodType<ServiceDefinition> = z.compile(
+  z.object({
+    service: text.min(1),
+    id: text.min(1),
+    address: text,
+    port,
+    tags: z.array(text),
+    meta: texts,
+    weights: z.object({ passing: port, warning: port }),
+    taggedAddresses: z.record(text, z.object({ address: text, port })),
+    enableTagOverride: z.boolean(),
+    checks,
+    maintenance,
+    isFromFile: z.boolean().optional(),
+  }),
+);
 
 const node: z.ZodType<NodeDefinition> = z.object({
   address: text,
@@ -202,10 +218,12 @@ const node: z.ZodType<NodeDefinition> = z.object({
   maintenance,
 });
 
-const state: z.ZodType<CheckState> = z.object({
-  status: z.enum(["passing", "warning", "critical"]),
-  output: text,
-  sinceMillis: count,
-  by: text,
-  ttlSeconds: count,
-});
+const state: z.ZodType<CheckState> = z.compile(
+  z.object({
+    status: z.enum(["passing", "warning", "critical"]),
+    output: text,
+    sinceMillis: count,
+    by: text,
+    ttlSeconds: count,
+  }),
+);
