@@ -8,6 +8,8 @@ import { SourceMap } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
+import { Script } from "node:vm";
+import { crc32 } from "node:zlib";
 import { build } from "esbuild";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
@@ -95,19 +97,41 @@ export async function bundleServer() {
 
 /** Makes one script of the command line: loading its files took half of the time of a command. */
 export async function bundleCommandLine() {
-  await build({
+  const { outputFiles } = await build({
     absWorkingDir: root,
     entryPoints: ["packages/ctl/dist/main.js"],
-    outfile: "packages/ctl/dist/bundle/quoratectl.cjs",
     bundle: true,
+    write: false,
     platform: "node",
     target: "node20",
     format: "cjs",
     // They read files from their own folders; few commands need a member.
     external: ["@grpc/grpc-js", "@quorate/console", "@quorate/snapshot", "snappy"],
+    supported: { "dynamic-import": false },
+    banner: { js: "(function (require) {" },
+    footer: { js: "})" },
     plugins: [stamped],
     logLevel: "warning",
   });
+  // Regular expressions and comments may have other characters than ASCII, which double its size.
+  const text = (outputFiles[0]?.text ?? "")
+    .replace(/^#!/, "//")
+    .replace(/[^\0-\x7f]/g, (each) => `\\u${each.charCodeAt(0).toString(16).padStart(4, "0")}`);
+  const compiled = new Script(text, { filename: "program.js" }).createCachedData();
+  const checksum = Buffer.alloc(4);
+  checksum.writeUInt32LE(crc32(compiled, crc32(text)));
+  const files = {
+    "program.js": text,
+    "program.cache": Buffer.concat([checksum, compiled]),
+    "quoratectl.cjs": await readFile(new URL("command-line-loader.cjs", import.meta.url)),
+  };
+  const target = join(root, "packages/ctl/dist/bundle");
+  mkdirSync(target, { recursive: true });
+  for (const [name, content] of Object.entries(files)) {
+    // In one step: others may run it meanwhile.
+    writeFileSync(join(target, `${process.pid}`), content);
+    renameSync(join(target, `${process.pid}`), join(target, name));
+  }
 }
 
 /** Makes the files that a browser loads for the console. */
