@@ -29,6 +29,12 @@ export interface CatalogPage<Item> extends Page<Item> {
   readonly ageMillis: number;
 }
 
+/** What the keys alone tell of a large catalog, while its values are being read. */
+export interface ServiceNames extends Page<{ readonly name: string; readonly instances: number }> {
+  /** Of all services. */
+  readonly unreadInstances: number;
+}
+
 /** A service in a list. */
 export interface ServiceSummary {
   readonly name: string;

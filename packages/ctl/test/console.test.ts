@@ -9,7 +9,7 @@ import { json } from "node:stream/consumers";
 import { test } from "node:test";
 import fc from "fast-check";
 import { connect, prefixEnd } from "@quorate/client";
-import type { ClusterView, KeyList } from "@quorate/console";
+import type { ClusterView, KeyList, ServiceNames } from "@quorate/console";
 import { issue, save } from "../../../test/support/certificates.ts";
 import { ChildProgram } from "../../../test/support/child-program.ts";
 import { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
@@ -127,6 +127,21 @@ test("the editor of one namespace rejects the rules of another", async () => {
     for (const path of ["validate", "apply"])
       assert.match(await (await post(path, text)).text(), /names the namespace ..bank/);
   assert.match(await (await post("apply", rules)).text(), /is at version 2/);
+});
+
+test("a large catalog that is not read yet gives the names of its services first", async () => {
+  await using cluster = await ClusterProcesses.start(1);
+  await using client = connect({ endpoints: cluster.endpoints });
+  const keys = Array.from({ length: 2_000 }, (_, at) => `a%2F${at % 2}/node/${at}`);
+  await Promise.all(keys.map((key) => client.put(`/quorate/catalog/services/${key}`, "")));
+  const read = async (query: string) =>
+    (await (
+      await fetch(`http://${cluster.member(0).endpoint}/console/api/services?${query}`)
+    ).json()) as ServiceNames;
+  const { items, unreadInstances } = await read("first=names&search=/1");
+  assert.deepEqual([items, unreadInstances], [[{ name: "a/1", instances: 1_000 }], 2_000]);
+  await read("");
+  assert.equal((await read("first=names")).unreadInstances, undefined);
 });
 
 test("over TLS the console trusts the CA in the member's file, and without it calls nobody down", async (t) => {

@@ -26,4 +26,5 @@ export {
   targetOf,
 } from "./route.ts";
 export { createRouter, type Router, type RouterOptions } from "./router.ts";
+export { siteRoutes } from "./site.ts";
 export { type StoreClient, storeUser } from "./store-user.ts";

@@ -6,6 +6,8 @@
  * browser ─► client port, /console/ ─► socket "console" ─► quoratectl ─► socket "store" ─► the member's RPCs
  * ```
  *
+ * The member serves the page's few files itself, so that the browser loads them while that process starts.
+ *
  * The sockets are in a folder that only this user can enter. Calls through them carry the token of the
  * browser's user and no certificate, so the console can do nothing that its user could not.
  */
@@ -16,7 +18,7 @@ import { createRequire } from "node:module";
 import { setPriority, tmpdir } from "node:os";
 import { join } from "node:path";
 import { PortServer, type RpcServer } from "@quorate/grpc";
-import { respondWithText } from "@quorate/http";
+import { createRouter, respondWithText, type Router, siteRoutes } from "@quorate/http";
 import { type Logger, messageOf, type Timer, type Timers } from "@quorate/platform";
 import type { TlsSettings } from "./tls/tls-settings.ts";
 
@@ -45,6 +47,7 @@ const heapMebibytes = 1_024;
 export class ConsoleProcess {
   readonly #dependencies: ConsoleDependencies;
   #running: Promise<Running> | undefined;
+  #site: Promise<Router | undefined> | undefined;
   #idle: Timer | undefined;
   #isClosed = false;
 
@@ -61,19 +64,11 @@ export class ConsoleProcess {
     if (this.#isClosed) return fail("the member stops");
     this.#idle?.cancel();
     this.#idle = this.#dependencies.timers.setTimer(idleMillis, () => void this.#stop());
-    (this.#running ??= this.#start())
-      .then(({ socketPath }) => {
-        const { method, url: path } = request;
-        const { origin: _checked, ...headers } = request.headers;
-        const signal = AbortSignal.timeout(responseMillis);
-        const passed = send({ socketPath, method, path, headers, signal, agent: false });
-        passed.on("error", fail).on("response", (result) => {
-          const { connection: _own, ...others } = result.headers;
-          result.on("error", fail).pipe(response.writeHead(result.statusCode ?? 502, others));
-        });
-        response.on("close", () => passed.destroy());
-        request.pipe(passed);
-      })
+    const running = (this.#running ??= this.#start());
+    const passOn = (): void =>
+      void running.then(({ socketPath }) => pass(request, response, socketPath, fail)).catch(fail);
+    (this.#site ??= readSite().catch(() => undefined))
+      .then((site) => (site === undefined ? passOn() : site(request, response, passOn)))
       .catch(fail);
   }
 
@@ -99,9 +94,34 @@ export class ConsoleProcess {
   }
 }
 
+function pass(
+  request: IncomingMessage,
+  response: ServerResponse,
+  socketPath: string,
+  fail: (error: unknown) => void,
+): void {
+  const { method, url: path } = request;
+  const { origin: _checked, ...headers } = request.headers;
+  const signal = AbortSignal.timeout(responseMillis);
+  const passed = send({ socketPath, method, path, headers, signal, agent: false });
+  passed.on("error", fail).on("response", (result) => {
+    const { connection: _own, ...others } = result.headers;
+    result.on("error", fail).pipe(response.writeHead(result.statusCode ?? 502, others));
+  });
+  response.on("close", () => passed.destroy());
+  request.pipe(passed);
+}
+
+/** @throws Error if the page is not installed beside the member. Then the process has to say why. */
+async function readSite(): Promise<Router> {
+  const routes = await siteRoutes(findInstalled("@quorate/console", "dist/site"));
+  const guard = { allowedHosts: ["*"], corsOrigins: [] };
+  return createRouter([{ root: "/console", routes }], { guard });
+}
+
 async function start(dependencies: ConsoleDependencies, onExit: () => void): Promise<Running> {
   const { rpc, tls, dataDirectory, timers, logger } = dependencies;
-  const program = findProgram();
+  const program = findInstalled("@quorate/ctl", "dist/bundle/quoratectl.cjs");
   const { spawn } = await import("node:child_process");
   // A container may have nothing else that can be written.
   const folder = await mkdtemp(join(tmpdir(), "quorate-")).catch(() =>
@@ -155,11 +175,11 @@ function tlsFlagsOf(tls: TlsSettings | undefined): Record<string, string | undef
 }
 
 /** Among the packages of the program that runs. */
-function findProgram(): string {
+function findInstalled(name: string, path: string): string {
   const main = realpathSync(process.argv[1] ?? process.execPath);
-  const program = (createRequire(main).resolve.paths("@quorate/ctl") ?? [])
-    .map((folder) => join(folder, "@quorate/ctl/dist/bundle/quoratectl.cjs"))
-    .find((path) => existsSync(path));
-  if (program === undefined) throw new Error("install @quorate/ctl beside @quorate/server");
-  return program;
+  const found = (createRequire(main).resolve.paths(name) ?? [])
+    .map((folder) => join(folder, name, path))
+    .find((each) => existsSync(each));
+  if (found === undefined) throw new Error(`install ${name} beside @quorate/server`);
+  return found;
 }

@@ -47,18 +47,28 @@ export async function* measureConsole(): AsyncGenerator<string> {
     }
     return [percent, median(puts), puts.sort((a, b) => a - b)[Math.floor(0.99 * puts.length)] ?? 0];
   };
+  // An operator's browser is running already. Its own start would take both cores from the first view.
+  const page = await browser.newPage();
+  await page.goto(`http://${cluster.endpoints[0]}/version`);
   await sleep(openMillis);
   const rows: (readonly [string, readonly number[]])[] = [
     ["closed", [NaN, NaN, ...(await whileOpen())]],
   ];
-  const page = await browser.newPage();
+  let namesMillis = 0;
   for (const [place, text] of views) {
     const load = async (): Promise<number> => {
       await page.goto("about:blank");
       const began = performance.now();
       await page.goto(`http://${cluster.endpoints[0]}/console/#/${place}`);
       // Not a locator, whose waits grow to half a second.
-      while (!(await page.locator("body").textContent())?.includes(text)) await sleep(20);
+      const see = async (wanted: string): Promise<void> => {
+        while (!(await page.locator("body").textContent())?.includes(wanted)) await sleep(20);
+      };
+      if (namesMillis === 0) {
+        await see("service-0");
+        namesMillis = performance.now() - began;
+      }
+      await see(text);
       return performance.now() - began;
     };
     const [first, again] = [await load(), median([await load(), await load(), await load()])];
@@ -72,6 +82,7 @@ export async function* measureConsole(): AsyncGenerator<string> {
     ],
     rows.map(([title, figures]) => ({ cells: [title, ...figures.map(digits)] })),
   );
+  yield `the first view lists the services after ${digits(namesMillis)} ms, before it has their health`;
 }
 
 /** Keys of 256 B in 100 folders, and services of 50 instances with a check each. */

@@ -1,12 +1,13 @@
 /** The page "Services": all of them, or the instances of one. */
 import type { VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import type {
   CatalogPage,
   CheckView,
   Health,
   HealthCounts,
   InstanceView,
+  ServiceNames,
   ServiceSummary,
 } from "../api.ts";
 import { durationText, numberText } from "./format.ts";
@@ -52,7 +53,12 @@ export function ServicesPage({ place }: { place: Place }): VNode {
 }
 
 function Services({ place }: { place: Place }): VNode {
-  const live = useLive<CatalogPage<ServiceSummary>>(withQuery("services", filterOf(place)));
+  const [first, setFirst] = useState(place.get("health") === "" ? "names" : "");
+  const live = useLive<CatalogPage<ServiceSummary> | ServiceNames>(
+    withQuery("services", { ...filterOf(place), first }),
+  );
+  const hasData = live.data !== undefined;
+  useEffect(() => void (hasData && setFirst("")), [hasData]);
   return (
     <>
       <Heading title="Services">
@@ -60,7 +66,9 @@ function Services({ place }: { place: Place }): VNode {
       </Heading>
       <Loaded live={live}>
         {(page) =>
-          sumOf(page.counts) === 0 ? (
+          "unreadInstances" in page ? (
+            <Names place={place} page={page} />
+          ) : sumOf(page.counts) === 0 ? (
             <Empty
               title="No service is registered"
               command={`curl -X PUT http://127.0.0.1:8500/v1/agent/service/register \\\n  -d '{"Name": "web", "Port": 8080}'`}
@@ -86,6 +94,30 @@ function Services({ place }: { place: Place }): VNode {
           )
         }
       </Loaded>
+    </>
+  );
+}
+
+/** A large catalog takes a second or two to read. */
+function Names({ place, page }: { place: Place; page: ServiceNames }): VNode {
+  return (
+    <>
+      <p class="quiet" role="status">
+        Reading the health of {numberText(page.unreadInstances)} instances…
+      </p>
+      <Card>
+        <Table label="Services" columns={["Service", "Instances"]}>
+          {page.items.map(({ name, instances }) => (
+            <tr key={name}>
+              <td class="name">
+                <a href={linkTo("services", { name })}>{name}</a>
+              </td>
+              <td class="wide">{numberText(instances)}</td>
+            </tr>
+          ))}
+        </Table>
+      </Card>
+      <Pager place={place} page={page} />
     </>
   );
 }

@@ -1,10 +1,16 @@
 import type { Client } from "@quorate/client";
 import { credentialsOf, HttpError } from "@quorate/http";
 import { within } from "@quorate/platform";
-import { Catalog, defaultCatalogRoot, foreignFormats } from "@quorate/registry";
+import {
+  Catalog,
+  type CatalogOptions,
+  defaultCatalogRoot,
+  foreignFormats,
+} from "@quorate/registry";
 import { mayRead, type Visitor } from "./visitor.ts";
 
 interface Kept {
+  readonly token: string | undefined;
   readonly catalog: Catalog;
   readonly started: Promise<void>;
   readonly timer: NodeJS.Timeout;
@@ -24,6 +30,13 @@ export class Catalogs implements Disposable {
     this.#own = own;
   }
 
+  /** Whether a user has a catalog in memory, or one is being read. */
+  isKept({ request }: Visitor): boolean {
+    const credentials = credentialsOf(request);
+    const token = credentials?.kind === "token" ? credentials.token : undefined;
+    return [...this.#kept.values()].some((each) => each.token === token);
+  }
+
   /** @throws {@link HttpError} 403 unless the user may read the catalog or the registry now. */
   async of({ client, request }: Visitor): Promise<Catalog> {
     const [root, registry] = [defaultCatalogRoot, foreignFormats.registry];
@@ -41,9 +54,7 @@ export class Catalogs implements Disposable {
       root: hasRoot ? root : `${registry}/none/`,
       registryRoot: hasRegistry ? registry : `${root}/none/`,
     };
-    const kept =
-      this.#kept.get(key) ??
-      this.#follow(key, new Catalog(this.#own.withToken(credentials?.token), options));
+    const kept = this.#kept.get(key) ?? this.#follow(key, credentials?.token, options);
     this.#kept.delete(key);
     this.#kept.set(key, kept);
     kept.timer.refresh();
@@ -58,9 +69,10 @@ export class Catalogs implements Disposable {
     for (const key of this.#kept.keys()) this.#drop(key);
   }
 
-  #follow(key: string, catalog: Catalog): Kept {
+  #follow(key: string, token: string | undefined, options: CatalogOptions): Kept {
+    const catalog = new Catalog(this.#own.withToken(token), options);
     const timer = setTimeout(() => this.#drop(key), idleMillis);
-    return { catalog, started: catalog.start(), timer };
+    return { token, catalog, started: catalog.start(), timer };
   }
 
   #drop(key: string): void {

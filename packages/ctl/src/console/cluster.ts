@@ -2,7 +2,6 @@
 import type { ClusterView, Diagnosis, MemberView } from "@quorate/console";
 import type { Route } from "@quorate/http";
 import { tlsOf } from "../aggregator/instance-status.ts";
-import { diagnose } from "../doctor/diagnose.ts";
 import { type MemberFacts, readMemberFacts } from "../doctor/member-facts.ts";
 import type { Context } from "../program/context.ts";
 import type { Endpoints } from "./endpoint.ts";
@@ -21,9 +20,11 @@ export function clusterRoutes({ get }: Endpoints, { globals }: Context): readonl
         problem: facts.listError,
       };
     }),
-    get("/doctor", async ({ client }): Promise<Diagnosis> =>
-      diagnose(client, { tls: await tlsOf(globals) }),
-    ),
+    get("/doctor", async ({ client }): Promise<Diagnosis> => {
+      // It needs much that would delay the first page.
+      const { diagnose } = await import("../doctor/diagnose.ts");
+      return await diagnose(client, { tls: await tlsOf(globals) });
+    }),
     get("/users", readAccess),
   ];
 }

@@ -2,6 +2,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { type Client, EtcdError, ServerError, TransportError } from "@quorate/client";
 import {
   anyone,
@@ -14,6 +15,7 @@ import {
   route,
   type Router,
   type RouteTable,
+  siteRoutes,
 } from "@quorate/http";
 import { codeOf, noopLogger } from "@quorate/platform";
 import { CatalogError } from "@quorate/registry";
@@ -27,7 +29,6 @@ import { queueRoutes } from "./queues.ts";
 import { RuleRoutes } from "./rules.ts";
 import { Commands } from "./run-command.ts";
 import { serviceRoutes } from "./services.ts";
-import { siteRoutes } from "./site.ts";
 import { visitors } from "./visitor.ts";
 
 /** The console's routes, with what they keep between requests. */
@@ -43,7 +44,11 @@ export async function createConsole(
   own: Client,
   guard: GuardOptions,
 ): Promise<WebConsole> {
-  const [site, folder] = await Promise.all([siteRoutes(), mkdtemp(join(tmpdir(), "quorate-"))]);
+  const { siteFolder } = await import("@quorate/console");
+  const [site, folder] = await Promise.all([
+    siteRoutes(fileURLToPath(siteFolder)),
+    mkdtemp(join(tmpdir(), "quorate-")),
+  ]);
   const closed = new AbortController();
   const catalogs = new Catalogs(own);
   const commands = new Commands(context);

@@ -21,6 +21,7 @@ import {
 import { z } from "zod";
 import type { Catalogs } from "./catalogs.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
+import { readServiceNames } from "./service-names.ts";
 import { userOf } from "./visitor.ts";
 
 /** An empty id is the whole node, and a reason of null ends the maintenance. */
@@ -36,7 +37,11 @@ const shownTags = 4;
 /** Its routes. */
 export function serviceRoutes({ get, post }: Endpoints, catalogs: Catalogs): readonly Route[] {
   return [
-    get("/services", async (visitor, query) => services(await catalogs.of(visitor), query)),
+    get("/services", async (visitor, query) => {
+      const isUnread = query("first") === "names" && !catalogs.isKept(visitor);
+      const names = isUnread ? await readServiceNames(visitor, query) : undefined;
+      return names ?? services(await catalogs.of(visitor), query);
+    }),
     get("/service", async (visitor, query) => instances(await catalogs.of(visitor), query)),
     post("/maintenance", maintenance, async (visitor, { node, id, reason }) => {
       const user = await userOf(visitor);

@@ -1,7 +1,8 @@
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { anyone, type Route, route } from "@quorate/http";
+import { anyone, type Route, route } from "./route.ts";
 
 const files = [
   ["/", "index.html", "text/html"],
@@ -21,11 +22,10 @@ const contentPolicy = [
   "trusted-types 'none'",
 ].join("; ");
 
-/** The routes of the files of the page, which hold no data. */
-export async function siteRoutes(): Promise<readonly Route[]> {
-  const { siteFolder } = await import("@quorate/console");
+/** The routes of the console's page, whose files are in a folder and hold no data. */
+export async function siteRoutes(folder: string): Promise<readonly Route[]> {
   const routes = files.map(async ([path, name, type]) => {
-    const plain = await readFile(new URL(name, siteFolder));
+    const plain = await readFile(join(folder, name));
     const packed = gzipSync(plain);
     const etag = `W/"${createHash("sha256").update(plain).digest("base64url")}"`;
     return route({
