@@ -28,6 +28,7 @@ rollupRules:
       - pipeline: [rollup: { newName: all_total, excludeBy: [pod], aggregation: [Sum] }]
         storagePolicies: [1m:1d]`;
 const names = ["requests_total", "requests_total", "connections", "other"];
+const receivedMillis = Date.UTC(2026, 0);
 /** V8 compiles code anew when it meets other objects, so one pipeline is too few. */
 const pipelines = 3;
 const [scrapes, requestCount, pods, podSeries] = [2, 12, 10, 40];
@@ -39,7 +40,6 @@ export async function warmUp(
 ): Promise<void> {
   const { clock, timers } = client.runtime;
   const [logger, rules] = [noopLogger, createRules()];
-  const receivedMillis = Math.floor(clock.wallMillis());
   const keys = Array.from({ length: requestCount }, (_, request) => keysOf(request));
   const bodies = Array.from({ length: scrapes }, (_, scrape) =>
     keys.map((each) => bodyOf(each, receivedMillis - 40_000 * (scrapes - scrape))),
