@@ -43,6 +43,8 @@ const ofWindow = [
   ...["avg", "min", "max", "last", "stddev", "stdvar", "quantiles(0, 0.25, 0.5, 0.99, 1)"],
   ...["sum_samples", "count_samples", "count_series", "unique_samples"],
 ];
+/** After deduplication, vmagent's `last` of several series with the same time is any of them. */
+const ofDeduplicated = ofWindow.filter((output) => output !== "last");
 /** They remember something from window to window. */
 const ofHistory = [
   ...["total", "total_prometheus", "increase", "increase_prometheus", "rate_sum", "rate_avg"],
@@ -62,14 +64,15 @@ const everyOutput = [
   {},
   { by: ["code"], dedup_interval: "1s" },
 ].flatMap((grouping) => [
-  { ...grouping, match: gauges, outputs: ofWindow },
+  { ...grouping, match: gauges, outputs: grouping.dedup_interval ? ofDeduplicated : ofWindow },
   { ...grouping, match: counters, outputs: ofHistory, ...remembering },
 ]);
 const ofPair = { match: '{__name__=~"http_requests_total|memory_bytes", cluster="pair"}' };
 const pairCounters = 'http_requests_total{cluster="pair"}';
 const deduplicated = { ...ofPair, dedup_interval: "1s", drop_input_labels: ["replica"] };
 const withOptions = [
-  { ...deduplicated, without: pods, outputs: ofWindow },
+  { ...deduplicated, without: pods, outputs: ofDeduplicated },
+  { ...deduplicated, outputs: ["last"] },
   { ...deduplicated, match: pairCounters, by: ["service"], outputs: ofHistory, ...remembering },
   { ...deduplicated, dedup_interval: "2s", outputs: ["count_samples", "sum_samples"] },
   { ...ofPair, drop_input_labels: ["replica", ...pods], outputs: ["max", "count_samples"] },
