@@ -11,7 +11,13 @@
  * A file is removed when none of its flushes is needed any more.
  */
 import type { FileSystem, Logger } from "@quorate/platform";
-import { readRecord, readRecords, recordBytesOf, RecordWriter } from "../state/record-file.ts";
+import {
+  readRecord,
+  readRecords,
+  recordBytesOf,
+  RecordWriter,
+  type Rest,
+} from "../state/record-file.ts";
 import { type Flush, originalsWindow } from "./flush.ts";
 
 /** Where a flush is. */
@@ -52,25 +58,33 @@ export class OriginalsLog {
     logger: Logger,
   ): AsyncGenerator<readonly [Flush, LogPlace]> {
     const numbers = names.flatMap((name) => /^originals-(\d{1,15})$/.exec(name)?.[1] ?? []);
-    for (const number of numbers.map(Number).sort((a, b) => a - b)) {
+    const sorted = numbers.map(Number).sort((a, b) => a - b);
+    /** When the last flush before a loss came. */
+    let after = "the start";
+    for (const number of sorted) {
       this.#number = number;
       // It is in use while it is read.
       const file = { path: this.#path(), uses: 1 };
       const { path } = file;
       let offset = 0;
-      const records = readRecords(this.#files, path, (rest) => {
-        if (rest.kind === "damaged") logger.error(lost, { path, offset });
-        else logger.warn("Left out originals that were not completely written", { path, offset });
-      });
+      let rest: Rest | undefined;
+      const records = readRecords(this.#files, path, (found) => (rest = found));
       for await (const record of records) {
         const place = { file, offset, sizeBytes: recordBytesOf(record) };
         offset += place.sizeBytes;
         const flush = decode(record);
-        if (flush === undefined) logger.error(lost, { path, offset: place.offset });
+        if (flush === undefined) logger.error(lost, { path, offset: place.offset, after });
         else {
           file.uses += 1;
+          after = new Date(flush.endMillis).toJSON();
           yield [flush, place];
         }
+      }
+      if (rest !== undefined || offset === 0) {
+        // Only the last file can have been in the middle of a write, which was not confirmed.
+        if (number !== sorted.at(-1) || rest?.kind === "damaged")
+          logger.error(lost, { path, offset, after });
+        else await this.#cut(path, offset);
       }
       await this.release({ file });
     }
@@ -95,6 +109,7 @@ export class OriginalsLog {
     } catch (error) {
       // Nothing may follow a part of a record.
       await this.close().catch(() => undefined);
+      await this.#cut(file.path, offset).catch(() => undefined);
       await this.release({ file }).catch(() => undefined);
       throw error;
     }
@@ -121,6 +136,17 @@ export class OriginalsLog {
     await writer?.close();
   }
 
+  /** Takes a part of a record away, which would look like damage once another file follows. */
+  async #cut(path: string, sizeBytes: number): Promise<void> {
+    const handle = await this.#files.open(path, "write");
+    try {
+      await handle.truncate(sizeBytes);
+      await handle.datasync();
+    } finally {
+      await handle.close();
+    }
+  }
+
   async #create(firstMillis: number) {
     this.#number += 1;
     const file = { path: this.#path(), uses: 0 };
@@ -132,7 +158,7 @@ export class OriginalsLog {
   }
 }
 
-const lost = "Originals are lost: the file is damaged";
+const lost = "Originals of up to ten seconds are lost: the file is damaged or cut";
 
 function encodeHead({ endMillis, samples, requests }: Flush): Uint8Array {
   const head = Buffer.allocUnsafe(headBytes + 4 * requests.length);

@@ -136,7 +136,10 @@ describe("FlushQueue", () => {
     const queue = await open(files);
     for (const end of [2, 3, 20_000, 20_001]) await queue.push(flush(end, 0));
     await queue.replace(flush(2, 0, 7));
-    for (const end of [40_000, 40_001]) await queue.push(flush(end, 0));
+    for (const end of [40_000, 40_001, 60_000, 80_000]) await queue.push(flush(end, 0));
+    await (await files.open(`${directory}/originals-4`, "write")).truncate(0);
+    // As a crash leaves it.
+    await (await files.open(`${directory}/originals-5`, "write")).truncate(100);
     files.flipBit(`${directory}/originals-3`, 300);
     files.killProcess();
     const logger = new RecordingLogger();
@@ -146,7 +149,13 @@ describe("FlushQueue", () => {
       flush(2, 0, 7),
       ...[3, 20_000, 20_001, 40_000].map((end) => flush(end, 0)),
     ]);
-    assert.match(JSON.stringify(logger.records), /Originals are lost.*originals-3/);
+    assert.deepEqual(
+      logger.records.map(({ level, fields }) => [level, fields["path"], fields["after"]]),
+      [
+        ["error", `${directory}/originals-3`, "1970-01-01T00:00:40.000Z"],
+        ["error", `${directory}/originals-4`, "1970-01-01T00:00:40.000Z"],
+      ],
+    );
     assert.deepEqual(await files.list(directory), []);
   });
 
