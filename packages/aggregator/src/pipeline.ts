@@ -35,6 +35,7 @@ import type { FlushQueue } from "./output/flush-queue.ts";
 import { Originals } from "./output/originals.ts";
 import type { Ownership } from "./replica/ownership.ts";
 import type { PassedOn } from "./replica/shard-set.ts";
+import { DiskWatch } from "./state/disk-watch.ts";
 import { DurableAggregation } from "./state/durable-aggregation.ts";
 import type { PassedState, SavedState } from "./state/saved-state.ts";
 import { SteadyClock } from "./steady-clock.ts";
@@ -58,6 +59,8 @@ export interface PipelineDependencies extends Pick<AggregationOptions, "rules"> 
   readonly taps?: SeriesTaps | undefined;
   /** Whether rules and shards are those that hold now. If not, senders have to wait. */
   isInformed(): boolean;
+  /** Called when it begins to wait for its disk. */
+  readonly onDiskProblem?: () => void;
 }
 
 /** An input that must be sent again later. */
@@ -79,6 +82,7 @@ export class Pipeline {
   readonly #options: PipelineOptions;
   readonly #dependencies: PipelineDependencies;
   readonly #durable: DurableAggregation;
+  readonly #disk: DiskWatch;
   readonly #closingTimes: ClosingTimes;
   readonly #originals: Originals;
   readonly #scratch = new Scratch();
@@ -104,6 +108,7 @@ export class Pipeline {
     this.#options = options;
     this.#dependencies = dependencies;
     this.clock = dependencies.clock ?? new SteadyClock(client.runtime.clock);
+    this.#disk = new DiskWatch(options.dataDirectory ?? "", files, logger);
     this.#closingTimes = new ClosingTimes(latenessMillis, this.clock);
     this.#originals = new Originals({ queue, clock: this.clock, timers, latenessMillis });
     const push = (flush: Flush): Promise<unknown> => {
@@ -118,6 +123,11 @@ export class Pipeline {
 
   get isReady(): boolean {
     return this.#isReady;
+  }
+
+  /** Why its data directory takes no samples; undefined if it does. */
+  get diskProblem(): string | undefined {
+    return this.#disk.problem;
   }
 
   get aggregation(): Aggregation {
@@ -207,7 +217,12 @@ export class Pipeline {
     const batch = readBatch(steady, { scratch: this.#scratch });
     // Until a step of the clock is followed, either time may be the right one.
     const receivedMillis = Math.max(steadyMillis, input.receivedMillis);
-    const taken = this.#durable.take(batch, { tenant, receivedMillis, canRepeat });
+    let taken;
+    try {
+      taken = this.#durable.take(batch, { tenant, receivedMillis, canRepeat });
+    } catch (error) {
+      throw error instanceof FileSystemError ? this.#waitForDisk(error) : error;
+    }
     const counts = this.tally.add(source, batch, taken, input.receivedMillis);
     this.#dependencies.taps?.offer(tenant, batch, this.aggregation.router.types);
     if (taken.newestMillis > -Infinity) {
@@ -216,7 +231,12 @@ export class Pipeline {
     }
     const originals = taken.originals.finish(this.#scratch);
     if (originals === undefined) return counts;
-    await this.#originals.add(tenant, originals);
+    const saved = this.#originals.add(tenant, originals);
+    try {
+      await saved;
+    } catch (error) {
+      throw this.#waitForDisk(error);
+    }
     return counts;
   }
 
@@ -256,7 +276,15 @@ export class Pipeline {
     // Nobody repeats a datagram.
     if (canRepeat && !this.#dependencies.isInformed())
       return "this instance cannot read the store, and rules may have changed meanwhile";
+    if (canRepeat && this.diskProblem !== undefined)
+      return `this instance waits for its disk (${this.diskProblem})`;
     return this.#dependencies.queue.isFull ? "the receivers do not accept the results" : undefined;
+  }
+
+  /** Windows would be closed without the samples that senders have to keep meanwhile. */
+  #waitForDisk(error: unknown): unknown {
+    if (this.#disk.fail(error)) this.#dependencies.onDiskProblem?.();
+    return error;
   }
 
   /**
@@ -330,6 +358,8 @@ export class Pipeline {
     const millis = Math.min(tickMillis, this.#options.latenessMillis / 4);
     this.#timer = timers.setTimer(millis, () => {
       this.#schedule();
+      if (this.diskProblem !== undefined)
+        this.#work ??= this.#disk.probe().finally(() => (this.#work = undefined));
       // Senders have to deliver first what was refused.
       if (this.#problem(true) !== undefined) return;
       this.#closableMillis = this.#closingTimes.closableMillis();

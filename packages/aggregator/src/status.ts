@@ -58,7 +58,11 @@ export class Status {
         ageSeconds: (queue?.ageMillis ?? 0) / 1_000,
       },
       receivers: this.receivers(),
-      warnings: [...warnings, ...(pipeline?.collisions ?? [])],
+      warnings: [
+        ...warnings,
+        ...(pipeline?.collisions ?? []),
+        ...[pipeline?.diskProblem ?? []].flat(),
+      ],
       rules: this.#sources.matcher.status,
     };
   }
@@ -72,9 +76,10 @@ export class Status {
     });
   }
 
-  state(): "starting" | "waiting for the store" | "leader" | "follower" {
+  state(): "starting" | "waiting for the disk" | "waiting for the store" | "leader" | "follower" {
     const { pipeline, isReady, shardSet } = this.#sources.replica;
     if (pipeline?.isReady !== true) return "starting";
+    if (pipeline.diskProblem !== undefined) return "waiting for the disk";
     if (!isReady) return "waiting for the store";
     return shardSet?.isLeading === true ? "leader" : "follower";
   }

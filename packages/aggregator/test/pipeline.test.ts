@@ -28,11 +28,10 @@ rollupRules:
 `);
 
 /** Instances whose time is the scheduler's, with the names of all spans. */
-function createSetting(passesOriginals: boolean) {
+function createSetting(passesOriginals: boolean, files = new SimFileSystem()) {
   const scheduler = new SimScheduler();
   const clock = new SimClock(scheduler, { wallMillis: 1_000_000 });
   const timers = new SimTimers(scheduler);
-  const files = new SimFileSystem();
   const random = new SeededRandom(1n);
   const spans = new Set<string>();
   const startSpan = (name: string): Span => {
@@ -114,6 +113,29 @@ test("samples that came just before the first placement are left to those who pa
   await scheduler.advanceAndDrain(1_000);
   await Promise.all([written, joined]);
   assert.equal((await queue.next())?.samples ?? 0, 0);
+});
+
+test("no window is closed while a full disk makes senders keep their samples", async () => {
+  const files = new SimFileSystem({ capacityBytes: 2 ** 21 });
+  const { scheduler, client, create, write } = createSetting(false, files);
+  await using _ = client;
+  const { pipeline } = await create("/data");
+  const joined = pipeline.join(0, () => Promise.resolve(undefined));
+  await Promise.all([joined, scheduler.advanceAndDrain(1)]);
+  await write(pipeline, 1);
+  await scheduler.advanceAndDrain(2_000);
+  const { closed } = pipeline.aggregation;
+  const filler = await files.open("/filler", "create");
+  filler.writeSync([new Uint8Array(await files.freeBytes("/"))], 0);
+  await assert.rejects(async () => {
+    for (let value = 2; value < 100; value++) await write(pipeline, value);
+  }, /no space/i);
+  await scheduler.advanceAndDrain(30_000);
+  await assert.rejects(write(pipeline, 2), /waits for its disk/);
+  assert.deepEqual(pipeline.aggregation.closed, closed);
+  await filler.truncate(0);
+  await scheduler.advanceAndDrain(1_000);
+  await write(pipeline, 2);
 });
 
 test("a state or a journal with one wrong bit is reported, and a replica is asked", async () => {

@@ -99,7 +99,11 @@ export class Replica {
 
   /** Whether it takes samples. */
   get isReady(): boolean {
-    return this.#pipeline?.isReady === true && this.#isInformed();
+    return (
+      this.#pipeline?.isReady === true &&
+      this.#pipeline.diskProblem === undefined &&
+      this.#isInformed()
+    );
   }
 
   /** Why its rules or its placement may not be those that hold now; undefined if they are. */
@@ -172,6 +176,8 @@ export class Replica {
       ownership: this.#ownership,
       taps: this.#dependencies.taps,
       isInformed: () => this.#isInformed(),
+      // A replica with a sound disk can go on sending.
+      onDiskProblem: () => void this.#shardSet?.resign().catch(() => undefined),
     });
     const { replayedSamples } = await this.#pipeline.start();
     if (this.#dependencies.warmsUp === true && replayedSamples < warmSamples)
