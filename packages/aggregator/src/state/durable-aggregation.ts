@@ -23,10 +23,10 @@ export interface DurableDependencies {
 }
 
 /**
- * A checkpoint is due when the journal has so many samples, or twice the series, or so many bytes. A
+ * A checkpoint is due when the journal has so many samples, or one and a half for each series, or so many bytes. A
  * sample whose row had to be searched counts twice, as a restart takes that much longer for it.
  */
-const minJournalSamples = 2_000_000;
+const minJournalSamples = 1_500_000;
 const maxJournalBytes = 256 * 1024 * 1024;
 
 /**
@@ -64,7 +64,7 @@ export class DurableAggregation {
 
   /** Whether a restart would take too long, or the journal too much room. */
   get needsCheckpoint(): boolean {
-    const maxSamples = Math.max(minJournalSamples, 2 * this.#aggregation.seriesCount);
+    const maxSamples = Math.max(minJournalSamples, 1.5 * this.#aggregation.seriesCount);
     return this.#journalSamples > maxSamples || (this.#journal?.sizeBytes ?? 0) > maxJournalBytes;
   }
 

@@ -152,9 +152,11 @@ export class Journal {
     await before?.close();
     const writer = await RecordWriter.create(files, `${path}${partSuffix}`);
     try {
+      let blocks = 0;
       for (const part of state) {
         writer.append([encodeState(part)]);
-        await pause();
+        // Blocks are quick, and what comes in at each pause has to be read again after a crash.
+        if (part.part !== "block" || ++blocks % 12 === 0) await pause();
       }
       await writer.datasync();
     } finally {

@@ -52,12 +52,12 @@ export interface SavedRoute {
   readonly outputs: readonly number[];
 }
 
-/** The arrays of a table of series. */
+/** The arrays of a table of series. Those that a snapshot has to copy come first, and are freed soonest. */
 export const blockNames = [
-  "label-arena",
-  "label-places",
-  "row-arena",
-  "row-places",
   "states",
+  "row-places",
+  "label-places",
+  "label-arena",
+  "row-arena",
   "history",
 ] as const;

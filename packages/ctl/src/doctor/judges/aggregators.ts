@@ -55,7 +55,7 @@ export function judgeAggregators({ aggregators, nowMillis }: Facts): readonly Fi
     ...ifAny(all.flatMap(problemsOf), {
       code: "aggregator-misconfigured",
       severity: "warning",
-      summary: "Aggregators cannot work as their rules or their placement say.",
+      summary: "Aggregators report problems with their rules, placement or disk.",
       steps: [step("Their logs say more. For all that they report:", `${showStatus} -o json`)],
     }),
   ];
