@@ -1,5 +1,5 @@
 // Becomes dist/bundle/quoratectl.cjs of @quorate/ctl. It runs the script beside it with what V8 has
-// compiled of that before, which saves a third of a start. Another version of V8 compiles anew.
+// compiled of that before, which saves parsing it. Another version of V8 compiles anew.
 const { readFileSync } = require("node:fs");
 const { join } = require("node:path");
 const { setFlagsFromString } = require("node:v8");

@@ -15,7 +15,7 @@ export function readBody(request: IncomingMessage, maxBytes: number): Promise<Ui
     if (request.destroyed || request.readableEnded) return endEarly();
     const chunks: Uint8Array[] = [];
     let sizeBytes = 0;
-    // Hot: an iterator costs more than the rest of a request.
+    // Hot: events cost less than an iterator.
     const add = (chunk: Uint8Array | string): void => {
       const bytes = typeof chunk === "string" ? Buffer.from(chunk) : chunk;
       sizeBytes += bytes.length;

@@ -105,7 +105,7 @@ export type Row = Stamp & { readonly node: string } & (
   );
 
 /** Reads a row. Anybody with the permission can write there, so it never throws. */
-// Hot: a start reads all rows. Spreading the stamp into each one took a third of that.
+// Hot: a start reads all rows. The frequent kinds are built without a spread, which is slow.
 export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
   const { createRevision, modRevision, lease, version } = kv;
   const key = kv.keyText();

@@ -3,7 +3,7 @@ import { maxLabelBytes } from "../series/series-index.ts";
 import { fieldEnd, isMetricName } from "../series/series-ref.ts";
 
 /**
- * How many series after one begin with the same name, and have like it one plain sample of the same time.
+ * How many of the series after `first` have its name, and a single plain sample with its timestamp.
  *
  * @param bytes - Those of the batch.
  */

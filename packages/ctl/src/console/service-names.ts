@@ -4,7 +4,7 @@ import { pageOf, type Query, searchOf } from "./endpoint.ts";
 import { mayRead, type Visitor } from "./visitor.ts";
 
 const prefix = `${defaultCatalogRoot}services/`;
-/** A smaller catalog is read whole in about the same time. */
+/** A smaller catalog is read whole at once. */
 const minInstances = 2_000;
 
 /** The services by their keys; undefined if that saves no time, or the user may not read them. */
