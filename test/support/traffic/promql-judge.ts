@@ -50,6 +50,8 @@ const originals = `{pod!="",__name__!="${dropped}"}`;
 export interface Windows extends Steps {
   /** Divides half a window, and is at most the time between two samples of a series. */
   readonly resolutionMillis: number;
+  /** Of the rules, if they have their own: their results go with a flush that is so much later. */
+  readonly latenessMillis?: number;
 }
 
 /** The rule file. */
@@ -102,7 +104,8 @@ export class PromqlJudge {
       const { windows } = (await (await fetch(`${aggregatorUrl}/status`)).json()) as {
         windows: { sentUntil: string | null }[];
       };
-      return Date.parse(windows[0]?.sentUntil ?? "") >= this.#windows.lastMillis;
+      const { lastMillis, latenessMillis = 0 } = this.#windows;
+      return Date.parse(windows[0]?.sentUntil ?? "") >= lastMillis + latenessMillis;
     });
     for (const rollup of rollups) await this.#judgeRollup(rollup);
     await this.#judgeOriginals();

@@ -17,6 +17,7 @@ const second = 1_000;
 const minute = 60 * second;
 const windowMillis = 30 * second;
 const tickMillis = 10 * second;
+const latenessMillis = 3 * minute;
 
 test(`PromQL finds the same in results as in raw series, QUORATE_FUZZ_SEED=${seed}`, async (context) => {
   const random = new SeededRandom(BigInt(seed));
@@ -24,7 +25,7 @@ test(`PromQL finds the same in results as in raw series, QUORATE_FUZZ_SEED=${see
   await using raw = await Prometheus.start(configuration);
   await using results = await Prometheus.start(configuration);
   await using aggregator = await AggregatorProgram.start({
-    rules: judgedRules(windowMillis, { lateness: "3m" }),
+    rules: judgedRules(windowMillis, { lateness: `${latenessMillis}ms` }),
     flags: [`--remote-write-url=${results.url}/api/v1/write`, "--originals=send", "--lateness=5s"],
   });
 
@@ -54,7 +55,7 @@ test(`PromQL finds the same in results as in raw series, QUORATE_FUZZ_SEED=${see
     // The aggregator leaves out the window of the first sample that it gets.
     firstMillis: beginMillis + 3 * minute,
     lastMillis: endMillis - 6 * minute,
-    ...{ stepMillis: windowMillis, resolutionMillis: 5 * second },
+    ...{ stepMillis: windowMillis, resolutionMillis: 5 * second, latenessMillis },
   });
   context.diagnostic(`${await judge.judge(aggregator.url)} values agree`);
 });
