@@ -23,6 +23,7 @@ export { foreignFormats, type ForeignSource } from "./foreign-rows.ts";
 export { parseTargetQuery, scrapeTarget, targetGroups, type TargetQuery } from "./http-sd.ts";
 export { LocalNode, type LocalNodeOptions, type RegistrationOptions } from "./local-node.ts";
 export { NoInstanceError, Picker, type PickerCatalog, type PickerOptions } from "./picker.ts";
+export { readService, type ReadServiceOptions } from "./read-service.ts";
 export { CatalogKeys, defaultCatalogRoot } from "./rows.ts";
 export {
   agentCheckId,

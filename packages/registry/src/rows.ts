@@ -69,7 +69,8 @@ function escape(name: string): string {
   return /[%/]/.test(name) ? name.replace(/[%/]/g, encodeURIComponent) : name;
 }
 
-function unescape(part = ""): string {
+/** The name that a part of a key stands for. */
+export function unescape(part = ""): string {
   return part.includes("%") ? part.replace(/%2[5F]/g, decodeURIComponent) : part;
 }
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { inspect } from "node:util";
 import { Registry } from "@quorate/recipes";
 import {
   Catalog,
@@ -7,6 +8,7 @@ import {
   foreignFormats,
   hostPortOf,
   LocalNode,
+  readService,
   serviceTopic,
   type CatalogOptions,
   type CheckDefinition,
@@ -258,6 +260,31 @@ testHost("Registry's instances appear, and it finds the healthy ones of agents",
   assert.equal(idsOf(others), "abc", "copies are not shown");
   await registration.close();
   assert.equal(idsOf(host.catalog.service("web").instances), "abc");
+});
+
+testHost("a service that is read alone is the same as in a new catalog", async (host) => {
+  const { client, node, catalog } = host;
+  await new Registry(client).register({ service: "Web", id: "r", address: "10.0.0.9:90" });
+  await host.add(["a", "b", "c"]);
+  await host.report(["b"], "warning", "slow");
+  await node.register(serviceOf("d", { service: "WEB" }), { by: "test" });
+  await node.register(serviceOf("e", { service: "mail" }), { by: "test" });
+  await client.put(catalog.keys.instance("host", serviceOf("e")), JSON.stringify(serviceOf("e")));
+  const far = { ...catalog.node("host")?.definition, isExternal: true, checks: [checkOf("disk")] };
+  const state = { status: "warning", output: "full", sinceMillis: 1, by: "test", ttlSeconds: 0 };
+  await client.put(catalog.keys.node("far"), JSON.stringify(far));
+  await client.put(catalog.keys.state("far", "disk"), JSON.stringify(state));
+  await client.put(catalog.keys.instance("far", serviceOf("f")), JSON.stringify(serviceOf("f")));
+  await host.wait(200);
+  using fresh = new Catalog(client);
+  await fresh.start();
+  const alone = await readService(client, "web");
+  // Each reader has its own time at which it first saw an agent alive.
+  const shown = (service: unknown): string =>
+    inspect(service, { depth: null, sorted: true }).replace(/sinceMillis: \d{4,}/g, "");
+  assert.equal(idsOf(alone?.instances ?? []), "rfabcd");
+  assert.equal(shown(alone), shown(fresh.service("web")));
+  assert.equal(await readService(client, "web", { maxInstances: 5 }), undefined);
 });
 
 const foreignRows = [

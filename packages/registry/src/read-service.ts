@@ -1,0 +1,105 @@
+/** Reads one service, for a caller that cannot wait until a `Catalog` has read all of them. */
+import { type Client, type KeyValue, op } from "@quorate/client";
+import type { CatalogOptions } from "./catalog.ts";
+import { foreignFormats, parseForeignRow } from "./foreign-rows.ts";
+import { NodeRows } from "./node-rows.ts";
+import { CatalogKeys, parseRow, unescape } from "./rows.ts";
+import { ServiceGroup } from "./service-group.ts";
+import type { Instance, Service } from "./views.ts";
+
+/** Options of {@link readService}. */
+export interface ReadServiceOptions extends Pick<CatalogOptions, "root" | "registryRoot"> {
+  /** A larger service is not read. @default Infinity */
+  readonly maxInstances?: number;
+}
+
+const keysPerTransaction = 100;
+
+/**
+ * What a `Catalog` has of a service, at one revision. It reads the keys of
+ * all instances, since names are compared without case, and the values of this service alone.
+ *
+ * @returns Undefined if the service has more than `maxInstances`.
+ * @throws Errors of the store.
+ */
+export async function readService(
+  client: Client,
+  name: string,
+  options: ReadServiceOptions = {},
+): Promise<Service | undefined> {
+  const { registryRoot = foreignFormats.registry, maxInstances = Infinity } = options;
+  const keys = new CatalogKeys(options.root);
+  const isNamed = (other = ""): boolean => other.toLowerCase() === name.toLowerCase();
+  const prefix = `${keys.root}services/`;
+  const { revision } = await client.range(prefix, { countOnly: true });
+  const [ownKeys, registryKeys] = await Promise.all([
+    readKeys(client, prefix, revision),
+    readKeys(client, registryRoot, revision),
+  ]);
+  const endOfName = (key: string): number => key.indexOf("/", prefix.length);
+  const named = ownKeys.filter((key) =>
+    isNamed(unescape(key.slice(prefix.length, endOfName(key)))),
+  );
+  const foreign = registryKeys.filter((key) => isNamed(key.split("/").at(-2)));
+  if (Math.max(named.length, foreign.length) > maxInstances) return undefined;
+
+  // Another service may have an older row with the same node and id, which hides this one.
+  const places = new Set(named.map((key) => key.slice(endOfName(key))));
+  const withRivals = ownKeys.filter((key) => places.has(key.slice(endOfName(key))));
+  const own = await readInstances(client, keys, withRivals, revision);
+  const others = (await readValues(client, foreign, revision))
+    .map((kv) => parseForeignRow({ format: "registry", prefix: registryRoot }, kv))
+    .flatMap((row) => (row.kind === "instances" ? row.instances : []));
+  const group = new ServiceGroup(0);
+  for (const each of [...own, ...others]) if (isNamed(each.definition.service)) group.set(each, 0);
+  return group.view;
+}
+
+/** Each step reads the rows that those before refer to: instances, their nodes, the states of both. */
+async function readInstances(
+  client: Client,
+  keys: CatalogKeys,
+  instanceKeys: readonly string[],
+  revision: number,
+): Promise<readonly Instance[]> {
+  const nodes = new Map<string, NodeRows>();
+  for (let unread = new Set(instanceKeys); unread.size > 0;) {
+    const kvs = await readValues(client, [...unread], revision);
+    unread = new Set();
+    for (const kv of kvs) {
+      const row = parseRow(keys, kv);
+      const rows = nodes.get(row.node) ?? new NodeRows(row.node);
+      nodes.set(row.node, rows);
+      rows.set(kv.keyText(), row, client.runtime.clock.wallMillis());
+      if (row.kind === "instance") unread.add(keys.node(row.node)).add(keys.alive(row.node));
+      if (row.kind === "instance" || row.kind === "node")
+        for (const { id } of row.definition.checks) unread.add(keys.state(row.node, id));
+    }
+  }
+  return [...nodes.values()].flatMap((rows) => rows.refresh().flatMap(([, next]) => next ?? []));
+}
+
+async function readKeys(client: Client, prefix: string, revision: number): Promise<string[]> {
+  const found: string[] = [];
+  const options = { keysOnly: true, pageSize: 20_000, revision };
+  for await (const { kvs } of client.pages({ prefix }, options))
+    for (const kv of kvs) found.push(kv.keyText());
+  return found;
+}
+
+async function readValues(
+  client: Client,
+  keys: readonly string[],
+  revision: number,
+): Promise<KeyValue[]> {
+  const found: KeyValue[] = [];
+  for (let first = 0; first < keys.length; first += keysPerTransaction) {
+    const reads = keys.slice(first, first + keysPerTransaction);
+    const { results } = await client
+      .txn()
+      .then(...reads.map((key) => op.get(key, { revision })))
+      .commit();
+    found.push(...results.flatMap(({ kvs }) => kvs));
+  }
+  return found;
+}
