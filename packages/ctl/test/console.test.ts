@@ -140,7 +140,6 @@ test("a large catalog that is not read yet gives the names of its services first
     ).json()) as ServiceNames;
   const { items, unreadInstances } = await read("first=names&search=/1");
   assert.deepEqual([items, unreadInstances], [[{ name: "a/1", instances: 1_000 }], 2_000]);
-  await read("");
   assert.equal((await read("first=names")).unreadInstances, undefined);
 });
 

@@ -64,12 +64,18 @@ async function leasesOf(client: Client): Promise<(hex: string) => boolean> {
   }
 }
 
+// Hot: once for every key of the store. Most do not end with hexadecimal digits alone.
 function nameOf({ key }: KeyValue, isLease: (hex: string) => boolean): string | undefined {
-  const end = key.lastIndexOf(0x2f);
-  if (end < 0 || key.length - end > 18) return undefined;
+  let end = key.length - 1;
+  while (isHexDigit(key[end] ?? 0)) end -= 1;
+  if (key[end] !== 0x2f || key.length - end > 17) return undefined;
   return isLease(String.fromCharCode(...key.subarray(end + 1)))
     ? keyText(key.subarray(0, end))
     : undefined;
+}
+
+function isHexDigit(byte: number): boolean {
+  return (byte >= 0x30 && byte <= 0x39) || (byte >= 0x61 && byte <= 0x66);
 }
 
 async function describe(client: Client, name: string, all: readonly KeyValue[]): Promise<Queue> {

@@ -17,9 +17,11 @@ import {
   hostPortOf,
   type Instance,
   isInMaintenance,
+  readService,
+  type Service,
 } from "@quorate/registry";
 import { z } from "zod";
-import type { Catalogs } from "./catalogs.ts";
+import { type Catalogs, largeInstances } from "./catalogs.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
 import { readServiceNames } from "./service-names.ts";
 import { userOf } from "./visitor.ts";
@@ -38,11 +40,21 @@ const shownTags = 4;
 export function serviceRoutes({ get, post }: Endpoints, catalogs: Catalogs): readonly Route[] {
   return [
     get("/services", async (visitor, query) => {
-      const isUnread = query("first") === "names" && !catalogs.isKept(visitor);
-      const names = isUnread ? await readServiceNames(visitor, query) : undefined;
+      const names =
+        query("first") === "names"
+          ? await catalogs.ahead(visitor, () => readServiceNames(visitor.client, query))
+          : undefined;
       return names ?? services(await catalogs.of(visitor), query);
     }),
-    get("/service", async (visitor, query) => instances(await catalogs.of(visitor), query)),
+    get("/service", async (visitor, query) => {
+      const name = query("name");
+      const alone = await catalogs.ahead(visitor, (roots) =>
+        readService(visitor.client, name, { ...roots, maxInstances: largeInstances }),
+      );
+      if (alone !== undefined) return instances(alone, 0, query);
+      const catalog = await catalogs.of(visitor);
+      return instances(catalog.service(name), catalog.ageMillis, query);
+    }),
     post("/maintenance", maintenance, async (visitor, { node, id, reason }) => {
       const user = await userOf(visitor);
       const by = user === undefined ? "console" : `${user.name}, in the console`;
@@ -73,8 +85,8 @@ function services(catalog: Catalog, query: Query): CatalogPage<ServiceSummary> {
   return { ...page, items, counts: countsOf(all.flat()), ageMillis: catalog.ageMillis };
 }
 
-function instances(catalog: Catalog, query: Query): CatalogPage<InstanceView> {
-  const all = catalog.service(query("name")).instances;
+function instances(service: Service, ageMillis: number, query: Query): CatalogPage<InstanceView> {
+  const all = service.instances;
   const page = pageOf(worstFirstOf(all.filter(filterOf(query))), query);
   const items = page.items.map((instance): InstanceView => {
     const { definition, node, source } = instance;
@@ -89,7 +101,7 @@ function instances(catalog: Catalog, query: Query): CatalogPage<InstanceView> {
     ];
     return { id, node: node.name, address, health, tags, meta, checks, source, maintenanceOf };
   });
-  return { ...page, items, counts: countsOf(all), ageMillis: catalog.ageMillis };
+  return { ...page, items, counts: countsOf(all), ageMillis };
 }
 
 function filterOf(query: Query): (instance: Instance) => boolean {
