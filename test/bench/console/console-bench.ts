@@ -1,4 +1,5 @@
 /** How soon each page of the console can be used on a large store, and what an open one costs the member. */
+import { readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, connect, op } from "@quorate/client";
 import { Election, openSession } from "@quorate/recipes";
@@ -12,10 +13,12 @@ import { digits, layOut } from "../table.ts";
 const keys = 100_000;
 const instances = 10_000;
 const openMillis = 10_000;
+const repeats = 5;
 
 /** Each with a text that shows when it has its data. */
 const views = [
-  ["services", "50 of 50"],
+  ["services", "service-0", "services, the names"],
+  ["services", "50 of 50", "services, with health"],
   ["services?name=service-7", "Start maintenance"],
   ["locks", "leads"],
   ["rules", "Start with an example"],
@@ -34,11 +37,11 @@ export async function* measureConsole(): AsyncGenerator<string> {
   await fill(client, agent.url);
   await using session = await openSession(client, { ttlSeconds: 60 });
   await new Election(client, "scheduler").campaign(session, "host-1");
-  const pids = [cluster.member(0).pid ?? 0];
+  const pid = cluster.member(0).pid ?? 0;
   const whileOpen = async (): Promise<readonly number[]> => {
-    const before = await cpuSeconds(pids);
+    const before = await cpuSeconds([pid]);
     await sleep(openMillis);
-    const percent = (100_000 * ((await cpuSeconds(pids)) - before)) / openMillis;
+    const percent = (100_000 * ((await cpuSeconds([pid])) - before)) / openMillis;
     const puts: number[] = [];
     for (const end = performance.now() + openMillis; performance.now() < end; await sleep(5)) {
       const began = performance.now();
@@ -52,29 +55,26 @@ export async function* measureConsole(): AsyncGenerator<string> {
   await page.goto(`http://${cluster.endpoints[0]}/version`);
   await sleep(openMillis);
   const rows: (readonly [string, readonly number[]])[] = [
-    ["closed", [NaN, NaN, ...(await whileOpen())]],
+    ["closed", [NaN, NaN, NaN, ...(await whileOpen())]],
   ];
-  let namesMillis = 0;
-  for (const [place, text] of views) {
-    const load = async (): Promise<number> => {
-      await page.goto("about:blank");
-      const began = performance.now();
-      await page.goto(`http://${cluster.endpoints[0]}/console/#/${place}`);
-      // Not a locator, whose waits grow to half a second.
-      const see = async (wanted: string): Promise<void> => {
-        while (!(await page.locator("body").textContent())?.includes(wanted)) await sleep(20);
-      };
-      if (namesMillis === 0) {
-        await see("service-0");
-        namesMillis = performance.now() - began;
+  for (const [place, text, title = place] of views) {
+    const loads = async (prepare?: () => Promise<void>): Promise<number[]> => {
+      const millis: number[] = [];
+      while (millis.length < repeats) {
+        await page.goto("about:blank");
+        await prepare?.();
+        const began = performance.now();
+        await page.goto(`http://${cluster.endpoints[0]}/console/#/${place}`);
+        await page.evaluate(untilDrawn(text));
+        millis.push(performance.now() - began);
       }
-      await see(text);
-      return performance.now() - began;
+      return millis;
     };
-    const [first, again] = [await load(), median([await load(), await load(), await load()])];
-    rows.push([place, [first, again, ...(await whileOpen())]]);
+    const first = await loads(() => endConsole(pid));
+    const again = median(await loads());
+    rows.push([title, [median(first), Math.max(...first), again, ...(await whileOpen())]]);
   }
-  const titles = ["first, ms", "again, ms", "member, % of a core", "Put p50, ms", "p99"];
+  const titles = ["first, ms", "slowest", "again, ms", "member, % of a core", "Put p50, ms", "p99"];
   yield layOut(
     [
       { title: "view", align: "left" },
@@ -82,7 +82,22 @@ export async function* measureConsole(): AsyncGenerator<string> {
     ],
     rows.map(([title, figures]) => ({ cells: [title, ...figures.map(digits)] })),
   );
-  yield `the first view lists the services after ${digits(namesMillis)} ms, before it has their health`;
+}
+
+/** A script for the page. To ask it again and again would take a core from the console. */
+function untilDrawn(text: string): string {
+  return `new Promise((resolve) => {
+    const look = () => document.body.textContent.includes(${JSON.stringify(text)}) && requestAnimationFrame(resolve);
+    new MutationObserver(look).observe(document.body, { childList: true, subtree: true });
+    look();
+  })`;
+}
+
+/** Ends the console's process, as its member does after ten idle minutes. */
+async function endConsole(memberPid: number): Promise<void> {
+  const children = await readFile(`/proc/${memberPid}/task/${memberPid}/children`, "utf8");
+  for (const child of children.match(/\d+/g) ?? []) process.kill(Number(child));
+  await sleep(1_000);
 }
 
 /** Keys of 256 B in 100 folders, and services of 50 instances with a check each. */
