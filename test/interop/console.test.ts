@@ -171,7 +171,15 @@ describe("the console", () => {
     await see(/^\d\d s of 100 s$/, row("first"));
     await see("waits", row("second"));
     await see("holds");
+    const put = (path: string, body: string): Promise<Response> =>
+      fetch(`${agent.url}/v1/${path}`, { method: "PUT", body });
+    const { ID } = (await (await put("session/create", '{"TTL":"40s"}')).json()) as { ID: string };
+    await put(`kv/jobs/report?acquire=${ID}`, `python ${markup}`);
+    await see(/^\d\d s of 80 s$/, row(`python ${markup}`));
+    await see("jobs/report");
     await checkAccessible();
+    await put(`session/destroy/${ID}`, "");
+    await row("python").waitFor({ state: "detached" });
     await leadership.resign();
     await succession;
     await see("leads", row("second"));

@@ -77,7 +77,9 @@ export interface CheckView {
 /** A lock or an election. */
 export interface Queue {
   readonly name: string;
-  readonly kind: "election" | "lock" | "read-write lock" | "lock or semaphore";
+  readonly kind: "election" | "lock" | "read-write lock" | "lock or semaphore" | "Consul lock";
+  /** The key of a Consul lock in the store. All other kinds have their keys below their name. */
+  readonly key?: string;
   /** The first ones, in the order of their arrival. */
   readonly entries: readonly QueueEntry[];
   readonly total: number;
@@ -89,7 +91,8 @@ export interface QueueEntry {
   readonly role: "holds" | "may hold" | "waits";
   readonly value: string;
   readonly fencingToken: number;
-  readonly lease: LeaseView;
+  /** A Consul session without a TTL has none. */
+  readonly lease: LeaseView | undefined;
 }
 
 /** A lease, with its time left if the user may know that. */

@@ -1,7 +1,7 @@
 import { EtcdError } from "@quorate/client";
 import { type Access, HttpError, respondWithText, type RouteTable } from "@quorate/http";
 import { CatalogError, type CheckDefinition, type LocalNode } from "@quorate/registry";
-import { KvRows } from "./kv/kv-rows.ts";
+import { defaultKvRoot, KvRows } from "./kv/kv-rows.ts";
 import { KvTransactions } from "./kv/kv-transaction.ts";
 import { Sessions } from "./kv/sessions.ts";
 import { Queries } from "./queries.ts";
@@ -39,7 +39,7 @@ export class ConsulApi {
   #isReady = false;
 
   constructor(local: LocalNode, options: ConsulApiOptions = {}) {
-    const { datacenter = "dc1", root = "/quorate/consul/", refusalOf = () => undefined } = options;
+    const { datacenter = "dc1", root = defaultKvRoot, refusalOf = () => undefined } = options;
     const { catalog } = local;
     const tokens = new Tokens(catalog.client, options.defaultToken);
     const queries = new Queries(tokens, catalog.client.runtime);

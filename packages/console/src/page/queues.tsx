@@ -30,12 +30,12 @@ export function QueuesPage({ place }: { place: Place }): VNode {
                 }
                 command="quoratectl elect scheduler host-1"
               >
-                Elections and locks of Quorate's and etcd's clients show here by themselves. Try one
-                in two terminals:
+                Elections and locks of Quorate's, etcd's and Consul's clients show here by
+                themselves. Try one in two terminals:
               </Empty>
             )}
             {page.items.map((queue) => (
-              <QueueCard key={queue.name} queue={queue} atMillis={live.atMillis} />
+              <QueueCard key={queue.key ?? queue.name} queue={queue} atMillis={live.atMillis} />
             ))}
             <Pager place={place} page={page} />
           </>
@@ -46,19 +46,21 @@ export function QueuesPage({ place }: { place: Place }): VNode {
 }
 
 function QueueCard({
-  queue: { name, kind, entries, total },
+  queue: { name, kind, key, entries, total },
   atMillis,
 }: {
   queue: Queue;
   atMillis: number;
 }): VNode {
+  const place =
+    key === undefined ? { prefix: `${name}/` } : { prefix: key.replace(/[^/]*$/, ""), key };
   const wordOf = ({ role }: QueueEntry): string => {
     if (role === "may hold") return "holds, if a semaphore";
     return role === "holds" && kind === "election" ? "leads" : role;
   };
   return (
     <Card
-      title={<a href={linkTo("keys", { prefix: `${name}/` })}>{name}</a>}
+      title={<a href={linkTo("keys", place)}>{name}</a>}
       aside={<span class="quiet">{kind}</span>}
     >
       <Table
@@ -79,10 +81,10 @@ function QueueCard({
             </td>
             <td class="number">{entry.fencingToken}</td>
             <td>
-              <code class="quiet">{entry.lease.id}</code>
+              <code class="quiet">{entry.lease?.id ?? "none"}</code>
             </td>
             <td class="broad">
-              <Countdown lease={entry.lease} atMillis={atMillis} />
+              {entry.lease && <Countdown lease={entry.lease} atMillis={atMillis} />}
             </td>
           </tr>
         ))}

@@ -36,6 +36,9 @@ export interface StoredEntry extends Entry {
   readonly modRevision: number;
 }
 
+/** The default prefix of the rows. */
+export const defaultKvRoot = "/quorate/consul/";
+
 const magic = Buffer.from("\0quorate-kv");
 const header = z.object({
   flags: z.string().regex(/^\d{1,20}$/),
@@ -62,7 +65,7 @@ export function encodeEntry({ value, flags, lockIndex, holder }: Entry): Uint8Ar
 }
 
 /** Reads a row. One whose header cannot be read is a plain value. */
-function decodeEntry({ value, createRevision, modRevision }: KeyValue): StoredEntry {
+export function decodeEntry({ value, createRevision, modRevision }: KeyValue): StoredEntry {
   const plain = { value, flags: "0", lockIndex: 0, createRevision, modRevision };
   if (!hasMagic(value)) return plain;
   const end = value.indexOf(0x0a);

@@ -1,14 +1,23 @@
 /**
  * The page "Leaders and locks". Etcd's recipes and ours queue in keys that end with their own lease,
- * `<name>/<lease in hex>`, so they are found without their names.
+ * `<name>/<lease in hex>`, so they are found without their names. A Consul lock is one key, and
+ * does not tell who waits.
  */
-import { type Client, type KeyValue, op } from "@quorate/client";
+import { type Client, type KeyValue, op, toText } from "@quorate/client";
 import type { LeaseView, Page, Queue, QueueEntry } from "@quorate/console";
+import { defaultKvRoot, type Lock, readLocks } from "@quorate/consul-api/locks";
 import type { Route } from "@quorate/http";
 import { codeOf } from "@quorate/platform";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
 import { keyText } from "./key-text.ts";
-import { rangeOf, readableParts, readableSpans, spanBelow, type Visitor } from "./visitor.ts";
+import {
+  mayRead,
+  rangeOf,
+  readableParts,
+  readableSpans,
+  spanBelow,
+  type Visitor,
+} from "./visitor.ts";
 
 const shownEntries = 10;
 const shownCharacters = 500;
@@ -48,8 +57,20 @@ async function list(visitor: Visitor, query: Query): Promise<Page<Queue>> {
       }
     }
   }
-  const page = pageOf([...queues], query);
-  const items = await Promise.all(page.items.map(([name, kvs]) => describe(client, name, kvs)));
+  const locks = (await mayRead(client, defaultKvRoot)) ? await readLocks(client) : [];
+  const page = pageOf(
+    [
+      ...Array.from(
+        queues,
+        ([name, kvs]) =>
+          () =>
+            describe(client, name, kvs),
+      ),
+      ...locks.filter(({ key }) => isWanted(key)).map((lock) => () => describeLock(client, lock)),
+    ],
+    query,
+  );
+  const items = await Promise.all(page.items.map((read) => read()));
   return { ...page, items: items.filter(({ entries }) => entries.length > 0) };
 }
 
@@ -103,6 +124,23 @@ async function describe(client: Client, name: string, all: readonly KeyValue[]):
   }));
   const total = all.length - first.length + kvs.length;
   return { name, kind, entries: await Promise.all(entries), total };
+}
+
+async function describeLock(client: Client, lock: Lock): Promise<Queue> {
+  const entry = {
+    role: "holds",
+    value: toText(lock.value).slice(0, shownCharacters),
+    fencingToken: lock.lockIndex,
+    lease: lock.lease === 0n ? undefined : await leaseView(client, lock.lease),
+  } as const;
+  const key = keyText(Buffer.from(lock.row));
+  return {
+    name: keyText(Buffer.from(lock.key)),
+    kind: "Consul lock",
+    key,
+    entries: [entry],
+    total: 1,
+  };
 }
 
 function kindOf(name: string, values: readonly string[]): Queue["kind"] {
