@@ -158,6 +158,11 @@ export class Catalog implements Disposable {
     return this.#foreign[0]?.rows.get(key);
   }
 
+  /** When one of its own rows was last written; 0 if there is none. @internal */
+  revisionOf(key: string): number {
+    return this.#own.rows.get(key)?.modRevision ?? 0;
+  }
+
   /** The write count of a node. @internal */
   writesOf(node: string): Writes | undefined {
     return this.#writes.get(node);

@@ -137,7 +137,7 @@ export class CheckReports {
     for (const { id, lease, definition, by } of after) {
       if (lease !== 0n && definition !== undefined && definition.probe.kind !== "ttl")
         this.#probeLeases.set(lease, (this.#probeLeases.get(lease) ?? new Set()).add(id));
-      // It has no row.
+      // The store has no result.
       if (by === "" && this.lastOf(id) !== undefined) this.#unsaved.add(id);
     }
   }
@@ -186,7 +186,7 @@ export class CheckReports {
     return report;
   }
 
-  /** A check that has no row is critical, but says nothing of the result that made it so. */
+  /** A check without a result is critical, but says nothing of the result that made it so. */
   #isStored(check: Check, definition: CheckDefinition, { status }: CheckResult): boolean {
     if (check.status !== status || check.by === "") return false;
     if (status === "critical") return true;

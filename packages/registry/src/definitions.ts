@@ -99,7 +99,7 @@ export interface CheckState {
   readonly output: string;
   /** Since 1970, by the clock of the agent that saw it. */
   readonly sinceMillis: number;
-  /** The agent, and the user if there is one. */
+  /** The agent, and the user if there is one. Empty if there is no result, or it has expired. */
   readonly by: string;
   /** Of the row's lease; 0 if it has none. */
   readonly ttlSeconds: number;

@@ -11,6 +11,7 @@ import { CatalogWriter, type LeasedState } from "./catalog-writer.ts";
 import { CheckReports, type CheckResult } from "./check-reports.ts";
 import type { CheckDefinition, NodeDefinition, ServiceDefinition, Status } from "./definitions.ts";
 import { CatalogError } from "./errors.ts";
+import { Expiries } from "./expiries.ts";
 import { LeaseRenewer } from "./lease-renewer.ts";
 import { Reaper } from "./reaper.ts";
 import { RegistryCopies } from "./registry-copies.ts";
@@ -53,6 +54,7 @@ export class LocalNode {
   readonly #reports: CheckReports;
   readonly #reaper: Reaper;
   readonly #repairs: Repairs;
+  readonly #expiries: Expiries;
   #node: Node | undefined;
 
   constructor(catalog: Catalog, options: LocalNodeOptions) {
@@ -83,6 +85,7 @@ export class LocalNode {
       { name, removeDeadAfterMillis },
       { catalog, writer, reports: this.#reports },
     );
+    this.#expiries = new Expiries(name, catalog, writer);
     catalog.listen({
       onRows: (update) => this.#repairs.handleUpdate(update),
       onNode: (node) => this.#handleNode(node),
@@ -101,6 +104,7 @@ export class LocalNode {
     void this.#repeat(() => this.#renew());
     void this.#repeat(() => this.#repair());
     void this.#repeat(() => this.#reaper.reap());
+    void this.#repeat(() => this.#expiries.record());
   }
 
   /** Registers an instance. The TTLs of its checks begin anew. */

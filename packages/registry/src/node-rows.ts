@@ -70,6 +70,9 @@ export class NodeRows {
   /** Takes a row that was written. */
   set(key: string, row: Row, nowMillis: number): void {
     if (row.kind === "state") {
+      // The record of an expiry that was seen here tells nothing new, and must wake nobody.
+      const isKnown = row.state.by === "" && this.#states.get(row.checkId)?.state.by === "";
+      if (isKnown) return;
       this.#states.set(row.checkId, row);
       this.#outdate(this.#owners.get(row.checkId));
     } else if (row.kind === "instance") {

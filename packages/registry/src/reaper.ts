@@ -69,9 +69,9 @@ export class Reaper {
       const isOwn = node.name === this.#name;
       if (dueMillis > this.#now() || (isOwn ? this.#reports.isLiving(definition) : node.isAlive))
         continue;
-      const unchanged = fatalChecks(instance).map(({ id, modRevision }) =>
-        compare.modRevision(keys.state(node.name, id), "<", modRevision + 1),
-      );
+      const unchanged = fatalChecks(instance)
+        .map(({ id }) => keys.state(node.name, id))
+        .map((key) => compare.modRevision(key, "<", this.#catalog.revisionOf(key) + 1));
       await this.#remove(instance, unchanged);
     }
     for (const [node, dueMillis] of this.#dead) {

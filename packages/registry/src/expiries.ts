@@ -1,0 +1,71 @@
+/**
+ * Records when the status of a check has expired. The store only deletes its row then, so a catalog
+ * that starts later could not tell since when the check is critical, or why.
+ *
+ * The record is a critical state by nobody, which counts as no result. An agent writes those of its
+ * own node and of dead ones.
+ */
+import { compare, op } from "@quorate/client";
+import type { Catalog } from "./catalog.ts";
+import type { CatalogWriter, Plan } from "./catalog-writer.ts";
+import type { CheckState } from "./definitions.ts";
+import type { Check } from "./views.ts";
+
+/** Each has two conditions. */
+const recordsPerTransaction = 50;
+
+/** See the head of the file. */
+export class Expiries {
+  readonly #catalog: Catalog;
+  readonly #writer: CatalogWriter;
+  readonly #name: string;
+  /** By the key of the state. */
+  readonly #unrecorded = new Map<string, { readonly node: string; readonly id: string }>();
+
+  constructor(name: string, catalog: Catalog, writer: CatalogWriter) {
+    this.#catalog = catalog;
+    this.#writer = writer;
+    this.#name = name;
+    catalog.listen({
+      onRows: ({ changes }) => {
+        for (const { key, row, previous } of changes) {
+          if (row === undefined && previous?.kind === "state")
+            this.#unrecorded.set(key, { node: previous.node, id: previous.checkId });
+          else this.#unrecorded.delete(key);
+        }
+      },
+    });
+  }
+
+  /** Must be called every second. @throws Errors of the store. */
+  async record(): Promise<void> {
+    // What it has not heard of may be a recovery.
+    while (this.#catalog.ageMillis < 5_000 && this.#plan().operations.length > 0)
+      await this.#writer.commit(() => this.#plan());
+  }
+
+  #plan(): Plan {
+    const { keys } = this.#catalog;
+    const plans: Plan[] = [];
+    for (const [key, { node: name, id }] of this.#unrecorded) {
+      const node = this.#catalog.node(name);
+      const { check, instance } = this.#catalog.check(name, id) ?? {};
+      if (node === undefined || check === undefined) this.#unrecorded.delete(key);
+      else if (name === this.#name || !node.isAlive) {
+        const { modRevision } = instance ?? node;
+        const isThere = compare.modRevision(instance?.key ?? keys.node(name), "==", modRevision);
+        const operations = [op.put(key, JSON.stringify(stateOf(check)))];
+        plans.push({ conditions: [compare.missing(key), isThere], operations });
+      }
+      if (plans.length === recordsPerTransaction) break;
+    }
+    return {
+      conditions: plans.flatMap((plan) => plan.conditions),
+      operations: plans.flatMap((plan) => plan.operations),
+    };
+  }
+}
+
+function stateOf({ output, sinceMillis }: Check): CheckState {
+  return { status: "critical", output, sinceMillis, by: "", ttlSeconds: 0 };
+}
