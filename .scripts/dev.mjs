@@ -237,6 +237,10 @@ function announceMember(log) {
     stdio: "inherit",
   });
   agent.unref();
+  const {
+    QUORATE_AGENT_HTTP_ADDRESS: http = "127.0.0.1:8500",
+    QUORATE_AGENT_DNS_ADDRESS: dns = "127.0.0.1:8600",
+  } = process.env;
   process.on("exit", () => agent.kill());
   console.log(`
 Quorate serves ${url}; an agent serves Consul's API and DNS.
@@ -247,8 +251,8 @@ In another terminal:
 
   npx quoratectl --endpoints=${endpoint} put greeting hello
   npx quoratectl --endpoints=${endpoint} doctor
-  curl -X PUT -d '{"Name": "web", "Port": 8080}' http://127.0.0.1:8500/v1/agent/service/register
-  dig @127.0.0.1 -p 8600 web.service.consul SRV
+  curl -X PUT -d '{"Name": "web", "Port": 8080}' http://${http}/v1/agent/service/register
+  dig @${dns.replace(/:(\d+)$/, " -p $1")} web.service.consul SRV
 
 Ctrl-C stops both; the data stays.
 `);
