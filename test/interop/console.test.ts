@@ -176,10 +176,17 @@ describe("the console", () => {
     const { ID } = (await (await put("session/create", '{"TTL":"40s"}')).json()) as { ID: string };
     await put(`kv/jobs/report?acquire=${ID}`, `python ${markup}`);
     await see(/^\d\d s of 80 s$/, row(`python ${markup}`));
-    await see("jobs/report");
     await checkAccessible();
+    await follow("jobs/report");
+    await see(ID);
+    await press("Edit");
+    await page.getByRole("textbox", { name: "Value" }).fill("edited");
+    await press("Save");
+    await page.getByRole("group", { name: "Value" }).getByText("edited").waitFor();
+    await open("locks");
+    await see(ID, row("edited"));
     await put(`session/destroy/${ID}`, "");
-    await row("python").waitFor({ state: "detached" });
+    await row("edited").waitFor({ state: "detached" });
     await leadership.resign();
     await succession;
     await see("leads", row("second"));
@@ -386,6 +393,17 @@ describe("the console", () => {
     await press("Edit");
     await press("Save");
     await see("The store denies this user the permission");
+    await follow("Services");
+    const root = toBytes("/quorate/catalog/");
+    await using admin = connect({
+      endpoints: cluster.endpoints,
+      auth: { user: "root", password: "pass" },
+    });
+    await admin.auth.roleGrantPermission({
+      name: `role ${markup}`,
+      perm: { permType: 0, key: root, rangeEnd: prefixEnd(root) },
+    });
+    await see("are left out");
     await press("Sign out");
     await see("Sign in to Quorate");
   });

@@ -22,11 +22,17 @@ export type Health = "passing" | "warning" | "critical" | "maintenance";
 export type HealthCounts = Readonly<Record<Health, number>>;
 
 /** A page of the catalog. */
-export interface CatalogPage<Item> extends Page<Item> {
+export interface CatalogPage<Item> extends Page<Item>, CatalogState {
   /** Of all instances, whatever is searched for. */
   readonly counts: HealthCounts;
+}
+
+/** How far a catalog can be relied on. */
+export interface CatalogState {
   /** How long ago a quorum confirmed it. */
   readonly ageMillis: number;
+  /** A prefix with instances that the user may not read. */
+  readonly leftOut: string | undefined;
 }
 
 /** What the keys alone tell of a large catalog, while its values are being read. */
@@ -77,9 +83,15 @@ export interface CheckView {
 /** A lock or an election. */
 export interface Queue {
   readonly name: string;
-  readonly kind: "election" | "lock" | "read-write lock" | "lock or semaphore" | "Consul lock";
-  /** The key of a Consul lock in the store. All other kinds have their keys below their name. */
-  readonly key?: string;
+  readonly kind:
+    | "election"
+    | "lock"
+    | "read-write lock"
+    | "lock or semaphore"
+    | "Consul lock"
+    | `Consul semaphore of ${number}`;
+  /** Its keys begin with this, or it is this one key. */
+  readonly keys: { readonly prefix: string; readonly key?: string };
   /** The first ones, in the order of their arrival. */
   readonly entries: readonly QueueEntry[];
   readonly total: number;
@@ -90,6 +102,8 @@ export interface QueueEntry {
   /** `may hold`: it does if the queue is a semaphore's, which its keys do not tell. */
   readonly role: "holds" | "may hold" | "waits";
   readonly value: string;
+  /** The name, node and id of a Consul session. */
+  readonly session?: string;
   readonly fencingToken: number;
   /** A Consul session without a TTL has none. */
   readonly lease: LeaseView | undefined;
@@ -123,6 +137,10 @@ export interface KeyEntry {
 export interface KeyVersion {
   /** In base64. */
   readonly value: string;
+  /** What Consul's clients see of a value that has flags or was ever locked; in base64 as well. */
+  readonly consul?:
+    | { readonly value: string; readonly flags: string; readonly session: string | undefined }
+    | undefined;
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;

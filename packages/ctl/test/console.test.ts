@@ -9,7 +9,8 @@ import { json } from "node:stream/consumers";
 import { test } from "node:test";
 import fc from "fast-check";
 import { connect, prefixEnd } from "@quorate/client";
-import type { ClusterView, KeyList, ServiceNames } from "@quorate/console";
+import type { ClusterView, KeyList, Page, Queue, ServiceNames } from "@quorate/console";
+import { startAgent } from "../../../test/support/agent-program.ts";
 import { issue, save } from "../../../test/support/certificates.ts";
 import { ChildProgram } from "../../../test/support/child-program.ts";
 import { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
@@ -141,6 +142,52 @@ test("a large catalog that is not read yet gives the names of its services first
   const { items, unreadInstances } = await read("first=names&search=/1");
   assert.deepEqual([items, unreadInstances], [[{ name: "a/1", instances: 1_000 }], 2_000]);
   assert.equal((await read("first=names")).unreadInstances, undefined);
+});
+
+test("a narrow role sees its locks and Consul's semaphores, and no key that only looks like one", async () => {
+  await using cluster = await ClusterProcesses.start(1, { flags: ["--bcrypt-cost=4"] });
+  await using client = connect({ endpoints: cluster.endpoints });
+  await using agent = await startAgent([`--endpoints=${cluster.endpoints.join()}`]);
+  const put = async (path: string, body: object): Promise<{ ID: string }> => {
+    const options = { method: "PUT", body: JSON.stringify(body) };
+    return (await (await fetch(`${agent.url}/v1/${path}`, options)).json()) as { ID: string };
+  };
+  const [one, two] = [
+    await put("session/create", { Name: "one" }),
+    await put("session/create", { Name: "two" }),
+  ];
+  for (const { ID } of [one, two]) await put(`kv/jobs/sem/${ID}?acquire=${ID}`, {});
+  await put("kv/jobs/sem/.lock", { Limit: 1, Holders: { [two.ID]: true } });
+  await put(`kv/other?acquire=${one.ID}`, {});
+  const { id: lease } = await client.lease.grant(600, { id: 0x694d_7a1b_2c3d_4e5fn });
+  await client.put(`jobs/nightly/${lease.toString(16)}`, "", { lease });
+  await client.put("jobs/build/1fcd208495d565ef", "");
+  const { auth } = client;
+  for (const name of ["root", "ann"]) {
+    await auth.userAdd({ name, password: "pass" });
+    await auth.roleAdd({ name });
+    await auth.userGrantRole({ user: name, role: name });
+  }
+  for (const prefix of ["jobs/", "/quorate/consul/kv/jobs/", "/quorate/consul/sessions/"]) {
+    const key = Buffer.from(prefix);
+    await auth.roleGrantPermission({
+      name: "ann",
+      perm: { permType: 0, key, rangeEnd: prefixEnd(key) },
+    });
+  }
+  await auth.authEnable({});
+  const headers = { Authorization: `Basic ${btoa("ann:pass")}` };
+  const response = await fetch(`http://${cluster.endpoints[0]}/console/api/queues`, { headers });
+  const { items, total } = (await response.json()) as Page<Queue>;
+  const shown = items.map(({ name, kind, entries }) => [
+    `${name} ${kind}`,
+    ...entries.map(({ role, session = "" }) => `${role} ${session.slice(0, 3)}`),
+  ]);
+  assert.deepEqual(shown, [
+    ["jobs/nightly lock", "holds "],
+    ["jobs/sem/ Consul semaphore of 1", "holds two", "waits one"],
+  ]);
+  assert.equal(total, 2);
 });
 
 test("over TLS the console trusts the CA in the member's file, and without it calls nobody down", async (t) => {

@@ -9,10 +9,12 @@ import { Ask, Card, Countdown, Failure, Form, Lines, Loaded, Notice, Tabs } from
 import type { Place } from "./place.ts";
 import { get, post, RequestError, withQuery } from "./requests.ts";
 import {
+  contentOf,
   difference,
   editableFormOf,
   encoded,
   formsOf,
+  headerOf,
   shown,
   type ValueForm,
   valueOf,
@@ -49,7 +51,7 @@ export function KeyPane({ place, name }: { place: Place; name: string }): VNode 
     if (edited !== undefined)
       return <Editor name={name} live={live} base={edited} onClose={() => setEdited(undefined)} />;
     if (version === null) return <Notice tone="info">There is no such key.</Notice>;
-    const { createRevision, modRevision, lease } = version;
+    const { createRevision, modRevision, lease, consul } = version;
     return (
       <>
         <dl class="facts">
@@ -65,6 +67,18 @@ export function KeyPane({ place, name }: { place: Place; name: string }): VNode 
             <dt>Created at revision</dt>
             <dd>{createRevision}</dd>
           </div>
+          {consul && (
+            <div>
+              <dt>Consul's flags</dt>
+              <dd>{consul.flags}</dd>
+            </div>
+          )}
+          {consul?.session && (
+            <div>
+              <dt>Acquired by session</dt>
+              <dd>{consul.session}</dd>
+            </div>
+          )}
           {lease && (
             <div>
               <dt>Lease {lease.id}</dt>
@@ -78,7 +92,7 @@ export function KeyPane({ place, name }: { place: Place; name: string }): VNode 
         {place.get("view") === "history" ? (
           <History name={name} live={live} place={place} />
         ) : (
-          <Shown base64={version.value} />
+          <Shown base64={contentOf(version)} />
         )}
       </>
     );
@@ -167,7 +181,7 @@ function Editor({
   base,
   onClose,
 }: KeyProps & { base: KeyVersion; onClose: () => void }): VNode {
-  const [first] = useState(() => valueOf(base.value));
+  const [first] = useState(() => valueOf(contentOf(base)));
   const form = editableFormOf(first);
   const [draft, setDraft] = useDraft(name);
   const [untouched] = useState(() => shown(first, form));
@@ -179,9 +193,10 @@ function Editor({
   const action = useAction();
   const save = (modRevision: number): void =>
     action.run(async () => {
-      await post("key", { key: name, modRevision, value: encoded(typed, form, first) }).finally(
-        live.refresh,
-      );
+      // The header that stays is that of the version which is replaced.
+      const replaced = modRevision === base.modRevision ? base : other;
+      const value = btoa(headerOf(replaced) + atob(encoded(typed, form, first)));
+      await post("key", { key: name, modRevision, value }).finally(live.refresh);
       close();
     });
   const other = live.data ?? undefined;
@@ -209,7 +224,7 @@ function Editor({
           {other && (
             <Lines
               label="Their change"
-              text={difference(valueOf(base.value), valueOf(other.value))}
+              text={difference(valueOf(contentOf(base)), valueOf(contentOf(other)))}
             />
           )}
         </>
@@ -252,7 +267,7 @@ function History({ name, live, place }: KeyProps & { place: Place }): VNode {
   useEffect(() => {
     if (chosen === undefined) return;
     const read = async (revision: number): Promise<string> =>
-      (await get<KeyVersion>(withQuery("key", { key: name, revision }))).value;
+      contentOf(await get<KeyVersion>(withQuery("key", { key: name, revision })));
     change.run(async () => {
       const [value, before] = await Promise.all([
         read(chosen.modRevision),
@@ -266,8 +281,9 @@ function History({ name, live, place }: KeyProps & { place: Place }): VNode {
       return { revision: chosen.modRevision, value, text };
     });
   }, [chosen?.modRevision]);
-  const restore = (value: string): void =>
+  const restore = (content: string): void =>
     restoring.run(async () => {
+      const value = btoa(headerOf(live.data ?? undefined) + atob(content));
       await post("key", { key: name, modRevision, value }).finally(live.refresh);
       location.assign(place.with({ revision: "" }));
     });

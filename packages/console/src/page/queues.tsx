@@ -35,7 +35,11 @@ export function QueuesPage({ place }: { place: Place }): VNode {
               </Empty>
             )}
             {page.items.map((queue) => (
-              <QueueCard key={queue.key ?? queue.name} queue={queue} atMillis={live.atMillis} />
+              <QueueCard
+                key={queue.keys.key ?? queue.keys.prefix}
+                queue={queue}
+                atMillis={live.atMillis}
+              />
             ))}
             <Pager place={place} page={page} />
           </>
@@ -46,21 +50,19 @@ export function QueuesPage({ place }: { place: Place }): VNode {
 }
 
 function QueueCard({
-  queue: { name, kind, key, entries, total },
+  queue: { name, kind, keys, entries, total },
   atMillis,
 }: {
   queue: Queue;
   atMillis: number;
 }): VNode {
-  const place =
-    key === undefined ? { prefix: `${name}/` } : { prefix: key.replace(/[^/]*$/, ""), key };
   const wordOf = ({ role }: QueueEntry): string => {
     if (role === "may hold") return "holds, if a semaphore";
     return role === "holds" && kind === "election" ? "leads" : role;
   };
   return (
     <Card
-      title={<a href={linkTo("keys", place)}>{name}</a>}
+      title={<a href={linkTo("keys", keys)}>{name}</a>}
       aside={<span class="quiet">{kind}</span>}
     >
       <Table
@@ -68,16 +70,14 @@ function QueueCard({
         columns={["Role", "Value", ">Fencing token", "Lease", "Time left"]}
       >
         {entries.map((entry) => (
-          <tr key={entry.fencingToken}>
+          <tr key={entry.session ?? entry.fencingToken}>
             <td class="narrow">
               <Badge tone={entry.role === "waits" ? "plain" : "good"}>{wordOf(entry)}</Badge>
             </td>
             <td class="wide">
-              {entry.value === "" ? (
-                <span class="quiet">none</span>
-              ) : (
-                <code class="cut">{entry.value}</code>
-              )}
+              {entry.value !== "" && <code class="cut">{entry.value}</code>}
+              {entry.value === "" && !entry.session && <span class="quiet">none</span>}
+              {entry.session && <span class="quiet">{entry.session}</span>}
             </td>
             <td class="number">{entry.fencingToken}</td>
             <td>

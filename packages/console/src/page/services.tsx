@@ -3,6 +3,7 @@ import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type {
   CatalogPage,
+  CatalogState,
   CheckView,
   Health,
   HealthCounts,
@@ -64,6 +65,7 @@ function Services({ place }: { place: Place }): VNode {
       <Heading title="Services">
         <Search place={place} label="Search names, nodes, tags" />
       </Heading>
+      {live.data && "leftOut" in live.data && <LeftOut {...live.data} />}
       <Loaded live={live}>
         {(page) =>
           "unreadInstances" in page ? (
@@ -173,6 +175,7 @@ function Instances({ place, name }: { place: Place; name: string }): VNode {
       <Heading title={name} back={["Services", linkTo("services")]}>
         <Search place={place} label="Search instances" />
       </Heading>
+      {live.data && <LeftOut {...live.data} />}
       <Loaded live={live}>
         {(page) =>
           sumOf(page.counts) === 0 ? (
@@ -288,6 +291,14 @@ function CheckRow({
       </span>
       {output !== "" && health !== "passing" && <pre>{output}</pre>}
     </li>
+  );
+}
+
+function LeftOut({ leftOut }: CatalogState): VNode | null {
+  return leftOut === undefined ? null : (
+    <Notice tone="info">
+      Instances in <code>{leftOut}</code> are left out: you may not read them.
+    </Notice>
   );
 }
 

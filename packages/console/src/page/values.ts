@@ -1,5 +1,6 @@
 /** The forms in which a value is shown and edited. */
 import { structuredPatch } from "diff";
+import type { KeyVersion } from "../api.ts";
 
 /** `json` is only shown; the others can be edited. */
 export type ValueForm = "text" | "json" | "hex";
@@ -12,6 +13,18 @@ export interface Value {
 }
 
 const diffMillis = 1_000;
+
+/** A value without the header of Consul's flags and lock, in base64. */
+export function contentOf({ value, consul }: KeyVersion): string {
+  return consul?.value ?? value;
+}
+
+/** The bytes before {@link contentOf}, as `atob` gives them. */
+export function headerOf(version: KeyVersion | undefined): string {
+  if (version?.consul === undefined) return "";
+  const whole = atob(version.value);
+  return whole.slice(0, whole.length - atob(version.consul.value).length);
+}
 
 /** Reads base64. */
 export function valueOf(base64: string): Value {

@@ -1,39 +1,85 @@
-/** The keys that Consul's sessions have locked, for a reader that is no agent. */
-import type { Client, KeyValue } from "@quorate/client";
+/** The locks and semaphores of Consul's sessions, for a reader that is no agent. */
+import { type Client, type KeyRange, type KeyValue, toText } from "@quorate/client";
+import { z } from "zod";
 import { decodeEntry, defaultKvRoot } from "./kv-rows.ts";
+import { parseSession, type Session } from "./sessions.ts";
 
-export { defaultKvRoot };
+export { decodeEntry, defaultKvRoot };
 
-/** A key that a living session holds. */
-export interface Lock {
-  /** As Consul's clients name it. */
-  readonly key: string;
-  /** The key of its row in the store. */
-  readonly row: string;
-  readonly value: Uint8Array;
-  /** Grows with each new holder: Consul's fencing token. */
-  readonly lockIndex: number;
+/** A key that a living session has acquired. */
+export interface Contender {
+  readonly session: Pick<Session, "name" | "node"> & { readonly id: string };
   /** Of the session; 0n if that has no TTL. */
   readonly lease: bigint;
+  readonly value: Uint8Array;
+  readonly modRevision: number;
+  readonly isHolding: boolean;
 }
 
-/** In the order of their keys, at one revision. If there is a session, it reads all values. */
-export async function readLocks(client: Client): Promise<readonly Lock[]> {
-  const [sessionsPrefix, prefix] = [`${defaultKvRoot}sessions/`, `${defaultKvRoot}kv/`];
+/** A lock has one contender, who holds it. */
+export interface Lock {
+  /** Its key, or the prefix of a semaphore, as Consul's clients name it. */
+  readonly name: string;
+  /** Undefined unless it is a semaphore. */
+  readonly limit: number | undefined;
+  /** Holders first. */
+  readonly contenders: readonly Contender[];
+}
+
+/** By Consul's recipe, `<prefix>/.lock` has this, and each contender acquires `<prefix>/<session>`. */
+const semaphore = z.object({
+  Limit: z.int(),
+  Holders: z.array(z.string()).or(z.record(z.string(), z.unknown()).transform(Object.keys)),
+});
+const [sessionsPrefix, kvPrefix] = [`${defaultKvRoot}sessions/`, `${defaultKvRoot}kv/`];
+const semaphoreEnd = "/.lock";
+
+/**
+ * Reads them at one revision. If there is a session, that takes all values.
+ *
+ * @param ranges - The parts of `<root>kv/` to look at.
+ */
+export async function readLocks(client: Client, ranges: readonly KeyRange[]): Promise<Lock[]> {
   const { kvs, revision } = await client.range({ prefix: sessionsPrefix });
-  const sessions = new Map(kvs.map((kv) => [kv.keyText().slice(sessionsPrefix.length), kv.lease]));
-  if (sessions.size === 0) return [];
-  const lockOf = (kv: KeyValue): readonly Lock[] => {
-    const { holder, value, lockIndex } = decodeEntry(kv);
-    const lease = holder && sessions.get(holder.id);
-    if (lease === undefined) return [];
-    const row = kv.keyText();
-    return [
-      { key: row.slice(prefix.length), row, value: Uint8Array.from(value), lockIndex, lease },
-    ];
+  const sessions = new Map(kvs.map((kv) => [kv.keyText().slice(sessionsPrefix.length), kv]));
+  const acquired = new Map<string, Contender>();
+  const semaphores = new Map<string, z.infer<typeof semaphore>>();
+  const take = (kv: KeyValue): void => {
+    const key = kv.keyText().slice(kvPrefix.length);
+    const { holder, value, modRevision } = decodeEntry(kv);
+    const row = holder && sessions.get(holder.id);
+    if (holder !== undefined && row !== undefined) {
+      const { name = "", node = "" } = parseSession(row.text()) ?? {};
+      const own = { session: { id: holder.id, name, node }, lease: row.lease, modRevision };
+      acquired.set(key, { ...own, value: Uint8Array.from(value), isHolding: true });
+    } else if (key.endsWith(semaphoreEnd)) {
+      const state = parseSemaphore(value);
+      if (state !== undefined) semaphores.set(key.slice(0, -semaphoreEnd.length), state);
+    }
   };
-  const locks: Lock[] = [];
-  for await (const page of client.pages({ prefix }, { revision, pageSize: 200 }))
-    locks.push(...page.kvs.flatMap(lockOf));
-  return locks;
+  for (const range of sessions.size === 0 ? [] : ranges)
+    for await (const page of client.pages(range, { revision, pageSize: 200 }))
+      page.kvs.forEach(take);
+
+  const locks = new Map<string, Lock & { readonly contenders: Contender[] }>();
+  for (const [key, contender] of acquired) {
+    const { id } = contender.session;
+    const prefix = key.slice(0, -id.length - 1);
+    const state = key === `${prefix}/${id}` ? semaphores.get(prefix) : undefined;
+    const name = state === undefined ? key : `${prefix}/`;
+    const lock = locks.get(name) ?? { name, limit: state?.Limit, contenders: [] };
+    locks.set(name, lock);
+    if (state?.Holders.includes(id) === false)
+      lock.contenders.push({ ...contender, isHolding: false });
+    else lock.contenders.unshift(contender);
+  }
+  return [...locks.values()];
+}
+
+function parseSemaphore(value: Uint8Array): z.infer<typeof semaphore> | undefined {
+  try {
+    return semaphore.parse(JSON.parse(toText(value)));
+  } catch {
+    return undefined;
+  }
 }

@@ -187,7 +187,8 @@ export class Sessions {
   }
 }
 
-function parseSession(json: string): Session | undefined {
+/** Undefined if the row is no session. */
+export function parseSession(json: string): Session | undefined {
   try {
     return stored.parse(JSON.parse(json));
   } catch {

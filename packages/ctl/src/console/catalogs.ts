@@ -94,6 +94,12 @@ export class Catalogs implements Disposable {
   }
 }
 
+/** The prefix with instances that a user may not read, if there is one. */
+export function leftOutOf({ root, registryRoot }: Roots): string | undefined {
+  if (root !== defaultCatalogRoot) return defaultCatalogRoot;
+  return registryRoot === foreignFormats.registry ? undefined : foreignFormats.registry;
+}
+
 async function viewOf({ client, request }: Visitor): Promise<View> {
   const [root, registry] = [defaultCatalogRoot, foreignFormats.registry];
   const [hasRoot, hasRegistry] = await Promise.all(

@@ -1,6 +1,7 @@
 /** The page "Keys". Folders are what keys share up to a slash. */
 import { type Client, compare, type KeyValue, op } from "@quorate/client";
 import type { KeyEntry, KeyHistory, KeyList, KeyVersion } from "@quorate/console";
+import { decodeEntry, defaultKvRoot } from "@quorate/consul-api/locks";
 import { HttpError, type Route } from "@quorate/http";
 import { codeOf } from "@quorate/platform";
 import { z } from "zod";
@@ -127,7 +128,13 @@ async function read({ client }: Visitor, query: Query): Promise<KeyVersion | nul
   const { createRevision, modRevision, version } = kv;
   const lease = kv.lease === 0n ? undefined : await leaseView(client, kv.lease);
   const value = Buffer.from(kv.value).toString("base64");
-  return { value, createRevision, modRevision, version, lease };
+  return { value, consul: consulOf(kv), createRevision, modRevision, version, lease };
+}
+
+function consulOf(kv: KeyValue): KeyVersion["consul"] {
+  const { value, flags, holder } = decodeEntry(kv);
+  if (value.length === kv.value.length || !kv.keyText().startsWith(defaultKvRoot)) return undefined;
+  return { value: Buffer.from(value).toString("base64"), flags, session: holder?.id };
 }
 
 async function history({ client }: Visitor, query: Query): Promise<KeyHistory> {

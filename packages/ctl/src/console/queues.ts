@@ -1,9 +1,10 @@
 /**
  * The page "Leaders and locks". Etcd's recipes and ours queue in keys that end with their own lease,
- * `<name>/<lease in hex>`, so they are found without their names. A Consul lock is one key, and
- * does not tell who waits.
+ * `<name>/<lease in hex>`, so they are found without their names. Those of Consul's clients
+ * are found by their sessions.
  */
-import { type Client, type KeyValue, op, toText } from "@quorate/client";
+import { isUtf8 } from "node:buffer";
+import { type Client, compare, type KeyValue, op, toText } from "@quorate/client";
 import type { LeaseView, Page, Queue, QueueEntry } from "@quorate/console";
 import { defaultKvRoot, type Lock, readLocks } from "@quorate/consul-api/locks";
 import type { Route } from "@quorate/http";
@@ -15,6 +16,7 @@ import {
   rangeOf,
   readableParts,
   readableSpans,
+  type Span,
   spanBelow,
   type Visitor,
 } from "./visitor.ts";
@@ -23,6 +25,9 @@ const shownEntries = 10;
 const shownCharacters = 500;
 /** The value of a reader in a read-write lock. */
 const reader = "read";
+const consulPrefix = `${defaultKvRoot}kv/`;
+const keysPerTransaction = 100;
+const slash = 0x2f;
 
 /** Its routes. */
 export function queueRoutes({ get }: Endpoints): readonly Route[] {
@@ -44,55 +49,85 @@ export async function leaseView(client: Client, lease: bigint): Promise<LeaseVie
 async function list(visitor: Visitor, query: Query): Promise<Page<Queue>> {
   const { client } = visitor;
   const isWanted = searchOf(query);
-  const isLease = await leasesOf(client);
+  const spans = await readableSpans(visitor);
+  const queues = await findQueues(client, readableParts(spanBelow(Buffer.of()), spans));
+  const lockParts = readableParts(spanBelow(Buffer.from(consulPrefix)), spans);
+  const locks = (await mayRead(client, `${defaultKvRoot}sessions/`))
+    ? await readLocks(client, lockParts.map(rangeOf))
+    : [];
+  const found = [
+    ...Array.from(queues, ([name, kvs]) => ({ name, read: () => describe(client, name, kvs) })),
+    ...locks.map((lock) => ({ name: lock.name, read: () => describeLock(client, lock) })),
+  ];
+  const page = pageOf(
+    found.filter(({ name }) => isWanted(name)),
+    query,
+  );
+  const items = await Promise.all(page.items.map(({ read }) => read()));
+  return { ...page, items: items.filter(({ entries }) => entries.length > 0) };
+}
+
+/** The keys of each queue, by its name. A read of keys alone does not tell their leases. */
+async function findQueues(
+  client: Client,
+  parts: readonly Span[],
+): Promise<Map<string, KeyValue[]>> {
+  const leases = await leasesOf(client);
   const queues = new Map<string, KeyValue[]>();
-  for (const part of readableParts(spanBelow(Buffer.of()), await readableSpans(visitor))) {
+  for (const part of parts) {
     for await (const { kvs } of client.pages(rangeOf(part), { keysOnly: true, pageSize: 5_000 })) {
-      for (const kv of kvs) {
-        const name = nameOf(kv, isLease);
-        if (name === undefined || !isWanted(name)) continue;
+      const alike = kvs.filter((kv) => {
+        const hex = lastHexOf(kv);
+        return leases?.has(hex) ?? /^[1-7]?[\da-f]{12,15}$/.test(hex);
+      });
+      for (const kv of leases === undefined ? await underOwnLease(client, alike) : alike) {
+        const name = keyText(kv.key.subarray(0, kv.key.lastIndexOf(slash)));
         const queue = queues.get(name) ?? [];
         queues.set(name, queue);
         queue.push(kv);
       }
     }
   }
-  const locks = (await mayRead(client, defaultKvRoot)) ? await readLocks(client) : [];
-  const page = pageOf(
-    [
-      ...Array.from(
-        queues,
-        ([name, kvs]) =>
-          () =>
-            describe(client, name, kvs),
-      ),
-      ...locks.filter(({ key }) => isWanted(key)).map((lock) => () => describeLock(client, lock)),
-    ],
-    query,
-  );
-  const items = await Promise.all(page.items.map((read) => read()));
-  return { ...page, items: items.filter(({ entries }) => entries.length > 0) };
+  return queues;
 }
 
-/** A read of keys alone does not tell their leases. Who may not list those goes by the look of an id. */
-async function leasesOf(client: Client): Promise<(hex: string) => boolean> {
+/** In hex; undefined if the user may not list them. */
+async function leasesOf(client: Client): Promise<ReadonlySet<string> | undefined> {
   try {
-    const ids = new Set((await client.lease.list()).map(hexOf));
-    return (hex) => ids.has(hex);
+    return new Set((await client.lease.list()).map(hexOf));
   } catch (error) {
     if (codeOf(error) !== "permission-denied") throw error;
-    return (hex) => /^[\da-f]{12,16}$/.test(hex);
+    return undefined;
   }
 }
 
-// Hot: once for every key of the store. Most do not end with hexadecimal digits alone.
-function nameOf({ key }: KeyValue, isLease: (hex: string) => boolean): string | undefined {
+/** A key may as well end with a hash. The store compares the leases, so that no value is read. */
+async function underOwnLease(client: Client, kvs: readonly KeyValue[]): Promise<KeyValue[]> {
+  const found: KeyValue[] = [];
+  for (let first = 0; first < kvs.length; first += keysPerTransaction) {
+    const some = kvs.slice(first, first + keysPerTransaction);
+    const asked = some.map((kv) =>
+      client
+        .txn()
+        .if(compare.lease(kv.key, "==", BigInt(`0x${lastHexOf(kv)}`)))
+        .nested(),
+    );
+    const { results } = await client
+      .txn()
+      .then(...asked)
+      .commit();
+    found.push(...some.filter((_, at) => results[at]?.succeeded));
+  }
+  return found;
+}
+
+/** The part after the last slash, if that could be a lease; else empty. */
+// Hot: once for every key of the store.
+function lastHexOf({ key }: KeyValue): string {
   let end = key.length - 1;
   while (isHexDigit(key[end] ?? 0)) end -= 1;
-  if (key[end] !== 0x2f || key.length - end > 17) return undefined;
-  return isLease(String.fromCharCode(...key.subarray(end + 1)))
-    ? keyText(key.subarray(0, end))
-    : undefined;
+  if (key[end] !== slash || key.length - end > 17) return "";
+  return String.fromCharCode(...key.subarray(end + 1));
 }
 
 function isHexDigit(byte: number): boolean {
@@ -110,7 +145,7 @@ async function describe(client: Client, name: string, all: readonly KeyValue[]):
     .flatMap((result) => result.kvs)
     .filter((kv) => kv.keyText().endsWith(`/${hexOf(kv.lease)}`))
     .filter((kv) => first.some(({ createRevision }) => createRevision === kv.createRevision));
-  const values = kvs.map((kv) => kv.text());
+  const values = kvs.map(({ value }) => shownValue(value));
   const kind = kindOf(name, values);
   const roleAt = (place: number): QueueEntry["role"] => {
     if (place === 0 || values.slice(0, place + 1).every((each) => each === reader)) return "holds";
@@ -118,29 +153,37 @@ async function describe(client: Client, name: string, all: readonly KeyValue[]):
   };
   const entries = kvs.map(async ({ createRevision, lease }, place) => ({
     role: roleAt(place),
-    value: (values[place] ?? "").slice(0, shownCharacters),
+    value: values[place] ?? "",
     fencingToken: createRevision,
     lease: await leaseView(client, lease),
   }));
   const total = all.length - first.length + kvs.length;
-  return { name, kind, entries: await Promise.all(entries), total };
+  return { name, kind, keys: { prefix: `${name}/` }, entries: await Promise.all(entries), total };
 }
 
-async function describeLock(client: Client, lock: Lock): Promise<Queue> {
-  const entry = {
-    role: "holds",
-    value: toText(lock.value).slice(0, shownCharacters),
-    fencingToken: lock.lockIndex,
-    lease: lock.lease === 0n ? undefined : await leaseView(client, lock.lease),
-  } as const;
-  const key = keyText(Buffer.from(lock.row));
+async function describeLock(client: Client, { name, limit, contenders }: Lock): Promise<Queue> {
+  const entries = contenders
+    .slice(0, shownEntries)
+    .map(async ({ session, lease, value, modRevision, isHolding }): Promise<QueueEntry> => ({
+      role: isHolding ? "holds" : "waits",
+      value: shownValue(value),
+      session: `${session.name || "A session"} on ${session.node}, ${session.id}`,
+      fencingToken: modRevision,
+      lease: lease === 0n ? undefined : await leaseView(client, lease),
+    }));
+  const key = keyText(Buffer.from(consulPrefix + name));
   return {
-    name: keyText(Buffer.from(lock.key)),
-    kind: "Consul lock",
-    key,
-    entries: [entry],
-    total: 1,
+    name: keyText(Buffer.from(name)),
+    kind: limit === undefined ? "Consul lock" : `Consul semaphore of ${limit}`,
+    keys: { prefix: key.replace(/[^/]*$/, ""), ...(limit === undefined && { key }) },
+    entries: await Promise.all(entries),
+    total: contenders.length,
   };
+}
+
+function shownValue(value: Uint8Array): string {
+  const text = isUtf8(value) ? toText(value) : keyText(value.subarray(0, shownCharacters));
+  return text.slice(0, shownCharacters);
 }
 
 function kindOf(name: string, values: readonly string[]): Queue["kind"] {

@@ -1,6 +1,7 @@
 /** The page "Services". What fails comes first. */
 import type {
   CatalogPage,
+  CatalogState,
   CheckView,
   Health,
   HealthCounts,
@@ -21,7 +22,8 @@ import {
   type Service,
 } from "@quorate/registry";
 import { z } from "zod";
-import { type Catalogs, largeInstances } from "./catalogs.ts";
+import { outputOf } from "../services/instance-text.ts";
+import { type Catalogs, largeInstances, leftOutOf } from "./catalogs.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
 import { readServiceNames } from "./service-names.ts";
 import { userOf } from "./visitor.ts";
@@ -48,12 +50,14 @@ export function serviceRoutes({ get, post }: Endpoints, catalogs: Catalogs): rea
     }),
     get("/service", async (visitor, query) => {
       const name = query("name");
-      const alone = await catalogs.ahead(visitor, (roots) =>
-        readService(visitor.client, name, { ...roots, maxInstances: largeInstances }),
-      );
-      if (alone !== undefined) return instances(alone, 0, query);
+      const alone = await catalogs.ahead(visitor, async (roots) => {
+        const options = { ...roots, maxInstances: largeInstances };
+        const service = await readService(visitor.client, name, options);
+        return service && { ...instances(service, query), ageMillis: 0, leftOut: leftOutOf(roots) };
+      });
+      if (alone !== undefined) return alone;
       const catalog = await catalogs.of(visitor);
-      return instances(catalog.service(name), catalog.ageMillis, query);
+      return { ...instances(catalog.service(name), query), ...stateOf(catalog) };
     }),
     post("/maintenance", maintenance, async (visitor, { node, id, reason }) => {
       const user = await userOf(visitor);
@@ -82,10 +86,13 @@ function services(catalog: Catalog, query: Query): CatalogPage<ServiceSummary> {
     ...tagsOf([worst, ...others].flatMap(({ definition }) => definition.tags)),
     problem: checksOf(worst).find(({ health }) => health !== "passing"),
   }));
-  return { ...page, items, counts: countsOf(all.flat()), ageMillis: catalog.ageMillis };
+  return { ...page, items, counts: countsOf(all.flat()), ...stateOf(catalog) };
 }
 
-function instances(service: Service, ageMillis: number, query: Query): CatalogPage<InstanceView> {
+function instances(
+  service: Service,
+  query: Query,
+): Omit<CatalogPage<InstanceView>, keyof CatalogState> {
   const all = service.instances;
   const page = pageOf(worstFirstOf(all.filter(filterOf(query))), query);
   const items = page.items.map((instance): InstanceView => {
@@ -101,7 +108,11 @@ function instances(service: Service, ageMillis: number, query: Query): CatalogPa
     ];
     return { id, node: node.name, address, health, tags, meta, checks, source, maintenanceOf };
   });
-  return { ...page, items, counts: countsOf(all), ageMillis };
+  return { ...page, items, counts: countsOf(all) };
+}
+
+function stateOf({ ageMillis, keys, registryRoot }: Catalog): CatalogState {
+  return { ageMillis, leftOut: leftOutOf({ root: keys.root, registryRoot }) };
 }
 
 function filterOf(query: Query): (instance: Instance) => boolean {
@@ -116,9 +127,10 @@ function filterOf(query: Query): (instance: Instance) => boolean {
 function checksOf({ checks, node }: Instance): readonly CheckView[] {
   return [...node.checks, ...checks]
     .map((check): CheckView => {
-      const { id, name, status, notes, output, sinceMillis, by, definition } = check;
+      const { id, name, status, sinceMillis, by, definition } = check;
+      const output = outputOf(check);
       if (definition === undefined && id !== agentCheckId)
-        return { name, health: "maintenance", probe: "", output: notes, sinceMillis, by };
+        return { name, health: "maintenance", probe: "", output, sinceMillis, by };
       // The store does not say since when an agent lives.
       const isAgent = id === agentCheckId;
       if (isAgent && status === "passing")
@@ -140,7 +152,7 @@ function probeOf({ definition }: Check): string {
   const { probe, intervalMillis } = definition;
   const seconds = `${intervalMillis / 1_000} s`;
   if (probe.kind === "external") return "set by another program";
-  if (probe.kind === "ttl") return `a heartbeat within ${seconds}`;
+  if (probe.kind === "ttl") return `needs a heartbeat every ${seconds}`;
   const target = probe.kind === "http" ? redactUrls(probe.url) : `${probe.kind}://${probe.address}`;
   return `${target} every ${seconds}`;
 }

@@ -11,7 +11,7 @@ export interface InstanceRow {
   readonly status: Instance["status"] | "maintenance";
   /** What each check says that does not pass, in one line. */
   readonly problems: readonly string[];
-  /** When the first of those changed last; null if that is not known. */
+  /** When the first of the worst of those changed last; null if that is not known. */
   readonly sinceMillis: number | null;
   readonly tags: readonly string[];
   readonly meta: Readonly<Record<string, string>>;
@@ -33,6 +33,7 @@ export function toRow(instance: Instance): InstanceRow {
   const { definition, node, source } = instance;
   const failing = failingChecks(instance);
   const times = failing
+    .filter(({ status }) => status === instance.status)
     .map(({ sinceMillis }) => sinceMillis)
     .filter((millis) => millis > 0 && millis < 8e15);
   return {

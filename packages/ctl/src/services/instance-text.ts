@@ -6,10 +6,17 @@ export function failingChecks({ node, checks }: Instance): readonly Check[] {
 }
 
 /** What a check says, in one line, so that its output cannot pass for further lines of ours. */
-export function describeCheck({ name, notes, output, definition }: Check): string {
-  // Maintenance has its reason in the notes.
-  const said = definition === undefined ? output || notes : output;
+export function describeCheck(check: Check): string {
+  const [name, said] = [check.name, outputOf(check)];
   return shortened(oneLine(said === "" ? name : `${name}: ${said}`));
+}
+
+/** Why a check has its status. */
+export function outputOf({ notes, output, definition, status, by }: Check): string {
+  // Maintenance has its reason in the notes.
+  if (definition === undefined) return output || notes;
+  if (output !== "" || by !== "" || status !== "critical") return output;
+  return definition.probe.kind === "ttl" ? "no heartbeat has come" : "it has no result";
 }
 
 /** A text of somebody else, without line breaks. */
