@@ -26,9 +26,15 @@ const sums = new Map([
 /** Converts lists of rules or recommendations. */
 export function convertAdaptiveMetrics(sections: readonly Section[], conversion: Conversion): void {
   const hasSegments = sections.some(({ owners }) => fieldsOf(owners[0]?.["segment"])["selector"]);
-  const rules = sections
-    .flatMap(({ value }) => listOf(value).map(fieldsOf))
-    .filter((rule) => rule["recommended_action"] !== "remove")
+  const all = sections.flatMap(({ value }) => listOf(value).map(fieldsOf));
+  const isRemoved = (rule: Fields): boolean => rule["recommended_action"] === "remove";
+  for (const { metric } of all.filter(isRemoved))
+    conversion.remark(
+      `rule for "${textOf(metric)}"`,
+      "none is made, since its removal is recommended",
+    );
+  const rules = all
+    .filter((rule) => !isRemoved(rule))
     .map((rule) => {
       return { rule, metric: textOf(rule["metric"]), type: textOf(rule["match_type"]) || "exact" };
     });

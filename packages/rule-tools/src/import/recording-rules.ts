@@ -51,7 +51,10 @@ export function convertRecordingRules(sections: readonly Section[], conversion: 
       if (Number(group["limit"] ?? 0) > 0)
         conversion.remark(place, "it has results also when they are more than its group's limit");
       for (const name of new SeriesSelector([aggregation.matchers]).names() ?? []) {
-        if (resolver.makersOf(name).length > 0 || name.includes(":"))
+        const makers = resolver.makersOf(name);
+        if (makers.length > 0 && makers.every((each) => resolver.isImported(each)))
+          conversion.remark(place, `it selects none of the results of ${name}, so it has none`);
+        else if (makers.length > 0 || name.includes(":"))
           conversion.remark(
             place,
             `it reads ${name}, which Prometheus must go on recording and sending`,
@@ -65,6 +68,14 @@ export function convertRecordingRules(sections: readonly Section[], conversion: 
     conversion.remark(
       "recording rules",
       "results begin when a whole range has passed; then remove the imported rules from Prometheus, and send it the results if its other rules or alerts read them",
+    );
+  }
+  if (
+    recordings.some((each) => resolver.isImported(each) && resolver.resolve(each).grouping === "by")
+  ) {
+    conversion.remark(
+      "external labels",
+      "Prometheus adds them to what it records and sends; list them in by, or results lack them and merge the series of several servers",
     );
   }
 }

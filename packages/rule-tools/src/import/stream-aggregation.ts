@@ -56,6 +56,7 @@ export function convertStreamAggregation(
       const place = name === "" ? `aggregation ${count}` : `aggregation "${name}"`;
       conversion.attempt(place, () => {
         checkIsFirst(owners);
+        checkHasNoFlags(owners);
         conversion.add(...rulesOf(entry, settings));
         for (const [key, note] of Object.entries(notes))
           if (!/^(false|0)?$/.test(textOf(entry[key]))) conversion.remark(place, `${key}: ${note}`);
@@ -89,10 +90,12 @@ function settingsOfConfigMaps(
     owners.filter(({ kind }) => kind === "ConfigMap"),
   );
   const names = new Set(present.map(({ metadata }) => fieldsOf(metadata)["name"]));
-  for (const settings of sections.map(({ value }) => value).filter(isFields)) {
+  for (const { value: settings, owners } of sections) {
+    if (!isFields(settings)) continue;
     const name = textOf(fieldsOf(settings["configmap"])["name"]);
     conversion.attempt("streamAggrConfig", () => {
       if (name === "") throw new Refusal("it has no rules, and only rules remove duplicates");
+      checkHasNoFlags([settings, ...owners]);
       if (!names.has(name))
         throw new Refusal(`its rules are in the ConfigMap "${name}"; put both into one file`);
       found.set(name, settings);
@@ -106,6 +109,17 @@ function checkIsFirst([own, ...others]: readonly Fields[]): void {
   if (others.some(({ streamAggrConfig }) => isFields(streamAggrConfig) && streamAggrConfig !== own))
     throw new Refusal(
       "it reads what the VMAgent's own streamAggrConfig leaves, and rules have no order",
+    );
+}
+
+/** Whether a flag holds for these rules, for those before them, or not at all, is up to the operator that runs vmagent. */
+function checkHasNoFlags([own, ...others]: readonly Fields[]): void {
+  const flag = others
+    .flatMap(({ extraArgs }) => (extraArgs === own ? [] : Object.keys(fieldsOf(extraArgs))))
+    .find((key) => /streamAggr\.(?:keepInput|dropInput|dedupInterval)/.test(key));
+  if (flag !== undefined)
+    throw new Refusal(
+      `extraArgs has ${flag}, which may change it; move that setting beside the rules`,
     );
 }
 
