@@ -183,6 +183,24 @@ describe("dry-run", () => {
     );
   });
 
+  test("judges a selector that selects nothing by the series that it waits for", async () => {
+    for (const [text, expr, reason] of [
+      [byJob, 'sum(x{code=~"5.."}) > 0', /once it has series, selects nothing: label code is gone/],
+      [byJob, 'sum by (pod) (x{job="c"})', /needs the label pod/],
+      [byJob, 'sum(x{code=~"[^0-9]{2}\\\\s"})', /label code is gone/],
+      [byJob, 'sum(x{job=~"(c|d)[1-9]+"})', /^$/],
+      ["match: x, without: [pod]", 'sum(x{code=~"5.."})', /^$/],
+      ["match: 'x{job=\"a\"}', outputs: []", 'x{job="c"}', /^$/],
+      ["match: 'x{code=~\"5.*\"}', outputs: []", 'x{code=~"5.."}', /no such series is stored/],
+      ["match: errors_total, by: [job]", "sum by (pod) (rate(errors_total[5m]))", /label pod/],
+      ["match: x, outputs: []", '{pod="gone"}', /no such series is stored/],
+    ] as const) {
+      const given = ["--expressions", file(JSON.stringify({ expr }))];
+      const { broken } = (await dryRun(rule(text), given)).expressions;
+      assert.match(broken.flatMap(({ reasons }) => reasons).join(), reason, expr);
+    }
+  });
+
   test("lists apart what begins to select series, which is no failure", async () => {
     const { code, stdout } = await rules([
       ...["dry-run", "-f", file(rule(`${byJob}, record: y`)), "--series", series],

@@ -19,9 +19,10 @@ test("readExpressions reads query logs and what is compressed, and names what it
     "query.log": `${entry("b").repeat(4_000)}${entry("c")}{"params":{"que`,
     "query.log.1.gz": gzipSync(`${entry("d")}rubbish\n${entry("b")}${entry(`${listingComment}e`)}`),
     "README.md": "expr: no",
+    "scaler.yaml": "query: sum(f)",
   };
   for (const [name, content] of Object.entries(files)) await writeFile(join(folder, name), content);
-  const { expressions, problems } = await readExpressions([folder]);
+  const { expressions, problems, warnings } = await readExpressions([folder]);
   assert.deepEqual(
     expressions.map(({ line, text }) => `${line} ${text}`),
     ["1 a", "1 b", "4001 c", "1 d"],
@@ -30,4 +31,5 @@ test("readExpressions reads query logs and what is compressed, and names what it
     problems.map((problem) => problem.slice(folder.length + 1).split(" ")[0]),
     ["cut.json.gz:", "query.log.1.gz:2:"],
   );
+  assert.match(warnings.join(), /^No expression was taken from \S+README.md, \S+scaler.yaml\.$/);
 });

@@ -126,12 +126,30 @@ describe("readPrometheus", () => {
       "query?query=vector(1)",
       "metadata",
       "label/__name__/values?start=400",
+      "status/config",
       'query?query=# quoratectl lists series\n{__name__="keys_total", job="a"}&time=4000',
     ];
     assert.deepEqual(
       asked,
       paths.map((path) => `Basic ${btoa("me:x y")} t /p/api/v1/${path}`),
     );
+  });
+
+  test("adds external labels, and tells how often and how late samples come", async () => {
+    const series = intake(5, "keys_total");
+    const yaml = "global:\n  external_labels:\n    cluster: 1.10\n    job: other\n";
+    const values = [3_700, 3_730, 3_760, 3_820, 3_850].map((seconds) => [seconds, "1"]);
+    const respond = (url: URL): readonly [number, string] => {
+      if (url.pathname.endsWith("/config")) return [200, success({ yaml })];
+      const isRange = url.searchParams.get("query")?.endsWith('"keys_total", job="a"}[900s]');
+      return prometheus(isRange ? success({ result: [{ values }] }) : vector)(url);
+    };
+    await serve(respond, async (address) => {
+      await readPrometheus({ url: `http://${address}`, signal: never }, series);
+      const found = await series.cadences?.of(["keys_total"]);
+      assert.deepEqual(found?.get("keys_total"), [{ everyMillis: 30_000, lateMillis: 90_000 }]);
+    });
+    assert.deepEqual(series.ids, ['keys_total{cluster="1.10",job="a"} gauge']);
   });
 
   test("says what is wrong", async () => {

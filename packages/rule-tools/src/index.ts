@@ -5,7 +5,12 @@ export { ExpressionCheck, type ExpressionReport } from "./expressions/broken-exp
 export { FamilyTypes } from "./family-types.ts";
 export { ExpressionFinder, type PlacedExpression } from "./expressions/find-expressions.ts";
 export { hasLabel, type LabelSet } from "./expressions/label-set.ts";
-export { type Replacement, whyValueChanges } from "./expressions/replacement.ts";
+export {
+  type Cadence,
+  type Replacement,
+  whyTooLate,
+  whyValueChanges,
+} from "./expressions/replacement.ts";
 export {
   admitsName,
   type Analysis,

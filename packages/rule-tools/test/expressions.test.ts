@@ -25,6 +25,21 @@ describe("findExpressions", () => {
     ]);
   });
 
+  test("notes how long an alert waits, and a panel's own interval and range", () => {
+    const text = `- { alert: A, for: 1m30s, expr: a }
+- { timeFrom: 1m, interval: ">10s", targets: [{ expr: b }, { expr: c, interval: 2s }] }
+- { interval: 5s, rules: [{ record: r, expr: d }] }`;
+    assert.deepEqual(
+      findExpressions("f", text).map(({ timing }) => timing),
+      [
+        { pendingMillis: 90_000 },
+        { minIntervalMillis: 10_000, rangeMillis: 60_000 },
+        { minIntervalMillis: 2_000, rangeMillis: 60_000 },
+        undefined,
+      ],
+    );
+  });
+
   test("finds those of a dashboard, also in rows and variables, and leaves other sources out", () => {
     const dashboard = {
       title: "Web",

@@ -2,6 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseMetric, parseRules, parseSelector, plainAggregationRule } from "@quorate/rules";
 import { fc } from "../../../test/support/property.ts";
+import type { Cadence } from "../src/expressions/replacement.ts";
+import type { Timing } from "../src/expressions/uses.ts";
 import { FamilyTypes } from "../src/family-types.ts";
 import { formatAdvice } from "../src/suggest/advice-file.ts";
 import { costliestMetrics } from "../src/suggest/costs.ts";
@@ -35,7 +37,12 @@ function tableOf(names: readonly string[], stated?: string): SeriesTable {
 function adviceOf(
   family: string,
   texts: readonly string[],
-  { stated, ...options }: Partial<SuggestOptions> & { stated?: string } = {},
+  {
+    stated,
+    timing = {},
+    cadence,
+    ...options
+  }: Partial<SuggestOptions> & { stated?: string; timing?: Timing; cadence?: Cadence } = {},
 ): Advice {
   const [name = "", type = ""] = family.split(" ");
   const types = new FamilyTypes();
@@ -43,10 +50,16 @@ function adviceOf(
   const parts = { h: ["h_bucket", "h_count", "h_sum"], s: ["s", "s_count", "s_sum"] };
   const table = tableOf(name === "h" || name === "s" ? parts[name] : [name], stated);
   const readers = new Readers(
-    texts.map((text) => ({ file: "f", line: 1, place: "A\nb: [", text })),
+    texts.map((text) => ({ file: "f", line: 1, place: "A\nb: [", text, timing })),
   );
   return suggestRules(
-    { table, types, readers, covered: new Map([["stored", "a rule"]]) },
+    {
+      table,
+      types,
+      readers,
+      covered: new Map([["stored", "a rule"]]),
+      cadences: new Map(cadence && [[name, [cadence]]]),
+    },
     { ...usual, ...options },
   );
 }
@@ -135,6 +148,39 @@ test("suggestRules says why it leaves a metric alone", () => {
     const { cause, reason } =
       leftAlone.find(({ metric, series }) => metric !== "s" || series === 24) ?? {};
     assert.match(`${cause}: ${reason}`.replace("\n", " "), expected);
+  }
+});
+
+test("suggestRules takes the interval that scrapes, alerts and panels allow", () => {
+  const every = (seconds: number, lateMillis = 0) => ({
+    cadence: { everyMillis: 1_000 * seconds, lateMillis },
+  });
+  for (const [text, options, seconds] of [
+    ["sum(rate(c_total[5m]))", every(30), 60],
+    ["sum(rate(c_total[5m]))", every(13), 60],
+    ["sum(rate(c_total[5m]))", every(120), undefined],
+    ["sum(rate(c_total[1h]))", every(120), 60],
+    ["sum(rate(c_total[1m]))", every(30), undefined],
+    ["sum(g)", every(120), 60],
+    ["sum(g)", every(15, 100_000), undefined],
+    ["sum(g) > 1", { timing: { pendingMillis: 300_000 } }, 60],
+    ["sum(g) > 1", { timing: { pendingMillis: 120_000 } }, 30],
+    ["sum(g) > 1", { timing: { pendingMillis: 30_000 } }, 15],
+    ["max_over_time(sum(g)[2m:])", {}, 15],
+    ["sum(g @ 1700000010)", {}, 30],
+    ["sum(rate(c_total[$__rate_interval]))", { timing: { minIntervalMillis: 2_000 } }, undefined],
+    ["sum(increase(c_total[$__range]))", { timing: { rangeMillis: 60_000 } }, 15],
+  ] as const) {
+    const [found] = adviceOf(
+      text.includes("c_total") ? "c_total counter" : "g gauge",
+      [text],
+      options,
+    ).suggestions;
+    assert.equal(
+      found?.rule.aggregate.intervalMillis,
+      seconds && 1_000 * seconds,
+      `${text} ${JSON.stringify(options)}`,
+    );
   }
 });
 

@@ -1,4 +1,4 @@
-import type { FamilyTypes } from "@quorate/rule-tools";
+import type { Cadence, FamilyTypes } from "@quorate/rule-tools";
 import { parseSelector, RuleTextError, type SeriesSelector } from "@quorate/rules";
 import { tlsOf } from "../aggregator/instance-status.ts";
 import type { Context } from "../program/context.ts";
@@ -31,6 +31,8 @@ export interface SeriesSummary {
   readonly types: FamilyTypes;
   /** Why series are missing, as sentences that are on standard error already. Empty if none are. */
   readonly gaps: readonly string[];
+  /** Asks `--prometheus` when the samples of some metrics come. Other sources do not tell. */
+  cadencesOf(names: Iterable<string>): Promise<ReadonlyMap<string, readonly Cadence[]>>;
 }
 
 /** Prometheus scrapes at least once a minute by default, and sends its metadata as often. */
@@ -64,7 +66,9 @@ export async function streamSeries(
   const gaps = [...series.gaps];
   for (const gap of gaps) output.note(gap);
   if (series.count === 0) throw new Failure("invalidInput", "There are no series: none came");
-  return { count: series.count, types: series.types, gaps };
+  const cadencesOf: SeriesSummary["cadencesOf"] = async (names) =>
+    (await series.cadences?.of(names)) ?? new Map();
+  return { count: series.count, types: series.types, gaps, cadencesOf };
 }
 
 /** A server with the credentials that the flags give. */

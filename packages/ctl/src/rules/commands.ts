@@ -218,7 +218,7 @@ export const rulesCommands: Group<Context> = {
     }),
     command({
       name: "suggest",
-      summary: "print rules that save series and change no dashboard or alert",
+      summary: "print rules that save series and keep what dashboards and alerts need",
       details:
         "Prints a file for apply, ordered by series saved. Its comments say what is left alone, and\n" +
         "why. The rules that --prometheus has loaded count as expressions, too.",

@@ -1,5 +1,5 @@
 import { predict, type PredictOptions, type SeriesType } from "@quorate/planner";
-import { EffectTally, ExpressionCheck } from "@quorate/rule-tools";
+import { EffectTally, ExpressionCheck, whyTooLate } from "@quorate/rule-tools";
 import { CompiledRules, parseMetric, prometheusMetric, type Metric } from "@quorate/rules";
 import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
@@ -51,6 +51,8 @@ export async function dryRun(context: Context, flags: DryRunFlags): Promise<void
   const counts = new RuleCounts(before, after, options);
   const doubts = new DoubtfulSums();
   const bucketed = new Set<string>();
+  /** By the names of inputs: how long the most hurried of their rules waits. */
+  const lateness = new Map<string, number>();
   const summary = await visitSeries(context, flags, [before, after], options, (metric, type) => {
     const old = predict(before, metric, options, type);
     const current = predict(after, metric, options, type);
@@ -58,10 +60,26 @@ export async function dryRun(context: Context, flags: DryRunFlags): Promise<void
     counts.add(metric, type, old, current);
     doubts.add(metric, current);
     check?.add(metric, old, current);
-    for (const result of current.results) if (result.hasBuckets) bucketed.add(result.metric.name);
+    for (const { hasBuckets, metric: result, meaning } of current.results) {
+      if (hasBuckets) bucketed.add(result.name);
+      const millis = settings.latenessMillis + meaning.delayMillis;
+      if (millis < (lateness.get(metric.name) ?? Infinity)) lateness.set(metric.name, millis);
+    }
+  });
+  const cadences = await summary.cadencesOf(lateness.keys());
+  const late = [...lateness].flatMap(([name, latenessMillis]) => {
+    const why = whyTooLate({ cadences: cadences.get(name), latenessMillis });
+    return why === undefined ? [] : [`${name} ${why}.`];
   });
   const effect = tally.finish();
-  const report = check?.report(effect);
+  const report = check?.report({
+    ...effect,
+    cadences,
+    predict: (metric) => {
+      const type = summary.types.typeOf(metric.name);
+      return [predict(before, metric, options, type), predict(after, metric, options, type)];
+    },
+  });
   const unchecked = [
     ...summary.gaps,
     ...(found?.problems ?? []),
@@ -82,7 +100,7 @@ export async function dryRun(context: Context, flags: DryRunFlags): Promise<void
     rules,
     named,
     bucketed: [...bucketed],
-    warnings: [...doubts.warnings],
+    warnings: [...doubts.warnings, ...late, ...(found?.warnings ?? [])],
     report,
     unchecked,
   };

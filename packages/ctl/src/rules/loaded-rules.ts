@@ -18,9 +18,10 @@ export async function loadedRules(
   return listOf(groups).flatMap((group) => {
     const { name: groupName, rules } = toFields(group);
     return listOf(rules).map((rule) => {
-      const { name, query } = toFields(rule);
+      const { name, query, duration } = toFields(rule);
       const place = `${String(groupName)}, ${String(name)}`;
-      return { file: "loaded by Prometheus", line: 0, place, text: String(query) };
+      const own = Number(duration) > 0 && { timing: { pendingMillis: 1_000 * Number(duration) } };
+      return { file: "loaded by Prometheus", line: 0, place, text: String(query), ...own };
     });
   });
 }

@@ -1,6 +1,6 @@
 import { createReadStream } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { pipeline, Readable } from "node:stream";
 import { createGunzip, gunzipSync } from "node:zlib";
@@ -16,6 +16,8 @@ export interface FoundExpressions {
   readonly expressions: readonly PlacedExpression[];
   /** Files, or parts of them, that could not be read, and why. */
   readonly problems: readonly string[];
+  /** Of files in which nothing was found. They may have queries in a form that is not known. */
+  readonly warnings: readonly string[];
 }
 
 /** The `place` of what a query log has. */
@@ -24,6 +26,7 @@ export const loggedPlace = "query log";
 /** Of a file that is parsed as a whole. A query log can have any size. */
 const maxFileBytes = 32 * 1024 * 1024;
 const maxLoggedQueries = 200_000;
+const shownFiles = 20;
 /** Jsonnet is among them so that it is reported. */
 const knownFiles = /\.(?:ya?ml|json|jsonl|ndjson|jsonnet|rules?|log(?:[.-]\d+)?)(?:\.gz)?$/i;
 
@@ -34,12 +37,14 @@ const knownFiles = /\.(?:ya?ml|json|jsonl|ndjson|jsonnet|rules?|log(?:[.-]\d+)?)
  * @throws {@link Failure} if one does not exist, or has no such files at all.
  */
 export async function readExpressions(paths: readonly string[]): Promise<FoundExpressions> {
-  const files = new Set((await Promise.all(paths.map(filesOf))).flat());
+  const listed = await Promise.all(paths.map(filesOf));
+  const files = new Set(listed.flatMap(({ known }) => known));
   const finder = new ExpressionFinder((base64) =>
     gunzipSync(Buffer.from(base64, "base64"), { maxOutputLength: maxFileBytes }).toString(),
   );
   const logged = new Map<string, PlacedExpression>();
   const problems: string[] = [];
+  const empty = listed.flatMap(({ others }) => others).filter((file) => !files.has(file));
   for (const file of files) {
     let stream: Readable | undefined;
     try {
@@ -47,15 +52,20 @@ export async function readExpressions(paths: readonly string[]): Promise<FoundEx
       stream = createReadStream(file);
       // The error of either stream comes out of the last one.
       if (file.endsWith(".gz")) stream = pipeline(stream, createGunzip(), () => {});
+      const before = finder.expressions.length + logged.size;
       const problem = await readFile(file, stream, finder, logged);
       if (problem !== undefined) problems.push(problem);
+      else if (finder.expressions.length + logged.size === before) empty.push(file);
     } catch (error) {
       problems.push(`${file}: ${reasonOf(error)}`);
     } finally {
       stream?.destroy();
     }
   }
+  const more = empty.length > shownFiles ? ` and ${empty.length - shownFiles} more` : "";
+  const names = empty.sort().slice(0, shownFiles).join(", ");
   return {
+    warnings: empty.length === 0 ? [] : [`No expression was taken from ${names}${more}.`],
     expressions: [...finder.expressions, ...logged.values()],
     problems: [...problems, ...finder.problems],
   };
@@ -121,16 +131,22 @@ function queryOf(line: string): string | undefined {
   return typeof query === "string" ? query : undefined;
 }
 
-async function filesOf(path: string): Promise<readonly string[]> {
+async function filesOf(path: string): Promise<Record<"known" | "others", readonly string[]>> {
   let names;
   try {
-    if (!(await stat(path)).isDirectory()) return [path];
+    if (!(await stat(path)).isDirectory()) return { known: [path], others: [] };
     names = await readdir(path, { recursive: true });
   } catch (error) {
     throw new Failure("io", `Cannot read "${path}": ${reasonOf(error)}`, error);
   }
+  const folders = new Set(names.map(dirname));
   // A mounted ConfigMap has each file again in folders whose names begin with two dots.
-  const known = names.filter((name) => knownFiles.test(name) && !/^\.\.|\/\.\./.test(name));
-  if (known.length > 0) return known.sort().map((name) => join(path, name));
+  const own = names.filter((name) => !/^\.\.|\/\.\./.test(name)).sort();
+  const known = own.filter((name) => knownFiles.test(name));
+  const others = own.filter(
+    (name) => !knownFiles.test(name) && !folders.has(name) && !/^\.|\/\./.test(name),
+  );
+  const inside = (name: string): string => join(path, name);
+  if (known.length > 0) return { known: known.map(inside), others: others.map(inside) };
   throw new Failure("io", `Cannot find expressions in "${path}": no YAML, JSON or query log there`);
 }

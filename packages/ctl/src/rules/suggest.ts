@@ -54,12 +54,20 @@ export async function suggest(context: Context, flags: SuggestFlags): Promise<vo
   );
   const table = new SeriesTable();
   const covered = new Map<string, string>();
-  const { count, types, gaps } = await streamSeries(context, flags, (metric, type) => {
+  const found = await streamSeries(context, flags, (metric, type) => {
     table.add(metric, type);
     const rule = covered.has(metric.name) ? undefined : coveringRule(stored, metric);
     if (rule !== undefined) covered.set(metric.name, rule);
   });
-  const advice = suggestRules({ table, types, readers, covered }, { ...options, latenessMillis });
+  const { count, types, gaps } = found;
+  const [input, settings] = [
+    { table, types, readers, covered },
+    { ...options, latenessMillis },
+  ];
+  // Each takes a query, so only those of metrics that could get a rule are asked for.
+  const first = suggestRules(input, settings);
+  const cadences = await found.cadencesOf(first.suggestions.flatMap(({ names }) => names));
+  const advice = cadences.size === 0 ? first : suggestRules({ ...input, cadences }, settings);
   const warnings = [
     ...doubts,
     ...gaps,
@@ -92,6 +100,7 @@ const hints = [
   "",
   "Each rule replaces the series of a metric by fewer ones of the same name. Queries that were not",
   "given lose the removed labels. The aggregator needs --originals send.",
+  "The sum of counters also has the first value of each new one, which rate() of the inputs misses.",
 ];
 
 function optionsOf(flags: SuggestFlags): Omit<SuggestOptions, "latenessMillis"> {
@@ -137,7 +146,7 @@ async function findReaders(
         "what those need; or --unread aggregate if nothing reads the series",
     ]);
   }
-  const { expressions, problems } = await readExpressions(flags.expressions);
+  const { expressions, problems, warnings: empty } = await readExpressions(flags.expressions);
   if (isGiven && expressions.length === 0 && problems.length === 0)
     throw new Failure("invalidInput", `There is no PromQL in "${flags.expressions.join('", "')}"`);
   // A query log has the rules as well, but not their names.
@@ -157,7 +166,7 @@ async function findReaders(
       "Rules could break what cannot be read. Correct it, or give --ignore-unreadable.";
     throw new Failure("invalidInput", [...shown, remedy].join("\n"));
   }
-  const warnings = shown.map((problem) => `Not checked: ${problem}`);
+  const warnings = [...shown.map((problem) => `Not checked: ${problem}`), ...empty];
   if (!isGiven) warnings.push("No dashboards were given: these rules may break any of them.");
   return { readers, warnings };
 }

@@ -7,8 +7,10 @@
  */
 import { parseFields, toFields } from "@quorate/platform";
 import { formatSelector, type LabelMatcher, prometheusMetric, type Tag } from "@quorate/rules";
+import { parseDocument } from "yaml";
 import { Failure } from "../program/failure.ts";
 import { openRequest, request } from "../program/http-request.ts";
+import { Cadences } from "./cadences.ts";
 import { JsonItems } from "./json-items.ts";
 import { type RemoteSource, requestTo } from "./remote-source.ts";
 import type { SeriesIntake } from "./series-intake.ts";
@@ -27,7 +29,7 @@ const recentSeconds = 3_600;
 const heldCharactersMax = 64 * 1024 * 1024;
 
 /**
- * Reads the series that are live now, and their types.
+ * Reads the series that are live now, as the server sends them, and their types.
  *
  * @throws {@link Failure} with what the server says.
  */
@@ -41,13 +43,19 @@ export async function readPrometheus(source: RemoteSource, series: SeriesIntake)
   const listed = await ask(source, "label/__name__/values", [["start", start]]);
   noteWarnings(listed, series);
   const names = Array.isArray(listed["data"]) ? listed["data"].map(String) : [];
+  const external = await externalLabelsOf(source);
+  series.cadences = new Cadences(async (query) => {
+    const { data } = await ask(source, "query", parametersOf(query, seconds));
+    return toFields(data)["result"];
+  }, 1_000 * seconds);
   const failed = new AbortController();
   const shared = { ...source, signal: AbortSignal.any([source.signal, failed.signal]) };
   const queue = names.values();
   const work = async (): Promise<void> => {
     for (const name of queue) {
       const query = queryOf(name, series.selector?.alternatives ?? [[]]);
-      if (query !== "" && !series.isFull) await readVector(shared, query, seconds, series);
+      if (query !== "" && !series.isFull)
+        await readVector(shared, query, { seconds, external }, series);
     }
   };
   try {
@@ -81,6 +89,21 @@ async function timeOf(source: RemoteSource): Promise<number> {
   throw failure(source, "it does not evaluate vector(1), expected the API of Prometheus");
 }
 
+/** Remote write adds them, but no query shows them. Other servers have none, or do not show their settings. */
+async function externalLabelsOf(source: RemoteSource): Promise<readonly Tag[]> {
+  const { body } = await request(requestTo(source, "api/v1/status/config", [], timeoutMillis));
+  const { yaml } = toFields(parseFields(body)["data"]);
+  const settings =
+    typeof yaml === "string" ? parseDocument(yaml, { schema: "failsafe" }).toJS() : {};
+  return Object.entries(toFields(toFields(toFields(settings)["global"])["external_labels"]))
+    .map(([name, value]) => ({ name, value: String(value) }))
+    .filter(({ value }) => value !== "");
+}
+
+function parametersOf(query: string, seconds: number): Parameters {
+  return Object.entries({ query: listingComment + query, time: String(seconds) });
+}
+
 /** Empty if the selectors admit no series of that name. */
 function queryOf(name: string, alternatives: readonly (readonly LabelMatcher[])[]): string {
   return alternatives
@@ -96,11 +119,10 @@ function queryOf(name: string, alternatives: readonly (readonly LabelMatcher[])[
 async function readVector(
   source: RemoteSource,
   query: string,
-  seconds: number,
+  { seconds, external }: { readonly seconds: number; readonly external: readonly Tag[] },
   series: SeriesIntake,
 ): Promise<void> {
-  const parameters = Object.entries({ query: listingComment + query, time: String(seconds) });
-  const sent = requestTo(source, "api/v1/query", parameters, timeoutMillis);
+  const sent = requestTo(source, "api/v1/query", parametersOf(query, seconds), timeoutMillis);
   const { status, text } = await openRequest(sent);
   // {"data": {"result": [ITEM, …]}}
   const items = new JsonItems(3);
@@ -108,9 +130,11 @@ async function readVector(
     for (const item of items.take(piece)) {
       const { metric, histogram } = parseFields(item);
       const labels: Tag[] = [];
-      for (const [name, value] of Object.entries(toFields(metric)))
-        labels.push({ name, value: String(value) });
+      const own = toFields(metric);
+      for (const [name, value] of Object.entries(own)) labels.push({ name, value: String(value) });
       if (labels.length === 0) throw failure(source, `a result of ${query} has no labels`);
+      series.cadences?.add(String(own["__name__"]), String(own["job"]), labels);
+      for (const label of external) if (own[label.name] === undefined) labels.push(label);
       series.add(
         prometheusMetric(labels),
         histogram === undefined ? undefined : "counter-histogram",

@@ -2,6 +2,7 @@ import { FingerprintSet } from "@quorate/encoding";
 import { FamilyTypes } from "@quorate/rule-tools";
 import type { Metric, SeriesSelector } from "@quorate/rules";
 import type { StatedType } from "@quorate/samples";
+import type { Cadences } from "./cadences.ts";
 
 /**
  * Takes one series. Its texts may be parts of much longer ones: copy what is kept of many series.
@@ -23,6 +24,8 @@ export class SeriesIntake {
   /** Why series are missing. */
   readonly gaps: Set<string> = new Set();
   readonly selector: SeriesSelector | undefined;
+  /** Only a server that stores samples knows them. */
+  cadences: Cadences | undefined;
   readonly #limit: number;
   readonly #visit: SeriesVisitor;
   readonly #seen = new FingerprintSet();

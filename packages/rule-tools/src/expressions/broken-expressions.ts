@@ -10,13 +10,16 @@
  * something    that and more      the input counts twice
  * itself       a result           the use of the selector decides whether the value stays
  * ```
+ *
+ * A selector that selects nothing is judged by the series that it waits for: see `supposed-series.ts`.
  */
 import { overflowLabel, type LabelMatcher, type Metric } from "@quorate/rules";
 import type { Effect, Sent, SentResult } from "../effect.ts";
 import { nameLabel } from "../labels.ts";
 import type { PlacedExpression } from "./find-expressions.ts";
-import { counterAdvice, whyValueChanges, type Replacement } from "./replacement.ts";
+import { counterAdvice, whyValueChanges, type Cadence, type Replacement } from "./replacement.ts";
 import { labelOf, SelectorIndex } from "./selector-index.ts";
+import { SupposedSeries } from "./supposed-series.ts";
 import { analyzeExpression, type Use } from "./uses.ts";
 
 /** An expression that would not show what it shows now. */
@@ -42,6 +45,14 @@ export interface CheckOptions extends Pick<Replacement, "scrapeIntervalMillis"> 
   readonly passesOriginals: boolean;
 }
 
+/** What is known once all series are added. */
+export interface Findings extends Pick<Effect, "before" | "after"> {
+  /** By the names of inputs. */
+  readonly cadences: ReadonlyMap<string, readonly Cadence[]>;
+  /** What would be sent because of any series. */
+  readonly predict: (input: Metric) => readonly [before: Sent, after: Sent];
+}
+
 /** Takes one series at a time, and keeps only the different ways in which selectors are affected. */
 export class ExpressionCheck {
   readonly #options: CheckOptions;
@@ -49,12 +60,13 @@ export class ExpressionCheck {
   readonly #unreadable: Array<ExpressionReport["unreadable"][number]> = [];
   readonly #index: SelectorIndex<Selection>;
   readonly #forms = new Map<string, Form>();
+  readonly #supposed = new SupposedSeries();
 
   constructor(expressions: readonly PlacedExpression[], options: CheckOptions) {
     this.#options = options;
     const selections = new Map<string, Selection>();
     for (const expression of expressions) {
-      const analysis = analyzeExpression(expression.text);
+      const analysis = analyzeExpression(expression.text, expression.timing);
       if ("problem" in analysis) this.#unreadable.push({ ...expression, reason: analysis.problem });
       else {
         const uses = analysis.uses.map((use): [Use, Selection] => [
@@ -68,6 +80,42 @@ export class ExpressionCheck {
   }
 
   add(input: Metric, before: Sent, after: Sent): void {
+    const items = this.#itemsOf(input, before, after);
+    const changed = items.filter(({ isBefore, isAfter }) => isBefore !== isAfter);
+    this.#supposed.add(input, changed.map(({ result }) => result?.meaning.text ?? "input").join());
+    const selected = new Map<Selection, Item[]>();
+    for (const item of items) {
+      for (const selection of this.#index.select(item.metric)) {
+        const others = selected.get(selection);
+        if (others === undefined) selected.set(selection, [item]);
+        else others.push(item);
+      }
+    }
+    for (const [selection, own] of selected) this.#compare(selection, input, own, items);
+  }
+
+  report(effect: Findings): ExpressionReport {
+    const broken: BrokenExpression[] = [];
+    const starting: PlacedExpression[] = [];
+    let affected = 0;
+    for (const { expression, uses } of this.#read) {
+      const reasons = uses.flatMap(([use, selection]) => {
+        const isEmpty = selection.inputs === 0 && !selection.hasAny;
+        const judged = isEmpty ? this.#suppose(selection, use, effect.predict) : selection;
+        const reason = this.#whyBroken(use, judged, effect);
+        const text = isEmpty ? `${use.text}, once it has series,` : use.text;
+        return reason === undefined ? [] : [`${text} ${reason}`];
+      });
+      if (reasons.length > 0 || uses.some(([, { inputs, hasAny }]) => inputs > 0 || hasAny))
+        affected += 1;
+      if (reasons.length > 0) broken.push({ ...expression, reasons: [...new Set(reasons)] });
+      else if (uses.some(([, { inputs, hasAny }]) => inputs === 0 && hasAny))
+        starting.push(expression);
+    }
+    return { broken, starting, affected, unreadable: this.#unreadable };
+  }
+
+  #itemsOf(input: Metric, before: Sent, after: Sent): readonly Item[] {
     const items: Item[] = [];
     const [wasPassed, isPassed] = [before, after].map(
       ({ isPassedOn }) => isPassedOn || !this.#options.passesOriginals,
@@ -85,33 +133,25 @@ export class ExpressionCheck {
         items.push({ metric: result.metric, result, isBefore: false, isAfter: true });
       else same.isAfter = true;
     }
-    const selected = new Map<Selection, Item[]>();
-    for (const item of items) {
-      for (const selection of this.#index.select(item.metric)) {
-        const others = selected.get(selection);
-        if (others === undefined) selected.set(selection, [item]);
-        else others.push(item);
-      }
-    }
-    for (const [selection, own] of selected) this.#compare(selection, input, own, items);
+    return items;
   }
 
-  /** @param effect - Of the same series. */
-  report(effect: Pick<Effect, "before" | "after">): ExpressionReport {
-    const broken: BrokenExpression[] = [];
-    const starting: PlacedExpression[] = [];
-    let affected = 0;
-    for (const { expression, uses } of this.#read) {
-      if (uses.some(([, { inputs, hasAny }]) => inputs > 0 || hasAny)) affected += 1;
-      const reasons = uses.flatMap(([use, selection]) => {
-        const reason = this.#whyBroken(use, selection, effect);
-        return reason === undefined ? [] : [`${use.text} ${reason}`];
-      });
-      if (reasons.length > 0) broken.push({ ...expression, reasons: [...new Set(reasons)] });
-      else if (uses.some(([, { inputs, hasAny }]) => inputs === 0 && hasAny))
-        starting.push(expression);
+  /** What a selection would be if the series that it waits for were there. */
+  #suppose({ matchers }: Selection, use: Use, predict: Findings["predict"]): Selection {
+    const selection = selectionOf(use, new Map());
+    const labels = use.labels.kind === "only" ? use.labels.names : [];
+    for (const input of this.#supposed.of(matchers, labels)) {
+      // Where no value was found for a label, that of the input stands for one.
+      const isSelected = ({ metric }: Item): boolean =>
+        matchers.every((each) => {
+          const value = labelOf(metric, each.label);
+          return each.matches(value) || (value !== "" && value === labelOf(input, each.label));
+        });
+      const items = this.#itemsOf(input, ...predict(input));
+      const own = items.filter(isSelected);
+      if (own.length > 0) this.#compare(selection, input, own, items);
     }
-    return { broken, starting, affected, unreadable: this.#unreadable };
+    return selection;
   }
 
   #compare(selection: Selection, input: Metric, own: readonly Item[], all: readonly Item[]): void {
@@ -168,6 +208,7 @@ export class ExpressionCheck {
     for (const { name } of metric.labels) if (labelOf(input, name) === "") removedLabels.push(name);
     const { meaning, cap } = result ?? {};
     const parts = [
+      input.name,
       metric.name,
       meaning?.text,
       meaning?.delayMillis,
@@ -178,16 +219,12 @@ export class ExpressionCheck {
     const key = JSON.stringify(parts);
     const known = this.#forms.get(key);
     if (known !== undefined) return known;
-    const form = { id: this.#forms.size, result, removedLabels, keptLabels };
+    const form = { id: this.#forms.size, inputName: input.name, result, removedLabels, keptLabels };
     this.#forms.set(key, form);
     return form;
   }
 
-  #whyBroken(
-    use: Use,
-    selection: Selection,
-    effect: Pick<Effect, "before" | "after">,
-  ): string | undefined {
+  #whyBroken(use: Use, selection: Selection, effect: Findings): string | undefined {
     const { inputs, lost, gained, goneLabel, excludingLabel, groups } = selection;
     const takesIn =
       excludingLabel === undefined
@@ -211,7 +248,12 @@ export class ExpressionCheck {
     for (const { gone, come, isRenamed } of selection.changes.values()) {
       const why = (form: Form, { overflowing }: Effect["after"]): string | undefined => {
         const renamed = isRenamed ? [nameLabel] : [];
-        return this.#whyUnlikeInput({ ...use, overwrittenLabels }, form, overflowing, renamed);
+        return this.#whyUnlikeInput(
+          { ...use, overwrittenLabels },
+          { ...form, cadences: effect.cadences.get(form.inputName) },
+          overflowing,
+          renamed,
+        );
       };
       const [reason] = come.flatMap((form) => why(form, effect.after) ?? []);
       const isRepeatable = ["presence", "min", "max"].includes(use.merge) && reason === undefined;
@@ -232,7 +274,7 @@ export class ExpressionCheck {
   /** Why a use gives another value of a result than of the inputs, if it does. */
   #whyUnlikeInput(
     use: Use,
-    { result, removedLabels, keptLabels }: Form,
+    { result, removedLabels, keptLabels, cadences }: Form & Pick<Replacement, "cadences">,
     overflowing: ReadonlyMap<string, number>,
     renamed: readonly string[],
   ): string | undefined {
@@ -245,6 +287,7 @@ export class ExpressionCheck {
       ...(meaning.simple ?? { output: "last", type: "gauge" }),
       removedLabels: [...removedLabels, ...renamed],
       keptLabels,
+      cadences,
       intervalMillis: meaning.intervalMillis,
       latenessMillis: this.#options.latenessMillis + meaning.delayMillis,
     };
@@ -305,6 +348,7 @@ interface Item {
 /** All that the verdict on an item depends on. Most series of a metric have the same. */
 interface Form extends Pick<Replacement, "removedLabels" | "keptLabels"> {
   readonly id: number;
+  readonly inputName: string;
   /** One of them; undefined for inputs. */
   readonly result: SentResult | undefined;
 }

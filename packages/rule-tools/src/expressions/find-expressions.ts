@@ -21,6 +21,7 @@ import {
   variantsOf,
   type Definitions,
 } from "./grafana.ts";
+import { durationOf, type Timing } from "./uses.ts";
 
 /** An expression and where it is. */
 export interface PlacedExpression {
@@ -29,6 +30,7 @@ export interface PlacedExpression {
   /** Names of what it belongs to, from the outside in: `Web, Latency`. */
   readonly place: string;
   readonly text: string;
+  readonly timing?: Timing;
 }
 
 /** Collects the expressions of files that may refer to each other. */
@@ -93,9 +95,10 @@ export class ExpressionFinder {
     const { value } = node;
     if (typeof value !== "string" || !around.isPromql) return;
     const add = (expression = ""): void => {
-      const { file, names, definitions } = around;
+      const { file, names, definitions, timing } = around;
+      const where = { file, line: around.lineOf(node), place: names.join(", ") };
       for (const text of expression.trim() === "" ? [] : variantsOf(expression, definitions))
-        this.expressions.push({ file, line: around.lineOf(node), place: names.join(", "), text });
+        this.expressions.push({ ...where, text, ...(timing && { timing }) });
     };
     if (key === "expr" || (key === "query" && around.part === "rule")) add(value);
     else if (around.part === "rule") for (const query of templateQueries(value)) add(query);
@@ -174,6 +177,7 @@ interface Surroundings {
   readonly part: "wrapping" | "dashboard" | "variable" | "rule";
   readonly isPromql: boolean;
   readonly definitions: Definitions;
+  readonly timing: Timing | undefined;
 }
 
 const outside: Omit<Surroundings, "file"> = {
@@ -184,6 +188,7 @@ const outside: Omit<Surroundings, "file"> = {
   part: "wrapping",
   isPromql: true,
   definitions: { sources: new Map(), values: new Map() },
+  timing: undefined,
 };
 
 function surroundingsOf(key: string, node: YAMLMap, around: Surroundings): Surroundings {
@@ -201,7 +206,26 @@ function surroundingsOf(key: string, node: YAMLMap, around: Surroundings): Surro
     part,
     isPromql: mayBePromql(node, definitions) ?? around.isPromql,
     definitions,
+    timing: timingOf(node, part, around.timing),
   };
+}
+
+function timingOf(
+  node: YAMLMap,
+  part: Surroundings["part"],
+  outer: Timing | undefined,
+): Timing | undefined {
+  const keys = {
+    pendingMillis: "for",
+    ...(part === "dashboard" && { minIntervalMillis: "interval", rangeMillis: "timeFrom" }),
+  };
+  // The schema v2 has those of a panel beside its queries.
+  const own = Object.entries(keys).flatMap(([field, key]) => {
+    const text = textAt(node, key) ?? textAt(node, "queryOptions", key) ?? "";
+    const millis = durationOf(text.replace(/^(?:>|now-)/, ""));
+    return typeof millis === "number" && millis > 0 ? [[field, millis] as const] : [];
+  });
+  return own.length === 0 ? outer : { ...outer, ...Object.fromEntries(own) };
 }
 
 /** The queries in a template of an alert: `{{ query "up" }}`, `{{ printf "up{a='%s'}" $a | query }}`. */

@@ -25,6 +25,15 @@ export interface Replacement {
   readonly latenessMillis?: number;
   /** As Grafana's data source has it, which makes `$__rate_interval` of it. @default 15 s */
   readonly scrapeIntervalMillis?: number;
+  /** Of the inputs, as far as they are known. @default none */
+  readonly cadences?: readonly Cadence[] | undefined;
+}
+
+/** When the samples of some series come. */
+export interface Cadence {
+  readonly everyMillis: number;
+  /** They come at least so long after their timestamps. */
+  readonly lateMillis: number;
 }
 
 /** For counters that neither their name nor their metadata gives away. */
@@ -34,6 +43,8 @@ export const counterAdvice = 'counters need "type: counter" in their rule';
 const fiveMinutes = 300_000;
 /** The usual advice for `rate()`, and what `$__rate_interval` provides for. */
 const samplesPerRange = 4;
+/** By so much one scrape more or less may move a rate. */
+const rateTolerance = 0.1;
 
 /** @returns Why the value changes, to follow the selector's text; undefined if it does not. */
 export function whyValueChanges(use: Use, replacement: Replacement): string | undefined {
@@ -41,8 +52,20 @@ export function whyValueChanges(use: Use, replacement: Replacement): string | un
     whyLabelsDiffer(use, replacement) ??
     (use.merge === "presence" ? undefined : whyValuesDiffer(use, replacement)) ??
     whyTooSparse(use, replacement) ??
+    whyOutOfStep(use, replacement) ??
     (use.merge === "presence" ? undefined : whyBetweenWindows(use, replacement))
   );
+}
+
+/** @returns Why samples would miss their windows, to follow a name; undefined if they would not. */
+export function whyTooLate({
+  cadences = [],
+  latenessMillis = 15_000,
+}: Pick<Replacement, "cadences" | "latenessMillis">): string | undefined {
+  const lateMillis = Math.max(0, ...cadences.map((each) => each.lateMillis));
+  if (lateMillis <= latenessMillis) return undefined;
+  const seconds = Math.floor(lateMillis / 1000);
+  return `has samples that come ${seconds}s or more after their time, so a rule needs a longer lateness`;
 }
 
 function whyLabelsDiffer(use: Use, { removedLabels, keptLabels }: Replacement): string | undefined {
@@ -98,17 +121,50 @@ function whyBetweenWindows({ reading }: Use, { intervalMillis }: Replacement): s
     : undefined;
 }
 
-function whyTooSparse({ reading }: Use, replacement: Replacement): string | undefined {
+/** Windows that do not all get as many scrapes make a steady rate rise and fall. */
+function whyOutOfStep(use: Use, replacement: Replacement): string | undefined {
+  const { intervalMillis, cadences = [] } = replacement;
+  const { function: reader, range } = use.reading;
+  const isGrowth = range !== undefined && (reader === "rate" || reader === "increase");
+  const spanMillis = isGrowth ? durationMillis(range, use, replacement) - intervalMillis : Infinity;
+  const odd = cadences.find(
+    ({ everyMillis }) =>
+      intervalMillis % everyMillis !== 0 && everyMillis > rateTolerance * spanMillis,
+  );
+  return odd === undefined
+    ? whyTooLate(replacement)
+    : `has a sample every ${odd.everyMillis / 1000}s, so its rate would rise and fall with an interval of ${intervalMillis / 1000}s`;
+}
+
+/** The least that a duration can be. */
+function durationMillis(
+  duration: Duration,
+  { timing = {} }: Use,
+  { scrapeIntervalMillis = 15_000 }: Replacement,
+): number {
+  const stepMillis = Math.min(scrapeIntervalMillis, timing.minIntervalMillis ?? Infinity);
+  if (duration === "dashboardRange") return Math.min(fiveMinutes, timing.rangeMillis ?? Infinity);
+  if (duration === "rateInterval") return samplesPerRange * stepMillis;
+  return duration === "unknown" ? stepMillis : duration;
+}
+
+function whyTooSparse(use: Use, replacement: Replacement): string | undefined {
   const { intervalMillis, latenessMillis = 15_000, scrapeIntervalMillis = 15_000 } = replacement;
+  const { reading, timing: { pendingMillis = 0 } = {} } = use;
   const every = `a sample every ${intervalMillis / 1000}s`;
-  const millisOf = (duration: Duration): number => {
-    if (duration === "dashboardRange") return fiveMinutes;
-    if (duration === "rateInterval") return samplesPerRange * scrapeIntervalMillis;
-    return duration === "unknown" ? scrapeIntervalMillis : duration;
-  };
+  const millisOf = (duration: Duration): number => durationMillis(duration, use, replacement);
   const { range, subqueryStep: step } = reading;
   if (step !== undefined && millisOf(step) < intervalMillis)
     return `is in a subquery with shorter steps than ${every}`;
+  // One value would stand for too much of the time that the condition must hold.
+  const isBrief = pendingMillis > 0 && pendingMillis < samplesPerRange * intervalMillis;
+  if (
+    range === undefined &&
+    use.merge !== "presence" &&
+    isBrief &&
+    intervalMillis > scrapeIntervalMillis
+  )
+    return `is in an alert with "for: ${pendingMillis / 1000}s", which needs more than ${every}`;
   if (range === undefined)
     return intervalMillis + latenessMillis < fiveMinutes
       ? undefined

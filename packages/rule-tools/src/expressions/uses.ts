@@ -44,6 +44,17 @@ export interface Use {
   readonly obstacle: string | undefined;
   /** Labels that are set or removed before the merge, so that series which differ only there collide. */
   readonly overwrittenLabels: readonly string[];
+  readonly timing?: Timing;
+}
+
+/** What stands around an expression, and says how finely it reads. */
+export interface Timing {
+  /** The `for` of an alert. */
+  readonly pendingMillis?: number;
+  /** "Min interval" of a panel or query, which takes the place of the data source's. */
+  readonly minIntervalMillis?: number;
+  /** "Relative time" of a panel, which takes the place of the dashboard's range. */
+  readonly rangeMillis?: number;
 }
 
 /**
@@ -79,12 +90,12 @@ export type Analysis = { readonly uses: readonly Use[] } | { readonly problem: s
  * @param expression - PromQL, which may have variables of Grafana. One that stands alone as a parameter, or
  *   as an operand beside series, is taken for a number; elsewhere for the name of any metric.
  */
-export function analyzeExpression(expression: string): Analysis {
+export function analyzeExpression(expression: string, timing?: Timing): Analysis {
   try {
     const syntax = new Syntax(expression);
     const walk = new Walk(syntax);
     walk.visit(syntax.root, whole({}));
-    return { uses: walk.uses };
+    return { uses: walk.uses.map((use) => (timing === undefined ? use : { ...use, timing })) };
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof RuleTextError)
       return { problem: error.message };
@@ -125,8 +136,6 @@ const scalarFunctions = new Set(["scalar", "time", "pi", "start", "end", "step",
 /** Each series gives one, whatever its value is. */
 const valueFunctions =
   /^(?:abs|ceil|floor|round|exp|ln|log2|log10|sqrt|sgn|deg|rad|clamp_m..|a?(?:sin|cos|tan)h?|timestamp)$/;
-/** Prometheus' default `evaluation_interval`. */
-const defaultStepMillis = 60_000;
 const unitMillis = { ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5, w: 6048e5, y: 31536e6 };
 
 class Walk {
@@ -152,8 +161,9 @@ class Walk {
           reading: { ...demand.reading, range: durationOf(this.#syntax.textOf(second)) },
         });
       case "SubqueryExpr": {
+        // Without a step it has the server's `evaluation_interval`.
         const subqueryStep =
-          third === undefined ? defaultStepMillis : durationOf(this.#syntax.textOf(third));
+          third === undefined ? "unknown" : durationOf(this.#syntax.textOf(third));
         const { modifiers: all, shifts = [] } = demand.reading;
         const reading = {
           subqueryStep,
@@ -385,12 +395,14 @@ function overwriting(demand: Demand, labels: readonly string[]): Demand {
 }
 
 function modified(reading: Reading, modifiers: string): Reading {
-  const offset = /offset[\s+-]*([^\s@]+)/i.exec(modifiers)?.[1];
-  if (offset === undefined) return { ...reading, modifiers };
-  return { ...reading, modifiers, shifts: [...(reading.shifts ?? []), durationOf(offset)] };
+  const own = [...modifiers.matchAll(/(?:offset[\s+-]*|@\s*(?=\d))([^\s@]+)/gi)];
+  if (own.length === 0) return { ...reading, modifiers };
+  const shifts = [...(reading.shifts ?? []), ...own.map(([, text = ""]) => durationOf(text))];
+  return { ...reading, modifiers, shifts };
 }
 
-function durationOf(text: string): Duration {
+/** Reads a duration of PromQL. */
+export function durationOf(text: string): Duration {
   if (text === variableDurations.rateInterval) return "rateInterval";
   if (text === variableDurations.dashboardRange) return "dashboardRange";
   if (/^[\d.]+$/.test(text)) return Number(text) * 1000;

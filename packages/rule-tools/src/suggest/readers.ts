@@ -26,12 +26,13 @@ export class Readers {
   constructor(expressions: readonly PlacedExpression[]) {
     const texts = new Set<string>();
     const unreadable: UnreadableExpression[] = [];
-    for (const { file, line, place: title, text } of expressions) {
-      if (texts.has(text)) continue;
-      texts.add(text);
+    for (const { file, line, place: title, text, timing } of expressions) {
+      const key = JSON.stringify([text, timing]);
+      if (texts.has(key)) continue;
+      texts.add(key);
       const source = line > 0 ? `${file}:${line}` : file;
       const place = title === "" ? source : `${title} (${source})`;
-      const analysis = analyzeExpression(text);
+      const analysis = analyzeExpression(text, timing);
       if ("problem" in analysis) unreadable.push({ place, text, problem: analysis.problem });
       else for (const use of analysis.uses) this.#add({ use, place });
     }

@@ -17,7 +17,12 @@ import {
   type SeriesSelector,
 } from "@quorate/rules";
 import { hasLabel } from "../expressions/label-set.ts";
-import { type Replacement, whyValueChanges } from "../expressions/replacement.ts";
+import {
+  type Cadence,
+  type Replacement,
+  whyTooLate,
+  whyValueChanges,
+} from "../expressions/replacement.ts";
 import type { FamilyTypes } from "../family-types.ts";
 import { nameLabel } from "../labels.ts";
 import { familiesOf, type Family } from "./families.ts";
@@ -31,6 +36,8 @@ export interface SuggestInput {
   readonly readers: Readers;
   /** By the names of metrics, a stored rule that replaces or drops series of theirs. */
   readonly covered: ReadonlyMap<string, string>;
+  /** By the names of metrics. @default none is known */
+  readonly cadences?: ReadonlyMap<string, readonly Cadence[]>;
 }
 
 /** Options of {@link suggestRules}. */
@@ -56,6 +63,8 @@ export interface Suggestion {
   readonly metric: string;
   readonly series: number;
   readonly seriesAfter: number;
+  /** Of its series: a histogram has several. */
+  readonly names: readonly string[];
   /** The places of the expressions that read it. */
   readonly readBy: readonly string[];
   /** Why the interval is not the longest. */
@@ -143,11 +152,16 @@ function judge(family: Family, input: SuggestInput, options: SuggestOptions): Ve
     return { cause: "unread", reason: `nothing known reads it; ${saving}` };
   }
   const keptLabels = labels.filter((label) => !removed.includes(label));
-  const found = search(family, readers, { removedLabels: removed, keptLabels, type }, options);
+  const cadences = names.flatMap((name) => input.cadences?.get(name) ?? []);
+  const late = whyTooLate({ cadences, latenessMillis: options.latenessMillis });
+  if (late !== undefined) return { cause: "type", reason: `it ${late}` };
+  const base = { removedLabels: removed, keptLabels, type, cadences };
+  const found = search(family, readers, base, options);
   if ("cause" in found) return found;
   const { intervalReason, replacement } = found;
   return {
     seriesAfter: count,
+    names,
     readBy: [...new Set(readers.map(({ place }) => place))],
     ...(intervalReason !== undefined && { intervalReason }),
     rule: ruleOf(names, replacement, options),
@@ -252,7 +266,7 @@ function refusalOf(
 function search(
   family: Family,
   readers: readonly Reader[],
-  base: Pick<Replacement, "removedLabels" | "keptLabels" | "type">,
+  base: Pick<Replacement, "removedLabels" | "keptLabels" | "type" | "cadences">,
   { intervalMillis: longest, scrapeIntervalMillis, latenessMillis }: SuggestOptions,
 ): { readonly replacement: Replacement; readonly intervalReason: string | undefined } | Refusal {
   const shorter = [

@@ -1,0 +1,80 @@
+/**
+ * Series that are not there now, but that a selector waits for: an alert on `code=~"5.."` selects nothing
+ * on a good day. They are made of series that are there, by giving them the values that it asks for.
+ */
+import { type LabelMatcher, type Metric, parseMetric, prometheusMetric } from "@quorate/rules";
+import { nameLabel } from "../labels.ts";
+import { labelOf } from "./selector-index.ts";
+import { admitsName, namesOf } from "./uses.ts";
+
+const maxModelsOfName = 8;
+/** For a selector that does not list its names. */
+const maxNames = 100;
+
+/** See the head of the file. */
+export class SupposedSeries {
+  /** By name: the ids of some series, by what the change does to them. */
+  readonly #models = new Map<string, Map<string, string>>();
+  readonly #changedNames: string[] = [];
+
+  /** @param fate - The same for series that the change treats alike; empty if it leaves them alone. */
+  add({ name, id }: Metric, fate: string): void {
+    const models = this.#models.get(name) ?? new Map<string, string>();
+    if (models.has(fate) || models.size === maxModelsOfName) return;
+    // Copies, since a part of a string keeps the whole one alive.
+    const [ownName = "", ownId = ""] = [name, id].map((text) => ` ${text}`.slice(1));
+    if (fate !== "" && models.size === Number(models.has(""))) this.#changedNames.push(ownName);
+    this.#models.set(ownName, models.set(fate, ownId));
+  }
+
+  /** @param labels - Those that a series is taken to have if none of its name is there. */
+  *of(matchers: readonly LabelMatcher[], labels: Iterable<string>): Generator<Metric> {
+    const names =
+      namesOf({ matchers }) ??
+      this.#changedNames.filter((name) => admitsName({ matchers }, name)).slice(0, maxNames);
+    for (const name of names.filter((each) => each !== "")) {
+      const ids = this.#models.get(name)?.values();
+      const models = ids === undefined ? [bare(name, labels)] : Array.from(ids, parseMetric);
+      for (const model of models) yield meeting(matchers, model);
+    }
+  }
+}
+
+function bare(name: string, labels: Iterable<string>): Metric {
+  return metricOf(new Map([...labels].map((label) => [label, "x"])).set(nameLabel, name));
+}
+
+/** A label keeps its value if that will do, or if no other is found. */
+function meeting(matchers: readonly LabelMatcher[], model: Metric): Metric {
+  const values = new Map(model.labels.map(({ name, value }) => [name, value]));
+  for (const { label } of matchers) {
+    const own = matchers.filter((each) => each.label === label);
+    const found = [labelOf(model, label), ...own.flatMap(guessesFor), "x", "0", ""].find((value) =>
+      own.every((each) => each.matches(value)),
+    );
+    values.set(label, found ?? (labelOf(model, label) || "x"));
+  }
+  return metricOf(values);
+}
+
+/** Texts that a regular expression probably matches: `5..` gives `500`, `(a|b)[1-9]+` gives `a1`. */
+function guessesFor(matcher: LabelMatcher): readonly string[] {
+  const plain = matcher.value
+    .replace(/\(\?[a-z]+\)|[$^](?<!\[\^)/g, "")
+    .replace(
+      /\\([dw])|\\(.)|\[(.)[^\][]*\]|\./g,
+      (_, kind?: string, escaped?: string, first?: string) =>
+        kind === undefined ? (escaped ?? first ?? "0") : "0",
+    )
+    .replace(/\((?:\?:)?([^()|]*)(?:\|[^()]*)?\)/g, "$1")
+    .replace(/(.)\{(\d\d?)(?:,\d*)?\}/g, (_, each: string, count: string) =>
+      each.repeat(Number(count)),
+    )
+    .replace(/[*+?]/g, "");
+  return matcher.literals()?.values ?? plain.split("|");
+}
+
+function metricOf(values: ReadonlyMap<string, string>): Metric {
+  const labels = Array.from(values, ([name, value]) => ({ name, value }));
+  return prometheusMetric(labels.filter(({ value }) => value !== ""));
+}
