@@ -335,6 +335,10 @@ remoteWrite: [{ streamAggr.config: [${last("c")}], streamAggr.keepInput: true }]
     const config = (name: string) => `streamAggrConfig: { rules: [${last(name)}] }`;
     const chained = `spec: { ${config("a")}, remoteWrite: [{ ${config("b")} }] }`;
     assert.match(refusalsOf(chained).join(), /^it reads what the VMAgent's own/);
+    assertRefuses(
+      `spec: { extraArgs: { streamAggr.keepInput: "true" }, ${config("a")} }`,
+      /^extraArgs has/,
+    );
   });
 
   test("without rules, or broken, are an error", () => {

@@ -113,6 +113,7 @@ test("validateRules finds two rules that keep the name of one series", () => {
     ['x{a="1"} & x{a!="1"}', ""],
     ['x{a=~"2.."} & x{a=~"5.."}', ""],
     ['x{a=~".*b.*"} & x{a!~".*b.*"}', ""],
+    ['x{a=~"b.*"} & x{a=~".*c", a!~"d|b.*"}', ""],
     ['{__name__=~".+_sum"} & {__name__=~".+_count"}', ""],
   ]);
 });

@@ -24,6 +24,8 @@ export interface Condition {
   readonly isWildcard: boolean;
   /** If it has alternatives: each value that matches begins and ends as one of these says. */
   readonly branches?: readonly Pick<Condition, "start" | "end">[] | undefined;
+  /** The texts of conditions that it rules out: `!~ a.*|b.*` those for `a.*` and `b.*`. */
+  readonly excluded?: readonly string[] | undefined;
 }
 
 /** The label has one of these values. */
@@ -42,6 +44,8 @@ export function setOfMatchers(matchers: readonly LabelMatcher[]): SeriesSet {
     values: matcher.literals()?.values,
     ...(matcher.operator === "=~" ? endsOfRegexp(matcher.value) : anyEnds),
     branches: matcher.operator === "=~" ? branchesOf(matcher.value)?.map(endsOfRegexp) : undefined,
+    excluded:
+      matcher.operator === "!~" ? branchesOf(matcher.value)?.map((each) => `~ ${each}`) : undefined,
   }));
 }
 
@@ -81,6 +85,8 @@ function areApart(a: Condition, b: Condition): boolean {
   return (
     a.text === `!${b.text}` ||
     b.text === `!${a.text}` ||
+    a.excluded?.includes(b.text) === true ||
+    b.excluded?.includes(a.text) === true ||
     (a.branches ?? [a]).every((one) =>
       (b.branches ?? [b]).every((other) => differAtEnds(one, other)),
     )
