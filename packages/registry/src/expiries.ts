@@ -1,5 +1,5 @@
 /**
- * Records when the status of a check has expired. The store only deletes its row then, so a catalog
+ * Records when the status of a check, or the life of a node, has expired. The store only deletes its row then, so a catalog
  * that starts later could not tell since when the check is critical, or why.
  *
  * The record is a critical state by nobody, which counts as no result. An agent writes those of its
@@ -9,10 +9,10 @@ import { compare, op } from "@quorate/client";
 import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter, Plan } from "./catalog-writer.ts";
 import type { CheckState } from "./definitions.ts";
-import type { Check } from "./views.ts";
+import { agentCheckId, type Check } from "./views.ts";
 
-/** Each has two conditions. */
-const recordsPerTransaction = 50;
+/** Each has up to three conditions. */
+const recordsPerTransaction = 40;
 
 /** See the head of the file. */
 export class Expiries {
@@ -29,7 +29,13 @@ export class Expiries {
     catalog.listen({
       onRows: ({ changes }) => {
         for (const { key, row, previous } of changes) {
-          if (row === undefined && previous?.kind === "state")
+          if (row === undefined && previous?.kind === "alive") {
+            const { node } = previous;
+            this.#unrecorded.set(catalog.keys.state(node, agentCheckId), {
+              node,
+              id: agentCheckId,
+            });
+          } else if (row === undefined && previous?.kind === "state")
             this.#unrecorded.set(key, { node: previous.node, id: previous.checkId });
           else this.#unrecorded.delete(key);
         }
@@ -50,12 +56,16 @@ export class Expiries {
     for (const [key, { node: name, id }] of this.#unrecorded) {
       const node = this.#catalog.node(name);
       const { check, instance } = this.#catalog.check(name, id) ?? {};
-      if (node === undefined || check === undefined) this.#unrecorded.delete(key);
+      const isDeath = check?.definition === undefined;
+      const isOver = check?.status !== "critical" || this.#catalog.revisionOf(key) > 0;
+      if (node === undefined || isOver || (isDeath && name === this.#name))
+        this.#unrecorded.delete(key);
       else if (name === this.#name || !node.isAlive) {
         const { modRevision } = instance ?? node;
         const isThere = compare.modRevision(instance?.key ?? keys.node(name), "==", modRevision);
         const operations = [op.put(key, JSON.stringify(stateOf(check)))];
-        plans.push({ conditions: [compare.missing(key), isThere], operations });
+        const stillDead = isDeath ? [compare.missing(keys.alive(name))] : [];
+        plans.push({ conditions: [compare.missing(key), isThere, ...stillDead], operations });
       }
       if (plans.length === recordsPerTransaction) break;
     }

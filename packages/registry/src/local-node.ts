@@ -201,7 +201,7 @@ export class LocalNode {
     const { revision } = await client
       .txn()
       .if(compare.missing(key))
-      .then(op.put(key, "", { lease }))
+      .then(op.put(key, "", { lease }), op.delete(keys.state(this.name, agentCheckId)))
       .commit();
     await this.catalog.waitFor(revision, 5_000);
   }

@@ -74,7 +74,8 @@ export class NodeRows {
       const isKnown = row.state.by === "" && this.#states.get(row.checkId)?.state.by === "";
       if (isKnown) return;
       this.#states.set(row.checkId, row);
-      this.#outdate(this.#owners.get(row.checkId));
+      const isDeathNew = row.checkId === agentCheckId && this.#aliveChange.revision === 0;
+      this.#outdate(isDeathNew ? "" : this.#owners.get(row.checkId));
     } else if (row.kind === "instance") {
       const { definition, createRevision, modRevision } = row;
       this.#offer({ key, definition, createRevision, modRevision });
@@ -92,7 +93,10 @@ export class NodeRows {
   delete(key: string, row: Row, revision: number, nowMillis: number): void {
     if (row.kind === "state") {
       const owner = this.#owners.get(row.checkId);
-      const state = { ...noState, output: "TTL expired", sinceMillis: nowMillis };
+      const { checks } = (owner ? this.#definitions.get(owner) : this.#row)?.definition ?? {};
+      const isTtl = checks?.find(({ id }) => id === row.checkId)?.probe.kind === "ttl";
+      const output = isTtl ? "TTL expired" : "No agent runs this check";
+      const state = { ...noState, output, sinceMillis: nowMillis };
       if (owner === undefined) this.#states.delete(row.checkId);
       else this.#states.set(row.checkId, { ...row, state, lease: 0n, modRevision: revision });
       this.#outdate(owner);
@@ -178,7 +182,9 @@ export class NodeRows {
     const isAlive = definition.isExternal || this.#alive !== undefined;
     const checks = this.#toChecks(definition, stamp, "_node_maintenance", "Node Maintenance Mode");
     if (!definition.isExternal) {
-      const { sinceMillis, revision } = this.#aliveChange;
+      const { revision } = this.#aliveChange;
+      const { sinceMillis = 0 } =
+        (revision === 0 ? this.#states.get(agentCheckId)?.state : this.#aliveChange) ?? {};
       checks.unshift({
         ...toFixedCheck(agentCheckId, "Serf Health Status", stamp),
         status: isAlive ? "passing" : "critical",

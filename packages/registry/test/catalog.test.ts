@@ -179,25 +179,34 @@ testHost("maintenance and changes of state say why, by whom and when", async (ho
   assert.equal(idsOf(catalog.service("web").available), "");
 });
 
-testHost("a later catalog knows when a TTL expired, and the record wakes nobody", async (host) => {
-  const other = new LocalNode(new Catalog(host.client), { name: "other", address: "10.0.0.2" });
-  await other.catalog.start().then(() => other.start());
-  const options = { by: "test", statuses: new Map([["b", "passing" as const]]) };
-  await other.register(serviceOf("b", { service: "mail", checks: [checkOf("b")] }), options);
-  await other.close();
-  await host.add(["a"]);
-  let wakes = 0;
-  host.catalog.subscribe(serviceTopic("web"), () => (wakes += 1));
-  const dueMillis = host.client.runtime.clock.wallMillis() + 10_000;
-  await host.wait(60_000);
-  using later = new Catalog(host.client);
-  await later.start();
-  for (const name of ["web", "mail"]) {
-    const { output, sinceMillis } = later.service(name).instances[0]?.checks[0] ?? assert.fail();
-    assert.deepEqual([output, Math.abs(sinceMillis - dueMillis) < 2_000], ["TTL expired", true]);
-  }
-  assert.equal(wakes, 1);
-});
+testHost(
+  "a later catalog knows when a TTL expired or a node died, and the record wakes nobody",
+  async (host) => {
+    const other = new LocalNode(new Catalog(host.client), { name: "other", address: "10.0.0.2" });
+    await other.catalog.start().then(() => other.start());
+    const options = { by: "test", statuses: new Map([["b", "passing" as const]]) };
+    await other.register(serviceOf("b", { service: "mail", checks: [checkOf("b")] }), options);
+    await other.close();
+    await host.add(["a"]);
+    let wakes = 0;
+    host.catalog.subscribe(serviceTopic("web"), () => (wakes += 1));
+    const dueMillis = host.client.runtime.clock.wallMillis() + 10_000;
+    await host.wait(60_000);
+    using later = new Catalog(host.client);
+    await later.start();
+    for (const name of ["web", "mail"]) {
+      const { output, sinceMillis } = later.service(name).instances[0]?.checks[0] ?? assert.fail();
+      assert.deepEqual([output, Math.abs(sinceMillis - dueMillis) < 2_000], ["TTL expired", true]);
+    }
+    assert.equal(wakes, 1);
+    const diedMillis = (catalog: Catalog) => catalog.node("other")?.checks[0]?.sinceMillis;
+    assert.equal(diedMillis(later), diedMillis(host.catalog));
+    const back = new LocalNode(new Catalog(host.client), { name: "other", address: "10.0.0.2" });
+    await back.catalog.start().then(() => back.start());
+    await host.wait(5_000);
+    assert.equal(await host.client.get(later.keys.state("other", "serfHealth")), undefined);
+  },
+);
 
 testHost("an instance is removed when it has been critical for its time in a row", async (host) => {
   await host.add(["a"], { deregisterAfterMillis: 30_000 });
