@@ -102,7 +102,7 @@ export interface QueueEntry {
   /** `may hold`: it does if the queue is a semaphore's, which its keys do not tell. */
   readonly role: "holds" | "may hold" | "waits";
   readonly value: string;
-  /** The name, node and id of a Consul session. */
+  /** The name of a Consul session, the start of its id, and its node. */
   readonly session?: string;
   readonly fencingToken: number;
   /** A Consul session without a TTL has none. */

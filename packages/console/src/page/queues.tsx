@@ -31,7 +31,9 @@ export function QueuesPage({ place }: { place: Place }): VNode {
                 command="quoratectl elect scheduler host-1"
               >
                 Elections and locks of Quorate's, etcd's and Consul's clients show here by
-                themselves. Try one in two terminals:
+                themselves
+                {currentUser() !== null && ", Consul's if you may read /quorate/consul/sessions/"}.
+                Try one in two terminals:
               </Empty>
             )}
             {page.items.map((queue) => (

@@ -179,7 +179,9 @@ function Instances({ place, name }: { place: Place; name: string }): VNode {
       <Loaded live={live}>
         {(page) =>
           sumOf(page.counts) === 0 ? (
-            <Empty title="This service has no instance">
+            <Empty
+              title={`This service has no instance${page.leftOut ? " that you may read" : ""}`}
+            >
               It shows here as soon as one registers.
             </Empty>
           ) : (
@@ -297,7 +299,8 @@ function CheckRow({
 function LeftOut({ leftOut }: CatalogState): VNode | null {
   return leftOut === undefined ? null : (
     <Notice tone="info">
-      Instances in <code>{leftOut}</code> are left out: you may not read them.
+      Instances in <code>{leftOut}</code> are left out: they need the permission to read that whole
+      prefix.
     </Notice>
   );
 }

@@ -16,7 +16,7 @@ export function outputOf({ notes, output, definition, status, by }: Check): stri
   // Maintenance has its reason in the notes.
   if (definition === undefined) return output || notes;
   if (output !== "" || by !== "" || status !== "critical") return output;
-  return definition.probe.kind === "ttl" ? "no heartbeat has come" : "it has no result";
+  return definition.probe.kind === "ttl" ? "no heartbeat within its TTL" : "it has no result";
 }
 
 /** A text of somebody else, without line breaks. */
