@@ -193,6 +193,8 @@ describe("dry-run", () => {
       ["match: 'x{job=\"a\"}', outputs: []", 'x{job="c"}', /^$/],
       ["match: 'x{code=~\"5.*\"}', outputs: []", 'x{code=~"5.."}', /no such series is stored/],
       ["match: errors_total, by: [job]", "sum by (pod) (rate(errors_total[5m]))", /label pod/],
+      ["match: 'oom{job=\"a\"}', without: [pod]", "oom > 0", /series by series/],
+      ["match: 'x{code=\"503\"}', outputs: []", 'sum(x{code=~"5.."})', /misses/],
       ["match: x, outputs: []", '{pod="gone"}', /no such series is stored/],
     ] as const) {
       const given = ["--expressions", file(JSON.stringify({ expr }))];

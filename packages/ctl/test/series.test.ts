@@ -136,18 +136,24 @@ describe("readPrometheus", () => {
   });
 
   test("adds external labels, and tells how often and how late samples come", async () => {
-    const series = intake(5, "keys_total");
-    const yaml = "global:\n  external_labels:\n    cluster: 1.10\n    job: other\n";
+    const series = intake(5, 'keys_total{cluster="1.10"}');
+    const yaml = "global:\n  external_labels:\n    cluster: 1.10\n    job2: ''\n";
     const values = [3_700, 3_730, 3_760, 3_820, 3_850].map((seconds) => [seconds, "1"]);
     const respond = (url: URL): readonly [number, string] => {
       if (url.pathname.endsWith("/config")) return [200, success({ yaml })];
-      const isRange = url.searchParams.get("query")?.endsWith('"keys_total", job="a"}[900s]');
+      const query = url.searchParams.get("query") ?? "";
+      if (query.includes("cluster")) return [200, success({ result: [] })];
+      if (query.includes("timestamp("))
+        return [200, success({ result: [{ metric: { job: "a" }, value: [4_000, "90"] }] })];
+      const isRange = query.endsWith('"keys_total", job="a"}[900s]');
       return prometheus(isRange ? success({ result: [{ values }] }) : vector)(url);
     };
     await serve(respond, async (address) => {
       await readPrometheus({ url: `http://${address}`, signal: never }, series);
       const found = await series.cadences?.of(["keys_total"]);
-      assert.deepEqual(found?.get("keys_total"), [{ everyMillis: 30_000, lateMillis: 90_000 }]);
+      assert.deepEqual(found?.get("keys_total"), [
+        { job: "a", everyMillis: 30_000, lateMillis: 90_000 },
+      ]);
     });
     assert.deepEqual(series.ids, ['keys_total{cluster="1.10",job="a"} gauge']);
   });

@@ -153,7 +153,7 @@ test("suggestRules says why it leaves a metric alone", () => {
 
 test("suggestRules takes the interval that scrapes, alerts and panels allow", () => {
   const every = (seconds: number, lateMillis = 0) => ({
-    cadence: { everyMillis: 1_000 * seconds, lateMillis },
+    cadence: { job: "j", everyMillis: 1_000 * seconds, lateMillis },
   });
   for (const [text, options, seconds] of [
     ["sum(rate(c_total[5m]))", every(30), 60],
@@ -161,6 +161,7 @@ test("suggestRules takes the interval that scrapes, alerts and panels allow", ()
     ["sum(rate(c_total[5m]))", every(120), undefined],
     ["sum(rate(c_total[1h]))", every(120), 60],
     ["sum(rate(c_total[1m]))", every(30), undefined],
+    ['sum(rate(c_total{job="other"}[5m]))', every(120), 60],
     ["sum(g)", every(120), 60],
     ["sum(g)", every(15, 100_000), undefined],
     ["sum(g) > 1", { timing: { pendingMillis: 300_000 } }, 60],

@@ -1,9 +1,10 @@
 import { predict, type PredictOptions, type SeriesType } from "@quorate/planner";
-import { EffectTally, ExpressionCheck, whyTooLate } from "@quorate/rule-tools";
+import { EffectTally, ExpressionCheck } from "@quorate/rule-tools";
 import { CompiledRules, parseMetric, prometheusMetric, type Metric } from "@quorate/rules";
 import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
+import { AggregatedInputs } from "./aggregated-inputs.ts";
 import { aggregatorSettings, type SettingFlags } from "./aggregator-settings.ts";
 import { streamSeries, type SeriesSummary, type SourceFlags } from "./collect-series.ts";
 import { DoubtfulSums } from "./doubtful-sums.ts";
@@ -45,14 +46,17 @@ export async function dryRun(context: Context, flags: DryRunFlags): Promise<void
   const expressions = [...(found?.expressions ?? []), ...(await loadedRules(context, flags))];
   const check =
     found !== undefined || expressions.length > 0
-      ? new ExpressionCheck(expressions, { ...settings, scrapeIntervalMillis })
+      ? new ExpressionCheck(expressions, {
+          ...settings,
+          scrapeIntervalMillis,
+          rules: files.flatMap(({ rules }) => rules.aggregationRules ?? []),
+        })
       : undefined;
   const tally = new EffectTally(output.format === "table" ? keptExamples : Infinity);
   const counts = new RuleCounts(before, after, options);
   const doubts = new DoubtfulSums();
   const bucketed = new Set<string>();
-  /** By the names of inputs: how long the most hurried of their rules waits. */
-  const lateness = new Map<string, number>();
+  const inputs = new AggregatedInputs(settings.latenessMillis);
   const summary = await visitSeries(context, flags, [before, after], options, (metric, type) => {
     const old = predict(before, metric, options, type);
     const current = predict(after, metric, options, type);
@@ -60,17 +64,10 @@ export async function dryRun(context: Context, flags: DryRunFlags): Promise<void
     counts.add(metric, type, old, current);
     doubts.add(metric, current);
     check?.add(metric, old, current);
-    for (const { hasBuckets, metric: result, meaning } of current.results) {
-      if (hasBuckets) bucketed.add(result.name);
-      const millis = settings.latenessMillis + meaning.delayMillis;
-      if (millis < (lateness.get(metric.name) ?? Infinity)) lateness.set(metric.name, millis);
-    }
+    inputs.add(metric, current);
+    for (const result of current.results) if (result.hasBuckets) bucketed.add(result.metric.name);
   });
-  const cadences = await summary.cadencesOf(lateness.keys());
-  const late = [...lateness].flatMap(([name, latenessMillis]) => {
-    const why = whyTooLate({ cadences: cadences.get(name), latenessMillis });
-    return why === undefined ? [] : [`${name} ${why}.`];
-  });
+  const { cadences, warnings: late } = await inputs.finish(summary);
   const effect = tally.finish();
   const report = check?.report({
     ...effect,

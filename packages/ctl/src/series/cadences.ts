@@ -1,4 +1,4 @@
-/** How often the samples of metrics come, and how late, from those that a server has of a few series. */
+/** How often the samples of metrics come, and how late, by those that a server has. */
 import { toFields } from "@quorate/platform";
 import type { Cadence } from "@quorate/rule-tools";
 import { formatSelector, type Tag } from "@quorate/rules";
@@ -13,13 +13,11 @@ const rangeSeconds = 900;
 /** See the head of the file. */
 export class Cadences {
   readonly #query: Query;
-  readonly #nowMillis: number;
   /** By name and job: the selector of one series. */
   readonly #examples = new Map<string, Map<string, string>>();
 
-  constructor(query: Query, nowMillis: number) {
+  constructor(query: Query) {
     this.#query = query;
-    this.#nowMillis = nowMillis;
   }
 
   /** @param labels - As the server has them. */
@@ -37,26 +35,46 @@ export class Cadences {
     this.#examples.set(name, jobs.set(job, selector));
   }
 
-  /** One for each job of each name. A series with a single sample tells nothing. */
+  /** One for each job of each name. */
   async of(names: Iterable<string>): Promise<ReadonlyMap<string, readonly Cadence[]>> {
     const found = new Map<string, readonly Cadence[]>();
     for (const name of names) {
-      const selectors = [...(this.#examples.get(name)?.values() ?? [])];
-      found.set(name, (await Promise.all(selectors.map((each) => this.#read(each)))).flat());
+      const jobs = this.#examples.get(name);
+      if (jobs === undefined) continue;
+      const late = await this.#lateness(name);
+      const cadences = Array.from(jobs, async ([job, selector]) => {
+        return { job, everyMillis: await this.#spacing(selector), lateMillis: late.get(job) ?? 0 };
+      });
+      found.set(name, await Promise.all(cadences));
     }
     return found;
   }
 
-  async #read(selector: string): Promise<readonly Cadence[]> {
-    const result = await this.#query(`${selector}[${rangeSeconds}s]`);
-    const { values, histograms } = toFields(Array.isArray(result) ? result[0] : undefined);
-    const samples = [values, histograms].find((each) => Array.isArray(each)) ?? [];
-    const times = samples.map((sample) => 1_000 * Number(Array.isArray(sample) ? sample[0] : 0));
+  /** By job. `up` has the time of a target's last scrape, so neither a gap nor a series that has ended counts. */
+  async #lateness(name: string): Promise<ReadonlyMap<string, number>> {
+    // A kubelet is several targets with one job and instance.
+    const scraped = "min by (job, instance) (timestamp(up))";
+    const newest = `max by (job, instance) (timestamp({__name__=${JSON.stringify(name)}}))`;
+    const result = listOf(await this.#query(`max by (job) (${scraped} - ${newest})`));
+    return new Map(
+      result.map(toFields).map(({ metric, value }) => {
+        const { job = "" } = toFields(metric);
+        return [String(job), 1_000 * Number(listOf(value)[1] ?? 0)];
+      }),
+    );
+  }
+
+  /** The median, in whole seconds. */
+  async #spacing(selector: string): Promise<number | undefined> {
+    const [first] = listOf(await this.#query(`${selector}[${rangeSeconds}s]`));
+    const { values, histograms } = toFields(first);
+    const times = listOf(values ?? histograms).map((sample) => Number(listOf(sample)[0]));
     const gaps = times.slice(1).map((time, at) => time - (times[at] ?? 0));
     const median = gaps.sort((one, other) => one - other)[(gaps.length - 1) >> 1];
-    if (median === undefined) return [];
-    const everyMillis = Math.max(1, Math.round(median / 1_000)) * 1_000;
-    const ageMillis = this.#nowMillis - (times.at(-1) ?? 0);
-    return [{ everyMillis, lateMillis: Math.max(0, ageMillis - (gaps.at(-1) ?? 0)) }];
+    return median && 1_000 * Math.max(1, Math.round(median));
   }
+}
+
+function listOf(value: unknown): readonly unknown[] {
+  return Array.isArray(value) ? value : [];
 }

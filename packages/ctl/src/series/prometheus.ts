@@ -47,13 +47,17 @@ export async function readPrometheus(source: RemoteSource, series: SeriesIntake)
   series.cadences = new Cadences(async (query) => {
     const { data } = await ask(source, "query", parametersOf(query, seconds));
     return toFields(data)["result"];
-  }, 1_000 * seconds);
+  });
+  // The server does not select by those. The intake does.
+  const alternatives = (series.selector?.alternatives ?? [[]]).map((matchers) =>
+    matchers.filter(({ label }) => external.every(({ name }) => name !== label)),
+  );
   const failed = new AbortController();
   const shared = { ...source, signal: AbortSignal.any([source.signal, failed.signal]) };
   const queue = names.values();
   const work = async (): Promise<void> => {
     for (const name of queue) {
-      const query = queryOf(name, series.selector?.alternatives ?? [[]]);
+      const query = queryOf(name, alternatives);
       if (query !== "" && !series.isFull)
         await readVector(shared, query, { seconds, external }, series);
     }
@@ -133,7 +137,7 @@ async function readVector(
       const own = toFields(metric);
       for (const [name, value] of Object.entries(own)) labels.push({ name, value: String(value) });
       if (labels.length === 0) throw failure(source, `a result of ${query} has no labels`);
-      series.cadences?.add(String(own["__name__"]), String(own["job"]), labels);
+      series.cadences?.add(String(own["__name__"]), String(own["job"] ?? ""), labels);
       for (const label of external) if (own[label.name] === undefined) labels.push(label);
       series.add(
         prometheusMetric(labels),

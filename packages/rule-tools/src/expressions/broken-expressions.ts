@@ -13,7 +13,12 @@
  *
  * A selector that selects nothing is judged by the series that it waits for: see `supposed-series.ts`.
  */
-import { overflowLabel, type LabelMatcher, type Metric } from "@quorate/rules";
+import {
+  overflowLabel,
+  type AggregationDefinition,
+  type LabelMatcher,
+  type Metric,
+} from "@quorate/rules";
 import type { Effect, Sent, SentResult } from "../effect.ts";
 import { nameLabel } from "../labels.ts";
 import type { PlacedExpression } from "./find-expressions.ts";
@@ -43,6 +48,8 @@ export interface CheckOptions extends Pick<Replacement, "scrapeIntervalMillis"> 
   readonly latenessMillis: number;
   /** If not, the receiver may well have all inputs by another way, and is taken to have them. */
   readonly passesOriginals: boolean;
+  /** Those of the change. */
+  readonly rules: readonly AggregationDefinition[];
 }
 
 /** What is known once all series are added. */
@@ -60,10 +67,11 @@ export class ExpressionCheck {
   readonly #unreadable: Array<ExpressionReport["unreadable"][number]> = [];
   readonly #index: SelectorIndex<Selection>;
   readonly #forms = new Map<string, Form>();
-  readonly #supposed = new SupposedSeries();
+  readonly #supposed: SupposedSeries;
 
   constructor(expressions: readonly PlacedExpression[], options: CheckOptions) {
     this.#options = options;
+    this.#supposed = new SupposedSeries(options.rules);
     const selections = new Map<string, Selection>();
     for (const expression of expressions) {
       const analysis = analyzeExpression(expression.text, expression.timing);
@@ -139,8 +147,8 @@ export class ExpressionCheck {
   /** What a selection would be if the series that it waits for were there. */
   #suppose({ matchers }: Selection, use: Use, predict: Findings["predict"]): Selection {
     const selection = selectionOf(use, new Map());
-    const labels = use.labels.kind === "only" ? use.labels.names : [];
-    for (const input of this.#supposed.of(matchers, labels)) {
+    const labels = use.labels.kind === "only" ? [...use.labels.names] : [];
+    for (const input of this.#supposed.of({ matchers, labels })) {
       // Where no value was found for a label, that of the input stands for one.
       const isSelected = ({ metric }: Item): boolean =>
         matchers.every((each) => {

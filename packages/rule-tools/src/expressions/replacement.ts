@@ -29,10 +29,12 @@ export interface Replacement {
   readonly cadences?: readonly Cadence[] | undefined;
 }
 
-/** When the samples of some series come. */
+/** When the samples of a metric come from one job. */
 export interface Cadence {
-  readonly everyMillis: number;
-  /** They come at least so long after their timestamps. */
+  readonly job: string;
+  /** Undefined if there are too few to tell. */
+  readonly everyMillis: number | undefined;
+  /** They come so long after their timestamps. */
   readonly lateMillis: number;
 }
 
@@ -65,7 +67,7 @@ export function whyTooLate({
   const lateMillis = Math.max(0, ...cadences.map((each) => each.lateMillis));
   if (lateMillis <= latenessMillis) return undefined;
   const seconds = Math.floor(lateMillis / 1000);
-  return `has samples that come ${seconds}s or more after their time, so a rule needs a longer lateness`;
+  return `has samples that come ${seconds}s after their time, so a rule needs a longer lateness`;
 }
 
 function whyLabelsDiffer(use: Use, { removedLabels, keptLabels }: Replacement): string | undefined {
@@ -123,17 +125,19 @@ function whyBetweenWindows({ reading }: Use, { intervalMillis }: Replacement): s
 
 /** Windows that do not all get as many scrapes make a steady rate rise and fall. */
 function whyOutOfStep(use: Use, replacement: Replacement): string | undefined {
-  const { intervalMillis, cadences = [] } = replacement;
+  const { intervalMillis } = replacement;
+  const cadences = (replacement.cadences ?? []).filter(({ job }) =>
+    use.matchers.every((each) => each.label !== "job" || each.matches(job)),
+  );
   const { function: reader, range } = use.reading;
   const isGrowth = range !== undefined && (reader === "rate" || reader === "increase");
   const spanMillis = isGrowth ? durationMillis(range, use, replacement) - intervalMillis : Infinity;
-  const odd = cadences.find(
-    ({ everyMillis }) =>
-      intervalMillis % everyMillis !== 0 && everyMillis > rateTolerance * spanMillis,
-  );
+  const odd = cadences
+    .flatMap(({ everyMillis }) => everyMillis ?? [])
+    .find((each) => intervalMillis % each !== 0 && each > rateTolerance * spanMillis);
   return odd === undefined
-    ? whyTooLate(replacement)
-    : `has a sample every ${odd.everyMillis / 1000}s, so its rate would rise and fall with an interval of ${intervalMillis / 1000}s`;
+    ? whyTooLate({ ...replacement, cadences })
+    : `has a sample every ${odd / 1000}s, so its rate would rise and fall unless the interval is a multiple of that`;
 }
 
 /** The least that a duration can be. */

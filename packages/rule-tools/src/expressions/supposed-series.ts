@@ -1,21 +1,51 @@
 /**
  * Series that are not there now, but that a selector waits for: an alert on `code=~"5.."` selects nothing
- * on a good day. They are made of series that are there, by giving them the values that it asks for.
+ * on a good day. They are made of series that are there, by giving them the values that it asks for,
+ * and those that a rule for their name asks for.
  */
-import { type LabelMatcher, type Metric, parseMetric, prometheusMetric } from "@quorate/rules";
+import {
+  type AggregationDefinition,
+  type LabelMatcher,
+  type Metric,
+  parseMetric,
+  parseSelector,
+  prometheusMetric,
+} from "@quorate/rules";
 import { nameLabel } from "../labels.ts";
 import { labelOf } from "./selector-index.ts";
 import { admitsName, namesOf } from "./uses.ts";
 
 const maxModelsOfName = 8;
+const maxRulesOfName = 32;
 /** For a selector that does not list its names. */
 const maxNames = 100;
+
+/** What a selector or a rule says of series. */
+interface Pattern {
+  readonly matchers: readonly LabelMatcher[];
+  /** A series is taken to have these if none of its name is there. */
+  readonly labels: readonly string[];
+}
 
 /** See the head of the file. */
 export class SupposedSeries {
   /** By name: the ids of some series, by what the change does to them. */
   readonly #models = new Map<string, Map<string, string>>();
   readonly #changedNames: string[] = [];
+  /** By the names that they list. */
+  readonly #rules = new Map<string, Pattern[]>();
+
+  constructor(rules: readonly AggregationDefinition[]) {
+    for (const { filter, aggregate } of rules) {
+      for (const matchers of parseSelector(filter).alternatives) {
+        for (const name of namesOf({ matchers }) ?? []) {
+          const known = this.#rules.get(name) ?? [];
+          if (known.length < maxRulesOfName) known.push({ matchers, labels: aggregate.labels });
+          this.#rules.set(name, known);
+        }
+      }
+    }
+  }
 
   /** @param fate - The same for series that the change treats alike; empty if it leaves them alone. */
   add({ name, id }: Metric, fate: string): void {
@@ -27,15 +57,21 @@ export class SupposedSeries {
     this.#models.set(ownName, models.set(fate, ownId));
   }
 
-  /** @param labels - Those that a series is taken to have if none of its name is there. */
-  *of(matchers: readonly LabelMatcher[], labels: Iterable<string>): Generator<Metric> {
+  *of({ matchers, labels }: Pattern): Generator<Metric> {
     const names =
       namesOf({ matchers }) ??
       this.#changedNames.filter((name) => admitsName({ matchers }, name)).slice(0, maxNames);
     for (const name of names.filter((each) => each !== "")) {
+      const rules = this.#rules.get(name) ?? [];
+      const all = [...labels, "instance", ...rules.flatMap((rule) => rule.labels)];
       const ids = this.#models.get(name)?.values();
-      const models = ids === undefined ? [bare(name, labels)] : Array.from(ids, parseMetric);
-      for (const model of models) yield meeting(matchers, model);
+      for (const model of ids === undefined ? [bare(name, all)] : Array.from(ids, parseMetric)) {
+        yield meeting(matchers, model);
+        for (const both of rules.map((rule) => [...matchers, ...rule.matchers])) {
+          const metric = meeting(both, model);
+          if (both.every((each) => each.matches(labelOf(metric, each.label)))) yield metric;
+        }
+      }
     }
   }
 }
