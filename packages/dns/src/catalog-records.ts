@@ -130,12 +130,17 @@ export class CatalogRecords {
   #recordsOf(instances: readonly Instance[], type: OwnType): readonly WireRecord[] {
     /** Instances on one host share an object, by which a response sends their address once. */
     const targets = new Map<string, Target>();
-    return instances.flatMap((instance) => {
+    const endpoints = new Set<string>();
+    const heaviestFirst = (a: Instance, b: Instance): number => weightOf(b) - weightOf(a);
+    return (type === "SRV" ? instances.toSorted(heaviestFirst) : instances).flatMap((instance) => {
       const records = cached(this.#instances, instance, () => this.#encode(instance));
       if (records === undefined) return [];
       const { host, target } = records;
       if (type !== "SRV") return host.type === type ? [host.record] : [];
       const { port } = instance.definition;
+      // What is registered twice would get the traffic of both.
+      if (endpoints.has(`${target.name}:${port}`)) return [];
+      endpoints.add(`${target.name}:${port}`);
       const data = { priority: 1, weight: weightOf(instance), port, target: target.name };
       records.srv ??= encodeRecord({ name: ".", type, ttl: this.#ttl, data });
       return [{ bytes: records.srv.bytes, target: cached(targets, target.name, () => target) }];

@@ -10,6 +10,7 @@ const catalog = new FixedCatalog(
   [
     instance("web", "10.0.1.1", { tags: ["V1", "v1"] }),
     instance("web", "10.0.1.2", { tags: ["rel.1"], status: "warning" }),
+    instance("web", "10.0.1.2", { port: 81, status: "warning" }),
     instance("web", "10.0.1.2", { port: 81 }),
     instance("web", "10.0.1.3", { tags: ["sick"], status: "critical" }),
     instance("down", "10.0.2.1", { status: "critical" }),
