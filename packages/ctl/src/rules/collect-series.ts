@@ -66,8 +66,18 @@ export async function streamSeries(
   const gaps = [...series.gaps];
   for (const gap of gaps) output.note(gap);
   if (series.count === 0) throw new Failure("invalidInput", "There are no series: none came");
-  const cadencesOf: SeriesSummary["cadencesOf"] = async (names) =>
-    (await series.cadences?.of(names)) ?? new Map();
+  const cadencesOf: SeriesSummary["cadencesOf"] = async (names) => {
+    let read = 0;
+    const timer = setInterval(
+      () => output.note(`The scrapes of ${read} metrics so far`),
+      progressMillis,
+    );
+    try {
+      return (await series.cadences?.of(names, () => (read += 1))) ?? new Map();
+    } finally {
+      clearInterval(timer);
+    }
+  };
   return { count: series.count, types: series.types, gaps, cadencesOf };
 }
 

@@ -9,12 +9,15 @@ export type Query = (text: string) => Promise<unknown>;
 /** Jobs have their own intervals. */
 const maxJobsOfName = 20;
 const rangeSeconds = 900;
+const namesAtOnce = 3;
 
 /** See the head of the file. */
 export class Cadences {
   readonly #query: Query;
   /** By name and job: the selector of one series. */
   readonly #examples = new Map<string, Map<string, string>>();
+  /** By job. */
+  readonly #scrapeIntervals = new Map<string, number>();
 
   constructor(query: Query) {
     this.#query = query;
@@ -35,19 +38,35 @@ export class Cadences {
     this.#examples.set(name, jobs.set(job, selector));
   }
 
-  /** One for each job of each name. */
-  async of(names: Iterable<string>): Promise<ReadonlyMap<string, readonly Cadence[]>> {
+  /** One for each job of each name. @param onRead - Is called after each name. */
+  async of(
+    names: Iterable<string>,
+    onRead?: () => void,
+  ): Promise<ReadonlyMap<string, readonly Cadence[]>> {
     const found = new Map<string, readonly Cadence[]>();
-    for (const name of names) {
-      const jobs = this.#examples.get(name);
-      if (jobs === undefined) continue;
-      const late = await this.#lateness(name);
-      const cadences = Array.from(jobs, async ([job, selector]) => {
-        return { job, everyMillis: await this.#spacing(selector), lateMillis: late.get(job) ?? 0 };
-      });
-      found.set(name, await Promise.all(cadences));
-    }
+    const queue = [...names].filter((name) => this.#examples.has(name)).values();
+    const work = async (): Promise<void> => {
+      for (const name of queue) {
+        found.set(name, await this.#read(name));
+        onRead?.();
+      }
+    };
+    await Promise.all(Array.from({ length: namesAtOnce }, work));
     return found;
+  }
+
+  async #read(name: string): Promise<readonly Cadence[]> {
+    const late = await this.#lateness(name);
+    const cadences: Cadence[] = [];
+    for (const [job, selector] of this.#examples.get(name) ?? []) {
+      // Samples that have the times of the scrapes come as often as those.
+      const isScraped = late.get(job) === 0;
+      const known = isScraped ? this.#scrapeIntervals.get(job) : undefined;
+      const everyMillis = known ?? (await this.#spacing(selector));
+      if (isScraped && everyMillis !== undefined) this.#scrapeIntervals.set(job, everyMillis);
+      cadences.push({ job, everyMillis, lateMillis: Math.max(0, late.get(job) ?? 0) });
+    }
+    return cadences;
   }
 
   /** By job. `up` has the time of a target's last scrape, so neither a gap nor a series that has ended counts. */
