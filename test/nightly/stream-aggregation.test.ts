@@ -196,6 +196,9 @@ function isKnownDifference(point: Point, found: Matrix, expected: Matrix): boole
     const before = expected.get(labels)?.get(atMillis - windowMillis / 2) ?? 0;
     return point.expected === undefined && agrees({ ...point, expected: before });
   }
+  // It is 0 while a counter has had only NaN, and vmagent has not begun it.
+  const hasBegun = [...(expected.get(labels)?.keys() ?? [])].some((at) => at <= atMillis);
+  if (point.found === 0 && !hasBegun) return true;
   // A total ends with its series, while vmagent repeats it.
   const [, last] = [...(found.get(labels) ?? [])].findLast(([at]) => at <= atMillis) ?? [];
   const before = expected.get(labels)?.get(atMillis - windowMillis);
