@@ -1,9 +1,9 @@
 /**
- * Records when the status of a check, or the life of a node, has expired. The store only deletes its row then, so a catalog
- * that starts later could not tell since when the check is critical, or why.
+ * Records when a check's status has expired, or a node has died. The store only deletes a row then,
+ * so a catalog that starts later could not tell why the check is critical, or since when.
  *
- * The record is a critical state by nobody, which counts as no result. An agent writes those of its
- * own node and of dead ones.
+ * The record is a critical state with an empty `by`, which counts as no result. An agent writes those
+ * of its own node and of dead ones.
  */
 import { compare, op } from "@quorate/client";
 import type { Catalog } from "./catalog.ts";

@@ -5,7 +5,7 @@ import { foreignFormats, parseForeignRow } from "./foreign-rows.ts";
 import { NodeRows } from "./node-rows.ts";
 import { CatalogKeys, parseRow, unescape } from "./rows.ts";
 import { ServiceGroup } from "./service-group.ts";
-import type { Instance, Service } from "./views.ts";
+import { agentCheckId, type Instance, type Service } from "./views.ts";
 
 /** Options of {@link readService}. */
 export interface ReadServiceOptions extends Pick<CatalogOptions, "root" | "registryRoot"> {
@@ -71,7 +71,11 @@ async function readInstances(
       const rows = nodes.get(row.node) ?? new NodeRows(row.node);
       nodes.set(row.node, rows);
       rows.set(kv.keyText(), row, client.runtime.clock.wallMillis());
-      if (row.kind === "instance") unread.add(keys.node(row.node)).add(keys.alive(row.node));
+      if (row.kind === "instance")
+        unread
+          .add(keys.node(row.node))
+          .add(keys.alive(row.node))
+          .add(keys.state(row.node, agentCheckId));
       if (row.kind === "instance" || row.kind === "node")
         for (const { id } of row.definition.checks) unread.add(keys.state(row.node, id));
     }

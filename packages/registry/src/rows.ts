@@ -11,8 +11,8 @@
  * ```
  *
  * A check without a state is critical. So a status that nobody confirms ends by itself, in the
- * store, whatever has become of the agent. `expiries.ts` then writes a critical state by nobody; for
- * a dead node, under the id of its agent's check.
+ * store, whatever has become of the agent. `expiries.ts` then writes a critical state with an empty
+ * `by`; for a dead node, under the id of its agent's check.
  */
 import type { KeyValue } from "@quorate/client";
 import { z } from "zod";

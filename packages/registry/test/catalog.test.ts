@@ -201,6 +201,7 @@ testHost(
     assert.equal(wakes, 1);
     const diedMillis = (catalog: Catalog) => catalog.node("other")?.checks[0]?.sinceMillis;
     assert.equal(diedMillis(later), diedMillis(host.catalog));
+    assert.deepEqual(await readService(host.client, "mail"), later.service("mail"));
     const back = new LocalNode(new Catalog(host.client), { name: "other", address: "10.0.0.2" });
     await back.catalog.start().then(() => back.start());
     await host.wait(5_000);
