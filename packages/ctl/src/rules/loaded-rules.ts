@@ -1,6 +1,7 @@
 import { toFields } from "@quorate/platform";
 import type { PlacedExpression } from "@quorate/rule-tools";
 import type { Context } from "../program/context.ts";
+import { listOf } from "../series/prometheus-forms.ts";
 import { askIfServed } from "../series/prometheus.ts";
 import { checkSourceUrl } from "../series/remote-source.ts";
 import { remoteSource, type SourceFlags } from "./collect-series.ts";
@@ -13,7 +14,6 @@ export async function loadedRules(
   if (flags.prometheus === undefined) return [];
   checkSourceUrl("prometheus", flags.prometheus, 9090);
   const source = await remoteSource(context, flags, flags.prometheus);
-  const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : []);
   const { groups } = toFields(await askIfServed(source, "rules"));
   return listOf(groups).flatMap((group) => {
     const { name: groupName, rules } = toFields(group);

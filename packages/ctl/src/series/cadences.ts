@@ -1,7 +1,8 @@
 /** How often the samples of metrics come, and how late, by those that a server has. */
 import { toFields } from "@quorate/platform";
 import type { Cadence } from "@quorate/rule-tools";
-import { formatSelector, type Tag } from "@quorate/rules";
+import type { Tag } from "@quorate/rules";
+import { listOf, selectorOfName } from "./prometheus-forms.ts";
 
 /** Asks a server for the result of a query at the time of the listing. */
 export type Query = (text: string) => Promise<unknown>;
@@ -32,10 +33,7 @@ export class Cadences {
       operator: "=" as const,
       value,
     }));
-    // A name before the braces could be a keyword.
-    const others = formatSelector(matchers.filter(({ label }) => label !== "__name__")).slice(1);
-    const selector = `{__name__=${JSON.stringify(name)}${others === "}" ? "" : ", "}${others}`;
-    this.#examples.set(name, jobs.set(job, selector));
+    this.#examples.set(name, jobs.set(job, selectorOfName(name, matchers)));
   }
 
   /** One for each job of each name. @param onRead - Is called after each name. */
@@ -73,7 +71,7 @@ export class Cadences {
   async #lateness(name: string): Promise<ReadonlyMap<string, number>> {
     // A kubelet is several targets with one job and instance.
     const scraped = "min by (job, instance) (timestamp(up))";
-    const newest = `max by (job, instance) (timestamp({__name__=${JSON.stringify(name)}}))`;
+    const newest = `max by (job, instance) (timestamp(${selectorOfName(name, [])}))`;
     const result = listOf(await this.#query(`max by (job) (${scraped} - ${newest})`));
     return new Map(
       result.map(toFields).map(({ metric, value }) => {
@@ -92,8 +90,4 @@ export class Cadences {
     const median = gaps.sort((one, other) => one - other)[(gaps.length - 1) >> 1];
     return median && 1_000 * Math.max(1, Math.round(median));
   }
-}
-
-function listOf(value: unknown): readonly unknown[] {
-  return Array.isArray(value) ? value : [];
 }

@@ -6,12 +6,13 @@
  * one metric for each.
  */
 import { parseFields, toFields } from "@quorate/platform";
-import { formatSelector, type LabelMatcher, prometheusMetric, type Tag } from "@quorate/rules";
+import { type LabelMatcher, prometheusMetric, type Tag } from "@quorate/rules";
 import { parseDocument } from "yaml";
 import { Failure } from "../program/failure.ts";
 import { openRequest, request } from "../program/http-request.ts";
 import { Cadences } from "./cadences.ts";
 import { JsonItems } from "./json-items.ts";
+import { selectorOfName } from "./prometheus-forms.ts";
 import { type RemoteSource, requestTo } from "./remote-source.ts";
 import type { SeriesIntake } from "./series-intake.ts";
 
@@ -112,11 +113,7 @@ function parametersOf(query: string, seconds: number): Parameters {
 function queryOf(name: string, alternatives: readonly (readonly LabelMatcher[])[]): string {
   return alternatives
     .filter((matchers) => matchers.every((each) => each.label !== "__name__" || each.matches(name)))
-    .map((matchers) => {
-      // A name before the braces could be a keyword.
-      const others = formatSelector(matchers.filter(({ label }) => label !== "__name__"));
-      return `{__name__=${JSON.stringify(name)}${others === "{}" ? "}" : `, ${others.slice(1)}`}`;
-    })
+    .map((matchers) => selectorOfName(name, matchers))
     .join(" or ");
 }
 

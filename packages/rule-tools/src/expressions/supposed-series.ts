@@ -11,7 +11,7 @@ import {
   parseSelector,
   prometheusMetric,
 } from "@quorate/rules";
-import { nameLabel } from "../labels.ts";
+import { detached, nameLabel } from "../labels.ts";
 import { labelOf } from "./selector-index.ts";
 import { admitsName, namesOf } from "./uses.ts";
 
@@ -51,8 +51,7 @@ export class SupposedSeries {
   add({ name, id }: Metric, fate: string): void {
     const models = this.#models.get(name) ?? new Map<string, string>();
     if (models.has(fate) || models.size === maxModelsOfName) return;
-    // Copies, since a part of a string keeps the whole one alive.
-    const [ownName = "", ownId = ""] = [name, id].map((text) => ` ${text}`.slice(1));
+    const [ownName, ownId] = [detached(name), detached(id)];
     if (fate !== "" && models.size === Number(models.has(""))) this.#changedNames.push(ownName);
     this.#models.set(ownName, models.set(fate, ownId));
   }

@@ -1,5 +1,5 @@
 import type { Metric } from "@quorate/rules";
-import { nameLabel } from "../labels.ts";
+import { detached, nameLabel } from "../labels.ts";
 import { MetricSeries, type Pairs } from "./metric-series.ts";
 
 /**
@@ -49,9 +49,4 @@ export class SeriesTable {
     label.values.set(detached(value), this.#pairs.length);
     return this.#pairs.push(label.name) - 1;
   }
-}
-
-/** In V8, a part of a string keeps the whole one alive. */
-function detached(text: string): string {
-  return ` ${text}`.slice(1);
 }
