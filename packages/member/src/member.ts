@@ -258,6 +258,11 @@ export class Member {
     return this.#corruptionCheck.isQuarantined;
   }
 
+  /** Whether a majority of all voters agree on other data than this member has. */
+  get isOverruled(): boolean {
+    return this.#corruptionCheck.isOverruled;
+  }
+
   /** Calls back whenever {@link Member.isQuarantined} becomes true. */
   onQuarantine(listener: () => void): void {
     this.#corruptionCheck.onQuarantine(listener);

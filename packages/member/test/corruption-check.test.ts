@@ -25,6 +25,7 @@ function findings(cluster: SimCluster) {
   const alarms = members[0]?.state.alarms.list(AlarmType.CORRUPT) ?? [];
   return {
     quarantined: members.filter((member) => member.isQuarantined).map(({ memberId }) => memberId),
+    overruled: members.filter((member) => member.isOverruled).map(({ memberId }) => memberId),
     alarmed: alarms.map(({ memberId }) => memberId),
   };
 }
@@ -44,7 +45,7 @@ for (const [part, damage] of Object.entries(damages))
     damage(leader, membersOf(cluster));
     await cluster.advance(7_000);
     const ids = [leader.memberId];
-    assert.deepEqual(findings(cluster), { quarantined: ids, alarmed: ids });
+    assert.deepEqual(findings(cluster), { quarantined: ids, overruled: ids, alarmed: ids });
     assert.notEqual(cluster.leader() ?? leader, leader);
   });
 
@@ -60,7 +61,8 @@ test("a member is found out at its start, and stays quarantined when it starts a
   await cluster.advance(3_000);
   assert.deepEqual(findings(cluster).quarantined, [followerNode.id]);
   await cluster.close();
-  assert.ok((await cluster.whileTimePasses(followerNode.start())).isQuarantined);
+  const { isQuarantined, isOverruled } = await cluster.whileTimePasses(followerNode.start());
+  assert.deepEqual({ isQuarantined, isOverruled }, { isQuarantined: true, isOverruled: false });
 });
 
 test("two members that differ both stop, until a third breaks the tie", async () => {
@@ -71,9 +73,11 @@ test("two members that differ both stop, until a third breaks the tie", async ()
   await cluster.whileTimePasses(cluster.nodes[2]?.close() ?? Promise.resolve());
   await cluster.advance(35_000);
   assert.deepEqual(findings(cluster).quarantined, [11n, 22n]);
+  assert.deepEqual(findings(cluster).overruled, []);
   await cluster.startAll();
   await cluster.advance(4_000);
   assert.deepEqual(findings(cluster).quarantined, [11n]);
+  assert.deepEqual(findings(cluster).overruled, [11n]);
 });
 
 test("findReference follows the majority, unless only newcomers are behind a founder", () => {

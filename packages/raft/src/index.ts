@@ -84,3 +84,4 @@ export {
   entryHeadBytes,
   writeEntry,
 } from "./codec-records.ts";
+export { voteResult } from "./quorum.ts";

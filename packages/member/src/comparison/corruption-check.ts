@@ -16,7 +16,7 @@
  */
 import { AlarmRequestAlarmAction, AlarmType, encodeAlarmRequest } from "@quorate/api";
 import { CompactedError } from "@quorate/mvcc";
-import { toMemberId } from "@quorate/raft";
+import { toMemberId, voteResult } from "@quorate/raft";
 import type { DecodedRequest, DigestSteps, StateDigest } from "@quorate/state-machine";
 import type { MemberContext } from "../member-context.ts";
 import type { MemberPart } from "../member-part.ts";
@@ -55,6 +55,7 @@ export class CorruptionCheck implements MemberPart {
   #accused: bigint[] = [];
   #lastLogged = "";
   #isQuarantined = false;
+  #isOverruled = false;
 
   constructor(context: MemberContext, member: CheckedMember, reports: ReportExchange) {
     this.#context = context;
@@ -68,6 +69,14 @@ export class CorruptionCheck implements MemberPart {
   /** Whether this member must not serve clients. */
   get isQuarantined(): boolean {
     return this.#isQuarantined;
+  }
+
+  /**
+   * Whether the last comparison found that a majority of all voters agree on other data than this
+   * member has, so that its own may be replaced by theirs. A tie or an alarm alone is not enough.
+   */
+  get isOverruled(): boolean {
+    return this.#isOverruled && this.#standing === "differs";
   }
 
   /** @param listener - Called whenever the quarantine begins. */
@@ -94,6 +103,7 @@ export class CorruptionCheck implements MemberPart {
     this.#steps = undefined;
     this.#own = undefined;
     this.#isAwaitingReports = false;
+    this.#isOverruled = false;
     if (this.#context.timing.corruptionCheck?.isInitial === true) this.#dueMillis = 0;
   }
 
@@ -205,10 +215,12 @@ export class CorruptionCheck implements MemberPart {
   }
 
   #handleDifference(digests: readonly MemberDigest[], reference: readonly MemberDigest[]): void {
-    const { state, memberId, logger } = this.#context;
+    const { state, memberId, logger, raft } = this.#context;
     const differing = digests.filter((each) => !reference.includes(each));
     this.#accused = differing.map(({ id }) => id);
     this.#standing = this.#accused.includes(memberId) ? "differs" : "sound";
+    const isInReference = (voter: bigint): boolean => reference.some(({ id }) => id === voter);
+    this.#isOverruled = voteResult(raft.status().configuration, isInReference) === "won";
     if (!this.#isNews(`${digests[0]?.digest.index} ${this.#accused.join()}`)) return;
     const { message, fields } = describeDifference(differing, reference, state.members);
     logger.error(message, fields);
