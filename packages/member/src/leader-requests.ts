@@ -1,7 +1,10 @@
 /**
  * Requests that only the leader can answer, sent by the other members: renewals, remaining times,
- * changes of members. Reports and trace contexts, which any member takes, travel the same way. A
- * lost response is not asked for again here; the caller does that if repeating does no harm.
+ * changes of members. Reports and trace contexts, which any member takes, travel the same way.
+ *
+ * A response travels on the other member's connection, so its loss goes unnoticed here. A request
+ * that does no harm when repeated is therefore sent again each second, under the same id: the first
+ * response to any of the copies counts, however far apart the members are.
  */
 import type { Clock, Random } from "@quorate/platform";
 import type { MemberId, SoftState } from "@quorate/raft";
@@ -37,13 +40,24 @@ export type LeaderRequestHandler = (
   from: MemberId,
 ) => Promise<Uint8Array | undefined>;
 
+/** The kinds that may take effect twice. */
+const repeatableKinds: ReadonlySet<LeaderRequestKind> = new Set([
+  LeaderRequestKind.leaseRenew,
+  LeaderRequestKind.leaseTimeToLive,
+  LeaderRequestKind.report,
+]);
+const repeatMillis = 1_000;
+
 const headBytes = 5;
 const statusOk = 0;
 const statusNotLeader = 1;
 
 interface PendingRequest {
   readonly to: MemberId;
+  readonly chunks: readonly Uint8Array[];
   readonly deadline: number;
+  /** When it is sent again; Infinity if it must not be. */
+  repeatAtMillis: number;
   readonly settle: (response: LeaderResponse) => void;
 }
 
@@ -74,7 +88,11 @@ export class LeaderRequests implements MemberPart {
     this.#handle = handle;
   }
 
-  /** Sends a request to the member that is believed to lead. Never rejects. */
+  /**
+   * Sends a request to the member that is believed to lead. Never rejects.
+   *
+   * @param payload - Kept until the request ends.
+   */
   ask(
     to: MemberId,
     kind: LeaderRequestKind,
@@ -86,16 +104,15 @@ export class LeaderRequests implements MemberPart {
     const head = Buffer.allocUnsafe(headBytes);
     head.writeUInt32LE(id, 0);
     head[4] = kind;
+    const chunks = [head, payload];
     return new Promise((settle) => {
-      if (!this.#transport.send(to, FrameKind.request, [head, payload])) {
+      if (!this.#transport.send(to, FrameKind.request, chunks)) {
         settle({ kind: "unsent" });
         return;
       }
-      this.#pending.set(id, {
-        to,
-        deadline: this.#clock.monotonicMillis() + timeoutMillis,
-        settle,
-      });
+      const now = this.#clock.monotonicMillis();
+      const repeatAtMillis = repeatableKinds.has(kind) ? now + repeatMillis : Infinity;
+      this.#pending.set(id, { to, chunks, deadline: now + timeoutMillis, repeatAtMillis, settle });
     });
   }
 
@@ -138,6 +155,11 @@ export class LeaderRequests implements MemberPart {
 
   tick(nowMillis: number): void {
     this.#lose(({ deadline }) => deadline <= nowMillis);
+    for (const request of this.#pending.values()) {
+      if (request.repeatAtMillis > nowMillis) continue;
+      request.repeatAtMillis = nowMillis + repeatMillis;
+      this.#transport.send(request.to, FrameKind.request, request.chunks);
+    }
   }
 
   /** Only the current leader's response counts. */

@@ -88,6 +88,13 @@ export interface RaftOptions {
    */
   readonly maxPendingReads?: number;
   /**
+   * Ticks for which a follower waits for its leader's response to a read, before it abandons the
+   * read. A response can take three round trips. At least 1.
+   *
+   * @default electionTimeoutTicks
+   */
+  readonly readTimeoutTicks?: number;
+  /**
    * Set it above 0 for a member that has taken part before and was restarted. Its disk may have
    * gone back in time, so it does not vote, campaign or acknowledge entries until enough other
    * members have reported what it acknowledged to them (`handleAcknowledgedState`). The value is
@@ -119,6 +126,7 @@ export const defaultRaftOptions: Omit<ResolvedRaftOptions, "id" | "random"> = {
   maxUncommittedBytes: 256 * 1024 * 1024,
   maxCommittedBytes: 8 * 1024 * 1024,
   maxPendingReads: 65_536,
+  readTimeoutTicks: 10,
   holdCommits: false,
   probationTicks: 0,
 };
@@ -133,6 +141,7 @@ export function resolveRaftOptions(options: RaftOptions): ResolvedRaftOptions {
   const recoveryTicks = options.recoveryTicks ?? options.probationTicks ?? 0;
   const resolved = {
     ...defaultRaftOptions,
+    readTimeoutTicks: options.electionTimeoutTicks ?? defaultRaftOptions.readTimeoutTicks,
     ...options,
     deferCommits,
     holdCommits: deferCommits,
@@ -169,6 +178,7 @@ export function resolveRaftOptions(options: RaftOptions): ResolvedRaftOptions {
   inRange("maxUncommittedBytes", 1, maxBytes);
   inRange("maxCommittedBytes", 1, maxBytes);
   inRange("maxPendingReads", 1, 2 ** 32);
+  if (options.readTimeoutTicks !== undefined) inRange("readTimeoutTicks", 1, 2 ** 32);
   if (problems.length > 0) throw new RaftOptionsError(problems);
   return resolved;
 }
@@ -178,6 +188,7 @@ const maxBytes = 2 ** 50;
 type BoundedOption =
   | "electionTimeoutTicks"
   | "recoveryTicks"
+  | "readTimeoutTicks"
   | "heartbeatTicks"
   | "maxAppendBytes"
   | "maxInflightAppends"

@@ -256,7 +256,7 @@ export class RaftNode {
     if (this.#leader === undefined || this.#recovery?.isRecovering === true) {
       return { kind: "dropped", reason: "no-leader" };
     }
-    const number = this.#forwardedReads.add(requestId, this.#options.electionTimeoutTicks);
+    const number = this.#forwardedReads.add(requestId, this.#options.readTimeoutTicks);
     if (number === undefined) return { kind: "dropped", reason: "too-many-reads" };
     this.#outbox.send({
       kind: "read-index",

@@ -21,7 +21,8 @@ const random = { nextInt: (): number => 0 };
 
 test("resolveRaftOptions fills in defaults", () => {
   const resolved = resolveRaftOptions({ id, random, electionTimeoutTicks: 20 });
-  assert.deepEqual(resolved, { ...defaultRaftOptions, id, random, electionTimeoutTicks: 20 });
+  const ticks = { electionTimeoutTicks: 20, readTimeoutTicks: 20 };
+  assert.deepEqual(resolved, { ...defaultRaftOptions, id, random, ...ticks });
 });
 
 test("options still work under their former names", () => {

@@ -146,6 +146,7 @@ async function startOn(
           clusterId,
           memberId,
           peerUrls: () => findPeerUrls(),
+          electionTimeoutMillis: options.cluster.electionTimeoutMillis,
           nameOf: (id) => nameOf(id, storage.state.members, options.cluster.initialCluster),
         },
         { ...runtime, handler, meter },

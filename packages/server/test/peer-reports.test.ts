@@ -45,6 +45,21 @@ test("PeerReports logs each cause once while a member cannot be reached, and whe
   assert.deepEqual(lines(), [`info reached member two (${url}) again`]);
 });
 
+test("PeerReports says once which election timeout would suit a member that is far away", () => {
+  const { reports, lines } = start();
+  const measure = (count: number, millis: number): void => {
+    for (let index = 0; index < count; index += 1) reports.roundTrip(two, millis, 1_000);
+  };
+  measure(9, 2_000);
+  measure(100, 320);
+  assert.deepEqual(lines(), [], "a stall passes, and 320 ms suit");
+  measure(1, 3_000);
+  measure(100, 790);
+  const [line = "", ...more] = lines();
+  assert.match(line, /^warn a round trip to member two takes 790 ms.*--election-timeout=4000 on/);
+  assert.deepEqual(more, []);
+});
+
 test("PeerReports names a wrong setting once", () => {
   const { reports, lines } = start();
   const refusal = { reason: "cluster-mismatch", message: "Cluster id is 1, expected 2" } as const;

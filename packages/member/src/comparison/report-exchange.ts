@@ -27,10 +27,10 @@ export interface PeerReport {
   readonly digest?: StateDigest;
 }
 
-/** An exchange without a response is repeated after this. */
-const timeoutMillis = 1_000;
+/** An exchange without a response is given up after this, and a new one begins. */
+const timeoutMillis = 10_000;
 
-/** See the head of the file. */
+/** Sends this member's report to its peers, and keeps theirs. */
 export class ReportExchange implements MemberPart {
   readonly #requests: Pick<LeaderRequests, "ask">;
   readonly #onReport: () => void;

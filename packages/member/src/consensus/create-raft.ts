@@ -11,10 +11,11 @@ const recoveryMinMillis = 1_000;
 
 /** Creates consensus as the log left it; one tick is one heartbeat. */
 export function createRaft(
-  { tickMillis, electionTicks, isPreVote, limits = defaultMemberLimits }: MemberTiming,
+  timing: MemberTiming,
   { memberId, raftState, isRestarted }: OpenedStorage,
   random: Random,
 ): RaftNode {
+  const { tickMillis, electionTicks, isPreVote, limits = defaultMemberLimits } = timing;
   const recoveryTicks = Math.max(electionTicks, Math.ceil(recoveryMinMillis / tickMillis));
   return new RaftNode(
     {
@@ -25,6 +26,8 @@ export function createRaft(
       electionTimeoutTicks: electionTicks,
       heartbeatTicks: 1,
       recoveryTicks: isRestarted ? recoveryTicks : 0,
+      // The read queue asks again by itself; a response counts for as long as a read may wait.
+      readTimeoutTicks: Math.ceil(timing.requestTimeoutMillis / tickMillis),
       maxAppendBytes: limits.appendBytesMax,
       maxInflightAppends: limits.inflightAppendsMax,
       maxCommittedBytes: limits.committedBytesMax,

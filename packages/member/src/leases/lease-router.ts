@@ -5,7 +5,7 @@
  * renew ─► this member leads ─► read queue: batches share one round ─► lessor
  *     └──► another leads ─────► one message a turn ─► one round there ─► its lessor
  *              ▲                        │
- *              └─ 50 ms ◄─ no response ◄┘
+ *              └─ 50 ms ◄─── failure ◄──┘
  * ```
  *
  * Say a client is connected to B and A leads. B collects all renewals that arrive in one turn and
@@ -32,8 +32,6 @@ type Dependencies = Pick<MemberContext, "clock" | "timers" | "timing" | "remoteL
 
 /** Pause before a request is repeated. */
 const retryMillis = 50;
-/** A request without a response is repeated after this. */
-const attemptMillis = 1_000;
 /** Most renewals in one message; the leader handles them in one turn. */
 const renewalsPerMessage = 10_000;
 /** Most renewals that wait as one read: the read queue checks the time only every few reads. */
@@ -41,7 +39,7 @@ const renewalsPerBatch = 128;
 /** Most renewals that wait for a quorum at a time; others are tried again later. */
 const confirmationsMax = 200_000;
 
-/** See the head of the file. */
+/** Renews leases and looks up their remaining times, here or at the leader. */
 export class LeaseRouter implements RenewalRouter, MemberPart {
   readonly #lessor: Lessor;
   readonly #requests: LeaderRequests;
@@ -200,13 +198,16 @@ export class LeaseRouter implements RenewalRouter, MemberPart {
 
   /** Sends a turn's renewals to the leader in one message. */
   #forward(batches: readonly RenewalBatch[]): void {
-    const to = this.#dependencies.remoteLeader();
+    const { clock, remoteLeader } = this.#dependencies;
+    const to = remoteLeader();
     if (to === undefined) {
       for (const batch of batches) this.retry(batch);
       return;
     }
     const payload = encodeIds(batches.flatMap(({ renewals }) => renewals));
-    const response = this.#requests.ask(to, LeaderRequestKind.leaseRenew, payload, attemptMillis);
+    const firstEndMillis = Math.min(...batches.map(({ endMillis }) => endMillis));
+    const leftMillis = firstEndMillis - clock.monotonicMillis();
+    const response = this.#requests.ask(to, LeaderRequestKind.leaseRenew, payload, leftMillis);
     void response.then((answer) => {
       const seconds = answer.kind === "ok" ? decodeSeconds(answer.payload) : [];
       let index = 0;
@@ -236,13 +237,12 @@ export class LeaseRouter implements RenewalRouter, MemberPart {
   async #lookThere(id: bigint, leftMillis: number): Promise<number | undefined> {
     const to = this.#dependencies.remoteLeader();
     if (to === undefined) return undefined;
-    const timeout = Math.min(leftMillis, attemptMillis);
     const kind = LeaderRequestKind.leaseTimeToLive;
     const answer = await this.#requests.ask(
       to,
       kind,
       encodeIds([{ idHigh: highOfId(id), idLow: lowOfId(id) }]),
-      timeout,
+      leftMillis,
     );
     return answer.kind === "ok" ? decodeSeconds(answer.payload)[0] : undefined;
   }

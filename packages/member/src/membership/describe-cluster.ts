@@ -2,8 +2,12 @@ import type { MemberContext } from "../member-context.ts";
 import type { ClusterDescription } from "../peer-transport.ts";
 import { ListenedRead } from "../reads/read-queue.ts";
 
-/** How long a quorum has to confirm who the members are. */
-const confirmationMillis = 2_000;
+/**
+ * A quorum has two election timeouts to confirm who the members are, within these bounds. The
+ * listener closes the connection after 5 s.
+ */
+const confirmationMinMillis = 2_000;
+const confirmationMaxMillis = 4_000;
 
 /**
  * Describes the cluster to a process that may want to join it.
@@ -12,10 +16,10 @@ const confirmationMillis = 2_000;
  *   description is what this member knows, and says so.
  */
 export function describeCluster(
-  context: Pick<MemberContext, "storage" | "state" | "timers" | "read">,
+  context: Pick<MemberContext, "storage" | "state" | "timers" | "timing" | "read">,
   isFreshWanted: boolean,
 ): Promise<ClusterDescription> {
-  const { storage, state, timers, read } = context;
+  const { storage, state, timers, timing, read } = context;
   const describe = (isFresh: boolean): ClusterDescription => ({
     clusterId: storage.clusterId,
     isFresh,
@@ -24,6 +28,11 @@ export function describeCluster(
     removedIds: state.members.removedIds,
   });
   if (!isFreshWanted) return Promise.resolve(describe(false));
+  const wantedMillis = Math.max(
+    2 * timing.electionTicks * timing.tickMillis,
+    confirmationMinMillis,
+  );
+  const confirmationMillis = Math.min(wantedMillis, confirmationMaxMillis);
   return new Promise((resolve) => {
     const timer = timers.setTimer(confirmationMillis, () => resolve(describe(false)));
     const confirm = new ListenedRead((failure) => {

@@ -13,6 +13,10 @@
  * entry 12 is applied   c is served
  * ```
  *
+ * **A round that takes long** may be lost, or the members may be far apart. So another round is
+ * asked for, and the first stays open. A response confirms the reads of its own round and of earlier
+ * ones, which had all arrived when it was asked for, and never those of a later round.
+ *
  * **Serializable reads** wait for nobody: they see whatever this member has applied.
  *
  * **Time.** Serving is bounded to a slice of each turn of the event loop, as heartbeats must go
@@ -75,7 +79,10 @@ export interface ReadQueueDependencies {
 interface Round {
   readonly requestId: number;
   readonly beganMillis: number;
-  readonly reads: QueuedRead[];
+  /** Those that arrived after the previous round was asked for. */
+  reads: QueuedRead[];
+  /** Whether it has taken so long that another round should follow. */
+  isSlow: boolean;
 }
 
 interface ConfirmedRound {
@@ -83,7 +90,7 @@ interface ConfirmedRound {
   readonly reads: QueuedRead[];
 }
 
-/** A round without an answer is repeated after this, under a new id. */
+/** A round without a response is followed by another after this. */
 const retryMillis = 500;
 /** Longest time spent on reads in one turn. */
 const sliceMillis = 10;
@@ -92,13 +99,14 @@ const serializableSliceMillis = 5;
 /** Short reads that are served between two looks at the clock. */
 const readsPerLook = 16;
 
-/** See the head of the file. */
+/** Holds reads until a quorum has confirmed them and the state is new enough. */
 export class ReadQueue implements MemberPart {
   readonly #dependencies: ReadQueueDependencies;
   readonly #appliedIndex: () => number | undefined;
   /** Linearizable reads that no round has been asked for yet. */
   #waiting: QueuedRead[] = [];
-  #round: Round | undefined;
+  /** Rounds without a response, oldest first. The oldest has reads; all but the last are slow. */
+  readonly #rounds: Round[] = [];
   /** Confirmed rounds with unserved reads, ascending by index. */
   #confirmed: ConfirmedRound[] = [];
   #nextRequestId = 1;
@@ -152,37 +160,47 @@ export class ReadQueue implements MemberPart {
     if (this.#serializableMillis >= sliceMillis) this.#continueLater();
   }
 
-  /** Begins a round if reads wait and none is under way. @returns The id to ask consensus with. */
+  /**
+   * Begins a round if reads wait, unless one is under way and not yet slow.
+   *
+   * @returns The id to ask consensus with.
+   */
   startRound(): number | undefined {
-    if (this.#round !== undefined || this.#waiting.length === 0) return undefined;
+    if (!(this.#rounds.at(-1)?.isSlow ?? this.#waiting.length > 0)) return undefined;
     const { clock, meter } = this.#dependencies;
     const requestId = this.#nextRequestId++;
-    meter.readRounds.add();
-    meter.readRoundRequests?.observe(this.#waiting.length);
-    this.#round = { requestId, beganMillis: clock.monotonicMillis(), reads: this.#waiting };
+    const reads = this.#waiting;
     this.#waiting = [];
+    meter.readRounds.add();
+    meter.readRoundRequests?.observe(reads.length);
+    this.#rounds.push({ requestId, beganMillis: clock.monotonicMillis(), reads, isSlow: false });
     return requestId;
   }
 
   /** Consensus dropped the round: its reads wait for the next one. */
   abandon(requestId: number): void {
-    const round = this.#round;
-    if (round?.requestId !== requestId) return;
-    this.#round = undefined;
-    this.#waiting = round.reads.concat(this.#waiting);
+    const at = this.#rounds.findIndex((round) => round.requestId === requestId);
+    const round = this.#rounds[at];
+    if (round === undefined) return;
+    this.#rounds.splice(at, 1);
+    const next = this.#rounds[at];
+    if (next === undefined) this.#waiting = round.reads.concat(this.#waiting);
+    else next.reads = round.reads.concat(next.reads);
   }
 
   /**
-   * A quorum confirmed the round: its reads may be served once `index` is applied. An answer to an
-   * earlier round is ignored; the reads under way may have arrived after it was given.
+   * A quorum confirmed the round: its reads, and those of earlier rounds, may be served once `index`
+   * is applied. The reads of later rounds may have arrived after the response was given.
    */
   confirm(requestId: number, index: number): void {
-    const round = this.#round;
-    if (round?.requestId !== requestId) return;
-    this.#round = undefined;
+    const at = this.#rounds.findIndex((round) => round.requestId === requestId);
+    const round = this.#rounds[at];
+    if (round === undefined) return;
     const { clock, meter } = this.#dependencies;
     meter.readRoundSeconds?.observe((clock.monotonicMillis() - round.beganMillis) / 1000);
-    this.#confirmed.push({ index, reads: round.reads });
+    for (const { reads } of this.#rounds.splice(0, at + 1))
+      if (reads.length > 0) this.#confirmed.push({ index, reads });
+    this.#dropNeedlessRounds();
   }
 
   /** Serves reads that are ready, for one slice; does nothing while a continuation is scheduled. */
@@ -199,15 +217,16 @@ export class ReadQueue implements MemberPart {
     if (this.#serveConfirmed(index) || this.#serializable.length > 0) this.#continueLater();
   }
 
-  /** Repeats a round without an answer, and fails reads whose time is up. */
+  /** Notes that a round is slow, and fails reads whose time is up. */
   tick(nowMillis: number, hasLeader = true): void {
-    const { meter } = this.#dependencies;
-    const round = this.#round;
-    if (round !== undefined && nowMillis - round.beganMillis >= retryMillis) {
-      meter.slowReads.add();
-      this.abandon(round.requestId);
+    const last = this.#rounds.at(-1);
+    if (last?.isSlow === false && nowMillis - last.beganMillis >= retryMillis) {
+      this.#dependencies.meter.slowReads.add();
+      last.isSlow = true;
     }
     const late: QueuedRead[] = [];
+    for (const round of this.#rounds) round.reads = takeLate(round.reads, nowMillis, late);
+    this.#dropNeedlessRounds();
     this.#waiting = takeLate(this.#waiting, nowMillis, late);
     if (this.#confirmed.length > 0) {
       // Applying may be stuck because of a disk or a snapshot.
@@ -220,13 +239,17 @@ export class ReadQueue implements MemberPart {
   }
 
   close(): void {
-    const reads = [...(this.#round?.reads ?? []), ...this.#waiting];
+    const reads = [...this.#rounds.splice(0).flatMap((round) => round.reads), ...this.#waiting];
     for (const round of this.#confirmed) for (const read of round.reads) reads.push(read);
-    this.#round = undefined;
     this.#waiting = [];
     this.#confirmed = [];
     this.#fail(reads, "stopped");
     for (const read of this.#serializable.splice(0)) read.settle("stopped");
+  }
+
+  /** Forgets the rounds whose response would confirm no read. */
+  #dropNeedlessRounds(): void {
+    while (this.#rounds[0]?.reads.length === 0) this.#rounds.shift();
   }
 
   /** @returns Whether reads are left that are ready. */

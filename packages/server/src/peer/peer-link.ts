@@ -15,8 +15,9 @@ import { parsePeerUrl, type SocketAddress } from "./peer-url.ts";
 /** Settings of a link. */
 export interface PeerLinkOptions {
   /**
-   * Time to connect and perform the handshake, once the host name is resolved. Short, because the
-   * kernel retries at growing intervals, while a new attempt sends its first packet at once.
+   * Time for each step once the host name is resolved: to connect, for TLS, and for the handshake.
+   * Short, because the kernel retries at growing intervals, while a new attempt sends its first
+   * packet at once.
    * @default 2000
    */
   readonly connectTimeoutMillis: number;
@@ -48,6 +49,17 @@ export const defaultPeerLinkOptions: PeerLinkOptions = {
   maxBusySilenceMillis: 5_000,
   maxQueuedBytes: 64 * 1024 * 1024,
 };
+
+/** The default options, with more patience where a long election timeout says that peers are far. */
+export function peerLinkOptionsFor(electionTimeoutMillis: number): PeerLinkOptions {
+  const { connectTimeoutMillis, maxSilenceMillis, maxBusySilenceMillis } = defaultPeerLinkOptions;
+  return {
+    ...defaultPeerLinkOptions,
+    connectTimeoutMillis: Math.max(connectTimeoutMillis, electionTimeoutMillis),
+    maxSilenceMillis: Math.max(maxSilenceMillis, electionTimeoutMillis),
+    maxBusySilenceMillis: Math.max(maxBusySilenceMillis, electionTimeoutMillis),
+  };
+}
 
 /** What a link reports. */
 export interface PeerLinkEvents {
@@ -192,6 +204,7 @@ export class PeerLink {
     // never connect.
     if ("path" in address || isIP(address.host) > 0) boundConnecting();
     else socket.once("lookup", boundConnecting);
+    socket.once("connect", boundConnecting).once("secureConnect", boundConnecting);
   }
 
   /** An invalid URL is a mistake of another member, so it must not end this process. */

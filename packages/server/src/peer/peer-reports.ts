@@ -1,6 +1,6 @@
 /**
- * Logs which peers cannot be reached and which were refused: once for each cause, with the name of
- * the member and with advice. Logs again when a peer is back.
+ * Logs which peers cannot be reached, which are too far away and which were refused: once for each
+ * cause, with the name of the member and with advice. Logs again when a peer is back.
  */
 import type { Clock, Logger } from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
@@ -16,6 +16,12 @@ export interface PeerReportsDependencies {
 
 /** Problems caused by a restart or by a membership change in progress pass within this time. */
 const passingMillis = 3_000;
+/** An election takes two round trips and a transfer of leadership up to three. */
+const roundTripsPerElectionMin = 3;
+/** The advice leaves room for jitter. */
+const roundTripsPerElectionAdvised = 5;
+/** Round trips in a row that must be too long: fewer may have waited for a busy process. */
+const longRoundTripsMin = 10;
 /** Peers and hosts to remember; beyond that the oldest is forgotten. */
 const maxSubjects = 64;
 /** Causes to log for one of them until it works again. */
@@ -27,10 +33,12 @@ interface Trouble {
   readonly logged: Set<string>;
 }
 
-/** See the top of the file. */
+/** Turns the events of connections into log lines, without repeating itself. */
 export class PeerReports {
   readonly #dependencies: PeerReportsDependencies;
   readonly #troubles = new Map<string, Trouble>();
+  /** For each peer whose last round trips were too long, how many, and the shortest of them. */
+  readonly #longRoundTrips = new Map<MemberId, { count: number; shortestMillis: number }>();
 
   constructor(dependencies: PeerReportsDependencies) {
     this.#dependencies = dependencies;
@@ -59,6 +67,28 @@ export class PeerReports {
     if (trouble === undefined || trouble.logged.size === 0) return;
     const name = this.#dependencies.nameOf(peer) ?? peer.toString(16);
     this.#dependencies.logger.info(`reached member ${name} (${url}) again`);
+  }
+
+  /** A peer responded to a ping. Warns once if it is too far away for the election timeout. */
+  roundTrip(peer: MemberId, millis: number, electionTimeoutMillis: number): void {
+    if (millis * roundTripsPerElectionMin <= electionTimeoutMillis) {
+      this.#longRoundTrips.delete(peer);
+      return;
+    }
+    const long = this.#longRoundTrips.get(peer) ?? { count: 0, shortestMillis: millis };
+    this.#longRoundTrips.set(peer, long);
+    long.count += 1;
+    long.shortestMillis = Math.min(long.shortestMillis, millis);
+    const name = this.#dependencies.nameOf(peer);
+    if (long.count !== longRoundTripsMin || name === undefined) return;
+    if (!this.#isNews(`round trip to ${peer}`, "too long", false)) return;
+    const advisedMillis =
+      Math.ceil((long.shortestMillis * roundTripsPerElectionAdvised) / 500) * 500;
+    this.#dependencies.logger.warn(
+      `a round trip to member ${name} takes ${Math.round(long.shortestMillis)} ms, too long for ` +
+        `--election-timeout=${electionTimeoutMillis}: elections may fail; unless a member or the ` +
+        `network is overloaded, set --election-timeout=${advisedMillis} on all members`,
+    );
   }
 
   /** This member refused a peer. @param caller - The host that the connection came from */

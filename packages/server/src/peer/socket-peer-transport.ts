@@ -8,7 +8,7 @@ import type {
 import type { Runtime } from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
 import { peerProtocolVersion, type Hello } from "./handshake.ts";
-import { defaultPeerLinkOptions, PeerLink, type PeerLinkOptions } from "./peer-link.ts";
+import { PeerLink, peerLinkOptionsFor, type PeerLinkOptions } from "./peer-link.ts";
 import { PeerListener } from "./peer-listener.ts";
 import { PeerReports } from "./peer-reports.ts";
 import { PeerSockets } from "./peer-sockets.ts";
@@ -22,6 +22,8 @@ export interface SocketPeerTransportOptions {
   readonly peerUrls: () => readonly string[];
   /** The name that operators know; undefined for a removed member. @default its id */
   readonly nameOf?: (memberId: MemberId) => string | undefined;
+  /** Links wait at least this long, and round trips that are too long for it are logged. @default 1000 */
+  readonly electionTimeoutMillis?: number;
   readonly link?: Partial<PeerLinkOptions>;
 }
 
@@ -145,7 +147,8 @@ export class SocketPeerTransport implements PeerTransport {
 
   #dial({ memberId, peerUrls }: PeerAddress): PeerLink {
     const { handler, meter } = this.#dependencies;
-    const options = { ...defaultPeerLinkOptions, ...this.#options.link };
+    const { electionTimeoutMillis = 1_000, link } = this.#options;
+    const options = { ...peerLinkOptionsFor(electionTimeoutMillis), ...link };
     return new PeerLink(this.#hello(memberId, "messages"), peerUrls, options, this.#dependencies, {
       onConnected: (url) => {
         this.#reports.connected(memberId, url);
@@ -165,6 +168,7 @@ export class SocketPeerTransport implements PeerTransport {
       },
       onRoundTrip: (seconds) => {
         meter.roundTrip(memberId, seconds);
+        this.#reports.roundTrip(memberId, seconds * 1000, electionTimeoutMillis);
       },
       onSent: (bytes) => {
         meter.sentBytes(memberId, bytes);
