@@ -1,4 +1,4 @@
-/** The aggregator reads what bcf8506 wrote, and cleanly refuses damage. */
+/** The aggregator reads what bcf8506 and 6e51696a wrote, and cleanly refuses damage. */
 import assert from "node:assert/strict";
 import { appendFileSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -18,7 +18,7 @@ import { decodeTransfer } from "../../packages/aggregator/src/state/state-transf
 import { damage, fuzz, fuzzDamage } from "../support/fuzz.ts";
 import { growsLinearly } from "../support/growth.ts";
 import { unpackFixture } from "./fixture.ts";
-import { resume } from "./resume-aggregator.ts";
+import { killedAt, resume } from "./resume-aggregator.ts";
 
 const fixture = unpackFixture("bcf8506.tgz");
 const transfer = readFileSync(join(fixture, "transfer"));
@@ -65,12 +65,27 @@ function asFarAs(results: string, name: string): string {
 }
 
 test("from a directory of bcf8506, the results are those that it would have sent", async () => {
-  assert.equal(asFarAs(await resume(fixture), "directory"), expected("directory"));
+  assert.equal(
+    asFarAs(await resume(fixture, killedAt.bcf8506), "directory"),
+    expected("directory"),
+  );
 });
 
 test("so they are from the state of a replica of bcf8506", async () => {
-  const results = await resume(fixture, decodeTransfer(chunksOf(transfer, 3)));
+  const results = await resume(fixture, killedAt.bcf8506, decodeTransfer(chunksOf(transfer, 3)));
   assert.equal(asFarAs(results, "transfer"), expected("transfer"));
+});
+
+test("from a directory or a replica of 6e51696a, the results are those that it would have sent", async () => {
+  const folder = unpackFixture("6e51696a.tgz");
+  const read = (name: string): Buffer => readFileSync(join(folder, name));
+  for (const [name, state] of [
+    ["directory", undefined],
+    ["transfer", decodeTransfer([read("transfer")])],
+  ] as const) {
+    const results = await resume(folder, killedAt["6e51696a"], state);
+    assert.equal(results, read(`${name}.results`).toString(), name);
+  }
 });
 
 test("a later version is refused; zeros after the journal are no damage", async () => {
@@ -78,7 +93,7 @@ test("a later version is refused; zeros after the journal are no damage", async 
   assert.throws(() => decodeState(later), /has version 3, expected 1 or 2/);
   const folder = unpackFixture("bcf8506.tgz");
   appendFileSync(pathOf("journal", folder), Buffer.alloc(4_096));
-  assert.equal(asFarAs(await resume(folder), "directory"), expected("directory"));
+  assert.equal(asFarAs(await resume(folder, killedAt.bcf8506), "directory"), expected("directory"));
 });
 
 const damages = fc.array(fuzzDamage, { minLength: 1, maxLength: 3 });

@@ -11,6 +11,14 @@
  * transfer             its response to GET /api/v1/state
  * *.results            what the aggregator of bcf8506 made of those two in resume-aggregator.ts
  * ```
+ *
+ * `6e51696a.tgz` has the same parts without `backup.db` and `keys.json`. Its rules are aggregation
+ * rules, and its aggregator has format 2 and originals that no receiver had accepted. Its member also
+ * has a catalog, and Consul's keys and sessions:
+ *
+ * ```text
+ * responses.json       what the agent that wrote them returned, by the paths below /v1/
+ * ```
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";

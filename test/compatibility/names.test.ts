@@ -1,4 +1,4 @@
-/** The names that commits c800079 and bcf8506 offered go on working. The lists only grow. */
+/** The names that commits c800079, bcf8506 and 6e51696a offered go on working. The lists only grow. */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -7,7 +7,9 @@ import { test } from "node:test";
 import { promisify } from "node:util";
 import { memberCatalogue } from "@quorate/telemetry";
 import { loadOptions } from "@quorate/server";
-import { type Node, byFlag, variableOf } from "@quorate/program";
+import { type Node, type Settings, byFlag, flagsHelp, variableOf } from "@quorate/program";
+import { agentCatalogue } from "../../packages/agent/src/agent-catalogue.ts";
+import { commandLine as agentLine } from "../../packages/agent/src/options.ts";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
 import { commandLine as aggregatorLine } from "../../packages/aggregator/src/options.ts";
 import { program } from "../../packages/ctl/src/commands.ts";
@@ -15,6 +17,7 @@ import { globalFlags, withEnvironment } from "../../packages/ctl/src/program/glo
 import { exporterCatalogue } from "../../packages/exporter/src/standalone/exporter-catalogue.ts";
 import { commandLine as exporterLine } from "../../packages/exporter/src/standalone/exporter-options.ts";
 import { jsonRoutes } from "../../packages/gateway/src/json/json-routes.ts";
+import { helpText as memberHelp } from "../../packages/server/src/config/flags.ts";
 import { httpRoutes, rpcMethods } from "../access/routes.ts";
 
 const run = promisify(execFile);
@@ -86,10 +89,11 @@ function assertOffers(place: string, offered: Iterable<string>): void {
   );
 }
 
-test("a member, the aggregator and the exporter take their flags and variables", async () => {
+test("a member, the agent, the aggregator and the exporter take their flags and variables", async () => {
   type Parse = (words: string[], variables: Record<string, string>) => unknown;
   const programs: readonly (readonly [string, Parse, ...string[]])[] = [
     ["quorate", loadOptions, "ETCD_", "QUORATE_"],
+    ["quorate-agent", agentLine.parse, "QUORATE_AGENT_"],
     ["quorate-aggregator", aggregatorLine.parse, "QUORATE_AGGREGATOR_"],
     ["quorate-exporter", exporterLine.parse, "QUORATE_EXPORTER_"],
   ];
@@ -114,15 +118,20 @@ test("a member, the aggregator and the exporter take their flags and variables",
   }
 });
 
+/** The flags of each command of quoratectl, by the words that name it. */
+function* commandsOf(node: Node, words = "quoratectl"): Generator<readonly [string, Settings]> {
+  if (node === program) yield [words, globalFlags];
+  if ("flags" in node) yield [words, node.flags];
+  else for (const each of node.commands) yield* commandsOf(each, `${words} ${each.name}`);
+}
+
+const commands = new Map(commandsOf(program));
+
 test("quoratectl has its commands, flags and variables", () => {
-  const offered = new Map([["flags of quoratectl", Object.keys(globalFlags)]]);
-  const visit = (node: Node, place: string): void => {
-    if ("flags" in node) offered.set(place, ["help", ...byFlag(node.flags).keys()]);
-    else for (const each of node.commands) visit(each, `${place} ${each.name}`);
-  };
-  visit(program, "flags of quoratectl");
   for (const place of names.keys()) {
-    if (place.startsWith("flags of quoratectl")) assertOffers(place, offered.get(place) ?? []);
+    if (!place.startsWith("flags of quoratectl")) continue;
+    const flags = commands.get(place.replace("flags of ", ""));
+    assertOffers(place, flags === undefined ? [] : ["help", ...byFlag(flags).keys()]);
   }
   for (const variable of listed("variables of quoratectl")) {
     const [flag = ""] = withEnvironment(new Map(), { [variable]: "1" }).keys();
@@ -130,8 +139,28 @@ test("quoratectl has its commands, flags and variables", () => {
   }
 });
 
+test("every flag has its default", () => {
+  const helps = new Map([
+    ["quorate", memberHelp()],
+    ...[agentLine, aggregatorLine, exporterLine].map(
+      (line) => [line.name, line.helpText()] as const,
+    ),
+    ...[...commands].map(([words, flags]) => [words, flagsHelp(flags)] as const),
+  ]);
+  for (const place of names.keys()) {
+    if (!place.startsWith("defaults of ")) continue;
+    const help = helps.get(place.replace("defaults of ", "")) ?? "";
+    const rows = help.matchAll(/^ +(?:-\w, )?--([\w-]+) .*\(default (\S+)\)$/gm);
+    assertOffers(
+      place,
+      [...rows].map(([, flag, value]) => `${flag}=${value}`),
+    );
+  }
+});
+
 test("every metric has its name", () => {
   assertOffers("metrics of a member", Object.keys(memberCatalogue));
+  assertOffers("metrics of the agent", Object.keys(agentCatalogue));
   assertOffers("metrics of the exporter", Object.keys(exporterCatalogue));
   assertOffers("metrics of the aggregator", Object.keys(aggregatorCatalogue));
 });
@@ -140,7 +169,7 @@ test("every route is served", async () => {
   assertOffers("methods of gRPC", rpcMethods.keys());
   assertOffers("routes of the JSON API", jsonRoutes.keys());
   const tables = await httpRoutes();
-  for (const listener of ["http", "aggregator", "rules", "exporter"]) {
+  for (const listener of ["http", "metrics", "agent", "aggregator", "rules", "exporter"]) {
     const missing = listed(`routes of ${listener}`).filter((line) => {
       const [method, path = ""] = line.split(",");
       return !tables[listener]?.some(

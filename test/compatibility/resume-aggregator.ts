@@ -1,4 +1,4 @@
-/** Runs an aggregator on from the fixture of bcf8506, in virtual time. */
+/** Runs an aggregator on from a fixture, in virtual time. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@quorate/client";
@@ -15,12 +15,13 @@ import { Pipeline } from "../../packages/aggregator/src/pipeline.ts";
 import { readInput } from "../../packages/samples/src/read-input.ts";
 import { decodeLabels, encodeLabels } from "../../packages/samples/src/labels.ts";
 import { FlushQueue } from "../../packages/aggregator/src/output/flush-queue.ts";
+import { decodeQueued, plainBody } from "../../packages/aggregator/src/output/queued-request.ts";
 import { RemoteWriteFlushBuilder } from "../../packages/aggregator/src/output/remote-write-flush-builder.ts";
 import { Ownership } from "../../packages/aggregator/src/replica/ownership.ts";
 import { rulesOf } from "../../packages/aggregator/test/aggregate/rules-of.ts";
 
-/** When the process that wrote the fixture was killed. */
-const killedMillis = 1_798_267_550_563;
+/** When the processes that wrote the fixtures were killed, by their commits. */
+export const killedAt = { bcf8506: 1_798_267_550_563, "6e51696a": 1_798_329_280_362 } as const;
 
 /**
  * Starts from the directory, or from a replica's state if one is given, and takes one more sample of
@@ -28,7 +29,11 @@ const killedMillis = 1_798_267_550_563;
  *
  * @returns All results, old and new, as sorted lines.
  */
-export async function resume(fixture: string, state?: AsyncIterable<PassedState>): Promise<string> {
+export async function resume(
+  fixture: string,
+  killedMillis: number,
+  state?: AsyncIterable<PassedState>,
+): Promise<string> {
   const scheduler = new SimScheduler();
   const clock = new SimClock(scheduler, { wallMillis: killedMillis });
   const runtime = { clock, timers: new SimTimers(scheduler), random: new SeededRandom(1n) };
@@ -57,7 +62,7 @@ export async function resume(fixture: string, state?: AsyncIterable<PassedState>
     source: "127.0.0.1",
     receivedMillis: killedMillis,
   } as const;
-  await settle(scheduler, aggregator.write({ ...input, bytes: nextSamples() }));
+  await settle(scheduler, aggregator.write({ ...input, bytes: nextSamples(killedMillis) }));
   for (let seconds = 0; seconds < 120; seconds++) await scheduler.advanceAndDrain(1_000);
   const lines: string[] = [];
   let series = "";
@@ -66,7 +71,7 @@ export async function resume(fixture: string, state?: AsyncIterable<PassedState>
   for await (const { requests } of queue.all()) {
     for (const bytes of requests) {
       readInput(
-        { ...input, bytes },
+        { ...input, bytes: plainBody(decodeQueued(bytes)) },
         {
           series: (key) =>
             (series = decodeLabels(key)
@@ -89,7 +94,7 @@ async function settle(scheduler: SimScheduler, work: Promise<unknown>): Promise<
   while (!(await Promise.race([done, scheduler.advanceAndDrain(1).then(() => false)])));
 }
 
-function nextSamples(): Uint8Array {
+function nextSamples(killedMillis: number): Uint8Array {
   const builder = new RemoteWriteFlushBuilder({ windowMillis: 0, endMillis: 0 });
   const keyOf = (metric: string): string =>
     encodeLabels([

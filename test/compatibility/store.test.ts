@@ -1,4 +1,4 @@
-/** What members of commits c800079 and bcf8506 wrote opens whole. */
+/** What members of commits c800079, bcf8506 and 6e51696a wrote opens whole. */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,6 +9,7 @@ import { noopLogger } from "@quorate/platform";
 import { RuleStore } from "@quorate/rule-store";
 import { parseRules, planChanges } from "@quorate/rules";
 import { loadOptions, restoreSnapshot, startServer } from "@quorate/server";
+import { startAgent } from "../support/agent-process.ts";
 import { unpackFixture } from "./fixture.ts";
 
 /** Starts a member, from a snapshot if one is given. @returns A function that connects to it. */
@@ -113,4 +114,58 @@ for (const [title, directory, backup] of [
       ],
     );
   });
+}
+
+test("a data directory of 6e51696a has its aggregation rules", async (context) => {
+  const folder = unpackFixture("6e51696a.tgz");
+  const rules = new RuleStore((await open(context, join(folder, "member")))());
+  const [document = {}] = parseRules(readFileSync(join(folder, "rules.yaml"), "utf8"));
+  const { ruleSet } = await rules.get("default");
+  assert.deepEqual(planChanges(ruleSet, document), []);
+  const { aggregationRules = [] } = ruleSet;
+  assert.deepEqual(
+    aggregationRules.map(({ snapshots }) =>
+      snapshots.map((each) => `${each.lastUpdatedBy}: ${each.tombstoned ? "deleted" : each.name}`),
+    ),
+    [
+      ["ann: requests"],
+      ["ann: load"],
+      ["ann: gone", "bob: deleted"],
+      ...["rate", "growth", "latency", "capped", "size"].map((name) => [`bob: ${name}`]),
+    ],
+  );
+});
+
+test("an agent serves the catalog, keys and sessions of 6e51696a as their writer did", async (context) => {
+  const folder = unpackFixture("6e51696a.tgz");
+  const { endpoints } = (await open(context, join(folder, "member")))();
+  await using agent = await startAgent(endpoints);
+  const responses = parseResponse(readFileSync(join(folder, "responses.json"), "utf8"));
+  for (const [path, expected] of Object.entries(Object(responses))) {
+    const actual = parseResponse(await (await fetch(`${agent.url}/v1/${path}`)).text());
+    assert.deepEqual(withFieldsOf(expected, actual), expected, path);
+  }
+});
+
+/** Leaves out what is not stored: the order of lists, and when an agent first saw a node alive. */
+function parseResponse(text: string): unknown {
+  const nameOf = ({ CheckID, Key, ID, Service }: Record<string, { ID?: unknown }>): string =>
+    JSON.stringify(CheckID ?? Key ?? ID ?? Service?.ID ?? "");
+  return JSON.parse(text, (_name, value) => {
+    if (Array.isArray(value)) return value.sort((a, b) => nameOf(a).localeCompare(nameOf(b)));
+    return value?.CheckID === "serfHealth" ? { ...value, ChangedAt: "" } : value;
+  });
+}
+
+/** Leaves out of `actual` the fields that later releases have added. Lists keep all their items. */
+function withFieldsOf(expected: unknown, actual: unknown): unknown {
+  if (Array.isArray(expected) && Array.isArray(actual))
+    return actual.map((item, index) => withFieldsOf(expected[index], item));
+  if (!(expected instanceof Object && actual instanceof Object)) return actual;
+  return Object.fromEntries(
+    Object.entries(expected).map(([name, value]) => [
+      name,
+      withFieldsOf(value, Reflect.get(actual, name)),
+    ]),
+  );
 }
