@@ -3,7 +3,9 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmType } from "@quorate/api";
 import { computeClusterId, type LeaseTable } from "@quorate/state-machine";
-import { findReference, foundersOf } from "../src/comparison/find-reference.ts";
+import type { Digest } from "../src/comparison/digest.ts";
+import { findReference } from "../src/comparison/find-reference.ts";
+import { foundersOf, hasRestoredData } from "../src/comparison/restore-evidence.ts";
 import type { Member } from "../src/member.ts";
 import { SimCluster } from "./support/sim-cluster.ts";
 
@@ -32,6 +34,10 @@ function findings(cluster: SimCluster) {
 
 const damages: Record<string, (member: Member, all: readonly Member[]) => void> = {
   value: (member, all) => all.forEach((each) => putBehindTheLog(each, each === member ? "a" : "b")),
+  "old version": (member, all) => {
+    damages["value"]?.(member, all);
+    for (const each of all) putBehindTheLog(each, "c");
+  },
   lease: ({ state }) => (state.leases as LeaseTable).grant(7n, 1_000),
   user: ({ state }) => state.store.backend.put("authUsers", "ann", Buffer.from("\n\x03ann")),
   member: ({ state }) => state.store.backend.put("members", "r\0\0\0\0\0\0\0\x09", Buffer.of()),
@@ -48,6 +54,20 @@ for (const [part, damage] of Object.entries(damages))
     assert.deepEqual(findings(cluster), { quarantined: ids, overruled: ids, alarmed: ids });
     assert.notEqual(cluster.leader() ?? leader, leader);
   });
+
+test("a changed version is found out after the compaction that removes it", async () => {
+  const corruptionCheck = { ...never, afterCompactionMillis: 1_000 };
+  const cluster = await SimCluster.started(1, { corruptionCheck });
+  const { follower } = cluster.roles();
+  damages["old version"]?.(follower, membersOf(cluster));
+  for (const { state } of membersOf(cluster)) {
+    void state.store.scheduleCompaction(state.store.currentRevision);
+    state.store.backend.endUnit();
+  }
+  await cluster.advance(3_000);
+  const ids = [follower.memberId];
+  assert.deepEqual(findings(cluster), { quarantined: ids, overruled: ids, alarmed: ids });
+});
 
 test("a member is found out at its start, and stays quarantined when it starts alone", async () => {
   const cluster = await SimCluster.started(1, { corruptionCheck: { ...never, isInitial: true } });
@@ -80,39 +100,97 @@ test("two members that differ both stop, until a third breaks the tie", async ()
   assert.deepEqual(findings(cluster).overruled, [11n]);
 });
 
-test("findReference follows the majority, unless only newcomers are behind a founder", () => {
-  // Members count from 1; each is written as its revision and a letter for its hash.
-  const cases: [states: string, founders: bigint[], right: bigint[]][] = [
-    ["5a 5a 5a", [], [1n, 2n, 3n]],
-    ["5a 5a 5b", [3n], [1n, 2n]],
-    ["5a 5a 2b", [3n], [1n, 2n]],
-    ["5a 5a 9b", [1n, 2n, 3n], [1n, 2n]],
-    ["9a 2b 2b", [1n], [1n]],
-    ["9a 2b 2b", [], []],
-    ["9a 2b", [1n], [1n]],
-    ["9a 2b", [1n, 2n], []],
-    ["9a 2b", [2n], []],
-    ["5a 5b", [1n], []],
-    ["5a 5b 5c", [1n, 2n, 3n], []],
+const plain: Digest = {
+  ...{ index: 1, revision: 1, authRevision: 1, keyCount: 1 },
+  ...{ keys: "", leases: "", users: "", membership: "" },
+};
+
+/** The verdict as `right | differing`. Members count from 1; the first three are the voters. */
+function verdictOf(digests: readonly Digest[], founders: readonly number[] = []): string {
+  const { reference, differing } = findReference(
+    digests.map((digest, at) => ({ id: BigInt(at + 1), digest })),
+    {
+      findFounders: () => founders.map(BigInt),
+      isQuorum: (group) => group.filter(({ id }) => id <= 3n).length >= 2,
+    },
+  );
+  return [reference, differing].map((group) => group.map(({ id }) => id).join("")).join("|");
+}
+
+test("findReference follows the majority, unless it lacks what a founder has restored", () => {
+  // A member is written as its revision and a letter for its hash; "r" has a restored key.
+  const cases: [states: string, founders: number[], verdict: string][] = [
+    ["5a 5a 5a", [], "123|"],
+    ["5a 5a 5b", [3], "12|3"],
+    ["5a 5a 2b", [3], "12|3"],
+    ["9a 5b 5b", [1], "23|1"],
+    ["9a 5b 5b", [], "23|1"],
+    ["5a 5b 5b 5a 5a", [1], "23|145"],
+    ["9a 5b", [1], "|12"],
+    ["5a 5b 5c", [1, 2, 3], "|123"],
+    ["9r 2b 2b", [1], "1|23"],
+    ["9r 2b 2b", [], "|123"],
+    ["5a 5a 9r", [1, 2, 3], "12|3"],
+    ["9r 2b", [1], "1|2"],
+    ["9r 2b", [1, 2], "|12"],
+    ["9r 2b", [2], "|12"],
   ];
-  for (const [states, founders, right] of cases) {
-    const digests = states.split(" ").map((keys, at) => ({
-      id: BigInt(at + 1),
-      digest: { ...equalParts, keys, revision: Number(keys[0]) },
-    }));
-    const ids = findReference(digests, () => founders).map(({ id }) => id);
-    assert.deepEqual(ids, right, `${states}, founded by ${founders.join()}`);
+  for (const [states, founders, verdict] of cases) {
+    const digests = states.split(" ").map((keys): Digest => {
+      const oldestKeys = [[2, keys.endsWith("r") ? 7 : 8] as const];
+      return { ...plain, keys, revision: Number(keys[0]), oldestKeys };
+    });
+    assert.equal(verdictOf(digests, founders), verdict, `${states}, founded by ${founders.join()}`);
   }
 });
 
-const equalParts = {
-  index: 1,
-  authRevision: 1,
-  keyCount: 1,
-  leases: "",
-  users: "",
-  membership: "",
-};
+test("findReference compares each hash of history among the members that have it", () => {
+  // A member is written as a letter for its readable history, and one for a compaction.
+  const cases: [hashes: string, verdict: string][] = [
+    ["ax a -", "123|"],
+    ["a b a", "13|2"],
+    ["a a b - -", "12|3"],
+    ["a b -", "|12"],
+    ["ax ax ay", "12|3"],
+    ["ax ay", "|12"],
+    ["ax ay a", "123|"],
+  ];
+  for (const [hashes, verdict] of cases) {
+    const digests = hashes.split(" ").map(([history = "", compaction]): Digest => {
+      if (history === "-") return plain;
+      return { ...plain, history: { history, ...(compaction !== undefined && { compaction }) } };
+    });
+    assert.equal(verdictOf(digests), verdict, hashes);
+  }
+});
+
+test("hasRestoredData tells a restore from damage that put a member ahead", () => {
+  /** `a2 b40 @100`: keys with the revisions that created them, and the store's revision. */
+  const digestOf = (text: string): Digest => {
+    const [keys = "", revision] = text.split("@");
+    const oldestKeys = [...keys.matchAll(/([a-z])(\d+)/g)].map(
+      ([, name = "", created]) => [Number(created), name.charCodeAt(0)] as const,
+    );
+    return { ...plain, revision: Number(revision), keyCount: oldestKeys.length, oldestKeys };
+  };
+  const cases: [what: string, own: string, other: string, isRestored: boolean][] = [
+    ["nothing was written since the restore", "a2 b40 @100", "@1", true],
+    ["the backup had only young keys", "a90 x101 @105", "x2 @6", true],
+    ["the restored keys were written again", "a2 b40 @102", "b2 a3 @3", true],
+    ["the first key was created alike", "a2 b40 @100", "a2 @2", true],
+    ["a lost key was created again", "a2 b40 x101 @101", "a2 b40 x70 @100", false],
+    ["the only key was", "x3 @3", "x2 @2", false],
+    ["the oldest key was, and more followed", "b3 c4 a9 y10 z11 @11", "a2 b3 c4 @8", false],
+    ["a deleted key came back", "a2 b3 c4 @9", "a2 b3 @6", false],
+  ];
+  for (const [what, own, other, isRestored] of cases)
+    assert.equal(hasRestoredData(digestOf(own), digestOf(other)), isRestored, what);
+  assert.ok(hasRestoredData({ ...plain, authRevision: 5 }, plain), "the backup had only users");
+  assert.ok(!hasRestoredData({ ...plain, authRevision: 5 }, { ...plain, authRevision: 4 }));
+  const earlier = { ...plain, revision: 9 };
+  assert.ok(hasRestoredData({ ...earlier, keyCount: 2 }, plain), "an earlier release, more keys");
+  assert.ok(!hasRestoredData(earlier, plain), "an earlier release, as many keys");
+});
 
 test("foundersOf finds the first members among those of all times", () => {
   assert.deepEqual(foundersOf(computeClusterId([9n, 4n]), [2n, 4n, 7n, 9n]), [4n, 9n]);

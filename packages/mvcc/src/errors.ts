@@ -115,5 +115,5 @@ export class StoreCorruptError extends MvccError {
 }
 
 const corruptAdvice =
-  "remove this member from the cluster and add it again with an empty data directory, " +
+  "remove this member from the cluster, move its data directory aside and add it again, " +
   "or restore a backup if there is no other member";

@@ -23,6 +23,8 @@ export interface HashBounds {
   readonly compactRevision: number;
   /** Whether `revision` is being compacted, and its old versions are still there. */
   readonly isBeforeRemoval: boolean;
+  /** Whether every version that can still be read counts, also those that etcd leaves out. */
+  readonly isAllReadable?: boolean;
   /** Asked before each slice; false ends the work. */
   readonly isValid: () => boolean;
 }
@@ -56,7 +58,8 @@ export async function hashVersions(
   if (!bounds.isValid()) return undefined;
   const { compactRevision, revision } = bounds;
   const { index } = source;
-  const isAnyKept = bounds.isBeforeRemoval || (await isAnyAlive(source, bounds));
+  const isAnyKept =
+    bounds.isAllReadable !== true && (bounds.isBeforeRemoval || (await isAnyAlive(source, bounds)));
   if (isAnyKept === undefined) return undefined;
   const keptAt = isAnyKept ? revision : compactRevision;
   const found = new FoundVersion();

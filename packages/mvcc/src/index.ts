@@ -54,7 +54,12 @@ export type {
   WatchSink,
   WatchStream,
 } from "./watch/watch-stream.ts";
-export { MvccStore, type HashKvResult, type StoreDependencies } from "./store.ts";
+export {
+  MvccStore,
+  type HashKvResult,
+  type HistoryHashes,
+  type StoreDependencies,
+} from "./store.ts";
 export { defaultStoreOptions, type StoreOptions } from "./store-options.ts";
 export { defaultBackendOptions, type BackendOptions } from "./backend/backend-options.ts";
 export type { BackendMeter, FileBackend } from "./backend/file-backend.ts";

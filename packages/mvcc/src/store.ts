@@ -47,6 +47,16 @@ export interface HashKvResult {
   readonly revision: Revision;
 }
 
+/** Result of {@link MvccStore.hashHistory}. */
+export interface HistoryHashes {
+  /** CRC-32C, unsigned. */
+  readonly hash: number;
+  /** -1 if never compacted. */
+  readonly compactRevision: number;
+  /** What each compaction found, from the one before it up to its own revision; oldest first. */
+  readonly compactions: readonly CompactionHash[];
+}
+
 /**
  * The multi-version store: every write makes a new revision, every revision stays readable until
  * compaction passes it.
@@ -322,6 +332,25 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
       this.#instruments.hashSeconds?.observe((this.#clock.monotonicMillis() - startMillis) / 1000);
       return { hash, hashRevision, compactRevision, revision: current };
     }
+  }
+
+  /**
+   * Hashes every version that can be read now, equal on all members. Writes and compactions may
+   * follow meanwhile; only the removal of versions waits.
+   *
+   * @param isWanted - Asked before each slice; false ends the work.
+   * @returns The hash, and those of the last compactions that this process has seen; undefined if
+   *   it is no longer wanted, the content was replaced or the store has closed.
+   * @remarks O(stored versions), in slices of some milliseconds.
+   */
+  async hashHistory(isWanted: () => boolean): Promise<HistoryHashes | undefined> {
+    const epoch = this.#epoch;
+    const isValid = (): boolean => this.#epoch === epoch && isWanted();
+    const [revision, compactRevision] = [this.#currentRevision, this.#compactRevision];
+    const bounds = { revision, compactRevision, isBeforeRemoval: false, isAllReadable: true };
+    const hash = await this.#hash({ ...bounds, isValid }).finally(this.#compactor.hold());
+    if (hash === undefined || !isValid()) return undefined;
+    return { hash, compactRevision, compactions: [...this.#compactionHashes] };
   }
 
   /**

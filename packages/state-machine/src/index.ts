@@ -12,7 +12,7 @@ export {
   type StateMachineOptions,
   type StateMachineSnapshot,
 } from "./state-machine.ts";
-export { digestParts, type DigestSteps, type StateDigest } from "./state-digest.ts";
+export { digestParts, type DigestSteps, type KeyOrigin, type StateDigest } from "./state-digest.ts";
 export {
   checkBatch,
   decodeBatch,

@@ -1,10 +1,11 @@
 // What members compare to find out whether they have the same state.
 //
 // A false difference stops all writes, so a digest covers only what every release stores alike
-// after the same entries. It leaves out history, which members remove at different times, and the
-// awaited voters, which the first release does not record. Members of different releases compare
+// after the same entries. It leaves out the awaited voters, which the first release does not
+// record, and history, which the store hashes by itself. Members of different releases compare
 // digests: a change to what is hashed, or how, needs a new feature name in `member`.
-import type { MvccStore, RangeCursor } from "@quorate/mvcc";
+import { crc32c } from "@quorate/encoding";
+import { decodeStored, type MvccStore, type RangeCursor } from "@quorate/mvcc";
 import { encodeConfiguration, type MemberConfiguration } from "./configuration.ts";
 import type { LeaseRecord } from "./lease-table.ts";
 import { RowHash } from "./row-hash.ts";
@@ -19,7 +20,12 @@ export interface StateDigest extends Readonly<Record<(typeof digestParts)[number
   readonly revision: number;
   readonly authRevision: number;
   readonly keyCount: number;
+  /** The live keys that were created first, oldest first; earlier releases do not report them. */
+  readonly oldestKeys?: readonly KeyOrigin[];
 }
+
+/** When a key was created, and a hash of its name. */
+export type KeyOrigin = readonly [createRevision: number, nameHash: number];
 
 /**
  * Computes a digest one step at a time.
@@ -39,6 +45,7 @@ interface DigestSource {
 const stepKeys = 1_000;
 const stepBytes = 1024 * 1024;
 const stepLeases = 10_000;
+const oldestKeysMax = 32;
 
 /** Captures the state now; the steps read the keys at this revision. */
 export function digestSteps(state: DigestSource): DigestSteps {
@@ -64,8 +71,12 @@ function* hashTheRest(
 ): DigestSteps {
   const keys = new RowHash();
   keys.add(Buffer.from(String(known.revision)));
+  const oldestKeys: KeyOrigin[] = [];
   while (!cursor.isDone) {
-    for (const stored of cursor.next(stepKeys, stepBytes)) keys.add(stored);
+    for (const stored of cursor.next(stepKeys, stepBytes)) {
+      keys.add(stored);
+      keepIfOld(oldestKeys, stored);
+    }
     yield;
   }
   // Leases come in no particular order, so their hashes are summed.
@@ -74,7 +85,20 @@ function* hashTheRest(
     sum += mix(mix(id) + BigInt(ttlSeconds));
     if (at % stepLeases === stepLeases - 1) yield;
   }
-  return { ...known, keys: keys.digest(), leases: BigInt.asUintN(64, sum).toString(16) };
+  return {
+    ...known,
+    oldestKeys,
+    keys: keys.digest(),
+    leases: BigInt.asUintN(64, sum).toString(16),
+  };
+}
+
+function keepIfOld(oldest: KeyOrigin[], stored: Uint8Array): void {
+  const { key, createRevision } = decodeStored(stored);
+  const at = oldest.findLastIndex(([other]) => other <= createRevision) + 1;
+  if (at === oldestKeysMax) return;
+  oldest.splice(at, 0, [createRevision, crc32c(key)]);
+  if (oldest.length > oldestKeysMax) oldest.pop();
 }
 
 /** The finalizer of SplitMix64. */

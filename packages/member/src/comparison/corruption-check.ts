@@ -2,7 +2,7 @@
  * Finds out whether members that have applied the same entries have the same state.
  *
  * ```
- * marker in the log ─► each member hashes its state as of that entry ─► reports ─► each decides
+ * marker in the log ─► each member hashes state and history as of it ─► reports ─► each decides
  * ```
  *
  * A member proposes a marker when it has started and when it has installed a snapshot; the leader
@@ -15,15 +15,17 @@
  * comparison clears it.
  */
 import { AlarmRequestAlarmAction, AlarmType, encodeAlarmRequest } from "@quorate/api";
-import { CompactedError } from "@quorate/mvcc";
+import { CompactedError, type HistoryHashes } from "@quorate/mvcc";
 import { toMemberId, voteResult } from "@quorate/raft";
 import type { DecodedRequest, DigestSteps, StateDigest } from "@quorate/state-machine";
 import type { MemberContext } from "../member-context.ts";
 import type { MemberPart } from "../member-part.ts";
 import { toProposal, type MemberProposal } from "../proposals/member-proposal.ts";
 import { describeDifference } from "./describe-difference.ts";
-import { findReference, foundersOf, type MemberDigest } from "./find-reference.ts";
+import { withHistory, type Digest, type MemberDigest } from "./digest.ts";
+import { findReference, type Group, type Verdict } from "./find-reference.ts";
 import type { ReportExchange } from "./report-exchange.ts";
+import { foundersOf } from "./restore-evidence.ts";
 
 /** What the check needs of its member. */
 export interface CheckedMember {
@@ -36,15 +38,22 @@ const patienceMillis = 60_000;
 /** Pause before a marker is proposed again, after a failure or a compaction that came too soon. */
 const retryMillis = 1_000;
 
-/** See the head of the file. */
+/** The hashing that a marker began. State and history are hashed side by side. */
+interface Hashing {
+  readonly steps: DigestSteps;
+  state?: StateDigest;
+  history?: HistoryHashes | undefined;
+}
+
+/** Proposes markers, hashes at them, and quarantines this member if it differs. */
 export class CorruptionCheck implements MemberPart {
   readonly #context: MemberContext;
   readonly #member: CheckedMember;
   readonly #reports: ReportExchange;
   readonly #listeners: (() => void)[] = [];
-  #steps: DigestSteps | undefined;
+  #hashing: Hashing | undefined;
   /** This member's last digest, and when it was ready. */
-  #own: { readonly digest: StateDigest; readonly atMillis: number } | undefined;
+  #own: { readonly digest: Digest; readonly atMillis: number } | undefined;
   #isAwaitingReports = false;
   /** When this member should propose a marker; Infinity if it has no reason of its own. */
   #dueMillis: number;
@@ -86,12 +95,20 @@ export class CorruptionCheck implements MemberPart {
 
   /** The entry that was just applied has a marker. It supersedes any earlier one. */
   handleMarker(): void {
-    const steps = this.#context.state.beginDigest();
-    this.#steps = steps;
+    const { state, timers, onFatal } = this.#context;
+    const hashing: Hashing = { steps: state.beginDigest() };
+    this.#hashing = hashing;
     this.#own = undefined;
     this.#isAwaitingReports = false;
     this.#lastCheck = this.#now();
-    this.#context.timers.setImmediate(() => this.#hash(steps));
+    timers.setImmediate(() => this.#hashState(hashing));
+    state.store
+      .hashHistory(() => this.#isCurrent(hashing))
+      .then((history) => {
+        hashing.history = history;
+        this.#publishIfDone(hashing);
+      })
+      .catch(onFatal);
   }
 
   /** A peer has sent a report. */
@@ -100,7 +117,7 @@ export class CorruptionCheck implements MemberPart {
   }
 
   handleRestored(): void {
-    this.#steps = undefined;
+    this.#hashing = undefined;
     this.#own = undefined;
     this.#isAwaitingReports = false;
     this.#isOverruled = false;
@@ -119,7 +136,7 @@ export class CorruptionCheck implements MemberPart {
   }
 
   close(): void {
-    this.#steps = undefined;
+    this.#hashing = undefined;
     this.#own = undefined;
   }
 
@@ -127,7 +144,7 @@ export class CorruptionCheck implements MemberPart {
     const { state, timing, leadingTerm } = this.#context;
     if (!this.#member.hasJoined || state.members.members.length < 2) return false;
     if (nowMillis >= this.#dueMillis) return true;
-    const isRunning = this.#steps !== undefined || this.#isAwaitingReports;
+    const isRunning = this.#hashing !== undefined || this.#isAwaitingReports;
     if (isRunning || leadingTerm() === undefined) return false;
     const { periodMillis = 0, afterCompactionMillis = 0 } = timing.corruptionCheck ?? {};
     const hasPassed = (millis: number): boolean =>
@@ -152,23 +169,33 @@ export class CorruptionCheck implements MemberPart {
     this.#dueMillis = this.#context.clock.monotonicMillis() + retryMillis;
   }
 
-  #hash(steps: DigestSteps): void {
-    const { clock, timers, isRestoring, onFatal } = this.#context;
-    if (steps !== this.#steps || isRestoring()) return;
+  #isCurrent(hashing: Hashing): boolean {
+    return hashing === this.#hashing && !this.#context.isRestoring();
+  }
+
+  #hashState(hashing: Hashing): void {
+    const { timers, onFatal } = this.#context;
+    if (!this.#isCurrent(hashing)) return;
     try {
-      const step = steps.next();
-      if (step.done !== true) {
-        timers.setImmediate(() => this.#hash(steps));
-        return;
-      }
-      this.#own = { digest: step.value, atMillis: clock.monotonicMillis() };
-      this.#isAwaitingReports = true;
-      this.#reports.publish(step.value);
+      const step = hashing.steps.next();
+      if (step.done === true) hashing.state = step.value;
+      else timers.setImmediate(() => this.#hashState(hashing));
     } catch (error) {
+      this.#hashing = undefined;
       if (error instanceof CompactedError) this.#retry();
       else onFatal(error);
     }
-    this.#steps = undefined;
+    this.#publishIfDone(hashing);
+  }
+
+  #publishIfDone(hashing: Hashing): void {
+    const { state, history } = hashing;
+    if (state === undefined || history === undefined || !this.#isCurrent(hashing)) return;
+    const digest = withHistory(state, history);
+    this.#hashing = undefined;
+    this.#own = { digest, atMillis: this.#context.clock.monotonicMillis() };
+    this.#isAwaitingReports = true;
+    this.#reports.publish(digest);
     this.#compare();
   }
 
@@ -187,10 +214,12 @@ export class CorruptionCheck implements MemberPart {
     if (this.#isAwaitingReports) this.#lastCheck = { ...this.#lastCheck, atMillis };
     this.#isAwaitingReports = false;
     const { members, removedIds } = state.members;
-    const reference = findReference(digests, () =>
-      foundersOf(storage.clusterId, [...members.map(({ id }) => id), ...removedIds]),
-    );
-    if (reference.length < digests.length) this.#handleDifference(digests, reference);
+    const verdict = findReference(digests, {
+      findFounders: () =>
+        foundersOf(storage.clusterId, [...members.map(({ id }) => id), ...removedIds]),
+      isQuorum: (group) => this.#isQuorum(group),
+    });
+    if (verdict.differing.length > 0) this.#handleDifference(verdict, digest);
     else this.#handleAgreement(digests.length, digest);
     this.#updateQuarantine();
   }
@@ -214,16 +243,19 @@ export class CorruptionCheck implements MemberPart {
     logger.info("members have the same data", { members: count, index, revision });
   }
 
-  #handleDifference(digests: readonly MemberDigest[], reference: readonly MemberDigest[]): void {
-    const { state, memberId, logger, raft } = this.#context;
-    const differing = digests.filter((each) => !reference.includes(each));
-    this.#accused = differing.map(({ id }) => id);
+  #handleDifference(verdict: Verdict, { index }: StateDigest): void {
+    const { state, memberId, logger } = this.#context;
+    this.#accused = verdict.differing.map(({ id }) => id);
     this.#standing = this.#accused.includes(memberId) ? "differs" : "sound";
-    const isInReference = (voter: bigint): boolean => reference.some(({ id }) => id === voter);
-    this.#isOverruled = voteResult(raft.status().configuration, isInReference) === "won";
-    if (!this.#isNews(`${digests[0]?.digest.index} ${this.#accused.join()}`)) return;
-    const { message, fields } = describeDifference(differing, reference, state.members);
+    this.#isOverruled = this.#isQuorum(verdict.reference);
+    if (!this.#isNews(`${index} ${this.#accused.join()}`)) return;
+    const { message, fields } = describeDifference(verdict, state.members);
     logger.error(message, fields);
+  }
+
+  #isQuorum(group: Group): boolean {
+    const { configuration } = this.#context.raft.status();
+    return voteResult(configuration, (voter) => group.some(({ id }) => id === voter)) === "won";
   }
 
   #isNews(finding: string): boolean {

@@ -1,14 +1,10 @@
 import type { MembershipView } from "@quorate/state-machine";
-import { differences, type MemberDigest } from "./find-reference.ts";
+import { differences, type MemberDigest } from "./digest.ts";
+import type { Verdict } from "./find-reference.ts";
 
-/**
- * The log line for members that differ: who, in what, and the remedy.
- *
- * @param reference - Empty if it cannot be decided who is right; then all are `differing`.
- */
+/** The log line for members that differ: who, in what, and a remedy that destroys no copy. */
 export function describeDifference(
-  differing: readonly MemberDigest[],
-  reference: readonly MemberDigest[],
+  { differing, reference }: Verdict,
   members: MembershipView,
 ): { readonly message: string; readonly fields: Readonly<Record<string, string>> } {
   const nameOf = ({ id }: MemberDigest): string => `${members.get(id)?.name} (${id.toString(16)})`;
@@ -28,9 +24,10 @@ export function describeDifference(
       fields: {
         ...fields,
         remedy:
-          "start any member that is down, to break the tie; or stop all members, start the one " +
-          "with the right data with --force-new-cluster, run `quoratectl alarm disarm`, and add the " +
-          "others again with empty data directories",
+          "start any member that is down and upgrade any that runs an earlier release, to break " +
+          "the tie; or stop all members, start the one with the right data with " +
+          "--force-new-cluster, run `quoratectl alarm disarm`, move the data directories of the " +
+          "others aside, and add them again",
       },
     };
   }
@@ -43,8 +40,8 @@ export function describeDifference(
     fields: {
       ...fields,
       remedy:
-        `remove ${it} with \`quoratectl member remove\`, run \`quoratectl alarm disarm\`, and add ${it} ` +
-        "again with an empty data directory",
+        `run \`quoratectl member replace NAME\` for ${it}, which keeps its old data aside; do not ` +
+        "delete them before you have checked the data that remain",
     },
   };
 }

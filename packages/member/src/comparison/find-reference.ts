@@ -1,81 +1,85 @@
 /**
  * Decides which members are wrong when their digests differ.
  *
- * The majority is usually right, but not always. Say A was restored from a backup by a release
- * whose log did not show that, and B and C were added later: they got the log alone, so they agree
- * with each other and lack everything in the backup. Replacing A would destroy the data. So a
- * member that is ahead of the largest group is overruled only if that group has a founder, one of
- * the members that the cluster was created with.
+ * The majority is right, unless another group has restored data that it lacks (see
+ * `restore-evidence.ts`). That group is right instead if it has a *founder*, one of the members that
+ * the cluster was created with, and the majority has none. A founder in the majority shows that the
+ * restore was a mistake on one member. Where nothing decides, no member is trusted.
  *
- * Between groups of the same size, only that same pattern decides: the one that is ahead has a
- * founder, and the others have none. Being ahead is not enough, as a restore can raise the
- * revision. Where nothing decides, no member is trusted.
+ * The members whose current state is right then compare their history. One that has no hash for a
+ * part of it abstains: it is neither accused nor counted.
  */
-import { computeClusterId, digestParts, type StateDigest } from "@quorate/state-machine";
+import { digestParts } from "@quorate/state-machine";
+import { readableHistory, type MemberDigest } from "./digest.ts";
+import { hasRestoredData } from "./restore-evidence.ts";
 
-/** A member and its digest. */
-export interface MemberDigest {
-  readonly id: bigint;
-  readonly digest: StateDigest;
+/** Members with their digests. */
+export type Group = readonly MemberDigest[];
+
+/** The result of a comparison. */
+export interface Verdict {
+  /** Those that are taken to be right; empty if that cannot be decided. */
+  readonly reference: Group;
+  /** Those that are not to be trusted; empty if all agree. */
+  readonly differing: Group;
 }
 
-/** The members whose digests are taken to be right; empty if that cannot be decided. */
-export function findReference(
-  digests: readonly MemberDigest[],
-  findFounders: () => readonly bigint[],
-): readonly MemberDigest[] {
-  const groups: MemberDigest[][] = [];
-  for (const each of digests) {
-    const group = groups.find(
-      ([first]) => first && differences(first.digest, each.digest).length === 0,
-    );
-    if (group === undefined) groups.push([each]);
-    else group.push(each);
+/** What a verdict needs to know about the cluster. */
+export interface JudgedCluster {
+  findFounders(): readonly bigint[];
+  /** Whether a group has a majority of all voters. */
+  isQuorum(group: Group): boolean;
+}
+
+/** Says which members are right and which are not. */
+export function findReference(digests: Group, cluster: JudgedCluster): Verdict {
+  let reference = findRightState(digests, cluster);
+  const differing = digests.filter((each) => !reference.includes(each));
+  const names = reference.flatMap(({ digest }) => Object.keys(digest.history ?? {}));
+  for (const name of new Set(names)) {
+    const compared = reference.filter(({ digest }) => digest.history?.[name] !== undefined);
+    const groups = groupBy(compared, ({ digest }) => digest.history?.[name]);
+    if (groups.length < 2) continue;
+    const right = majorityOf(groups, cluster);
+    // Compacted versions are served no more, and the member that abstains never breaks this tie.
+    if (right.length === 0 && name !== readableHistory && compared.length < reference.length)
+      continue;
+    differing.push(...compared.filter((each) => !right.includes(each)));
+    reference = right;
   }
-  const largest = greatest(groups, (a, b) => a.length - b.length);
-  const ahead = only(greatest(groups, compareProgress));
-  const majority = only(largest);
-  if (majority.length > 0 && groups.every((group) => compareProgress(majority, group) >= 0))
-    return majority;
-  const founders = findFounders();
+  return { reference, differing };
+}
+
+function findRightState(digests: Group, cluster: JudgedCluster): Group {
+  const groups = groupBy(digests, ({ digest }) => digestParts.map((part) => digest[part]).join());
+  const majority = majorityOf(groups, cluster);
+  const rivals = majority.length > 0 ? [majority] : largestOf(groups);
+  const restored = groups.filter(([own]) =>
+    rivals.some(([other]) => own && other && hasRestoredData(own.digest, other.digest)),
+  );
+  if (restored.length === 0) return majority;
+  const founders = cluster.findFounders();
   const hasFounder = (group: Group): boolean => group.some(({ id }) => founders.includes(id));
-  const isContested = largest.some((group) => group !== ahead && hasFounder(group));
-  if (isContested) return majority;
-  return hasFounder(ahead) ? ahead : [];
+  if (rivals.some((group) => !restored.includes(group) && hasFounder(group))) return majority;
+  return only(restored.filter(hasFounder));
 }
-
-/** The parts in which two digests differ. */
-export function differences(a: StateDigest, b: StateDigest): readonly string[] {
-  return digestParts.filter((part) => a[part] !== b[part]);
-}
-
-/** Beyond this many members of all times, trying their subsets would take too long. */
-const candidatesMax = 14;
 
 /**
- * The members that a cluster was created with, found by its id, which is a hash of theirs.
- *
- * @param candidates - All members, present and removed.
- * @returns Empty if there are too many candidates.
+ * The largest group; empty on a tie. Several members that are a majority of the voters go first,
+ * as learners may have their data from the member that is wrong.
  */
-export function foundersOf(clusterId: bigint, candidates: readonly bigint[]): readonly bigint[] {
-  if (candidates.length > candidatesMax) return [];
-  for (let subset = 1; subset < 2 ** candidates.length; subset++) {
-    const ids = candidates.filter((_, at) => (subset >> at) % 2 === 1);
-    if (computeClusterId(ids) === clusterId) return ids;
-  }
-  return [];
+function majorityOf(groups: readonly Group[], cluster: JudgedCluster): Group {
+  const quorum = groups.find((group) => group.length > 1 && cluster.isQuorum(group));
+  return quorum ?? only(largestOf(groups));
 }
 
-type Group = readonly MemberDigest[];
-
-function compareProgress([a]: Group, [b]: Group): number {
-  if (a === undefined || b === undefined) return 0;
-  return a.digest.revision - b.digest.revision || a.digest.authRevision - b.digest.authRevision;
+function groupBy(digests: Group, hashOf: (each: MemberDigest) => string | undefined): Group[] {
+  const hashes = [...new Set(digests.map(hashOf))];
+  return hashes.map((hash) => digests.filter((each) => hashOf(each) === hash));
 }
 
-function greatest(groups: readonly Group[], compare: (a: Group, b: Group) => number): Group[] {
-  return groups.filter((group) => groups.every((other) => compare(group, other) >= 0));
+function largestOf(groups: readonly Group[]): readonly Group[] {
+  return groups.filter((group) => groups.every((other) => group.length >= other.length));
 }
 
 function only([first = [], second]: readonly Group[]): Group {

@@ -5,11 +5,11 @@
  * The exchange is a request of `leader-requests.ts`, because releases from before reports answer a
  * request that they do not know with "not the leader". That identifies them, and harms nothing.
  */
-import { parseFields, toFields } from "@quorate/platform";
+import { parseFields } from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
-import { digestParts, type StateDigest } from "@quorate/state-machine";
 import { LeaderRequestKind, type LeaderRequests } from "../leader-requests.ts";
 import type { MemberPart } from "../member-part.ts";
+import { isDigest, type Digest } from "./digest.ts";
 
 /**
  * What this release can do that an older one cannot. A new kind of log entry needs a name here, and
@@ -24,7 +24,7 @@ export type Feature = (typeof ownFeatures)[number];
 export interface PeerReport {
   /** Empty for a release from before reports. A newer release may name unknown ones. */
   readonly features: readonly string[];
-  readonly digest?: StateDigest;
+  readonly digest?: Digest;
 }
 
 /** An exchange without a response is given up after this, and a new one begins. */
@@ -52,7 +52,7 @@ export class ReportExchange implements MemberPart {
   }
 
   /** Sends a new digest of this member to all peers. */
-  publish(digest: StateDigest): void {
+  publish(digest: Digest): void {
     this.#own = { features: ownFeatures, digest };
     for (const peer of this.#connected) this.#due.add(peer);
     this.tick();
@@ -115,12 +115,4 @@ function decodeReport(payload: Uint8Array): PeerReport | undefined {
   const names = features.filter((name) => typeof name === "string");
   const isComparable = names.includes("digest-1") && isDigest(digest);
   return isComparable ? { features: names, digest } : { features: names };
-}
-
-function isDigest(value: unknown): value is StateDigest {
-  const numbers = ["index", "revision", "authRevision", "keyCount"];
-  return (
-    numbers.every((name) => Number.isSafeInteger(toFields(value)[name])) &&
-    digestParts.every((name) => typeof toFields(value)[name] === "string")
-  );
 }

@@ -69,7 +69,7 @@ export class StaleDirectoryError extends Error {
     super(
       `Cannot go on as member ${memberId.toString(16)}: its data directory is older than what it ` +
         `has promised to member ${witness.toString(16)}: ${reason}; remove this member from the ` +
-        "cluster, then add it again with an empty directory",
+        "cluster, move its data directory aside, and add it again",
     );
   }
 }

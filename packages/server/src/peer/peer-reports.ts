@@ -154,8 +154,8 @@ const refusals: Readonly<
     isPassing: false,
     advice:
       "they belong to different clusters; expected the same --initial-cluster and " +
-      "--initial-cluster-token on all members: correct the one that differs, and start it with an " +
-      "empty --data-dir",
+      "--initial-cluster-token on all members: correct the one that differs, move its --data-dir " +
+      "aside, and start it again",
   },
   "wrong-member": {
     isPassing: true,
@@ -167,8 +167,8 @@ const refusals: Readonly<
   removed: {
     isPassing: true,
     advice:
-      "the member that dialled was removed from the cluster; stop it, or add it again and start it " +
-      "with an empty --data-dir",
+      "the member that dialled was removed from the cluster; stop it, or move its --data-dir " +
+      "aside and add it again",
   },
   busy: { isPassing: true, advice: "another snapshot is being received" },
   malformed: {

@@ -33,7 +33,7 @@ export function judgeSpace(facts: Facts): readonly Finding[] {
         steps: [
           2 * corrupt.length < facts.cluster.members.length
             ? step(
-                "Remove them, then add them again with empty data directories:",
+                "Remove them, move their data directories aside without deleting them, and add them again:",
                 ...corrupt.map(({ id }) => `quoratectl member remove ${shellWord(id, "ID")}`),
                 disarm,
               )

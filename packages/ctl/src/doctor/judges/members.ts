@@ -93,7 +93,7 @@ function noQuorum(voters: readonly MemberFacts[], running: readonly MemberFacts[
       start("Start them again; then nothing is lost."),
       step(
         `Only if they are lost for good: stop all members, start ${survivor} once with ` +
-          "--force-new-cluster (in its configuration file, if it has one), and add the others again with empty data directories. Writes that " +
+          "--force-new-cluster (in its configuration file, if it has one), move the data directories of the others aside, and add them again. Writes that " +
           "it has not received are lost.",
       ),
     ],
@@ -143,7 +143,7 @@ function judgeMember(member: MemberFacts, all: readonly MemberFacts[]): readonly
     const peerUrls = shellWord(member.peerUrls.join() || "URL", "URL");
     const add = `quoratectl member add ${shellWord(member.name || "NAME", "NAME")} --peer-urls ${peerUrls}`;
     const replace = step(
-      "If its data are lost, replace it, and start it with an empty data directory:",
+      "If its data are lost, move aside what is left of its data directory, replace it, and start it:",
       remove,
       add,
     );
