@@ -9,7 +9,7 @@
  * ```
  */
 import { existsSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -44,6 +44,8 @@ export interface ClusterOptions {
   readonly clientScheme?: "http" | "https";
   /** The same for the peer URLs. @default http */
   readonly peerScheme?: "http" | "https";
+  /** Whether members have `--join` in place of `--initial-cluster`. @default false */
+  readonly isJoining?: boolean;
   /** @default 100 */
   readonly heartbeatMillis?: number;
   /** @default 1000 */
@@ -69,9 +71,13 @@ export class ClusterProcesses implements AsyncDisposable {
       return placeOf(index, ports, directory, options);
     });
     const initialCluster = places.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
+    const tokenFile = join(directory, "join-token");
+    if (options.isJoining === true) await writeFile(tokenFile, `${directory}\n`);
     const members = places.map((place, index) => {
       const shared = [
-        ...["--initial-cluster", initialCluster, "--initial-cluster-token", directory],
+        ...(options.isJoining === true
+          ? ["--join", places.map(({ peerUrl }) => peerUrl).join(), "--join-token-file", tokenFile]
+          : ["--initial-cluster", initialCluster, "--initial-cluster-token", directory]),
         ...["--heartbeat-interval", String(options.heartbeatMillis ?? 100)],
         ...["--election-timeout", String(options.electionMillis ?? 1000)],
         ...(options.flags ?? []),

@@ -16,6 +16,8 @@ export const FrameKind = {
   clusterRequest: 14,
   clusterDescription: 15,
   acknowledgedState: 16,
+  joinRequest: 17,
+  joinResponse: 18,
   /** @deprecated Use `clusterRequest`. */
   clusterQuestion: 14,
   /** @deprecated Use `acknowledgedState`. */

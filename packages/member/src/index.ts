@@ -56,4 +56,16 @@ export {
   splitInitialCluster,
   urlShapeProblem,
 } from "./first-start.ts";
+export { StaleDirectoryError } from "./consensus/stale-data-check.ts";
+export { Admission } from "./joining/admission.ts";
+export type { AskPeer, JoinRequest, JoinResponse } from "./joining/join-messages.ts";
+export { JoinRecord } from "./joining/join-record.ts";
+export { Joiner } from "./joining/joiner.ts";
+export {
+  checkRoomAside,
+  findSuccessor,
+  isRebuildDue,
+  isUnusableData,
+  moveDataAside,
+} from "./joining/rebuild.ts";
 export { type NodeStorageOptions, openNodeStorage } from "./node-storage.ts";

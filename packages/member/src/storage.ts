@@ -6,6 +6,8 @@
  * <data-dir>/member/wal/…         the log: what the member has promised
  * <data-dir>/member/snap/db       the state: LMDB, follows the log
  * <data-dir>/member/snap/*.snap.db  a received state that the log has recorded, not yet in place
+ * <data-dir>/joining              the id of a member that has no log yet
+ * <data-dir>/old-SECONDS/…        data that a rebuild has moved aside
  * <data-dir>/restoring/…          where a restore builds `member`; gone when it has finished
  * ```
  */
@@ -32,6 +34,7 @@ import {
   type WalMetadata,
   type WriteAheadLog,
 } from "@quorate/wal";
+import { JoinRecord } from "./joining/join-record.ts";
 import { compactLogStart, whenDurable } from "./log/log-start.ts";
 import { prepareReceived } from "./log/snapshot-transfer.ts";
 
@@ -56,6 +59,9 @@ export class StorageError extends Error {
   override readonly name = "StorageError";
   readonly code = "storage";
 }
+
+/** The log and the database do not belong together, or one of them is missing. */
+export class MismatchedDataError extends StorageError {}
 
 /** Another process uses the directory. */
 export class DirectoryInUseError extends StorageError {
@@ -122,9 +128,12 @@ export async function openStorage(
   await fileSystem.makeDirectory(`${memberDirectory}/snap`);
   const lock = await fileSystem.lock(`${memberDirectory}/lock`);
   if (lock === undefined) throw new DirectoryInUseError("data-dir", options.dataDirectory);
+  const opened: Closable[] = [];
   try {
-    return await openLocked(options, dependencies, lock);
+    return await openLocked(options, dependencies, lock, opened);
   } catch (error) {
+    // The process may go on with another directory at the same path.
+    for (const each of opened.reverse()) await Promise.allSettled([each.close()]);
     await lock.release();
     throw error;
   }
@@ -143,10 +152,16 @@ async function checkNoRestore(dataDirectory: string, fileSystem: FileSystem): Pr
   );
 }
 
+interface Closable {
+  close(): Promise<void> | void;
+}
+
+/** @param opened - Receives what must be closed if a later step fails. */
 async function openLocked(
   options: StorageOptions,
   dependencies: StorageDependencies,
   lock: FileLock,
+  opened: Closable[],
 ): Promise<OpenedStorage> {
   const { fileSystem } = dependencies;
   const memberDirectory = `${options.dataDirectory}/member`;
@@ -155,7 +170,7 @@ async function openLocked(
   const databasePath = `${snapshotDirectory}/db`;
   const hasLog = await dependencies.hasWal(walDirectory);
   if (!hasLog && (await fileSystem.stat(databasePath)) !== undefined) {
-    throw new StorageError(
+    throw new MismatchedDataError(
       `Cannot start from "${options.dataDirectory}": there is a database but no log in ` +
         `"${walDirectory}"; restore the log, or start with an empty directory`,
     );
@@ -165,10 +180,14 @@ async function openLocked(
     await fileSystem.syncDirectory(path);
   }
   const { wal, recovered: found } = await openLog(walDirectory, hasLog, options, dependencies);
+  opened.push(wal);
+  await new JoinRecord(fileSystem, options.dataDirectory).remove();
 
   await installPending(found.snapshot, snapshotDirectory, databasePath, dependencies);
   const backend = await dependencies.openBackend(databasePath);
+  opened.push(backend);
   const state = await dependencies.openState(backend);
+  opened.push(state);
   checkTogether(found, state, options.dataDirectory);
   const recovered = await compactLogStart(found, { wal, state, fileSystem, databasePath });
   const raftState = {
@@ -223,12 +242,13 @@ async function openLog(
   directory: string,
   hasLog: boolean,
   options: StorageOptions,
-  { openWal, createWal }: StorageDependencies,
+  { fileSystem, openWal, createWal }: StorageDependencies,
 ): Promise<OpenedWal> {
-  const identify = (): Promise<Bootstrap> =>
-    typeof options.bootstrap === "function"
-      ? options.bootstrap(!hasLog)
-      : Promise.resolve(options.bootstrap);
+  const identify = async (): Promise<Bootstrap> => {
+    const recorded = await new JoinRecord(fileSystem, options.dataDirectory).read();
+    if (recorded?.clusterId !== undefined) return recorded;
+    return typeof options.bootstrap === "function" ? options.bootstrap(!hasLog) : options.bootstrap;
+  };
   if (!hasLog) {
     const bootstrap = await identify();
     return fill(await createWal(directory, metadataOf(bootstrap)), bootstrap);
@@ -293,7 +313,7 @@ function checkTogether(recovered: RecoveredLog, state: StateMachine, dataDirecto
   const last = first + recovered.entries.length;
   const { appliedIndex } = state;
   if (appliedIndex >= first && appliedIndex <= last) return;
-  throw new StorageError(
+  throw new MismatchedDataError(
     `Cannot start from "${dataDirectory}": the database is at entry ${appliedIndex}, ` +
       `the log holds ${first + 1} to ${last}; files of different members or times were mixed`,
   );

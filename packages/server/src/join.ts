@@ -6,6 +6,7 @@
  *   before, its votes and acknowledgements were lost with its directory, and it must not start.
  * - `existing`: the member was added to a running cluster, and the others know its id by its peer
  *   URLs.
+ * - `--join`: the member draws an id of its own, and asks the others to add it (see `Joiner`).
  */
 import {
   type ClusterDescription,
@@ -13,12 +14,27 @@ import {
   type Bootstrap,
   bootstrapOf,
   checkInitialCluster,
+  findSuccessor,
+  Joiner,
   JoinError,
+  JoinRecord,
+  type OpenedStorage,
 } from "@quorate/member";
-import { type Logger, type Timer, type Timers, sleep } from "@quorate/platform";
+import {
+  type Logger,
+  NodeClock,
+  NodeFileSystem,
+  NodeRandom,
+  type Timer,
+  type Timers,
+  sleep,
+} from "@quorate/platform";
 import { normalizePeerUrls } from "@quorate/state-machine";
-import type { ServerOptions } from "./config/options.ts";
+import type { JoinOptions } from "./config/join.ts";
+import type { MemberOptions, ServerOptions } from "./config/options.ts";
 import { requestClusterDescription } from "./peer/cluster-request.ts";
+import { createAsk, createResponder } from "./peer/join-frames.ts";
+import { JoinListener } from "./peer/join-listener.ts";
 import { PeerSockets } from "./peer/peer-sockets.ts";
 
 /** What {@link identify} needs. */
@@ -27,6 +43,35 @@ export interface JoinDependencies {
   readonly logger: Logger;
   /** @default without certificates */
   readonly peerSockets?: PeerSockets;
+}
+
+/** What a data directory says about its member. */
+export interface KnownCluster {
+  readonly clusterId: bigint;
+  readonly memberId: bigint;
+  /** Those of all members. */
+  readonly peerUrls: readonly string[];
+}
+
+/** What a member, or its storage, knows about the cluster. */
+export function knownClusterOf(
+  own: Pick<OpenedStorage, "clusterId" | "memberId" | "state">,
+): KnownCluster {
+  const peerUrls = own.state.members.members.flatMap((each) => each.peerUrls);
+  return { clusterId: own.clusterId, memberId: own.memberId, peerUrls };
+}
+
+/** The data directory is that of a removed member, whose id can never be used again. */
+export class RemovedMemberError extends JoinError {
+  readonly known: KnownCluster;
+
+  constructor(dataDirectory: string, known: KnownCluster) {
+    super(
+      `Cannot start from "${dataDirectory}": member ${known.memberId.toString(16)} was removed ` +
+        "from the cluster; add it again and start with an empty data directory",
+    );
+    this.known = known;
+  }
 }
 
 /**
@@ -60,17 +105,61 @@ export async function identify(
         "the data directory of a member whose cluster is lost, or no such flag",
     );
   }
+  if (member.join !== undefined) {
+    return isNew ? runJoiner(member, member.join, dependencies) : identityInLog;
+  }
   checkInitialCluster({ cluster, member });
   const others = [...cluster.initialCluster]
     .filter(([name]) => name !== member.name)
     .map(([, urls]) => urls);
   if (cluster.initialClusterState === "new") {
     const bootstrap = bootstrapOf({ cluster, member });
-    if (isNew) await checkNotSeen(bootstrap, others, dependencies);
-    return bootstrap;
+    return isNew ? checkNotSeen(bootstrap, member, others, dependencies) : bootstrap;
   }
-  if (!isNew) return { memberId: 1n, clusterId: 0n, initialCluster: undefined };
-  return join({ cluster, member }, others, dependencies);
+  return isNew ? join({ cluster, member }, others, dependencies) : identityInLog;
+}
+
+/** For a log without entries: its own ids count, and it gets its entries from the leader. */
+const identityInLog: Bootstrap = { memberId: 1n, clusterId: 0n, initialCluster: undefined };
+
+/** Listens on the peer URLs as a newcomer, until a cluster has this process as a member. */
+async function runJoiner(
+  { name, dataDirectory, advertisePeerUrls, listenPeerUrls }: MemberOptions,
+  { urls: joinUrls, token }: JoinOptions,
+  { timers, logger, peerSockets = new PeerSockets() }: JoinDependencies,
+): Promise<Bootstrap> {
+  const [clock, random] = [new NodeClock(), new NodeRandom()];
+  const peerUrls = normalizePeerUrls(advertisePeerUrls.map((url) => url.replace(/\/$/, "")));
+  const record = new JoinRecord(new NodeFileSystem(), dataDirectory);
+  const ask = createAsk(token, peerSockets, timers);
+  const drawId = (): bigint => random.nextBigUint64() || 1n;
+  const joiner = new Joiner(
+    { name, peerUrls, joinUrls },
+    { clock, timers, logger, record, ask, drawId },
+  );
+  const listener = new JoinListener({
+    clock,
+    timers,
+    logger,
+    peerSockets,
+    respondToJoin: createResponder(token, (request) => joiner.respond(request)),
+    onDialled: (urls) => joiner.handleDialled(urls),
+  });
+  try {
+    for (const url of listenPeerUrls) await listener.listen(url);
+    return await joiner.run();
+  } finally {
+    listener.close();
+  }
+}
+
+/** The members as a quorum confirms them now; undefined if none of the URLs leads to a quorum. */
+export async function requestFreshDescription(
+  urls: readonly string[],
+  dependencies: JoinDependencies,
+): Promise<ClusterDescription | undefined> {
+  const others = urls.map((url) => [url]);
+  return (await requestDescriptions(others, true, dependencies)).find(({ isFresh }) => isFresh);
 }
 
 /**
@@ -96,16 +185,26 @@ export async function checkMajorityIsLost(
 /**
  * Checks that the others have not seen this member before, as `isMemberBootstrapped` does in etcd.
  * Members that do not run yet are no obstacle.
+ *
+ * @returns The given identity, or that of the member's successor if it was replaced.
  */
 async function checkNotSeen(
-  { memberId, clusterId }: Bootstrap,
+  bootstrap: Bootstrap,
+  { advertisePeerUrls }: MemberOptions,
   others: readonly (readonly string[])[],
   dependencies: JoinDependencies,
-): Promise<void> {
+): Promise<Bootstrap> {
+  const { memberId, clusterId } = bootstrap;
   const found = await requestDescriptions(others, false, dependencies);
   const id = memberId.toString(16);
   for (const description of found.filter((each) => each.clusterId === clusterId)) {
     if (description.removedIds.includes(memberId)) {
+      const fresh = await requestFreshDescription(others.flat(), dependencies);
+      const isOurs = fresh !== undefined && fresh.clusterId === clusterId;
+      const successor = isOurs ? findSuccessor(fresh, memberId, advertisePeerUrls) : undefined;
+      if (successor?.name === "")
+        return { memberId: successor.id, clusterId, initialCluster: undefined };
+      if (successor !== undefined) throw startedBefore(successor);
       throw new JoinError(
         `Cannot start as member ${id}: it was removed from the cluster; add it again and start ` +
           'with "--initial-cluster-state=existing"',
@@ -114,6 +213,7 @@ async function checkNotSeen(
     const own = description.members.find((each) => each.id === memberId);
     if (own !== undefined && own.name !== "") throw startedBefore(own);
   }
+  return bootstrap;
 }
 
 async function join(
@@ -154,8 +254,8 @@ async function join(
 function startedBefore({ id, name }: DescribedMember): JoinError {
   return new JoinError(
     `Cannot start as member ${id.toString(16)} ("${name}") with an empty data directory: it has ` +
-      "started before, and what it promised is lost with its directory; remove the member, then " +
-      "add it again",
+      "started before, and what it promised is lost with its directory; run " +
+      `"quoratectl member replace ${name}"`,
   );
 }
 

@@ -8,6 +8,7 @@ import { loadOptions, type LoadedOptions } from "./config/load.ts";
 import { settingsByOrigin } from "./config/settings-log.ts";
 import { openLogger } from "./node/open-logger.ts";
 import { tuneV8 } from "@quorate/platform";
+import type { SelfHealingServer } from "./self-healing.ts";
 import type { RunningServer } from "./server.ts";
 import { commit, protocolVersion, softwareVersion } from "./version.ts";
 
@@ -59,8 +60,7 @@ async function run({ options, settings, warnings }: Start): Promise<void> {
   };
   process.on("uncaughtException", die);
   process.on("unhandledRejection", die);
-  let server: RunningServer | undefined;
-  const removal = { isKnown: false };
+  let server: SelfHealingServer | undefined;
   let isStopping = false;
   const stop = async (signal: NodeJS.Signals | undefined): Promise<void> => {
     if (isStopping) return;
@@ -73,10 +73,9 @@ async function run({ options, settings, warnings }: Start): Promise<void> {
     if (signal === undefined) process.exit(0);
     endBy(signal);
   };
-  const handleRemoval = (): void => {
-    if (!removal.isKnown) logger.error("this member was removed from the cluster: stopping");
-    removal.isKnown = true;
-    if (server !== undefined) void stop(undefined);
+  const onRemoved = (): void => {
+    logger.error("this member was removed from the cluster: stopping");
+    void stop(undefined);
   };
   // etcd ignores both. Without a listener, Node opens a debugger at one and exits at the other.
   for (const signal of ["SIGUSR1", "SIGUSR2"] as const) process.on(signal, () => undefined);
@@ -92,8 +91,10 @@ async function run({ options, settings, warnings }: Start): Promise<void> {
   process.on("SIGTERM", (signal) => void stop(signal));
   try {
     // Loaded only now, so that "--version" and reports of wrong flags are quick.
-    const { startServer } = await import("./server.ts");
-    server = await startServer(options, logger, { onFatal: die, onRemoved: handleRemoval });
+    const { SelfHealingServer } = await import("./self-healing.ts");
+    const onStarted = (started: RunningServer): void => void announce(started, systemd, logger);
+    server = new SelfHealingServer(options, logger, { onFatal: die, onRemoved, onStarted });
+    await server.start();
   } catch (error) {
     // Errors with a code are caused by the environment, and need no stack trace.
     const isExpected = error instanceof Error && "code" in error;
@@ -104,8 +105,14 @@ async function run({ options, settings, warnings }: Start): Promise<void> {
     complain(error, await remedyFor(error, { options, settings, command }));
     process.exit(1);
   }
-  // The member may have been removed while it was starting.
-  if (removal.isKnown) handleRemoval();
+}
+
+/** Tells systemd and the log when a server is ready. */
+async function announce(
+  server: RunningServer,
+  systemd: SystemdNotifier,
+  logger: JsonLogger,
+): Promise<void> {
   systemd.starting("Waiting for a majority of the members");
   await server.ready;
   systemd.ready(`Serving clients at ${server.clientUrls.join(", ")}`);

@@ -3,12 +3,12 @@ import { join } from "node:path";
 import { services } from "@quorate/api";
 import type { RpcMethodName } from "@quorate/telemetry";
 import {
+  Admission,
   AutoCompactor,
   forceNewCluster,
   Member,
   type MemberTiming,
   type OpenedStorage,
-  JoinError,
   openNodeStorage,
 } from "@quorate/member";
 import {
@@ -28,8 +28,9 @@ import { reportFreeSpace } from "./node/free-space.ts";
 import { collectMember, countLostLines, createNodeMetrics } from "./node/node-metrics.ts";
 import { maxConnectionsOf } from "./node/open-files.ts";
 import type { NodeRuntime } from "./node/node-runtime.ts";
-import { checkMajorityIsLost, identify } from "./join.ts";
+import { checkMajorityIsLost, identify, knownClusterOf, RemovedMemberError } from "./join.ts";
 import { tryToListen } from "./listen-address.ts";
+import { createAsk, createResponder } from "./peer/join-frames.ts";
 import { findOwnAddress } from "./peer/own-address.ts";
 import { PeerSockets } from "./peer/peer-sockets.ts";
 import { SocketPeerTransport } from "./peer/socket-peer-transport.ts";
@@ -73,7 +74,7 @@ export async function startServer(
   logger: ServerLogger,
   events: ServerEvents,
 ): Promise<RunningServer> {
-  const { listenPeerUrls, listenClientUrls, listenClientHttpUrls = [] } = options.member;
+  const { listenClientUrls, listenClientHttpUrls = [] } = options.member;
   const httpUrls = [...listenClientHttpUrls, ...options.member.listenMetricsUrls];
   const { clientTls, peerTls, tracing } = options.member;
   const certificates = clientTls && openCertificates(clientTls, logger);
@@ -92,7 +93,28 @@ export async function startServer(
   };
   reportCertificates(runtime.metrics, { client: certificates, peer: peerCertificates });
   countLostLines(runtime.metrics, () => logger.status?.().droppedLines ?? 0);
-  const storage = await openNodeStorage(
+  let storage: OpenedStorage | undefined;
+  try {
+    storage = await openOwnStorage(options, runtime, events);
+    checkNotRemoved(storage, options.member.dataDirectory);
+    const { isNewClusterForced } = options.member;
+    const own = isNewClusterForced === true ? await removeOtherMembers(storage, runtime) : storage;
+    return await startOn(own, options, runtime, events);
+  } catch (error) {
+    await storage?.close();
+    await closeRuntime(runtime);
+    throw error;
+  }
+}
+
+function openOwnStorage(
+  options: ServerOptions,
+  runtime: NodeRuntime,
+  events: ServerEvents,
+): Promise<OpenedStorage> {
+  const { listenPeerUrls, listenClientUrls, listenClientHttpUrls = [] } = options.member;
+  const httpUrls = [...listenClientHttpUrls, ...options.member.listenMetricsUrls];
+  return openNodeStorage(
     options.member,
     async (isNew) => {
       // Check the addresses before the log is created. The log records the ids of the member, which
@@ -105,15 +127,13 @@ export async function startServer(
       events.onFatal(error);
     },
   );
-  try {
-    checkNotRemoved(storage, options.member.dataDirectory);
-    const { isNewClusterForced } = options.member;
-    const own = isNewClusterForced === true ? await removeOtherMembers(storage, runtime) : storage;
-    return await startOn(own, options, runtime, events);
-  } catch (error) {
-    await storage.close();
-    throw error;
-  }
+}
+
+async function closeRuntime(runtime: NodeRuntime): Promise<void> {
+  runtime.certificates?.close();
+  runtime.peerSockets.close();
+  runtime.metrics.close();
+  await runtime.tracing?.close();
 }
 
 async function startOn(
@@ -124,11 +144,13 @@ async function startOn(
 ): Promise<RunningServer> {
   const { metrics, logger, timers } = runtime;
   const { clusterId, memberId } = storage;
-  const { advertisePeerUrls } = options.member;
+  const { advertisePeerUrls, join: joining } = options.member;
   const knownPeerUrls = (): readonly string[] | undefined =>
     storage.state.members.get(memberId)?.peerUrls;
   let findPeerUrls = (): readonly string[] => advertisePeerUrls;
   let transport: SocketPeerTransport | undefined;
+  const respondToJoin =
+    joining && createResponder(joining.token, (request) => admission?.respond(request));
   const member = new Member(timingOf(options), {
     ...runtime,
     storage,
@@ -149,11 +171,13 @@ async function startOn(
           electionTimeoutMillis: options.cluster.electionTimeoutMillis,
           nameOf: (id) => nameOf(id, storage.state.members, options.cluster.initialCluster),
         },
-        { ...runtime, handler, meter },
+        { ...runtime, handler, meter, respondToJoin },
       );
       return transport;
     },
   });
+  const ask = createAsk(joining?.token, runtime.peerSockets, timers);
+  const admission: Admission | undefined = joining && new Admission(member, { ...runtime, ask });
   for (const url of options.member.listenPeerUrls) await transport?.listen(url);
   const identity = { clusterId, memberId };
   const address = await findOwnAddress(
@@ -186,6 +210,7 @@ async function startOn(
   });
   let closing: Promise<void> | undefined;
   const close = async (): Promise<void> => {
+    admission?.close();
     compactor.close();
     freeSpace.close();
     await backups?.close();
@@ -195,10 +220,7 @@ async function startOn(
     await listeners.close();
     await member.close();
     await storage.close();
-    runtime.certificates?.close();
-    runtime.peerSockets.close();
-    metrics.close();
-    await runtime.tracing?.close();
+    await closeRuntime(runtime);
     logger.info("closed server");
   };
   return { member, clientUrls: listeners.clientUrls, ready, close: () => (closing ??= close()) };
@@ -303,12 +325,9 @@ async function removeOtherMembers(
 }
 
 /** Refuses to start a removed member: its id can never be used again. */
-function checkNotRemoved({ state, memberId }: OpenedStorage, dataDirectory: string): void {
-  if (!state.members.isRemoved(memberId)) return;
-  throw new JoinError(
-    `Cannot start from "${dataDirectory}": member ${memberId.toString(16)} was removed from the ` +
-      "cluster; add it again and start with an empty data directory",
-  );
+function checkNotRemoved(storage: OpenedStorage, dataDirectory: string): void {
+  if (!storage.state.members.isRemoved(storage.memberId)) return;
+  throw new RemovedMemberError(dataDirectory, knownClusterOf(storage));
 }
 
 function allMethodNames(): readonly RpcMethodName[] {

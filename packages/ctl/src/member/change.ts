@@ -22,17 +22,28 @@ export async function add(
   });
   const response = await (await context.client()).cluster.memberAdd({ peerUrls, isLearner });
   const id = response.member?.id ?? 0n;
-  const cluster = response.members.flatMap((each) =>
-    each.peerUrls.map((url) => `${each.id === id ? name : each.name}=${url}`),
-  );
   await printResult(context.output, wireForm("MemberAddResponse", response), [
     sentence(id, isLearner ? "added as learner to" : "added to", response.header),
     "",
+    ...settingsOf(name, { id, peerUrls }, response.members),
+  ]);
+}
+
+/** The variables that a new member starts with. */
+export function settingsOf(
+  name: string,
+  added: { readonly id: bigint; readonly peerUrls: readonly string[] } | undefined,
+  members: readonly Member[],
+): readonly string[] {
+  const cluster = members.flatMap((each) =>
+    each.peerUrls.map((url) => `${each.id === added?.id ? name : each.name}=${url}`),
+  );
+  return [
     `ETCD_NAME=${JSON.stringify(name)}`,
     `ETCD_INITIAL_CLUSTER=${JSON.stringify(cluster.join())}`,
-    `ETCD_INITIAL_ADVERTISE_PEER_URLS=${JSON.stringify(peerUrls.join())}`,
+    `ETCD_INITIAL_ADVERTISE_PEER_URLS=${JSON.stringify(added?.peerUrls.join())}`,
     'ETCD_INITIAL_CLUSTER_STATE="existing"',
-  ]);
+  ];
 }
 
 /** Removes a member. */
@@ -85,7 +96,8 @@ export async function promote(
   ]);
 }
 
-async function countVoters(
+/** How many of these members vote, and how many of those respond. */
+export async function countVoters(
   context: Context,
   members: readonly Member[],
 ): Promise<{ readonly voters: number; readonly running: number }> {

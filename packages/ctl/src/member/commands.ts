@@ -1,4 +1,4 @@
-import { command, list, type Node, toggle } from "@quorate/program";
+import { command, duration, list, type Node, toggle } from "@quorate/program";
 import { consistency } from "../keys/flags.ts";
 import { yes } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
@@ -42,6 +42,28 @@ export const memberCommands: ReadonlyArray<Node<Context>> = [
         examples: [["member remove two", "its data directory cannot be used again"]],
         flags: { yes },
         load: async () => (await import("./change.ts")).remove,
+      }),
+      command({
+        name: "replace",
+        summary: "replace a member by an empty one, which gets its data from the others",
+        operands: "MEMBER",
+        details:
+          `${byNameOrId} The member keeps its settings. It moves its old data aside\n` +
+          "by itself, at once if it runs and otherwise at its next start. Its CORRUPT alarm ends.",
+        examples: [["member replace two", "its disk is lost, or its data are damaged"]],
+        flags: {
+          peerUrls: list({
+            placeholder: "URL,...",
+            help: "the address of the new member, if it is another one",
+          }),
+          wait: duration({
+            default: "10m",
+            range: ["0s", "1d"],
+            help: "how long to wait until the new member has caught up; 0s does not wait",
+          }),
+          yes,
+        },
+        load: async () => (await import("./replace.ts")).replace,
       }),
       command({
         name: "update",

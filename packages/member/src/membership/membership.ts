@@ -51,7 +51,13 @@ import { ListenedRead } from "../reads/read-queue.ts";
 
 /** A change that a caller asks for. Its URLs are trimmed, checked and sorted here. */
 export type WantedMemberChange =
-  | { readonly kind: "add"; readonly peerUrls: readonly string[]; readonly isLearner: boolean }
+  | {
+      readonly kind: "add";
+      readonly peerUrls: readonly string[];
+      readonly isLearner: boolean;
+      /** @default computed from the URLs and the time, as etcd does */
+      readonly id?: bigint;
+    }
   | { readonly kind: "remove"; readonly id: bigint }
   /** Makes a learner a voter. */
   | { readonly kind: "promote"; readonly id: bigint }
@@ -354,7 +360,7 @@ function toRequested(wanted: WantedMemberChange, wallMillis: number): RequestedM
     case "add": {
       const peerUrls = normalizePeerUrls(wanted.peerUrls);
       const unixSeconds = Math.floor(wallMillis / 1000);
-      const id = computeMemberId({ peerUrls, clusterToken: "", unixSeconds });
+      const id = wanted.id ?? computeMemberId({ peerUrls, clusterToken: "", unixSeconds });
       return { kind: "add", member: { id, peerUrls }, isLearner: wanted.isLearner };
     }
     case "update": {

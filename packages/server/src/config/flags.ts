@@ -112,6 +112,18 @@ const groups: Readonly<Record<string, readonly Flag[]>> = {
       "",
       "Members of a new cluster: name=url,...; <name>=<initial-advertise-peer-urls> when empty.",
     ),
+    flag(
+      "join",
+      "url-list",
+      "",
+      "Peer URLs of all members, in place of --initial-cluster: found, join or rejoin the cluster as needed.",
+    ),
+    flag(
+      "join-token-file",
+      "path",
+      "",
+      "Secret of all members, if --join has no peer certificates.",
+    ),
     flag("initial-cluster-state", "text", "new", "new or existing."),
     flag(
       "initial-cluster-token",

@@ -14,6 +14,7 @@ import type { AccessOptions } from "../services/auth/access.ts";
 import { readAccess } from "./access.ts";
 import { readCorruptionCheck } from "./corruption-check.ts";
 import { flags } from "./flags.ts";
+import { type JoinOptions, readJoin } from "./join.ts";
 import type { Problems } from "./problems.ts";
 import type { Setting } from "./setting.ts";
 import type { TextReader } from "./text-reader.ts";
@@ -50,6 +51,8 @@ export interface MemberOptions {
   readonly isInitialElectionTickAdvance: boolean;
   /** Whether the other members are lost for good and this one continues alone. @default false */
   readonly isNewClusterForced?: boolean;
+  /** @default the member needs `initialCluster`, and an operator replaces it */
+  readonly join?: JoinOptions | undefined;
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
   /** Undefined: the default of the write-ahead log. */
@@ -156,7 +159,7 @@ export function readOptions(
   const cluster = readCluster(reader, problems);
   checkTiming(cluster, problems);
   checkAdvertised(settings, problems);
-  return { cluster, member };
+  return { cluster, member: { ...member, join: readJoin(settings, reader, member.peerTls) } };
 }
 
 function readMember(reader: TextReader): MemberOptions {

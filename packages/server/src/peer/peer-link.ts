@@ -4,7 +4,7 @@
  */
 import { isIP, type Socket } from "node:net";
 import { FrameKind } from "@quorate/member";
-import { type Runtime, type Timer, backoffMillis, codeOf } from "@quorate/platform";
+import { type Runtime, type Timer, backoffMillis, codeOf, messageOf } from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
 import { converse } from "./conversation.ts";
 import { encodeFrame } from "./frame.ts";
@@ -179,7 +179,7 @@ export class PeerLink {
     });
     let cause: string | undefined;
     socket.on("error", (error) => {
-      cause = causes.get(codeOf(error)) ?? error.message;
+      cause = describeFailure(error);
       this.#dependencies.logger.debug("peer connection failed", {
         peer: this.memberId.toString(16),
         url,
@@ -281,6 +281,11 @@ export class PeerLink {
     this.#timer?.cancel();
     this.#timer = this.#dependencies.timers.setTimer(delayMillis, callback);
   }
+}
+
+/** Why a connection to a peer failed, in a few words. */
+export function describeFailure(error: unknown): string {
+  return causes.get(codeOf(error)) ?? messageOf(error);
 }
 
 /** Why an attempt failed, by code. Equal causes have equal texts, so each is logged only once. */

@@ -17,13 +17,14 @@ import {
   type Hello,
   type Refusal,
 } from "./handshake.ts";
+import type { JoinResponder } from "./join-frames.ts";
 import type { PeerReports } from "./peer-reports.ts";
 import type { PeerSockets } from "./peer-sockets.ts";
 import { listenHost, parsePeerUrl } from "./peer-url.ts";
 import { SnapshotFileReceiver } from "./snapshot-file-receiver.ts";
 
 /** The longest frame accepted before the hello. */
-const maxHelloBytes = 4 * 1024;
+export const maxHelloBytes: number = 4 * 1024;
 
 /** How often the receiver of a snapshot sends a pong. */
 const pongIntervalMillis = 1_000;
@@ -47,6 +48,8 @@ export interface PeerListenerDependencies {
   readonly peerSockets: PeerSockets;
   readonly reports: PeerReports;
   readonly handler: PeerHandler;
+  /** @default requests of `--join` are refused */
+  readonly respondToJoin?: JoinResponder | undefined;
   readonly onReceived: (from: MemberId, bytes: number) => void;
   /** Called when a peer sent a damaged frame. */
   readonly onReceiveFailure?: (from: MemberId) => void;
@@ -67,15 +70,9 @@ export class PeerListener {
   /** Starts to listen on a URL. Returns the port in use, 0 for a unix socket. */
   async listen(url: string): Promise<number> {
     const { peerSockets, logger, reports } = this.#dependencies;
-    const address = parsePeerUrl(url);
     const server = peerSockets.createServer(url, reports, (socket) => this.#accept(socket));
     server.maxConnections = this.#options.maxConnections;
-    const isPath = "path" in address;
-    if (isPath) await removeAbandonedSocket(address.path);
-    const place = isPath ? address : { port: address.port, host: listenHost(address.host) };
-    await once(server.listen(place), "listening");
-    // For example, no file descriptor is left for the next connection. Existing ones are unaffected.
-    server.on("error", (error) => logger.error("cannot accept peers", { error: error.message }));
+    await listenOnPeerUrl(server, url, logger);
     this.#servers.push(server);
     const bound = server.address();
     return typeof bound === "object" && bound !== null ? bound.port : 0;
@@ -103,6 +100,17 @@ export class PeerListener {
       connection.handleClose();
     });
   }
+}
+
+/** Binds a server to the address of a peer URL. */
+export async function listenOnPeerUrl(server: Server, url: string, logger: Logger): Promise<void> {
+  const address = parsePeerUrl(url);
+  const isPath = "path" in address;
+  if (isPath) await removeAbandonedSocket(address.path);
+  const place = isPath ? address : { port: address.port, host: listenHost(address.host) };
+  await once(server.listen(place), "listening");
+  // For example, no file descriptor is left for the next connection. Existing ones are unaffected.
+  server.on("error", (error) => logger.error("cannot accept peers", { error: error.message }));
 }
 
 /** One accepted connection. */
@@ -171,6 +179,7 @@ class IncomingConnection {
     const hello = this.#hello;
     if (hello === undefined) {
       if (kind === FrameKind.clusterRequest) this.#describe(payload);
+      else if (kind === FrameKind.joinRequest) this.#respondToJoin(payload);
       else this.#shakeHands(kind, payload);
       return;
     }
@@ -197,6 +206,15 @@ class IncomingConnection {
       },
       () => this.#socket.destroy(),
     );
+  }
+
+  #respondToJoin(payload: Uint8Array): void {
+    if (this.#socket.writableEnded) return;
+    const refusal = encodeRefusal({ reason: "malformed", message: "Expected a hello frame" });
+    const { respondToJoin = () => [FrameKind.refusal, refusal] as const } = this.#dependencies;
+    const response = respondToJoin(payload);
+    if (response !== undefined) this.#write(...response);
+    this.#socket.end();
   }
 
   #shakeHands(kind: number, payload: Uint8Array): void {

@@ -8,6 +8,7 @@ import type {
 import type { Runtime } from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
 import { peerProtocolVersion, type Hello } from "./handshake.ts";
+import type { JoinResponder } from "./join-frames.ts";
 import { PeerLink, peerLinkOptionsFor, type PeerLinkOptions } from "./peer-link.ts";
 import { PeerListener } from "./peer-listener.ts";
 import { PeerReports } from "./peer-reports.ts";
@@ -41,6 +42,8 @@ export interface PeerTransportMeter {
 export interface SocketPeerTransportDependencies extends Runtime {
   readonly handler: PeerHandler;
   readonly meter: PeerTransportMeter;
+  /** @default requests of `--join` are refused */
+  readonly respondToJoin?: JoinResponder | undefined;
   /** @default without certificates */
   readonly peerSockets?: PeerSockets;
 }
@@ -76,6 +79,7 @@ export class SocketPeerTransport implements PeerTransport {
         peerSockets,
         reports: this.#reports,
         handler: dependencies.handler,
+        respondToJoin: dependencies.respondToJoin,
         onReceived: (from, bytes) => {
           dependencies.meter.receivedBytes(from, bytes);
         },

@@ -1,0 +1,52 @@
+/** The requests and responses by which a process with an empty data directory becomes a member. */
+
+/** A process that has an id, and no log yet. */
+export interface Newcomer {
+  /** Random, and never used with another data directory. */
+  readonly id: bigint;
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+}
+
+/** Asks what runs at a peer URL, and whether it knows the sender. */
+export interface JoinRequest extends Newcomer {
+  /** The cluster whose leader should add the sender; undefined if the request is only a question. */
+  readonly clusterId: bigint | undefined;
+  /** Whether the sender replaces a learner, and is therefore not promoted. */
+  readonly isLearner: boolean;
+}
+
+/** The response of a process that has no log either. */
+export interface EmptyResponse extends Newcomer {
+  readonly kind: "empty";
+  /** Its `--join`, sorted. */
+  readonly joinUrls: readonly string[];
+  /** Whether it has listened for a while without being dialled by a member of any cluster. */
+  readonly isUnclaimed: boolean;
+}
+
+/** The response of a member. */
+export interface MemberResponse {
+  readonly kind: "member";
+  readonly clusterId: bigint;
+  /** What the sender's id is in the responding member's state. */
+  readonly standing: "member" | "removed" | "unknown";
+  /** The members that the first log entry names, while no other entry has been applied; else none. */
+  readonly founders: readonly Omit<Newcomer, "name">[];
+  /** Empty if no leader is known. */
+  readonly leaderUrls: readonly string[];
+  /** Whether the member that the sender would replace is a learner. */
+  readonly isLearner: boolean;
+  /** Why the last attempt to add the sender failed; empty if none did. */
+  readonly problem: string;
+}
+
+/** The response to a {@link JoinRequest}. */
+export type JoinResponse = EmptyResponse | MemberResponse;
+
+/**
+ * Sends a request to a peer URL.
+ *
+ * @throws Error with the cause if no valid response arrives within a deadline.
+ */
+export type AskPeer = (url: string, request: JoinRequest) => Promise<JoinResponse>;
