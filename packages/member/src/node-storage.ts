@@ -1,6 +1,7 @@
 /** Opens the storage of a member with the real file system, write-ahead log and LMDB. */
 import { basename, dirname, resolve } from "node:path";
 import {
+  DiskFullError,
   LmdbBackend,
   StoreCorruptError,
   type Backend,
@@ -160,8 +161,13 @@ async function defragmentIfAsked(
     return;
   }
   logger.info("starting defragment", sizes);
-  await backend.defragment();
-  logger.info("finished defragment", { sizeBytes: backend.sizeBytes });
+  try {
+    await backend.defragment();
+    logger.info("finished defragment", { sizeBytes: backend.sizeBytes });
+  } catch (error) {
+    if (!(error instanceof DiskFullError)) throw error;
+    logger.warn("defragment failed", { error: String(error) });
+  }
 }
 
 /**

@@ -59,7 +59,7 @@ export interface OutgoingSnapshot {
   /** The encoded raft message. The receiver's consensus gets it when the state is complete. */
   readonly message: Uint8Array;
   readonly sizeBytes: number;
-  /** Chunks of the state, in order. */
+  /** Chunks of the state, in order. Each is borrowed until the next is asked for. */
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 

@@ -81,12 +81,21 @@ export class BackendFailedError extends MvccError {
   }
 }
 
-/** There is no room for a copy of the database; the database is unchanged. */
+/** An open snapshot ended before it was read. The database is unharmed. */
+export class SnapshotEndedError extends MvccError {
+  override readonly code = "backend-failed";
+
+  constructor(why: string) {
+    super(`Cannot keep a snapshot open: ${why}`);
+  }
+}
+
+/** There is no room for a copy of the database, or for a snapshot; the database is unchanged. */
 export class DiskFullError extends MvccError {
   override readonly code = "disk-full";
 
-  constructor(action: string, cause: unknown) {
-    super(`Cannot ${action}: no space is left on the disk`, { cause });
+  constructor(action: string, cause: unknown, problem = "no space is left on the disk") {
+    super(`Cannot ${action}: ${problem}`, { cause });
   }
 }
 

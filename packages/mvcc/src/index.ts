@@ -19,6 +19,7 @@ export {
   FutureRevisionError,
   MvccError,
   RevisionExhaustedError,
+  SnapshotEndedError,
   StoreCorruptError,
   type MvccErrorCode,
 } from "./errors.ts";
@@ -28,9 +29,11 @@ export {
   type Backend,
   type BackendSnapshot,
   type BucketName,
+  type OpenSnapshot,
   type RowSpace,
   type RowVisitor,
   type ScanRange,
+  type SnapshotRow,
 } from "./backend/backend.ts";
 export { isTombstoneKey, isVersionKey, mainOf, subOf } from "./revision-key.ts";
 export { decodeStored, type StoredKeyValue } from "./key-value.ts";
@@ -69,4 +72,5 @@ export {
   type MemoryBackendDependencies,
   type MemoryBackendOptions,
 } from "./backend/memory-backend.ts";
+export { maxReserveBytes, requireFreeSpace, type SpaceClaim } from "./backend/free-space.ts";
 export { maxRowKeyBytes } from "./backend/memory-rows.ts";

@@ -294,6 +294,7 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
    *
    * @param read - Its argument returns false once the content was replaced or the store has closed.
    *   Nothing may be read then.
+   * @deprecated Use `backend.openSnapshot`, which holds up nothing.
    */
   async holdVersions<Result>(read: (isHeld: () => boolean) => Promise<Result>): Promise<Result> {
     const epoch = this.#epoch;

@@ -11,6 +11,7 @@ export {
   type NormalEntry,
   type StateMachineOptions,
   type StateMachineSnapshot,
+  type OpenStateSnapshot,
 } from "./state-machine.ts";
 export { digestParts, type DigestSteps, type KeyOrigin, type StateDigest } from "./state-digest.ts";
 export {
@@ -99,6 +100,7 @@ export {
   leaseTtlMaxSeconds,
   maxLeaseTtlSeconds,
   type LeaseRecord,
+  decodeLeaseRow,
 } from "./lease-table.ts";
 export { toDowngradeVersion } from "./cluster-version.ts";
 export type { Alarm } from "./alarm-table.ts";

@@ -64,7 +64,7 @@ export class LeaseTable {
     this.#leases.clear();
     this.#leaseOfKey.clear();
     this.#backend.scan("lease", { begin: "" }, (key, value) => {
-      const lease = decodeLease(BigInt.asIntN(64, idOfRowKey(key)), value);
+      const lease = decodeLease(key, value);
       this.#leases.set(lease.id, lease);
       return true;
     });
@@ -185,7 +185,11 @@ function removeKey(lease: Lease, key: Key): void {
   }
 }
 
-function decodeLease(id: bigint, value: Uint8Array): Lease {
+/** Reads a row of bucket `lease`. */
+export const decodeLeaseRow: (key: Key, value: Uint8Array) => LeaseRecord = decodeLease;
+
+function decodeLease(key: Key, value: Uint8Array): Lease {
+  const id = BigInt.asIntN(64, idOfRowKey(key));
   return readRecord(`lease row ${id}`, value, (reader) => {
     const ttlSeconds = reader.varint();
     const remainingTtlSeconds = reader.varint();

@@ -16,6 +16,7 @@ import {
   MvccStore,
   type Backend,
   type Key,
+  type OpenSnapshot,
   type RangeCursor,
   type RangeResult,
   type StoreDependencies,
@@ -101,6 +102,11 @@ export interface StateMachineSnapshot {
   readonly term: number;
   readonly configuration: MemberConfiguration;
   readonly sizeBytes: number;
+}
+
+/** The state after one entry, while it is being read. The caller closes `content`. */
+export interface OpenStateSnapshot extends StateMachineSnapshot {
+  readonly content: OpenSnapshot;
 }
 
 /** Applies the log. One per member; synchronous but for opening, snapshots and closing. */
@@ -331,25 +337,20 @@ export class StateMachine {
     return digestSteps(this);
   }
 
+  /** Pins the state, to be read while further entries are applied. It has all applied so far. */
+  async openSnapshot(): Promise<OpenStateSnapshot> {
+    const [content, point] = await this.#withPoint(() => this.#backend.openSnapshot());
+    return { ...point, sizeBytes: content.sizeBytes, content };
+  }
+
   /**
    * Copies the state to a new file, while further entries may be applied.
    *
    * @returns Which entry the copy ends with.
    */
   async snapshotTo(path: string): Promise<StateMachineSnapshot> {
-    this.#checkUsable();
-    // The mark is 0 if the backend has had no unit since it was opened.
-    const points = new Map([[0, this.#loaded]]);
-    points.set(this.#appliedIndex, this.#appliedPoint());
-    this.#marks.add(points);
-    try {
-      const { mark, sizeBytes } = await this.#backend.snapshotTo(path);
-      const point = points.get(mark);
-      assert(point !== undefined, `snapshot ends with a known entry, not ${mark}`);
-      return { ...point, sizeBytes };
-    } finally {
-      this.#marks.delete(points);
-    }
+    const [{ sizeBytes }, point] = await this.#withPoint(() => this.#backend.snapshotTo(path));
+    return { ...point, sizeBytes };
   }
 
   /**
@@ -372,6 +373,25 @@ export class StateMachine {
   /** Stops the store's background work; the backend stays open. Idempotent. */
   close(): void {
     this.#store.close();
+  }
+
+  /** Takes a snapshot of the backend, and finds the entry that it ends with. */
+  async #withPoint<Snapshot extends { readonly mark: number }>(
+    take: () => Promise<Snapshot>,
+  ): Promise<readonly [Snapshot, AppliedPoint]> {
+    this.#checkUsable();
+    // The mark is 0 if the backend has had no unit since it was opened.
+    const points = new Map([[0, this.#loaded]]);
+    points.set(this.#appliedIndex, this.#appliedPoint());
+    this.#marks.add(points);
+    try {
+      const snapshot = await take();
+      const point = points.get(snapshot.mark);
+      assert(point !== undefined, `snapshot ends with a known entry, not ${snapshot.mark}`);
+      return [snapshot, point];
+    } finally {
+      this.#marks.delete(points);
+    }
   }
 
   #applyNormal<Batch extends HeldBatch>(

@@ -24,14 +24,14 @@ import { prepareReceived, sendState } from "./snapshot-transfer.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import type { OpenedStorage } from "../storage.ts";
 
-/** Most snapshots sent at a time; each is a copy of the whole state on this member's disk. */
+/** Most snapshots sent at a time; each reads the whole database. */
 const sendsMax = 2;
 /** Applied entries after which the size of the log is checked; each may have a MiB. */
 const checkEvery = 32;
 /** What part of its largest size a log may have while no follower needs more. */
 const usualShare = { leader: 1 / 64, follower: 1 / 16 };
 /**
- * Pause after a failed snapshot; doubles up to the maximum, as each attempt copies the whole state.
+ * Pause after a failed snapshot; doubles up to the maximum, as each attempt reads the whole state.
  */
 const retryBounds = { firstMillis: 250, lastMillis: 10_000 };
 
@@ -230,7 +230,7 @@ export class LogCompactor implements MemberPart {
   }
 
   async #send(message: SnapshotMessage): Promise<void> {
-    const { clock, logger, meter, transport } = this.#dependencies;
+    const { clock, logger, meter, timers, transport } = this.#dependencies;
     const peer = message.to.toString(16);
     const begin = clock.monotonicMillis();
     meter.snapshotSend.begin(peer);
@@ -241,13 +241,7 @@ export class LogCompactor implements MemberPart {
     try {
       if (transport.connectedSince(message.to) === undefined) throw new Error("not connected");
       if (this.#dependencies.isQuarantined()) throw new Error("this member is quarantined");
-      await sendState(message, {
-        fileSystem: this.#fileSystem,
-        directory: this.#storage.snapshotDirectory,
-        state: this.#storage.state,
-        transport,
-        signal,
-      });
+      await sendState(message, { state: this.#storage.state, transport, timers, signal });
       isOk = true;
     } catch (error) {
       logger.warn("snapshot was not delivered", { peer, error: String(error) });

@@ -1,7 +1,11 @@
+import { requireFreeSpace } from "@quorate/mvcc";
 import type { Clock, FileSystem } from "@quorate/platform";
 import { decodeMessage, type MemberId, type SnapshotMessage } from "@quorate/raft";
 import { SnapshotWriter } from "@quorate/wal";
 import type { IncomingSnapshot } from "../peer-transport.ts";
+
+/** The free space of the disk is checked again after at most this many bytes. */
+const maxStepBytes = 8 * 1024 * 1024;
 
 /** What a {@link SnapshotReceiver} reports. */
 export interface SnapshotReceiverEvents {
@@ -18,7 +22,7 @@ export interface SnapshotReceiverEvents {
  *
  * From then on there is no way back to the old state, so the whole file is read and checked first.
  * Say A's disk has damaged a page of the state that it sends to C. C refuses the snapshot and keeps
- * its own state, which is old but intact.
+ * its own state, which is old but intact. C also refuses a snapshot that would fill its disk.
  */
 export class SnapshotReceiver implements IncomingSnapshot {
   readonly #after: Promise<void>;
@@ -30,6 +34,9 @@ export class SnapshotReceiver implements IncomingSnapshot {
   readonly #events: SnapshotReceiverEvents;
   #message: SnapshotMessage | undefined;
   #writer: SnapshotWriter | undefined;
+  #receivedBytes = 0;
+  /** Bytes for which the disk was found to have room. */
+  #grantedBytes = 0;
   /** The current step; never rejects. */
   #underWay: Promise<void> = Promise.resolve();
   /** Nothing more is accepted from the sender. */
@@ -76,7 +83,22 @@ export class SnapshotReceiver implements IncomingSnapshot {
   }
 
   write(chunk: Uint8Array): Promise<void> {
-    return this.#step(() => this.#begun().writer.write(chunk));
+    return this.#step(async () => {
+      const { writer } = this.#begun();
+      const takenBytes = this.#receivedBytes;
+      this.#receivedBytes += chunk.length;
+      if (this.#receivedBytes > this.#grantedBytes) {
+        const neededBytes = Math.max(chunk.length, Math.min(takenBytes / 8, maxStepBytes));
+        const claim = { action: "receive snapshot", path: this.#directory };
+        await requireFreeSpace(this.#fileSystem, {
+          ...claim,
+          neededBytes,
+          reserveBytes: takenBytes / 8,
+        });
+        this.#grantedBytes = takenBytes + neededBytes;
+      }
+      await writer.write(chunk);
+    });
   }
 
   /**

@@ -2,39 +2,50 @@
  * The state on its way between members: streams a compact copy to a peer, and prepares a received
  * one (see `snapshot-receiver.ts`) to become the database.
  */
-import type { FileSystem } from "@quorate/platform";
+import { type FileSystem, LinkedSignal, nextTurn, onAbort, type Timers } from "@quorate/platform";
 import { encodeMessage, toLogIndex, toMemberId, toTerm, type SnapshotMessage } from "@quorate/raft";
 import type { StateMachine, StateMachineSnapshot } from "@quorate/state-machine";
 import { verifySnapshot } from "@quorate/wal";
 import type { PeerTransport } from "../peer-transport.ts";
 
-const chunkBytes = 256 * 1024;
 const pageBytes = 4096;
 
-/** Copies the state to a temporary file, streams it to the peer, and removes the file. */
+/** Streams the state to a peer, straight from the database. */
 export async function sendState(
   message: SnapshotMessage,
   source: {
-    readonly fileSystem: FileSystem;
-    readonly directory: string;
     readonly state: StateMachine;
     readonly transport: PeerTransport;
+    readonly timers: Timers;
     readonly signal: AbortSignal;
   },
 ): Promise<void> {
-  const { fileSystem, directory, state, transport, signal } = source;
-  const path = `${directory}/outgoing-${message.to.toString(16)}.tmp`;
-  await fileSystem.remove(path);
+  const { state, transport, timers } = source;
+  const snapshot = await state.openSnapshot();
+  const { content } = snapshot;
+  const cancelled = new AbortController();
+  using linked = new LinkedSignal(source.signal, cancelled.signal);
+  const keepSending = onAbort(content.signal, () => cancelled.abort());
+  async function* chunks(): AsyncGenerator<Uint8Array> {
+    for (const chunk of content.chunks()) {
+      yield chunk;
+      await nextTurn(timers);
+    }
+    // The peer now checks what it got, which may take long and needs nothing of the database.
+    keepSending();
+    await content.close();
+  }
   try {
-    const snapshot = await state.snapshotTo(path);
     const outgoing = {
       message: Buffer.concat(encodeMessage(withMark(message, snapshot))),
       sizeBytes: snapshot.sizeBytes,
-      chunks: readChunks(fileSystem, path),
+      chunks: chunks(),
     };
-    await transport.sendSnapshot(message.to, outgoing, signal);
+    await transport.sendSnapshot(message.to, outgoing, linked.signal);
+  } catch (error) {
+    throw cancelled.signal.aborted ? content.signal.reason : error;
   } finally {
-    await fileSystem.remove(path);
+    await content.close();
   }
 }
 
@@ -51,21 +62,6 @@ function withMark(message: SnapshotMessage, snapshot: StateMachineSnapshot): Sna
   };
   const index = toLogIndex(snapshot.index);
   return { ...message, snapshot: { index, term: toTerm(snapshot.term), configuration } };
-}
-
-async function* readChunks(fileSystem: FileSystem, path: string): AsyncGenerator<Uint8Array> {
-  const file = await fileSystem.open(path, "read");
-  try {
-    for (let position = 0; ;) {
-      const chunk = Buffer.allocUnsafe(chunkBytes);
-      const count = await file.read(chunk, position);
-      if (count === 0) return;
-      position += count;
-      yield chunk.subarray(0, count);
-    }
-  } finally {
-    await file.close();
-  }
 }
 
 /**

@@ -114,11 +114,11 @@ export interface Backend {
   readonly openReadTransactions?: number;
 
   /**
-   * Writes a compact copy of everything ended so far to a new file and flushes it.
-   *
-   * Reads and writes continue meanwhile. All rows of the copy are verified, so that damage does not
-   * spread to other members.
+   * Pins everything ended so far, to be read over many turns. Reads, writes and defragmentation
+   * continue meanwhile. Nothing is copied, to the disk or to memory.
    */
+  openSnapshot(): Promise<OpenSnapshot>;
+  /** Writes the `chunks` of a snapshot to a new file, and flushes it. */
   snapshotTo(path: string): Promise<BackendSnapshot>;
   /**
    * Verifies all rows of a database file that another backend copied, without changing it. Bytes
@@ -168,6 +168,31 @@ export interface ScanRange {
 
 /** Receives one row; return false to stop the scan. */
 export type RowVisitor = (key: Key, value: Uint8Array) => boolean;
+
+/**
+ * All rows at one time. Rows are compared with their checksums as they are read, so that damage does
+ * not spread. The caller closes it.
+ */
+export interface OpenSnapshot extends BackendSnapshot {
+  /**
+   * Aborts when the snapshot ends: its reader is stuck or too slow, the disk is tight, or the content
+   * of the backend is replaced. Further reads throw the reason.
+   */
+  readonly signal: AbortSignal;
+  /** The bytes of a compact database file. Each chunk is borrowed until the next is asked for. */
+  chunks(): Iterable<Uint8Array>;
+  /** The rows of a bucket, in order. Each is valid until the next is asked for. */
+  rows(bucket: BucketName): Iterable<SnapshotRow>;
+  close(): Promise<void>;
+}
+
+/** A row whose value is read only if it is asked for. */
+export interface SnapshotRow {
+  readonly key: Key;
+  readonly valueBytes: number;
+  /** Borrowed until the next row is asked for. */
+  value(): Uint8Array;
+}
 
 /** What a copy holds. */
 export interface BackendSnapshot {

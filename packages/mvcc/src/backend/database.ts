@@ -1,5 +1,6 @@
+import type { FileSystem } from "@quorate/platform";
 import type { Key } from "../key.ts";
-import type { BucketName } from "./backend.ts";
+import type { BucketName, SnapshotRow } from "./backend.ts";
 import type { Slab } from "./slab.ts";
 
 /** A kind of database file: how it is recognised and opened. */
@@ -59,12 +60,30 @@ export interface DatabaseEnvironment {
   startFreeList(): Promise<void>;
   /** Writes a compact copy to a new file, not flushed; writers must wait meanwhile. */
   copyTo(path: string): Promise<void>;
+  /**
+   * Keeps the last transaction readable, also after the environment is closed. No commit may be
+   * under way.
+   *
+   * @param refuse - Called with damage that is found later.
+   */
+  pin(files: FileSystem, refuse: (what: string) => never): Promise<PinnedDatabase>;
   /** Makes reads see everything committed. */
   refresh(): void;
   /** Size of the file and the part of it that holds data, as of the last commit. */
   sizes(): { readonly sizeBytes: number; readonly sizeInUseBytes: number };
   /** Number of open read transactions, if the database has such. */
   openReadTransactions?(): number;
+  close(): Promise<void>;
+}
+
+/** One transaction of a database. Values are as stored, with their checksums. */
+export interface PinnedDatabase {
+  /** Size of a compact copy. */
+  readonly sizeBytes: number;
+  /** The bytes of a compact copy; `check` sees each row before it is part of a chunk. */
+  chunks(check: (bucket: BucketName, key: Key, value: Uint8Array) => void): Iterable<Uint8Array>;
+  rows(bucket: BucketName): Iterable<SnapshotRow>;
+  /** Lets the database reuse the pages at once; resolves when the file is closed. */
   close(): Promise<void>;
 }
 

@@ -13,6 +13,7 @@ import {
   BackendClosedError,
   BackendFailedError,
   DiskFullError,
+  SnapshotEndedError,
   StoreCorruptError,
   type MvccError,
 } from "../errors.ts";
@@ -24,6 +25,7 @@ import {
   type Backend,
   type BackendSnapshot,
   type BucketName,
+  type OpenSnapshot,
   type RowSpace,
   type RowVisitor,
   type ScanRange,
@@ -39,6 +41,8 @@ import {
   syncFile,
 } from "./database-file.ts";
 import { isDamage, isDiskFull, type DatabaseEngine, type DatabaseEnvironment } from "./database.ts";
+import { FileSnapshot, saveSnapshot } from "./file-snapshot.ts";
+import { requireFreeSpace } from "./free-space.ts";
 import { mergeScan, removedRow } from "./merge-scan.ts";
 import { Overlay, type OverlayPoint } from "./overlay.ts";
 import { RowCache } from "./row-cache.ts";
@@ -65,6 +69,7 @@ export interface BackendMeter {
   readonly defragmentSeconds: Histogram;
   /** 1 while the database is defragmented, else 0. */
   readonly defragmenting?: Gauge;
+  /** Seconds for which a snapshot was open. */
   readonly snapshotSeconds: Histogram;
 }
 
@@ -91,6 +96,7 @@ export class FileBackend implements Backend {
   readonly #path: string;
   readonly #slabs: SlabPool;
   readonly #cache: RowCache;
+  readonly #snapshots = new Set<FileSnapshot>();
   #environment: DatabaseEnvironment;
   /** Reads the environment. */
   #stored: CheckedDatabase;
@@ -252,19 +258,44 @@ export class FileBackend implements Backend {
     this.#assertUsable();
   }
 
+  openSnapshot(): Promise<OpenSnapshot> {
+    return this.#maintain("open a snapshot", async () => {
+      const environment = this.#environment;
+      const stored = this.#stored;
+      const sizeBytes = this.#sizeBytes;
+      const beginMillis = this.#meter?.clock.monotonicMillis() ?? 0;
+      const pinned = await environment.pin(this.#files, this.#reportCorruption);
+      const snapshot: FileSnapshot = new FileSnapshot(pinned, this.#mark, {
+        path: this.#path,
+        files: this.#files,
+        timers: this.#timers,
+        checkRow: (bucket, key, value) => stored.valueBytes(bucket, key, value),
+        // After a defragmentation, the old file keeps its space until the snapshot closes it.
+        retained: () =>
+          this.#environment === environment
+            ? {
+                bytes: this.#sizeBytes - Math.max(sizeBytes, this.#sizeInUseBytes),
+                isGrowing: true,
+              }
+            : { bytes: sizeBytes, isGrowing: false },
+        onEnd: () => {
+          this.#snapshots.delete(snapshot);
+          const meter = this.#meter;
+          meter?.snapshotSeconds.observe((meter.clock.monotonicMillis() - beginMillis) / 1_000);
+        },
+      });
+      this.#snapshots.add(snapshot);
+      return snapshot;
+    });
+  }
+
   async snapshotTo(path: string): Promise<BackendSnapshot> {
-    const snapshot = await this.#copyTo(path);
     try {
-      await this.verifyCopy(path);
+      await removeDatabase(this.#files, path);
+      return await saveSnapshot(await this.openSnapshot(), this.#files, path);
     } catch (error) {
-      // Find out whether the database itself is damaged, in which case it has to be given up, or
-      // only the copy.
-      await this.#maintain("verify the database", () =>
-        this.#stored.verify(bucketNames, this.#timers),
-      );
-      throw new BackendFailedError("copy the database", error);
+      throw this.#explain("copy the database", error);
     }
-    return snapshot;
   }
 
   async verifyCopy(path: string): Promise<void> {
@@ -292,25 +323,31 @@ export class FileBackend implements Backend {
   }
 
   #defragment(): Promise<void> {
-    return this.#maintain("defragment the database", () =>
+    const action = "defragment the database";
+    return this.#maintain(action, () =>
       this.#measured("defragmentSeconds", async () => {
         const temporary = temporaryPath(this.#path);
         await removeDatabase(this.#files, temporary);
+        const neededBytes = this.#sizeInUseBytes;
+        // The log grows while the copy is made, but far more slowly.
+        const claim = { action, path: this.#path, neededBytes, reserveBytes: neededBytes / 8 };
+        await requireFreeSpace(this.#files, claim);
         try {
           await this.#environment.copyTo(temporary);
           await syncFile(this.#files, temporary);
+          await this.#swapIn(temporary);
         } catch (error) {
           // An unfinished copy would keep the disk full.
           await removeDatabase(this.#files, temporary).catch(() => undefined);
           throw error;
         }
-        await this.#swapIn(temporary);
       }),
     );
   }
 
   replaceWith(path: string): Promise<void> {
     return this.#maintain("replace the database", async () => {
+      await this.#endSnapshots(new SnapshotEndedError("the database is being replaced"));
       await checkDatabaseFile(this.#files, this.#engine, path);
       await syncFile(this.#files, path);
       await this.#swapIn(path);
@@ -328,20 +365,13 @@ export class FileBackend implements Backend {
     } finally {
       this.#isClosed = true;
       this.#timer?.cancel();
+      await this.#endSnapshots(new BackendClosedError());
       await this.#environment.close();
     }
   }
 
-  #copyTo(path: string): Promise<BackendSnapshot> {
-    return this.#maintain("copy the database", () =>
-      this.#measured("snapshotSeconds", async () => {
-        await removeDatabase(this.#files, path);
-        await this.#environment.copyTo(path);
-        await syncFile(this.#files, path);
-        const sizeBytes = (await this.#files.stat(path))?.sizeBytes ?? 0;
-        return { mark: this.#mark, sizeBytes };
-      }),
-    );
+  async #endSnapshots(reason: MvccError): Promise<void> {
+    for (const snapshot of this.#snapshots) await snapshot.end(reason);
   }
 
   /**
@@ -357,11 +387,7 @@ export class FileBackend implements Backend {
         await this.#commit;
         return await operation();
       } catch (error) {
-        const code = codeOf(error);
-        if (code === "backend-foreign-file" || code === "store-corrupt") throw error;
-        if (isDamage(error)) return this.#reportCorruption(error.message, error);
-        if (isDiskFull(error)) throw new DiskFullError(action, error);
-        throw new BackendFailedError(action, error);
+        throw this.#explain(action, error);
       } finally {
         this.#holds--;
         this.#arm();
@@ -370,6 +396,14 @@ export class FileBackend implements Backend {
     const result = this.#maintenance.then(run);
     this.#maintenance = result.catch(() => undefined);
     return result;
+  }
+
+  /** The error to throw for one that maintenance has met. */
+  #explain(action: string, error: unknown): unknown {
+    if (passedOnCodes.has(codeOf(error))) return error;
+    if (isDamage(error)) return this.#reportCorruption(error.message, error);
+    if (isDiskFull(error)) return new DiskFullError(action, error);
+    return new BackendFailedError(action, error);
   }
 
   /**
@@ -444,7 +478,7 @@ export class FileBackend implements Backend {
   }
 
   async #measured<Result>(
-    name: "commitSeconds" | "defragmentSeconds" | "snapshotSeconds",
+    name: "commitSeconds" | "defragmentSeconds",
     operation: () => Promise<Result>,
   ): Promise<Result> {
     const meter = this.#meter;
@@ -502,6 +536,8 @@ export class FileBackend implements Backend {
     if (this.#isClosed) throw new BackendClosedError();
   }
 }
+
+const passedOnCodes = new Set<unknown>(["backend-foreign-file", "store-corrupt", "disk-full"]);
 
 /** Handles damage in a file that is not in use yet: it is refused, and the backend is unharmed. */
 function refusal(path: string): DamageHandler {

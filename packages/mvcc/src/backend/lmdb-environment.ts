@@ -1,10 +1,18 @@
-import { toFields } from "@quorate/platform";
-import { open, type Database, type RootDatabase } from "lmdb";
+import { type FileSystem, toFields } from "@quorate/platform";
+import { open, type Database, type RootDatabase, type Transaction } from "lmdb";
 import { BackendFailedError, StoreCorruptError } from "../errors.ts";
 import { keyFromPart, type Key } from "../key.ts";
 import { writeRevisionKey } from "../revision-key.ts";
 import { type BucketName, bucketNames, metaKeys, toBuckets } from "./backend.ts";
-import { isDamage, reasonOf, type DatabaseEnvironment, type StoredRow } from "./database.ts";
+import {
+  isDamage,
+  reasonOf,
+  type DatabaseEnvironment,
+  type PinnedDatabase,
+  type StoredRow,
+} from "./database.ts";
+import { metaPages } from "./pages/lmdb-meta.ts";
+import { PinnedFile } from "./pages/pinned-file.ts";
 import type { Slab } from "./slab.ts";
 
 /**
@@ -24,6 +32,8 @@ export class LmdbEnvironment implements DatabaseEnvironment {
   readonly #version: [number, number, number] = [0, 0, 0];
   /** The promise that the last write returned; many writes return the same. */
   #heard: unknown = undefined;
+  /** The read transaction of each pin; several may share one. */
+  readonly #pins = new Set<{ readonly transaction: Transaction }>();
 
   constructor(path: string) {
     this.path = path;
@@ -137,6 +147,33 @@ export class LmdbEnvironment implements DatabaseEnvironment {
     return this.#root.backup(path, true);
   }
 
+  async pin(files: FileSystem, refuse: (what: string) => never): Promise<PinnedDatabase> {
+    const file = await files.open(this.path, "read");
+    this.refresh();
+    const pin = { transaction: this.#root.useReadTransaction() };
+    this.#pins.add(pin);
+    const close = (): Promise<void> => {
+      if (this.#pins.delete(pin)) pin.transaction.done();
+      return file.close();
+    };
+    try {
+      const pinned = new PinnedFile(file, refuse);
+      const bucketOf = new Map(bucketNames.map((bucket) => [treeName(bucket), bucket]));
+      return {
+        sizeBytes: pinned.sizeBytes,
+        rows: (bucket) => pinned.rows(treeName(bucket)),
+        chunks: (check) =>
+          pinned.chunks((tree, key, value) => {
+            check(bucketOf.get(tree) ?? refuse("a row is in no bucket"), key, value);
+          }),
+        close,
+      };
+    } catch (error) {
+      await close();
+      throw error;
+    }
+  }
+
   /** Makes reads see everything committed. */
   refresh(): void {
     this.#root.resetReadTxn();
@@ -158,6 +195,9 @@ export class LmdbEnvironment implements DatabaseEnvironment {
   }
 
   async close(): Promise<void> {
+    // Nothing writes to the file any more, so its pages stay as they are for those who read them.
+    for (const { transaction } of this.#pins) transaction.done();
+    this.#pins.clear();
     await this.#root.close();
   }
 
@@ -181,8 +221,6 @@ export class LmdbEnvironment implements DatabaseEnvironment {
     return this.#version;
   }
 }
-
-const metaPages = 2;
 
 /** The buffers that lmdb-js reads into: their length is set to that of the last value. */
 interface ReusedBuffer {
@@ -222,6 +260,11 @@ function databaseName(bucket: BucketName): string {
   return `${bucket}.${formatVersion}`;
 }
 
+/** The name as it is stored: lmdb-js ends it with a zero. */
+function treeName(bucket: BucketName): string {
+  return `${databaseName(bucket)}\0`;
+}
+
 /**
  * Makes sure that a file has no databases yet, or all of this format. A missing one would otherwise
  * be created again, empty.
@@ -229,8 +272,7 @@ function databaseName(bucket: BucketName): string {
 function checkBucketNames(root: RootDatabase<Uint8Array, Key>): void {
   const found = new Set(root.getKeys());
   if (found.size === 0) return;
-  // lmdb-js ends names with a zero.
-  const missing = bucketNames.filter((name) => !found.has(`${databaseName(name)}\0`));
+  const missing = bucketNames.filter((name) => !found.has(treeName(name)));
   if (missing.length === 0 && found.size === bucketNames.length) return;
   const what = missing.length === 0 ? "too many" : `no "${missing.join('", "')}"`;
   throw new Error(

@@ -12,15 +12,17 @@ import {
   type Backend,
   type BackendSnapshot,
   type BucketName,
+  type OpenSnapshot,
   type RowSpace,
   type RowVisitor,
   type ScanRange,
 } from "./backend.ts";
 import type { BackendOptions } from "./backend-options.ts";
 import { FileBackend, type BackendMeter } from "./file-backend.ts";
+import { saveSnapshot } from "./file-snapshot.ts";
 import { memoryEngine } from "./memory-database.ts";
-import { encodeMemoryFile, isMemoryFile, readMemoryFile } from "./memory-file.ts";
-import { emptyBuckets, rowsOfBuckets, type BucketRows } from "./memory-rows.ts";
+import { isMemoryFile, readMemoryFile } from "./memory-file.ts";
+import { emptyBuckets, pinRows, type BucketRows } from "./memory-rows.ts";
 import { Overlay } from "./overlay.ts";
 import { removedRow } from "./merge-scan.ts";
 import { Slab } from "./slab.ts";
@@ -167,18 +169,15 @@ export class MemoryBackend implements Backend {
     await Promise.resolve();
   }
 
-  async snapshotTo(path: string): Promise<BackendSnapshot> {
+  async openSnapshot(): Promise<OpenSnapshot> {
     await this.flush();
-    // Take rows and mark in the same turn: units that are committed during the awaits are not in
-    // the copy.
-    const mark = this.#mark;
-    const image = encodeMemoryFile(rowsOfBuckets(this.#durable));
-    const files = this.#fileSystem();
-    const file = await files.open(path, "create");
-    file.writeSync([image], 0);
-    await file.datasync();
-    await file.close();
-    return { mark, sizeBytes: image.length };
+    const pinned = pinRows(this.#durable);
+    const { signal } = new AbortController();
+    return { ...pinned, mark: this.#mark, signal, chunks: () => pinned.chunks(() => undefined) };
+  }
+
+  async snapshotTo(path: string): Promise<BackendSnapshot> {
+    return saveSnapshot(await this.openSnapshot(), this.#fileSystem(), path);
   }
 
   async replaceWith(path: string): Promise<void> {

@@ -3,7 +3,7 @@ import { BackendFailedError } from "../errors.ts";
 import type { Key } from "../key.ts";
 import { revisionKey } from "../revision-key.ts";
 import type { BucketName } from "./backend.ts";
-import type { DatabaseEngine, DatabaseEnvironment, StoredRow } from "./database.ts";
+import type { DatabaseEngine, DatabaseEnvironment, PinnedDatabase, StoredRow } from "./database.ts";
 import {
   encodeHead,
   encodeMemoryFile,
@@ -18,7 +18,13 @@ import {
   type MemoryHead,
   type MemoryWrite,
 } from "./memory-file.ts";
-import { checkRowKey, emptyBuckets, rowsOfBuckets, type BucketRows } from "./memory-rows.ts";
+import {
+  checkRowKey,
+  emptyBuckets,
+  pinRows,
+  rowsOfBuckets,
+  type BucketRows,
+} from "./memory-rows.ts";
 import { removedRow, type OverlayValue } from "./merge-scan.ts";
 import type { Slab } from "./slab.ts";
 import { lowerBoundOf } from "./sorted-rows.ts";
@@ -148,6 +154,10 @@ class MemoryDatabase implements DatabaseEnvironment {
     } finally {
       await file.close();
     }
+  }
+
+  pin(): Promise<PinnedDatabase> {
+    return Promise.resolve(pinRows(this.#rows));
   }
 
   /** Reads see a transaction once it is flushed. */

@@ -7,6 +7,10 @@ import { encodeFrame } from "./frame.ts";
 import { decodeRefusal, encodeHello, type Hello } from "./handshake.ts";
 import { PeerSockets } from "./peer-sockets.ts";
 
+/** How long a receiver may take to flush and check a snapshot: a minute, and a second for each MiB. */
+const minConfirmMillis = 60_000;
+const minCheckBytesPerSecond = 1024 * 1024;
+
 /** Options of {@link streamSnapshot}. */
 export interface StreamSnapshotOptions {
   /** Cancels the stream. */
@@ -41,7 +45,7 @@ export async function streamSnapshot(
       if (kind === FrameKind.welcome) welcomes += 1;
       else if (kind !== FrameKind.pong) socket.destroy(new Error(decodeRefusal(payload).message));
     });
-    await until(socket, "data", () => welcomes >= 1);
+    await until(socket, () => welcomes >= 1);
     await write(socket, FrameKind.snapshotBegin, [snapshot.message]);
     const hash = createHash("sha256");
     for await (const chunk of snapshot.chunks) {
@@ -50,7 +54,13 @@ export async function streamSnapshot(
       onSent(chunk.length);
     }
     await write(socket, FrameKind.snapshotEnd, [hash.digest()]);
-    await until(socket, "data", () => welcomes >= 2);
+    // The leader keeps its log for the peer meanwhile, so pongs alone must not do for ever.
+    const millis = minConfirmMillis + (1_000 * snapshot.sizeBytes) / minCheckBytesPerSecond;
+    const late = new Error(
+      `Cannot send snapshot: peer has not confirmed it in ${Math.round(millis / 1000)} s`,
+    );
+    const timer = setTimeout(() => socket.destroy(late), millis);
+    await until(socket, () => welcomes >= 2).finally(() => clearTimeout(timer));
   } finally {
     stopWaiting();
     socket.destroy();
@@ -75,31 +85,35 @@ function destroyWhenSilent(socket: Socket, maxSilenceMillis: number): void {
   });
 }
 
-async function write(
-  socket: Socket,
-  kind: FrameKind,
-  chunks: readonly Uint8Array[],
-): Promise<void> {
-  for (const part of encodeFrame(kind, chunks)) socket.write(part);
-  await until(socket, "drain", () => !socket.destroyed && !socket.writableNeedDrain);
+/** Resolves when the socket needs the chunks no more, so that their memory can be used again. */
+function write(socket: Socket, kind: FrameKind, chunks: readonly Uint8Array[]): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const parts = encodeFrame(kind, chunks);
+    const onWritten = (error?: Error | null): void => {
+      if (error || socket.destroyed) reject(failureOf(socket));
+      else resolve();
+    };
+    socket.cork();
+    for (const part of parts) socket.write(part, part === parts.at(-1) ? onWritten : undefined);
+    socket.uncork();
+  });
 }
 
-/** Waits for events until a condition holds. @throws The socket's error if it closes before. */
-async function until(
-  socket: Socket,
-  event: "data" | "drain",
-  isDone: () => boolean,
-): Promise<void> {
+function failureOf(socket: Socket): Error {
+  return socket.errored ?? new Error("Cannot send snapshot: peer closed the connection");
+}
+
+/** Waits for data until a condition holds. @throws The socket's error if it closes before. */
+async function until(socket: Socket, isDone: () => boolean): Promise<void> {
   while (!isDone()) {
     // A closed socket emits no further events: waiting for one would never end.
-    if (socket.destroyed)
-      throw socket.errored ?? new Error("Cannot send snapshot: peer closed the connection");
+    if (socket.destroyed) throw failureOf(socket);
     await new Promise<void>((resolve) => {
       const settle = (): void => {
-        socket.off(event, settle).off("close", settle);
+        socket.off("data", settle).off("close", settle);
         resolve();
       };
-      socket.on(event, settle).on("close", settle);
+      socket.on("data", settle).on("close", settle);
     });
   }
 }

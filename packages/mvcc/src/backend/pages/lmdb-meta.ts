@@ -36,6 +36,11 @@ export function isPageSize(bytes: number): boolean {
   return bytes >= 512 && bytes <= maxPageBytes && Number.isInteger(Math.log2(bytes));
 }
 
+/** Pages at the beginning of a file that belong to no tree. */
+export const metaPages = 2;
+/** Depth that LMDB has room for. */
+export const maxDepth = 32;
+
 /** Root of a tree without rows. */
 export const noPage: bigint = 2n ** 64n - 1n;
 
@@ -47,6 +52,8 @@ export interface TreeRecord {
   readonly flags: number;
   /** Pages from the root to a leaf, both included; 0 without rows. */
   readonly depth: number;
+  /** Branches, leaves and the pages of large values. */
+  readonly pages: number;
   readonly entries: number;
   /** Undefined without rows. */
   readonly root: number | undefined;
@@ -66,14 +73,18 @@ export interface LmdbMeta {
 
 /** Bytes of the record of a tree. */
 export const treeBytes: number = 48;
+/** Where the record of a tree has the number of its root. */
+export const treeRootOffset = 40;
 
 /** Reads the record of a tree at any offset. */
 export function readTree(view: DataView, at: number): TreeRecord {
-  const root = view.getBigUint64(at + 40, true);
+  const root = view.getBigUint64(at + treeRootOffset, true);
+  const count = (offset: number): number => Number(view.getBigUint64(at + offset, true));
   return {
     flags: view.getUint16(at + 4, true),
     depth: view.getUint16(at + 6, true),
-    entries: Number(view.getBigUint64(at + 32, true)),
+    pages: count(8) + count(16) + count(24),
+    entries: count(32),
     root: root === noPage ? undefined : Number(root),
   };
 }
@@ -114,6 +125,36 @@ export function pickMeta(head: Uint8Array): LmdbMeta | string {
   if (freeFlags !== numberKeys)
     return `the tree of free pages has flags 0x${freeFlags.toString(16)}`;
   return newer;
+}
+
+/**
+ * The meta pages of a compact copy, as LMDB writes them: the first is that of an empty file, and the
+ * second has no free pages and the root of the names on the last page.
+ *
+ * @param head - The first bytes of the file that is copied; `meta` was picked from them.
+ * @param pages - Pages of the copy.
+ */
+export function compactHead(head: Buffer, meta: LmdbMeta, pages: number): Buffer {
+  const { pageBytes, transaction } = meta;
+  const source = (transaction % 2) * pageBytes;
+  const bytes = Buffer.alloc(metaPages * pageBytes);
+  const [first, second] = [bytes.subarray(0, pageBytes), bytes.subarray(pageBytes)];
+  const emptyTree = (page: Buffer, tree: number): void => {
+    // The size of pages and the flags come before the depth, and stay.
+    page.fill(0, tree + 6, tree + treeRootOffset).writeBigUInt64LE(noPage, tree + treeRootOffset);
+  };
+  head.copy(first, 0, source, source + metaLayout.end);
+  first.writeBigUInt64LE(0n, 0);
+  emptyTree(first, metaLayout.freeTree);
+  first.copy(second);
+  emptyTree(first, metaLayout.mainTree);
+  first.writeBigUInt64LE(1n, metaLayout.lastPage);
+  first.writeBigUInt64LE(0n, metaLayout.transaction);
+  second.writeBigUInt64LE(1n, 0);
+  second.writeBigUInt64LE(BigInt(pages - 1), metaLayout.mainRoot);
+  second.writeBigUInt64LE(BigInt(pages - 1), metaLayout.lastPage);
+  second.writeBigUInt64LE(BigInt(transaction) | 1n, metaLayout.transaction);
+  return bytes;
 }
 
 /** What is wrong with what all meta pages have in common. */

@@ -146,6 +146,11 @@ export class LmdbPage {
     return this.#view.getUint32(at, true) + this.#view.getUint16(at + 4, true) * 2 ** 32;
   }
 
+  /** Makes a node of a branch lead to another page. */
+  setChild(node: number, page: number): void {
+    this.bytes.writeUIntLE(page, this.#node(node), 6);
+  }
+
   /** Size of the value of a node of a leaf, wherever it is. */
   valueBytes(node: number): number {
     return this.#view.getUint32(this.#node(node), true);
@@ -163,6 +168,11 @@ export class LmdbPage {
     return { first: readUint64(this.#view, begin), count: readUint64(this.#view, begin + 16) };
   }
 
+  /** Makes a node of a leaf find its large value at another page. */
+  setPlace(node: number, first: number): void {
+    writeUint64(this.bytes, this.#dataOf(node), first);
+  }
+
   #dataOf(node: number): number {
     const at = this.#node(node);
     return at + nodeHeadBytes + this.#view.getUint16(at + 6, true);
@@ -174,6 +184,12 @@ export const nodeFlags = { value: 0, overflow: 1, subtree: 2 } as const;
 
 const nodeHeadBytes = 8;
 const placeBytes = 24;
+
+/** Writes the number of a page, which is below 2^48. */
+export function writeUint64(bytes: Buffer, at: number, value: number): void {
+  bytes.writeUIntLE(value, at, 6);
+  bytes.writeUInt16LE(0, at + 6);
+}
 
 /** Inexact above 2^53, where all numbers are wrong alike. */
 function readUint64(view: DataView, at: number): number {

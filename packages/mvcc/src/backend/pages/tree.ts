@@ -1,4 +1,4 @@
-import { pageKinds, type TreeRecord } from "./lmdb-meta.ts";
+import { maxDepth, pageKinds, type TreeRecord } from "./lmdb-meta.ts";
 import type { LmdbPage } from "./lmdb-page.ts";
 import type { PageMap, RefusePage } from "./page-map.ts";
 
@@ -48,8 +48,6 @@ export interface PromisedLeaf {
   readonly child: number;
 }
 
-/** Depth that LMDB has room for. */
-const maxDepth = 32;
 const noBounds: Bounds = { lower: undefined, upper: undefined };
 
 /**
