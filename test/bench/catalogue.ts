@@ -1,5 +1,6 @@
 import type { Question } from "./question.ts";
 import { connectionsQuestion } from "./questions/connections.ts";
+import { gigabytesQuestion } from "./questions/gigabytes.ts";
 import { keepAliveQuestion } from "./questions/keep-alive.ts";
 import { listQuestion } from "./questions/list.ts";
 import { manyKeysQuestion } from "./questions/many-keys.ts";
@@ -36,6 +37,7 @@ export const questions: readonly Question[] = [
   }),
   startQuestion,
   manyKeysQuestion,
+  gigabytesQuestion,
   rangeQuestion("range-100000-keys", "scale"),
   watchQuestion({
     name: "watchers-10000",

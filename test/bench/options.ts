@@ -31,7 +31,7 @@ export const helpText = `usage: npm run bench -- [options]
   --members N       only clusters of N members (repeatable)
   --repeat N        measurements of each peer, in turns; default 5
   --seconds S       how long one measurement lasts; default 3
-  --keys N          keys of the question "many-keys"; default 1000000
+  --keys N          keys of the questions "many-keys" and "gigabytes"; default 1000000
   --rate N          Puts in a second of "put-open-loop"; default half of the first peer's best
   --tls             measure everything a second time with TLS, and compare the ratios
   --auth            the same with users: all calls are those of root
@@ -145,6 +145,7 @@ function versusOf(text: string): "etcd" | "none" {
 const groups = [
   "table",
   "many-keys",
+  "gigabytes",
   "scale",
   "rules",
   "aggregator",

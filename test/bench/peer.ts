@@ -30,11 +30,11 @@ import { writeProfileSummary } from "./cpu-profile.ts";
 import type { Access } from "./summary.ts";
 
 /** Flags that both stores get beyond addresses and names; all else is at its default. */
-const commonFlags = [
+export const commonFlags: readonly string[] = [
   // etcd 3.4 and Quorate have different defaults here, and a snapshot costs time.
   ...["--snapshot-count", "10000"],
   ...["--quota-backend-bytes", String(8 * 1024 ** 3)],
-] as const;
+];
 
 const startMillis = 120_000;
 const certificateMillis = 86_400_000;

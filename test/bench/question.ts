@@ -54,6 +54,7 @@ export interface Sample {
 export type QuestionGroup =
   | "table"
   | "many-keys"
+  | "gigabytes"
   | "scale"
   | "rules"
   | "aggregator"

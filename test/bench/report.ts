@@ -32,6 +32,17 @@ const verdictColumns: readonly Column[] = [
   { title: "verdict", align: "left" },
 ];
 
+const figures: Record<Verdict["target"]["of"], { readonly what: string; readonly unit: string }> = {
+  rate: { what: "op/s", unit: "x" },
+  cpu: { what: "CPU/op", unit: "x" },
+  p99: { what: "p99", unit: "x" },
+  slowest: { what: "slowest", unit: "x" },
+  peak: { what: "peak memory", unit: "x" },
+  stall: { what: "longest stall", unit: " ms" },
+  "added MiB": { what: "added memory", unit: " MiB" },
+  "slowest Put ms": { what: "slowest Put", unit: " ms" },
+};
+
 /** Lays out what was measured: for each row a title and a line for each peer. */
 export function reportTable(rows: readonly RowSummary[]): string {
   const lines = rows.flatMap((row): readonly TableLine[] => [
@@ -104,13 +115,13 @@ function verdictCells({
   fullClients,
   failures,
 }: Verdict): readonly string[] {
-  const isStall = target.of === "stall";
-  const say = (value: number): string => (isStall ? `${digits(value)} ms` : `${digits(value)}x`);
+  const { what, unit } = figures[target.of];
+  const say = (value: number): string => `${digits(value)}${unit}`;
   return [
     target.row,
     String(target.members),
     client,
-    whatOf(target.of),
+    what,
     `${target.sense === "at least" ? ">=" : "<="} ${say(target.bound)}`,
     found === undefined ? "" : say(found.median),
     found === undefined || found.min === found.max
@@ -118,23 +129,6 @@ function verdictCells({
       : `${digits(found.min)}..${digits(found.max)}`,
     `${wordOf(shortBy, failures)}${fullClients.length === 0 ? "" : " *"}`,
   ];
-}
-
-function whatOf(of: Verdict["target"]["of"]): string {
-  switch (of) {
-    case "rate":
-      return "op/s";
-    case "cpu":
-      return "CPU/op";
-    case "p99":
-      return "p99";
-    case "slowest":
-      return "slowest";
-    case "peak":
-      return "peak memory";
-    case "stall":
-      return "longest stall";
-  }
 }
 
 function wordOf(shortBy: number | undefined, failures: number): string {

@@ -6,8 +6,8 @@ import type { Spread } from "./statistics.ts";
 export interface Target {
   readonly row: string;
   readonly members: number;
-  /** A ratio to etcd, or the longest stall of Quorate's event loop in milliseconds (V3). */
-  readonly of: keyof Ratios | "stall";
+  /** A ratio to etcd, the longest stall of Quorate's event loop in milliseconds (V3), or a detail. */
+  readonly of: keyof Ratios | "stall" | "added MiB" | "slowest Put ms";
   readonly sense: "at least" | "at most";
   readonly bound: number;
 }
@@ -49,6 +49,12 @@ export const targets: readonly Target[] = [
   atMost("many-keys-restart", 1, "peak", 1),
   atLeast("many-keys-restart-orderly", 1, "rate", 1),
   atMost("many-keys-restart-orderly", 1, "peak", 1),
+  ...["gigabytes-snapshot", "gigabytes-snapshot-restarted"].flatMap((row) => [
+    atMost(row, 1, "added MiB", 100),
+    atMost(row, 1, "slowest Put ms", 100),
+  ]),
+  atMost("gigabytes-new-member", 1, "cpu", 2),
+  atMost("gigabytes-compaction", 1, "slowest Put ms", 100),
   atMost("watchers-10000", 1, "stall", 100),
   atMost("leases-100000", 1, "stall", 100),
   atMost("connections-10000", 1, "stall", 100),
@@ -98,7 +104,7 @@ export function judge(rows: readonly RowSummary[]): readonly Verdict[] {
 }
 
 function verdictOf(row: RowSummary, target: Target): Verdict {
-  const found = target.of === "stall" ? stallOf(row) : row.ratios[target.of];
+  const found = figureOf(row, target.of);
   return {
     target,
     client: row.client,
@@ -111,10 +117,12 @@ function verdictOf(row: RowSummary, target: Target): Verdict {
   };
 }
 
-function stallOf({ peers }: RowSummary): Spread | undefined {
-  const stall = peers.find(({ peer }) => peer === "quorate")?.loopDelayMaxMillis;
-  if (stall === undefined || Number.isNaN(stall)) return undefined;
-  return { median: stall, min: stall, max: stall };
+function figureOf({ peers, ratios }: RowSummary, of: Target["of"]): Spread | undefined {
+  if (of !== "stall" && of !== "added MiB" && of !== "slowest Put ms") return ratios[of];
+  const own = peers.find(({ peer }) => peer === "quorate");
+  const figure = of === "stall" ? own?.loopDelayMaxMillis : own?.details[of];
+  if (figure === undefined || Number.isNaN(figure)) return undefined;
+  return { median: figure, min: figure, max: figure };
 }
 
 function shortBy(value: number, { sense, bound }: Target): number {
