@@ -1,20 +1,20 @@
 /**
- * Writes the state of a member as a database of etcd, from which etcd's tools restore a cluster.
+ * Streams the state of a member as a database of etcd, from which etcd's tools restore a cluster.
  *
- * The file holds the state at one revision. Leases, users and the revision are taken in one turn.
- * The versions up to that revision are then read in slices, while the member goes on working and
- * compactions put off their removal. Otherwise this could happen:
+ * The rows come from one snapshot of the backend, in slices, while the member goes on working. They
+ * are read twice, because the file begins with what is known last:
  *
- *     slice 1       reads 2.0, put a
- *     compaction    removes 2.0 and 900.0, delete a
- *     slice 2       finds no 900.0, so a is alive in the file
+ *     dry run    the sizes of the rows say how long the file is, and which page is its root
+ *     stream     the two pages that say so, then all others as they are filled
  */
+import { createHash } from "node:crypto";
 import { Writer, int64ExactSize, int64Size } from "@quorate/api";
+import { assert } from "@quorate/encoding";
 import type { Member } from "@quorate/member";
-import { mainOf } from "@quorate/mvcc";
-import { type FileHandle, nextTurn, type Timers } from "@quorate/platform";
-import type { StateMachine } from "@quorate/state-machine";
-import { BoltWriter } from "./bolt-writer.ts";
+import { keyFromBytes, metaKeys, type OpenSnapshot, type SnapshotRow } from "@quorate/mvcc";
+import { type FileHandle, LinkedSignal, nextTurn, sleep, type Timers } from "@quorate/platform";
+import { decodeLeaseRow, type OpenStateSnapshot } from "@quorate/state-machine";
+import { BoltWriter, rowOf } from "./bolt-writer.ts";
 
 /** What a snapshot is taken of. */
 export type SnapshotSource = Pick<Member, "state" | "term" | "isRestoring">;
@@ -23,9 +23,24 @@ export type SnapshotSource = Pick<Member, "state" | "term" | "isRestoring">;
 export interface SnapshotWriteOptions {
   readonly timers: Timers;
   readonly signal: AbortSignal;
-  /** Bytes of rows that are read in one turn of the event loop. @default 512 KiB */
+  /** Bytes of rows that are read in one turn of the event loop. @default 256 KiB */
   readonly sliceBytes?: number | undefined;
+  /** Pause between two slices. @default until the next turn */
+  readonly pauseMillis?: number | undefined;
 }
+
+/** The next bytes of a snapshot. */
+export interface SnapshotChunk {
+  /** At most 256 KiB; borrowed until the chunk is sent. */
+  readonly bytes: Uint8Array;
+  /** Bytes of the database after these; the checksum does not count. */
+  readonly remainingBytes: number;
+  /** The version of the file's schema, such as `3.7.0`. */
+  readonly storageVersion: string;
+}
+
+/** Sends a chunk, and resolves when it is ready for the next, or when the signal aborts. */
+export type SendChunk = (chunk: SnapshotChunk, signal: AbortSignal) => Promise<void>;
 
 /** The member got another state from its leader before the file was complete. */
 export class StateReplacedError extends Error {
@@ -40,52 +55,96 @@ export class StateReplacedError extends Error {
 export const authBuckets = ["auth", "authRoles", "authUsers"] as const;
 /** Buckets that etcd expects, and fills itself when a snapshot is restored. */
 const emptyBuckets = ["alarm", "cluster", "members", "members_removed"] as const;
-/** The schema of the file. etcd 3.7 has added nothing to it, and 3.6 refuses a later number. */
-const storageVersion = "3.6.0";
+/** The storage version until the cluster has agreed on a version. */
+const newestStorageVersion = "3.7.0";
 const chunkBytes = 256 * 1024;
 
 /**
- * See the head of the file.
+ * Streams a snapshot as `etcdctl snapshot save` stores it: the database, then its SHA-256.
+ *
+ * @returns The size of the database.
+ * @throws {@link StateReplacedError}, the reason of the signal, errors of the backend and of `send`.
+ */
+export async function streamEtcdSnapshot(
+  source: SnapshotSource,
+  options: SnapshotWriteOptions,
+  send: SendChunk,
+): Promise<number> {
+  const hash = createHash("sha256");
+  return streamDatabase(source, options, async (chunk, signal) => {
+    hash.update(chunk.bytes);
+    await send(chunk, signal);
+    if (chunk.remainingBytes > 0) return;
+    signal.throwIfAborted();
+    await send({ ...chunk, bytes: hash.digest() }, signal);
+  });
+}
+
+/**
+ * Writes the database to a file, without a checksum.
  *
  * @returns The size of the file.
- * @throws {@link StateReplacedError}, the reason of the signal, errors of the file.
+ * @throws as {@link streamEtcdSnapshot}.
  */
-export async function writeEtcdDatabase(
+export function writeEtcdDatabase(
   source: SnapshotSource,
   file: FileHandle,
-  { timers, signal, sliceBytes = 512 * 1024 }: SnapshotWriteOptions,
+  options: SnapshotWriteOptions,
 ): Promise<number> {
-  const { state } = source;
-  const writer = new BoltWriter();
-  // The first two pages are known last.
-  let position = 2 * 4096;
-  const flush = async (): Promise<void> => {
-    const pages = writer.take();
-    await writeAt(file, pages, position);
-    position += pages.length;
-  };
-  if (source.isRestoring) throw new StateReplacedError();
-  await state.store.holdVersions(async (isHeld) => {
-    const check = (): void => {
-      signal.throwIfAborted();
-      if (!isHeld()) throw new StateReplacedError();
-    };
-    check();
-    const revision = state.store.currentRevision;
-    addSmallBuckets(source, writer);
-    writer.bucket("key");
-    let begin = addVersions(state, writer, { begin: "", revision, sliceBytes });
-    while (begin !== undefined) {
-      await flush();
-      await nextTurn(timers);
-      check();
-      begin = addVersions(state, writer, { begin, revision, sliceBytes });
-    }
+  let position = 0;
+  return streamDatabase(source, options, async ({ bytes }) => {
+    await writeAt(file, bytes, position);
+    position += bytes.length;
   });
-  const head = writer.finish();
-  await flush();
-  await writeAt(file, head, 0);
-  return position;
+}
+
+async function streamDatabase(
+  source: SnapshotSource,
+  { timers, signal: cancelled, sliceBytes = chunkBytes, pauseMillis }: SnapshotWriteOptions,
+  send: SendChunk,
+): Promise<number> {
+  if (isRestoring(source)) throw new StateReplacedError();
+  // As in etcd, a downgrade of the cluster lowers it: an etcd refuses a version later than its own.
+  const storageVersion = source.state.clusterVersion ?? newestStorageVersion;
+  const snapshot = await source.state.openSnapshot();
+  using either = new LinkedSignal(cancelled, snapshot.content.signal);
+  const { signal } = either;
+  const pause = async (): Promise<void> => {
+    await (pauseMillis === undefined ? nextTurn(timers) : sleep(timers, pauseMillis));
+    signal.throwIfAborted();
+  };
+  try {
+    const buckets = bucketsOf(snapshot, { term: source.term, storageVersion });
+    const plan = new BoltWriter(true);
+    for (const _ of addInSlices(plan, buckets, sliceBytes)) await pause();
+    const head = plan.finish();
+    let remainingBytes = plan.sizeBytes;
+    const sendAll = async (pages: Uint8Array): Promise<void> => {
+      for (let at = 0; at < pages.length; at += chunkBytes) {
+        const bytes = pages.subarray(at, at + chunkBytes);
+        remainingBytes -= bytes.length;
+        signal.throwIfAborted();
+        await send({ bytes, remainingBytes, storageVersion }, signal);
+      }
+    };
+    await sendAll(head);
+    const writer = new BoltWriter();
+    for (const _ of addInSlices(writer, buckets, sliceBytes)) {
+      await sendAll(writer.take());
+      await pause();
+    }
+    assert(writer.finish().equals(head), "a snapshot has the pages of its dry run");
+    await sendAll(writer.take());
+    return plan.sizeBytes;
+  } catch (error) {
+    throw isRestoring(source) ? new StateReplacedError() : error;
+  } finally {
+    await snapshot.content.close();
+  }
+}
+
+function isRestoring(source: SnapshotSource): boolean {
+  return source.isRestoring;
 }
 
 /** Writes to a file, without blocking the event loop if the file can do that. */
@@ -109,56 +168,57 @@ export async function* chunksOf(file: FileHandle, size: number): AsyncGenerator<
   }
 }
 
-/** Adds a slice of the versions up to a revision. @returns Where to go on; undefined at the end. */
-function addVersions(
-  { store }: StateMachine,
-  writer: BoltWriter,
-  slice: { readonly begin: string; readonly revision: number; readonly sliceBytes: number },
-): string | undefined {
+/** The rows of each bucket, to be read any number of times. */
+type Buckets = Readonly<Record<string, () => Iterable<SnapshotRow>>>;
+
+/** Adds all rows, and yields after each slice of them. */
+function* addInSlices(writer: BoltWriter, buckets: Buckets, sliceBytes: number): Generator<void> {
   let bytes = 0;
-  let rest: string | undefined;
-  store.backend.scan("key", { begin: slice.begin }, (key, row) => {
-    if (mainOf(key) > slice.revision) return false;
-    writer.add(Buffer.from(key, "latin1"), row);
-    bytes += row.length + 64;
-    if (bytes < slice.sliceBytes) return true;
-    rest = `${key}\0`;
-    return false;
-  });
-  return rest;
+  for (const [name, rows] of Object.entries(buckets)) {
+    writer.bucket(name);
+    for (const row of rows()) {
+      writer.add(row);
+      bytes += row.valueBytes + 64;
+      if (bytes < sliceBytes) continue;
+      bytes = 0;
+      yield;
+    }
+  }
 }
 
-function addSmallBuckets({ state, term }: SnapshotSource, writer: BoltWriter): void {
-  writer.bucket("lease");
-  const leases = [...state.leases.records()].map(({ id, ttlSeconds }) => ({
-    key: toBytes(BigInt.asUintN(64, id)),
-    value: encodeLease(id, ttlSeconds),
-  }));
-  for (const { key, value } of leases.toSorted((a, b) => Buffer.compare(a.key, b.key))) {
-    writer.add(key, value);
+function bucketsOf(
+  { content, index }: OpenStateSnapshot,
+  { term, storageVersion }: { readonly term: number; readonly storageVersion: string },
+): Buckets {
+  const compactRevision = compactRevisionOf(content);
+  const revision = Buffer.concat([toBytes(BigInt(compactRevision)), Buffer.from("_"), toBytes(0n)]);
+  const meta = [
+    rowOf("consistent_index", toBytes(BigInt(index))),
+    // The compaction is not marked as finished, so etcd removes what this member still had.
+    ...(compactRevision > 0 ? [rowOf("scheduledCompactRev", revision)] : []),
+    rowOf("storageVersion", Buffer.from(storageVersion)),
+    rowOf("term", toBytes(BigInt(term))),
+  ];
+  return {
+    ...Object.fromEntries(emptyBuckets.map((name) => [name, () => []])),
+    ...Object.fromEntries(authBuckets.map((name) => [name, () => content.rows(name)])),
+    meta: () => meta,
+    *lease() {
+      for (const row of content.rows("lease")) {
+        const { id, ttlSeconds } = decodeLeaseRow(row.key, row.value());
+        yield rowOf(row.key, encodeLease(id, ttlSeconds));
+      }
+    },
+    key: () => content.rows("key"),
+  };
+}
+
+/** The revision of the last compaction; 0 for none. */
+function compactRevisionOf(content: OpenSnapshot): number {
+  for (const row of content.rows("meta")) {
+    if (row.key === metaKeys.scheduledCompactRevision) return Number(keyFromBytes(row.value()));
   }
-  writer.bucket("meta");
-  writer.add(Buffer.from("consistent_index"), toBytes(BigInt(state.appliedIndex)));
-  const { compactRevision } = state.store;
-  if (compactRevision > 0) {
-    // That it is finished is not said: etcd removes what this member still had.
-    const revision = Buffer.concat([
-      toBytes(BigInt(compactRevision)),
-      Buffer.from("_"),
-      toBytes(0n),
-    ]);
-    writer.add(Buffer.from("scheduledCompactRev"), revision);
-  }
-  writer.add(Buffer.from("storageVersion"), Buffer.from(storageVersion));
-  writer.add(Buffer.from("term"), toBytes(BigInt(term)));
-  for (const name of emptyBuckets) writer.bucket(name);
-  for (const name of authBuckets) {
-    writer.bucket(name);
-    state.store.backend.scan(name, { begin: "" }, (key, row) => {
-      writer.add(Buffer.from(key, "latin1"), row);
-      return true;
-    });
-  }
+  return 0;
 }
 
 function toBytes(value: bigint): Buffer {

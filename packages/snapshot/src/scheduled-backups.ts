@@ -11,17 +11,37 @@
  * the time in the last name counts. Files dated in the future are neither counted nor deleted,
  * because either they or the clock may be wrong.
  */
-import { createHash } from "node:crypto";
+import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { Member } from "@quorate/member";
-import type { Clock, Counter, FileSystem, Gauge, Logger, Timer, Timers } from "@quorate/platform";
-import { chunksOf, writeAt, writeEtcdDatabase, type SnapshotSource } from "./etcd-database.ts";
+import { maxReserveBytes, requireFreeSpace } from "@quorate/mvcc";
+import type {
+  Clock,
+  Counter,
+  FileHandle,
+  FileSystem,
+  Gauge,
+  Logger,
+  Timer,
+  Timers,
+} from "@quorate/platform";
+import {
+  BackupCommand,
+  type BackupCommandMeter,
+  type BackupCommandOptions,
+  pendingSuffix,
+} from "./backup-command.ts";
+import { streamEtcdSnapshot, writeAt, type SnapshotSource } from "./etcd-database.ts";
 
 /** Where to, how often, and how many are kept. */
 export interface BackupOptions {
   readonly directory: string;
   readonly intervalMillis: number;
   readonly count: number;
+  /** @default nothing runs after a backup */
+  readonly command?: BackupCommandOptions | undefined;
+  /** The member's own directories, whose disks a backup must not fill. @default none */
+  readonly memberDirectories?: readonly string[];
 }
 
 /** What is measured about backups. */
@@ -30,6 +50,8 @@ export interface BackupMeter {
   /** Unix time of the newest backup. */
   readonly lastSuccessSeconds: Gauge;
   readonly failures: Counter;
+  /** @default not measured */
+  readonly command?: BackupCommandMeter;
 }
 
 /** What backups run on. */
@@ -46,37 +68,46 @@ type BackupSource = SnapshotSource & Pick<Member, "hasJoined" | "isQuarantined" 
 interface BackupFile {
   readonly path: string;
   readonly atMillis: number;
-  readonly isUnfinished: boolean;
+  /** Empty for a backup itself. */
+  readonly suffix: string;
 }
 
+/** Follows the name of a backup that is being written. */
+const partSuffix = ".part";
 /** After a failure. Also the longest wait, so that a step of the clock is noticed. */
 const retryMillis = 60_000;
+/** A file is flushed in steps, because one large flush holds up those of the log. */
+const syncStepBytes = 8 * 1024 * 1024;
 
-/** See the head of the file. */
+/** The scheduled backups of one member. */
 export class ScheduledBackups {
   readonly #options: BackupOptions;
   readonly #name: string;
   readonly #member: BackupSource;
   readonly #runtime: BackupRuntime;
   readonly #closed = new AbortController();
+  readonly #command: BackupCommand | undefined;
+  #isFirstLook = true;
   #timer: Timer | undefined;
   #saving: Promise<void> = Promise.resolve();
 
-  /** @param name - Of the member, with which its files begin. */
+  /** @param name - The member's name, with which its files begin. */
   constructor(options: BackupOptions, name: string, member: BackupSource, runtime: BackupRuntime) {
     this.#options = options;
     this.#name = name;
     this.#member = member;
     this.#runtime = runtime;
+    const forCommand = { ...runtime, meter: runtime.meter.command, signal: this.#closed.signal };
+    this.#command = options.command && new BackupCommand(options.command, forCommand);
     runtime.meter.intervalSeconds.set(options.intervalMillis / 1000);
     this.#wait(0);
   }
 
-  /** Ends a snapshot that is being written; it leaves nothing behind. */
+  /** Ends a snapshot that is being written, which leaves nothing behind, and the command. */
   async close(): Promise<void> {
     this.#closed.abort();
     this.#timer?.cancel();
-    await this.#saving;
+    await Promise.all([this.#saving, this.#command?.close()]);
   }
 
   #wait(millis: number): void {
@@ -100,10 +131,8 @@ export class ScheduledBackups {
     const { directory, intervalMillis, count } = this.#options;
     const { clock, fileSystem, logger, meter } = this.#runtime;
     await fileSystem.makeDirectory(directory);
-    const files = await this.#list();
-    for (const { path, isUnfinished } of files) if (isUnfinished) await fileSystem.remove(path);
+    const finished = await this.#tidy();
     const now = clock.wallMillis();
-    const finished = files.filter(({ isUnfinished }) => !isUnfinished);
     const earlier = finished.filter(({ atMillis }) => atMillis <= now);
     const last = earlier.at(-1);
     meter.lastSuccessSeconds.set((last?.atMillis ?? 0) / 1000);
@@ -116,30 +145,46 @@ export class ScheduledBackups {
     await this.#save(join(directory, `${this.#name}-${nameOfTime(now)}.db`));
     meter.lastSuccessSeconds.set(Math.floor(now / 1000));
     const surplus = earlier.slice(0, Math.max(0, earlier.length + 1 - count));
-    for (const { path } of surplus) await fileSystem.remove(path);
+    for (const { path } of surplus) {
+      // One that the command is reading is deleted after a later backup.
+      if (this.#command?.release(path) === false) continue;
+      await fileSystem.remove(path);
+      await fileSystem.remove(path + pendingSuffix);
+    }
     return intervalMillis;
   }
 
+  /** Deletes what a failure has left, and resumes the command. @returns The backups, oldest first. */
+  async #tidy(): Promise<readonly BackupFile[]> {
+    const files = await this.#list();
+    const backups = files.filter(({ suffix }) => suffix === "");
+    const markers = new Map(backups.map(({ path }) => [path + pendingSuffix, path]));
+    for (const { path, suffix } of files) {
+      if (suffix !== "" && !markers.has(path)) await this.#runtime.fileSystem.remove(path);
+    }
+    if (this.#isFirstLook) this.#command?.add(files.flatMap(({ path }) => markers.get(path) ?? []));
+    this.#isFirstLook = false;
+    return backups;
+  }
+
   async #save(path: string): Promise<void> {
-    const { fileSystem, timers, logger } = this.#runtime;
+    const { fileSystem, logger } = this.#runtime;
     const { signal } = this.#closed;
     const member = this.#member;
     // Its backups would displace those from before the damage.
     if (member.isQuarantined)
       throw new Error("Cannot write a snapshot: the data of this member differ from the others'");
     await whenCurrent(member, signal);
-    const unfinished = `${path}.part`;
+    const unfinished = path + partSuffix;
     const file = await fileSystem.open(unfinished, "create");
     try {
-      const size = await writeEtcdDatabase(member, file, { timers, signal });
-      const hash = createHash("sha256");
-      for await (const chunk of chunksOf(file, size)) {
-        signal.throwIfAborted();
-        hash.update(chunk);
-      }
-      await writeAt(file, hash.digest(), size);
+      const size = await this.#write(file);
       await file.datasync();
+      if (this.#command !== undefined) {
+        await (await fileSystem.open(path + pendingSuffix, "create-or-truncate")).close();
+      }
       await fileSystem.rename(unfinished, path);
+      this.#command?.add([path]);
       // Older backups are deleted next, so this one must not lose its name in a power cut.
       await fileSystem.syncDirectory(this.#options.directory);
       logger.info("saved a backup", { path, sizeBytes: size });
@@ -147,6 +192,25 @@ export class ScheduledBackups {
       await file.close();
       await fileSystem.remove(unfinished);
     }
+  }
+
+  async #write(file: FileHandle): Promise<number> {
+    const { fileSystem, timers } = this.#runtime;
+    const { directory, memberDirectories = [] } = this.#options;
+    const reserveBytes = (await isOnDiskOf(directory, memberDirectories)) ? maxReserveBytes : 0;
+    const claim = { action: "write a snapshot", path: directory, reserveBytes };
+    const options = { timers, signal: this.#closed.signal };
+    let [position, stepEnd] = [0, 0];
+    return streamEtcdSnapshot(this.#member, options, async ({ bytes, remainingBytes }) => {
+      if (position >= stepEnd) {
+        if (position > 0) await file.datasync();
+        const neededBytes = bytes.length + remainingBytes;
+        await requireFreeSpace(fileSystem, { ...claim, neededBytes });
+        stepEnd = position + syncStepBytes;
+      }
+      await writeAt(file, bytes, position);
+      position += bytes.length;
+    });
   }
 
   /** The files of this member, oldest first. */
@@ -157,20 +221,25 @@ export class ScheduledBackups {
       .filter((name) => name.startsWith(`${this.#name}-`))
       .flatMap((name) => {
         const time = name.slice(this.#name.length + 1);
-        const [, day = "", clock = "", part] = namePattern.exec(time) ?? [];
+        const [, day = "", clock = "", suffix = ""] = namePattern.exec(time) ?? [];
         const atMillis = Date.parse(`${day}T${clock.replaceAll("-", ":")}Z`);
         if (Number.isNaN(atMillis)) return [];
-        return [{ path: join(directory, name), atMillis, isUnfinished: part !== undefined }];
+        return [{ path: join(directory, name), atMillis, suffix }];
       })
       .toSorted((one, other) => one.atMillis - other.atMillis);
   }
 }
 
-const namePattern = /^(\d{4}-\d\d-\d\d)T(\d\d-\d\d-\d\d)Z\.db(\.part)?$/;
+const namePattern = /^(\d{4}-\d\d-\d\d)T(\d\d-\d\d-\d\d)Z\.db(\.part|\.pending)?$/;
 
 /** `2026-12-20T03-00-00Z`: no file system objects to it. */
 function nameOfTime(millis: number): string {
   return `${new Date(millis).toISOString().slice(0, 19).replaceAll(":", "-")}Z`;
+}
+
+async function isOnDiskOf(path: string, others: readonly string[]): Promise<boolean> {
+  for (const other of others) if ((await stat(other)).dev === (await stat(path)).dev) return true;
+  return false;
 }
 
 /** A member that is cut off would save the same old data every day, as if all were well. */

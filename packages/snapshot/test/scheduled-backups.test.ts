@@ -72,7 +72,7 @@ test("a backup has a storage version and survives a power cut", async () => {
   fileSystem.crash("drop-all");
   const file = Buffer.from(fileSystem.contents(`/backups/${nameAt(0)}`));
   const version = [...readerOf(file).rows("meta")].find(([key]) => `${key}` === "storageVersion");
-  assert.equal(version?.[1].toString(), "3.6.0");
+  assert.equal(version?.[1].toString(), "3.7.0");
 });
 
 test("a failure is counted, deletes nothing, and is tried again after a minute", async () => {

@@ -6,7 +6,7 @@ import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
 import { parseInitialCluster } from "@quorate/state-machine";
 import { openSimStorage } from "../../../test/support/sim-storage.ts";
 import { BoltReader } from "../src/bolt-reader.ts";
-import { BoltWriter } from "../src/bolt-writer.ts";
+import { BoltWriter, rowOf } from "../src/bolt-writer.ts";
 import type { Restored } from "../src/etcd-import.ts";
 import { restoreDirectory, type Directories } from "../src/restore-directory.ts";
 
@@ -42,7 +42,7 @@ export function databaseOf(changed: Buckets = {}): Buffer {
   const writer = new BoltWriter();
   for (const [name, rows] of Object.entries({ ...usualBuckets, ...changed })) {
     writer.bucket(name);
-    for (const [key, value] of rows) writer.add(key, value);
+    for (const [key, value] of rows) writer.add(rowOf(Buffer.from(key).toString("latin1"), value));
   }
   return Buffer.concat([writer.finish(), writer.take()]);
 }

@@ -3,13 +3,13 @@ import type { Mutant } from "./mutant.ts";
 /** Bugs in the log's files, the store and the state machine. */
 export const storageMutants: readonly Mutant[] = [
   {
-    name: "snapshot-during-removal",
+    name: "snapshot-forgets-compaction",
     focus: "backups",
     row: "N1",
-    fault: "lets a compaction remove versions while a snapshot is written",
-    file: "packages/mvcc/src/compactor.ts",
-    find: "if (this.#holds > 0) this.#isHeldUp = true;",
-    replace: "if (this.#holds < 0) this.#isHeldUp = true;",
+    fault: "saves a compacted history as if it were whole",
+    file: "packages/snapshot/src/etcd-database.ts",
+    find: "...(compactRevision > 0 ? [",
+    replace: "...(compactRevision < 0 ? [",
   },
   {
     name: "restored-log-not-compacted",

@@ -23,7 +23,6 @@ import { openSimStorage } from "../../support/sim-storage.ts";
 import type { Machine } from "./machine.ts";
 import type { EndKind, ObservedProcess } from "./observer.ts";
 import { ProcessTimers } from "./process-timers.ts";
-import { ScratchFiles } from "./scratch-files.ts";
 import type { ServerLife } from "./server-life.ts";
 import type { World } from "./world.ts";
 
@@ -302,13 +301,12 @@ export class MemberProcess implements ObservedProcess {
     const logger = this.#world.story.logger(name);
     return {
       ...{ member, clock, timers, logger, random: this.#options.random },
-      fileSystem: new ScratchFiles(timers),
       headers: createHeaderEncoder(member),
       access: new Access(member, { clock, random: this.#options.random }, accessOptions),
       slices: new SliceScheduler(clock, timers),
       options: {
-        snapshotDirectory: "/",
         snapshotSliceBytes: 1_000,
+        snapshotPauseMillis: 1,
         requestBytesMax: 1.5 * 1024 * 1024,
         transactionOperationsMax: 128,
         quotaBytes: machine.quotaBytes === 0 ? undefined : machine.quotaBytes,

@@ -93,6 +93,10 @@ export function createNodeMetrics(
       intervalSeconds: i.quorate_backup_interval_seconds,
       lastSuccessSeconds: i.quorate_backup_last_success_timestamp_seconds,
       failures: i.quorate_backup_failures_total,
+      command: {
+        failures: i.quorate_backup_command_failures_total,
+        failing: i.quorate_backup_command_failing,
+      },
     },
     peers: (local) => createPeerMeter(i, local),
   };

@@ -18,10 +18,12 @@ export interface ServiceOptions {
   readonly watchProgressMillis: number;
   /** Bytes buffered for a slow client before its watchers are paused. */
   readonly watchBufferBytes: number;
-  /** Where a snapshot is written before it is sent. */
-  readonly snapshotDirectory: string;
-  /** Bytes of a snapshot that are read in one turn of the event loop. @default 512 KiB */
+  /** @deprecated Has no effect: snapshots are streamed. */
+  readonly snapshotDirectory?: string;
+  /** Bytes of a snapshot that are read in one turn of the event loop. @default 256 KiB */
   readonly snapshotSliceBytes?: number;
+  /** Pause between two slices of a snapshot. @default until the next turn */
+  readonly snapshotPauseMillis?: number;
   /** The version reported to clients, such as `3.7.1`. */
   readonly version: string;
 }
@@ -30,7 +32,7 @@ export interface ServiceOptions {
 export interface ServiceContext extends Runtime {
   readonly member: Member;
   readonly options: ServiceOptions;
-  /** Where snapshots are written. @default the operating system's files */
+  /** @deprecated Has no effect: snapshots are streamed. */
   readonly fileSystem?: FileSystem;
   readonly headers: HeaderEncoder;
   readonly access: Access;

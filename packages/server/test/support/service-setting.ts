@@ -1,5 +1,4 @@
 import assert from "node:assert/strict";
-import { tmpdir } from "node:os";
 import type { RpcMethod } from "@quorate/grpc";
 import { noopLogger } from "@quorate/platform";
 import { SimClock, SimTimers } from "@quorate/platform/sim";
@@ -47,7 +46,6 @@ export class ServiceSetting {
         electionTimeoutMillis: 1_000,
         watchProgressMillis: 60_000,
         watchBufferBytes: 1024 * 1024,
-        snapshotDirectory: tmpdir(),
         version: "3.7.1",
       },
     };

@@ -103,6 +103,14 @@ export const quorateMetrics = {
     type: "counter",
     help: "Failed attempts to save a scheduled backup or to delete an old one.",
   },
+  quorate_backup_command_failures_total: {
+    type: "counter",
+    help: "Runs of --backup-command that failed or reached their deadline.",
+  },
+  quorate_backup_command_failing: {
+    type: "gauge",
+    help: "1 if the last run of --backup-command failed, else 0.",
+  },
   quorate_build_info: {
     type: "gauge",
     help: "1, with the release of Quorate that the member runs.",

@@ -1,15 +1,14 @@
 /** `Maintenance.Snapshot`: a copy of everything, as a file that etcd's own tools restore. */
-import { createHash } from "node:crypto";
-import { join } from "node:path";
-import { services } from "@quorate/api";
-import type { RpcMethod, RpcStream } from "@quorate/grpc";
-import { NodeFileSystem, type FileHandle } from "@quorate/platform";
-import { chunksOf, StateReplacedError, writeEtcdDatabase } from "@quorate/snapshot";
+import { services, toWireError } from "@quorate/api";
+import { type RpcMethod, type RpcStatus, type RpcStream, StatusCode } from "@quorate/grpc";
+import { SnapshotEndedError } from "@quorate/mvcc";
+import { onAbort } from "@quorate/platform";
+import { type SendChunk, StateReplacedError, streamEtcdSnapshot } from "@quorate/snapshot";
 import type { OpenStreams } from "../open-streams.ts";
 import type { ServiceContext } from "../service-context.ts";
 import { ServiceError, toStatus } from "../status.ts";
 
-/** Snapshots at a time: each takes as much disk space as the database. */
+/** Snapshots at a time: each reads the whole database. */
 const snapshotsMax = 2;
 
 /** The method. */
@@ -36,7 +35,7 @@ export function snapshotMethod(context: ServiceContext, streams: OpenStreams): R
           if (!ended.signal.aborted) {
             context.logger.warn("cannot send a snapshot", { error: String(error) });
           }
-          stream.fail(toStatus(error));
+          stream.fail(statusOf(error));
         })
         .finally(() => {
           running -= 1;
@@ -51,46 +50,30 @@ async function sendSnapshot(
   stream: RpcStream,
   signal: AbortSignal,
 ): Promise<void> {
-  const { member, logger, options, random, timers, fileSystem = new NodeFileSystem() } = context;
-  const path = join(options.snapshotDirectory, `snapshot-${random.nextBigUint64()}.tmp`);
-  const file = await fileSystem.open(path, "create");
-  try {
-    // Without a name it is gone as soon as this process is.
-    await fileSystem.remove(path);
-    logger.info("sending a snapshot", { peer: stream.peer });
-    const sliceBytes = options.snapshotSliceBytes;
-    const size = await writeEtcdDatabase(member, file, { timers, signal, sliceBytes });
-    await sendFile(file, size, { stream, signal, version: member.state.clusterVersion ?? "" });
-    logger.info("sent a snapshot", { peer: stream.peer, sizeBytes: size });
-  } catch (error) {
-    throw error instanceof StateReplacedError ? new ServiceError("timeout-applied-index") : error;
-  } finally {
-    await file.close();
-  }
+  const { member, logger, options, timers } = context;
+  const { snapshotSliceBytes: sliceBytes, snapshotPauseMillis: pauseMillis } = options;
+  logger.info("sending a snapshot", { peer: stream.peer });
+  const reading = { timers, signal, sliceBytes, pauseMillis };
+  const sizeBytes = await streamEtcdSnapshot(member, reading, senderTo(stream));
+  logger.info("sent a snapshot", { peer: stream.peer, sizeBytes });
 }
 
-/** Sends the file, and then the checksum by which etcd's tools recognise a whole one. */
-async function sendFile(
-  file: FileHandle,
-  size: number,
-  to: { readonly stream: RpcStream; readonly signal: AbortSignal; readonly version: string },
-): Promise<void> {
+/** Sends no faster than the client reads. */
+function senderTo(stream: RpcStream): SendChunk {
   const { encodeResponse } = services.maintenance.snapshot;
-  const { stream, signal, version } = to;
   let wake = (): void => undefined;
   stream.onDrain(() => wake());
-  signal.addEventListener("abort", () => wake());
-  const hash = createHash("sha256");
-  const send = async (blob: Uint8Array, remainingBytes: number): Promise<void> => {
-    signal.throwIfAborted();
-    if (stream.write([encodeResponse({ blob, remainingBytes, version })])) return;
+  return async ({ bytes, remainingBytes, storageVersion }, signal) => {
+    const response = encodeResponse({ blob: bytes, remainingBytes, version: storageVersion });
+    if (stream.write([response]) || signal.aborted) return;
+    const stopWaiting = onAbort(signal, () => wake());
     await new Promise<void>((resolve) => (wake = resolve));
+    stopWaiting();
   };
-  let remainingBytes = size;
-  for await (const blob of chunksOf(file, size)) {
-    hash.update(blob);
-    remainingBytes -= blob.length;
-    await send(blob, remainingBytes);
-  }
-  await send(hash.digest(), 0);
+}
+
+function statusOf(error: unknown): RpcStatus {
+  if (error instanceof StateReplacedError) return toWireError("timeout-applied-index");
+  if (!(error instanceof SnapshotEndedError)) return toStatus(error);
+  return { code: StatusCode.ABORTED, message: error.message };
 }
