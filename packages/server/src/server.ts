@@ -1,5 +1,4 @@
 /** Assembles storage, member, peers, services and listeners into one running server. */
-import { join } from "node:path";
 import { services } from "@quorate/api";
 import type { RpcMethodName } from "@quorate/telemetry";
 import {
@@ -286,7 +285,6 @@ function contextOf(member: Member, options: ServerOptions, runtime: NodeRuntime)
       quotaBytes: options.member.quotaBytes,
       watchProgressMillis: options.member.watchProgressMillis,
       watchBufferBytes: 1024 * 1024,
-      snapshotDirectory: join(options.member.dataDirectory, "member/snap"),
       version: protocolVersion,
     },
   };

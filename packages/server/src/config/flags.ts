@@ -183,6 +183,13 @@ const groups: Readonly<Record<string, readonly Flag[]>> = {
     flag("backup-interval", "duration", "24h", "How often."),
     flag("backup-count", "integer", "7", "How many of this member are kept."),
     flag(
+      "backup-command",
+      "text",
+      "",
+      'Shell command to run after each backup, whose path is "$1".',
+    ),
+    flag("backup-command-timeout", "duration", "1h", "Time after which that command is ended."),
+    flag(
       "quota-backend-bytes",
       "bytes",
       "0",

@@ -231,12 +231,24 @@ function readMember(reader: TextReader): MemberOptions {
   };
 }
 
+const maxBackupCommandMillis = 7 * 24 * 3_600_000;
+
 function readBackups(reader: TextReader): BackupOptions | undefined {
   const directory = reader.text("backup-dir");
   const intervalMillis = reader.duration("backup-interval");
   const count = reader.integer("backup-count", 1);
   if (intervalMillis < 1_000) reader.refuse("backup-interval", "expected at least 1s");
-  return directory === "" ? undefined : { directory, intervalMillis, count };
+  const text = reader.text("backup-command").trim();
+  const timeoutMillis = reader.duration("backup-command-timeout");
+  if (timeoutMillis < 1_000 || timeoutMillis > maxBackupCommandMillis)
+    reader.refuse("backup-command-timeout", "expected 1s to 168h");
+  if (directory === "") {
+    if (text !== "") reader.refuse("backup-command", 'there are no backups without "--backup-dir"');
+    return undefined;
+  }
+  const memberDirectories = [reader.text("data-dir"), reader.text("wal-dir")].filter(Boolean);
+  const command = text === "" ? undefined : { text, timeoutMillis };
+  return { directory, intervalMillis, count, command, memberDirectories };
 }
 
 /** Less than an empty database takes: a smaller value is in a wrong unit. */

@@ -20,6 +20,8 @@ export class TextReader {
     const { text = "", origin = "default" } = this.#settings.get(name) ?? {};
     // A token may contain anything: it is only ever compared.
     if (origin === "default" || name === "initial-cluster-token") return text;
+    // The shell expands the variables in a command.
+    if (name === "backup-command") return text;
     const problem = unexpandedProblem(text);
     if (problem !== undefined) this.refuse(name, problem);
     return text;
