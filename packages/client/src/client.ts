@@ -148,6 +148,14 @@ export class Client implements AsyncDisposable {
     return this.#core.transport.endpoints.names;
   }
 
+  /**
+   * How long reads have lately taken, in milliseconds; 0 before the first. Add it to fixed time limits
+   * that must also hold for a distant store.
+   */
+  get responseMillis(): number {
+    return this.#core.transport.responseTimes.usualMillis;
+  }
+
   /** Whether it presents a certificate, which a server may take for its user. */
   get hasCertificate(): boolean {
     return this.#core.options.tls?.cert !== undefined;

@@ -1,3 +1,6 @@
+/** After a failure to connect, callers get its reason for this long, without another attempt. @internal */
+export const restMillis = 100;
+
 /** Error texts of Node and OpenSSL, and how we report them. */
 const reasons: readonly (readonly [RegExp, string])[] = [
   [/ECONNREFUSED/, "connection refused, nobody listens there"],

@@ -1,3 +1,5 @@
+import { deferred, LinkedSignal } from "@quorate/platform";
+
 import { Endpoint } from "./endpoint.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
 import type { Runtime } from "./runtime.ts";
@@ -41,6 +43,11 @@ export class EndpointSet {
     return this.#endpoints.map((endpoint) => endpoint.name);
   }
 
+  /** Whether some endpoint has neither accepted nor refused a connection in time. */
+  get isSlowToConnect(): boolean {
+    return this.#endpoints.some((endpoint) => endpoint.isSlowToConnect);
+  }
+
   /** The endpoint to use now. Moves on if the current one is penalised. */
   pick(): Endpoint {
     for (let step = 0; step < this.#endpoints.length; step += 1) {
@@ -56,6 +63,41 @@ export class EndpointSet {
     );
     this.#current = this.#endpoints.indexOf(soonest);
     return soonest;
+  }
+
+  /**
+   * Waits for a connection to the picked endpoint, or to one that was too slow before and has gone
+   * on connecting. Otherwise a client of distant members would move on before each of them is ready.
+   *
+   * @param connect - Waits for one endpoint.
+   * @returns Undefined if none is connected by the time that the picked one fails.
+   */
+  async connectAny(
+    picked: Endpoint,
+    signal: AbortSignal | undefined,
+    connect: (endpoint: Endpoint, signal: AbortSignal | undefined) => Promise<boolean>,
+  ): Promise<Endpoint | undefined> {
+    const isWaitedFor = (each: Endpoint): boolean => each.isSlowToConnect && each !== picked;
+    if (!this.#endpoints.some(isWaitedFor))
+      return (await connect(picked, signal)) ? picked : undefined;
+    const over = new AbortController();
+    using either = new LinkedSignal(signal, over.signal);
+    const { promise, resolve, reject } = deferred<Endpoint | undefined>();
+    for (const endpoint of [picked, ...this.#endpoints.filter(isWaitedFor)]) {
+      connect(endpoint, either.signal).then((isUp) => {
+        if (isUp || endpoint === picked) resolve(isUp ? endpoint : undefined);
+      }, reject);
+    }
+    const first = await promise.finally(() => over.abort());
+    if (first !== undefined && first !== picked) this.prefer(first);
+    return first;
+  }
+
+  /** Makes an endpoint the one in use, because it has responded after all. */
+  prefer(endpoint: Endpoint): void {
+    endpoint.noteSuccess();
+    const index = this.#endpoints.indexOf(endpoint);
+    if (index >= 0) this.#current = index;
   }
 
   /** Finds an endpoint by name, for calls about one member. */

@@ -1,7 +1,7 @@
 import { services } from "@quorate/api";
-import { backoffMillis, within } from "@quorate/platform";
+import { backoffMillis, deferred, type Deferred, LinkedSignal, within } from "@quorate/platform";
 
-import { CallError, type CallSettings, type Channel, type ChannelCall } from "./channel.ts";
+import { CallError, type Channel, type ChannelCall } from "./channel.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
 import type { Runtime } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
@@ -16,16 +16,23 @@ const penaltyLastMillis = 5_000;
  * round trip.
  */
 const idleMillis = 1_000;
-/** How long the test waits for a response. */
+/** How long the test waits before a spare connection is tried, unless earlier tests took longer. */
 const testMillis = 1_000;
+/** A spare connection that does not come about is tried anew at most this often. */
+const redialMillis = 250;
+/** Timers may fire this much before the clock says that their time is up. */
+const timerSlackMillis = 2;
+
+/** How long one attempt to connect is kept, as in gRPC's specification. @internal */
+export const maxDialMillis = 20_000;
 
 /**
  * One server address with its own HTTP/2 connection.
  *
  * It tracks two kinds of trouble. After a failed call the endpoint is penalised: other endpoints
- * are preferred until the penalty ends or a call succeeds. And when a request gets no response
- * while the server sends nothing else either, the connection is presumed dead, and new calls use a
- * new one.
+ * are preferred until the penalty ends or a call succeeds. And a connection may be silent: it does
+ * not come about, or a request gets no response while the server sends nothing else either. It may
+ * be dead or just slow. So a spare one is opened beside it, and the first that is heard from is kept.
  * @internal
  */
 export class Endpoint {
@@ -34,11 +41,18 @@ export class Endpoint {
   readonly #options: ResolvedOptions;
   readonly #runtime: Runtime;
   #channel: Channel;
-  /**
-   * When the server last sent anything on this connection, or when the connection was first wanted.
-   */
-  #heardMillis: number;
-  #test: Promise<void> | undefined;
+  /** When `#channel` began to connect; undefined once it is established or refused. */
+  #dialedMillis: number | undefined;
+  #spare: { readonly channel: Channel; readonly dialedMillis: number } | undefined;
+  /** Set while an established connection is silent. It resolves when the server sends something. */
+  #doubt: Deferred<boolean> | undefined;
+  /** When the server last sent anything on this connection, or accepted it. */
+  #heardMillis = -Infinity;
+  #isEstablished = false;
+  #isSlowToConnect = false;
+  #test: Promise<unknown> | undefined;
+  #testCall: ChannelCall | undefined;
+  #lastTestMillis = 0;
   #penaltyUntilMillis = 0;
   #failures = 0;
   #isClosed = false;
@@ -48,7 +62,6 @@ export class Endpoint {
     this.#options = options;
     this.#runtime = runtime;
     this.#channel = runtime.createChannel(name, options, runtime);
-    this.#heardMillis = runtime.clock.monotonicMillis();
   }
 
   /** The current channel to the server. It is replaced when the connection is presumed dead. */
@@ -59,6 +72,16 @@ export class Endpoint {
   /** Why the last attempt to connect failed. */
   get connectFailure(): string | undefined {
     return this.#channel.connectFailure;
+  }
+
+  /** Whether the connection was established when it was last wanted, and is not silent. */
+  get isReady(): boolean {
+    return this.#isEstablished && this.#doubt === undefined;
+  }
+
+  /** Whether the last wait for a connection ran out of time, so that it may still come about. */
+  get isSlowToConnect(): boolean {
+    return this.#isSlowToConnect;
   }
 
   /** Whether the endpoint failed recently. */
@@ -87,77 +110,166 @@ export class Endpoint {
 
   /** Records that the server sent something. */
   noteHeard(): void {
-    this.#heardMillis = this.#runtime.clock.monotonicMillis();
+    this.#heardMillis = this.#now();
+    if (this.#doubt === undefined) return;
+    this.#doubt.resolve(true);
+    this.#doubt = undefined;
+    this.#dropSpare();
   }
 
   /**
    * Records that a request got no response in time. Unless the server has sent something since, new
-   * calls get a new connection. Open calls keep the old one, which may just be slow.
+   * calls wait until it does, or until there is a new connection. Open calls keep the old one.
    *
    * @param askedMillis - When the request was sent, on the monotonic clock.
    */
   noteSilence(askedMillis: number): void {
-    if (this.#isClosed || this.#heardMillis > askedMillis) return;
-    this.#channel.close();
-    this.#channel = this.#runtime.createChannel(this.name, this.#options, this.#runtime);
-    this.noteHeard();
-    this.#runtime.logger?.debug("Connection given up: no response", { endpoint: this.name });
+    if (this.#isClosed || !this.#isEstablished || this.#heardMillis > askedMillis) return;
+    this.#doubt ??= deferred();
+    if (this.#spare === undefined) this.#dialSpare();
   }
 
   /**
    * Waits until the connection is established, which tells calls that were never sent from the
-   * others.
+   * others. Connecting goes on when the wait has ended.
    *
    * @returns False if the connection was refused, the time is up or the signal aborted.
    */
-  connect(waitMillis: number, signal: AbortSignal | undefined): Promise<boolean> {
-    return this.#channel.connect(waitMillis, signal);
+  async connect(waitMillis: number, signal: AbortSignal | undefined): Promise<boolean> {
+    const [channel, spare, beginMillis] = [this.#channel, this.#spare, this.#now()];
+    this.#dialedMillis ??= beginMillis;
+    const first = await (spare === undefined
+      ? channel.connect(waitMillis, signal)
+      : this.#connectEither(spare.channel, waitMillis, signal));
+    const isUp = first === true || first === "spare is up";
+    if (this.#isClosed || (!isUp && signal?.aborted === true)) return false;
+    const leftMillis = beginMillis + waitMillis - this.#now();
+    const isTimeUp = !isUp && leftMillis < timerSlackMillis;
+    if (channel !== this.#channel || spare !== this.#spare) {
+      // Another caller, or a response, has changed the connections meanwhile.
+      return isTimeUp ? false : await this.connect(Math.max(leftMillis, 0), signal);
+    }
+    this.#isSlowToConnect = isTimeUp;
+    if (isTimeUp) {
+      this.#redial();
+      return false;
+    }
+    if (typeof first === "string") this.#promoteSpare();
+    else this.#dropSpare();
+    if (isUp && !this.#isEstablished) this.noteHeard();
+    this.#isEstablished = isUp;
+    this.#dialedMillis = undefined;
+    return isUp;
   }
 
   /** As `connect`, for a write, which cannot be repeated: an idle connection is tested first. */
   async connectTested(waitMillis: number, signal: AbortSignal | undefined): Promise<boolean> {
-    const { clock, timers } = this.#runtime;
-    const untilMillis = clock.monotonicMillis() + waitMillis;
+    const untilMillis = this.#now() + waitMillis;
     if (!(await this.connect(waitMillis, signal))) return false;
     if (this.#test === undefined) {
-      if (clock.monotonicMillis() - this.#heardMillis < idleMillis) return true;
+      if (this.#now() - this.#heardMillis < idleMillis) return true;
       this.#test = this.#testConnection().finally(() => {
         this.#test = undefined;
       });
     }
-    const leftMillis = (): number => Math.max(0, untilMillis - clock.monotonicMillis());
+    const leftMillis = (): number => Math.max(0, untilMillis - this.#now());
     const isOver = this.#test.then(() => true);
-    if ((await within(timers, leftMillis(), isOver, signal)) !== true) return false;
-    return this.connect(leftMillis(), signal);
+    const hasEnded = await within(this.#runtime.timers, leftMillis(), isOver, signal);
+    return hasEnded === true && this.connect(leftMillis(), signal);
   }
 
-  /** As {@link Channel.unary}, but records whether a response arrived. */
-  unary(
-    path: string,
-    request: Uint8Array,
-    settings: CallSettings,
-    onOutcome: (outcome: CallError | Uint8Array) => void,
-  ): ChannelCall {
-    const askedMillis = this.#runtime.clock.monotonicMillis();
-    return this.#channel.unary(path, request, settings, (outcome) => {
-      const code = outcome instanceof CallError ? outcome.grpcCode : statusCode.ok;
-      if (code === statusCode.deadlineExceeded) this.noteSilence(askedMillis);
-      else if (code !== statusCode.unavailable && code !== statusCode.cancelled) this.noteHeard();
-      onOutcome(outcome);
-    });
+  /**
+   * Records how a call has ended.
+   *
+   * @param askedMillis - When it was sent, on the monotonic clock.
+   */
+  noteOutcome(askedMillis: number, outcome: unknown): void {
+    const code = outcome instanceof CallError ? outcome.grpcCode : statusCode.ok;
+    if (code === statusCode.deadlineExceeded) this.noteSilence(askedMillis);
+    else if (code !== statusCode.unavailable && code !== statusCode.cancelled) this.noteHeard();
   }
 
   close(): void {
     this.#isClosed = true;
+    this.#testCall?.cancel();
+    this.#dropSpare();
     this.#channel.close();
   }
 
-  /** Any response will do. A server that does not know the health check is alive, too. */
-  #testConnection(): Promise<void> {
+  /** Waits for the channel and the spare one. A text says that the spare one was first. */
+  async #connectEither(
+    spare: Channel,
+    waitMillis: number,
+    signal: AbortSignal | undefined,
+  ): Promise<boolean | "spare is up" | "spare is down"> {
+    const over = new AbortController();
+    using either = new LinkedSignal(signal, over.signal);
+    try {
+      return await Promise.race([
+        this.#doubt?.promise ?? this.#channel.connect(waitMillis, either.signal),
+        spare
+          .connect(waitMillis, either.signal)
+          .then((isUp) => (isUp ? "spare is up" : "spare is down")),
+      ]);
+    } finally {
+      over.abort();
+    }
+  }
+
+  /**
+   * Begins a new attempt to connect and keeps the oldest. The oldest is the first to reach a distant
+   * server. The new one is the first after an outage, since TCP repeats its handshake ever more rarely.
+   */
+  #redial(): void {
+    const nowMillis = this.#now();
+    if (nowMillis - (this.#spare?.dialedMillis ?? -Infinity) < redialMillis) return;
+    const isStale = nowMillis - (this.#dialedMillis ?? nowMillis) > maxDialMillis;
+    if (this.#doubt !== undefined || isStale) this.#promoteSpare();
+    else this.#dropSpare();
+    this.#isEstablished = false;
+    this.#dialSpare();
+  }
+
+  #dialSpare(): void {
+    const channel = this.#runtime.createChannel(this.name, this.#options, this.#runtime);
+    this.#spare = { channel, dialedMillis: this.#now() };
+  }
+
+  #dropSpare(): void {
+    this.#spare?.channel.close();
+    this.#spare = undefined;
+  }
+
+  #promoteSpare(): void {
+    if (this.#spare === undefined) return;
+    this.#testCall?.cancel();
+    this.#channel.close();
+    this.#channel = this.#spare.channel;
+    this.#dialedMillis = this.#spare.dialedMillis;
+    this.#spare = undefined;
+    this.#doubt = undefined;
+    this.#isEstablished = false;
+    this.#runtime.logger?.debug("Connection given up: no response", { endpoint: this.name });
+  }
+
+  /** Any response will do, also a late one. A server that does not know the health check is alive, too. */
+  async #testConnection(): Promise<void> {
     const { path, encodeRequest } = services.health.check;
-    const settings = { headers: new Map<string, string>(), deadlineMillis: testMillis };
-    return new Promise((resolve) => {
-      this.unary(path, encodeRequest({}), settings, () => resolve());
+    const settings = { headers: new Map<string, string>(), deadlineMillis: maxDialMillis };
+    const [channel, askedMillis, ended] = [this.#channel, this.#now(), deferred<true>()];
+    this.#testCall?.cancel();
+    this.#testCall = channel.unary(path, encodeRequest({}), settings, (outcome) => {
+      if (channel === this.#channel) this.noteOutcome(askedMillis, outcome);
+      if (!(outcome instanceof CallError)) this.#lastTestMillis = this.#now() - askedMillis;
+      ended.resolve(true);
     });
+    const slowMillis = Math.min(2 * this.#lastTestMillis, this.#options.connectMillis);
+    const patienceMillis = Math.max(testMillis, slowMillis);
+    const hasEnded = await within(this.#runtime.timers, patienceMillis, ended.promise);
+    if (hasEnded !== true) this.noteSilence(askedMillis);
+  }
+
+  #now(): number {
+    return this.#runtime.clock.monotonicMillis();
   }
 }

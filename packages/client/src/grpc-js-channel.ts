@@ -15,7 +15,7 @@ import {
   type ChannelCall,
   type ServerStreamCall,
 } from "./channel.ts";
-import { toReason } from "./connect-failure.ts";
+import { restMillis, toReason } from "./connect-failure.ts";
 import { parseEndpoint } from "./endpoint-address.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
 import type { Runtime } from "./runtime.ts";
@@ -33,8 +33,11 @@ export function createGrpcJsChannel(
 }
 
 class GrpcJsChannel implements Channel {
-  readonly #client: grpc.Client;
+  readonly #createClient: () => grpc.Client;
   readonly #clock: Clock;
+  #client: grpc.Client;
+  /** When `#client` was first seen to be refused. */
+  #refusedMillis: number | undefined;
   #connectFailure: string | undefined;
   #isClosed = false;
 
@@ -42,12 +45,11 @@ class GrpcJsChannel implements Channel {
     const address = parseEndpoint(endpoint);
     if (address === undefined) throw new Error(`Cannot use endpoint "${endpoint}": malformed`);
     const secure = address.secure ?? options.tls !== undefined;
+    const credentials = secure ? tlsCredentials(options) : grpc.credentials.createInsecure();
     this.#clock = clock;
-    this.#client = new grpc.Client(
-      address.target,
-      secure ? tlsCredentials(options) : grpc.credentials.createInsecure(),
-      channelOptions(options),
-    );
+    this.#createClient = () =>
+      new grpc.Client(address.target, credentials, channelOptions(options));
+    this.#client = this.#createClient();
   }
 
   get connectFailure(): string | undefined {
@@ -55,14 +57,16 @@ class GrpcJsChannel implements Channel {
   }
 
   async connect(waitMillis: number, signal: AbortSignal | undefined): Promise<boolean> {
-    const channel = this.#client.getChannel();
+    this.#endBackoff();
     const untilMillis = this.#clock.monotonicMillis() + waitMillis;
     for (;;) {
       // A grpc-js channel reconnects when its state is read, even after it was closed.
       if (this.#isClosed) return false;
+      const channel = this.#client.getChannel();
       const state = channel.getConnectivityState(true);
       if (state === grpc.connectivityState.READY) return true;
       if (state === grpc.connectivityState.TRANSIENT_FAILURE) {
+        this.#refusedMillis ??= this.#clock.monotonicMillis();
         this.#connectFailure = await this.#whyNot();
         return false;
       }
@@ -147,6 +151,20 @@ class GrpcJsChannel implements Channel {
   close(): void {
     this.#isClosed = true;
     this.#client.close();
+  }
+
+  /**
+   * After a refusal, grpc-js pauses before it connects again, whatever deadline a caller has. Only a
+   * new client has no such pause, so the caller's own back-off alone decides.
+   */
+  #endBackoff(): void {
+    if (this.#refusedMillis === undefined || this.#isClosed) return;
+    if (this.#clock.monotonicMillis() - this.#refusedMillis < restMillis) return;
+    this.#refusedMillis = undefined;
+    const state = this.#client.getChannel().getConnectivityState(false);
+    if (state !== grpc.connectivityState.TRANSIENT_FAILURE) return;
+    this.#client.close();
+    this.#client = this.#createClient();
   }
 
   /**

@@ -1,6 +1,6 @@
 import { setMaxListeners } from "node:events";
 
-import { type Timer, onAbort } from "@quorate/platform";
+import { deferred, type Deferred, type Timer, onAbort, within } from "@quorate/platform";
 
 import { LeaseLostError, type LeaseLossReason } from "./errors.ts";
 import type { KeptLease, LeaseKeeper } from "./lease-keeper.ts";
@@ -46,11 +46,16 @@ export interface Lease extends AsyncDisposable {
   revoke(options?: CallOptions): Promise<void>;
 }
 
-/** The grant a holder starts from. @internal */
-export interface LeaseHolderOptions {
-  readonly id: bigint;
+/** A confirmed grant or renewal. @internal */
+export interface Renewal {
+  /** When its request was sent, on the monotonic clock. */
   readonly sentMillis: number;
   readonly ttlSeconds: number;
+}
+
+/** The grant a holder starts from. @internal */
+export interface LeaseHolderOptions extends Renewal {
+  readonly id: bigint;
   readonly marginMillis: number | undefined;
 }
 
@@ -60,7 +65,7 @@ export interface LeaseHolderDependencies {
   readonly keeper: Pick<LeaseKeeper, "add" | "remove">;
   readonly closedSignal: AbortSignal;
   readonly revoke: (id: bigint, options: CallOptions) => Promise<void>;
-  readonly keepAliveOnce: (id: bigint, options: CallOptions) => Promise<number>;
+  readonly keepAliveOnce: (id: bigint, options: CallOptions) => Promise<Renewal>;
 }
 
 /** Clocks run at different speeds, so `lost` fires early by this share of the TTL. */
@@ -78,6 +83,11 @@ export class LeaseHolder implements Lease, KeptLease {
   #sentMillis: number;
   #lostAtMillis: number;
   #timer: Timer | undefined;
+  /**
+   * Set while the lease is not handed out yet, because its grant was so slow that the time left may
+   * not suffice for a renewal. Nobody relies on it then, so its deadline does not end it.
+   */
+  #trial: Deferred<void> | undefined;
   #isRevoked = false;
   #lossReason: LeaseLossReason = "expired";
 
@@ -88,6 +98,9 @@ export class LeaseHolder implements Lease, KeptLease {
     this.#ttlSeconds = options.ttlSeconds;
     this.#sentMillis = options.sentMillis;
     this.#lostAtMillis = this.#lostAt(options.sentMillis, options.ttlSeconds);
+    const nowMillis = dependencies.runtime.clock.monotonicMillis();
+    const tookMillis = nowMillis - options.sentMillis;
+    if (this.#lostAtMillis - nowMillis < 2 * tookMillis) this.#trial = deferred();
     setMaxListeners(0, this.#lost.signal);
     this.#ignoreClosing = onAbort(dependencies.closedSignal, () => this.#lose("client-closed"));
     if (dependencies.closedSignal.aborted) {
@@ -100,6 +113,11 @@ export class LeaseHolder implements Lease, KeptLease {
 
   get ttlSeconds(): number {
     return this.#ttlSeconds;
+  }
+
+  /** @internal */
+  get lostAtMillis(): number {
+    return this.#lostAtMillis;
   }
 
   get lost(): AbortSignal {
@@ -120,9 +138,9 @@ export class LeaseHolder implements Lease, KeptLease {
 
   async keepAliveOnce(options: CallOptions = {}): Promise<void> {
     if (!this.isAlive()) throw new LeaseLostError(this.id, this.#lossReason);
-    const sentMillis = this.#dependencies.runtime.clock.monotonicMillis();
     try {
-      this.renewed(sentMillis, await this.#dependencies.keepAliveOnce(this.id, options));
+      const { sentMillis, ttlSeconds } = await this.#dependencies.keepAliveOnce(this.id, options);
+      this.renewed(sentMillis, ttlSeconds);
     } catch (error) {
       if (error instanceof LeaseLostError) this.expired();
       throw error;
@@ -152,15 +170,31 @@ export class LeaseHolder implements Lease, KeptLease {
     }
   }
 
+  /**
+   * Waits until the lease may be handed out: at once, or after a slow grant until it is renewed.
+   *
+   * @throws {@link LeaseLostError} if it has expired meanwhile, or the wait ends first.
+   * @internal
+   */
+  async whenReady(waitMillis: number, signal: AbortSignal | undefined): Promise<void> {
+    if (this.#trial === undefined) return;
+    await within(this.#dependencies.runtime.timers, waitMillis, this.#trial.promise, signal);
+    this.#trial = undefined;
+    if (this.isAlive()) this.#arm();
+    else if (this.#lossReason !== "client-closed") throw this.#lost.signal.reason;
+  }
+
   /** @internal */
   renewed(sentMillis: number, ttlSeconds: number): void {
     // Once we have reported the loss, a late response must not revive the lease.
-    if (!this.isAlive()) return;
+    if (this.#trial === undefined ? !this.isAlive() : this.#lost.signal.aborted) return;
     this.#ttlSeconds = ttlSeconds;
     // Responses to background renewals and to keepAliveOnce may cross. The latest request counts.
     if (sentMillis < this.#sentMillis) return;
     this.#sentMillis = sentMillis;
     this.#lostAtMillis = this.#lostAt(sentMillis, ttlSeconds);
+    if (this.#lostAtMillis > this.#dependencies.runtime.clock.monotonicMillis())
+      this.#trial?.resolve();
     this.#arm();
   }
 
@@ -178,6 +212,7 @@ export class LeaseHolder implements Lease, KeptLease {
   #arm(): void {
     const { clock, timers } = this.#dependencies.runtime;
     this.#timer?.cancel();
+    if (this.#trial !== undefined) return;
     const waitMillis = Math.max(0, this.#lostAtMillis - clock.monotonicMillis());
     this.#timer = timers.setTimer(waitMillis, () => {
       if (this.isAlive()) this.#arm();
@@ -190,6 +225,7 @@ export class LeaseHolder implements Lease, KeptLease {
     this.#timer?.cancel();
     this.#dependencies.keeper.remove(this.id);
     this.#ignoreClosing();
+    this.#trial?.resolve();
     this.#lost.abort(new LeaseLostError(this.id, reason));
   }
 }

@@ -1,22 +1,27 @@
 /**
- * Renews all held leases of a client over one LeaseKeepAlive stream.
+ * Renews all held leases of a client, usually over one LeaseKeepAlive stream.
  *
- * Each lease is renewed a third of its TTL after its last renewal. If a response takes longer than
- * a sixth of the TTL, the stream is dropped and all open renewals are sent again to another
- * endpoint. With a TTL of 12 s and a member that has gone silent:
+ * Each lease is renewed a third of its TTL after its last renewal was sent. If the response takes
+ * longer than a sixth of the TTL, the lease is renewed again, on the same stream and on a new one to
+ * another endpoint. Every response counts, and the stream that responds first is kept. With a TTL of
+ * 12 s:
  *
- *   0 s   renewed
- *   4 s   next renewal sent, no response
- *   6 s   stream dropped, renewal sent to another member
+ *           a member that is silent               a member whose responses take 3 s
+ *   0 s     renewed                               renewed
+ *   4 s     renewal sent                          renewal sent
+ *   6 s     sent to another member, which         sent to another member as well
+ *           responds: safe until 18 s
+ *   7 s                                           the first one responds: safe until 16 s
  *
- * So a silent member costs a lease at most half of its TTL.
+ * The less time a lease has left, the shorter are all waits and pauses.
  */
-import { deferred, sleep, type Timer } from "@quorate/platform";
-import { services, type LeaseKeepAliveResponse } from "@quorate/api";
+import { sleep, type Timer } from "@quorate/platform";
+import { services } from "@quorate/api";
 
 import { RoundBackoff } from "./round-backoff.ts";
-import { CallError, type BidiCall } from "./channel.ts";
-import type { Endpoint } from "./endpoint.ts";
+import type { CallError } from "./channel.ts";
+import { restMillis } from "./connect-failure.ts";
+import { RenewalStream } from "./renewal-stream.ts";
 import { statusCode } from "./status-code.ts";
 import type { OpenStream, Transport } from "./transport.ts";
 import { classifyError } from "./classify-error.ts";
@@ -25,6 +30,8 @@ import { classifyError } from "./classify-error.ts";
 export interface KeptLease {
   readonly id: bigint;
   readonly ttlSeconds: number;
+  /** When it is given up unless a renewal is confirmed before, on the monotonic clock. */
+  readonly lostAtMillis: number;
   /** The server granted `ttlSeconds`, counted from `sentMillis` or later. */
   renewed(sentMillis: number, ttlSeconds: number): void;
   /** The server no longer knows the lease. */
@@ -35,174 +42,211 @@ interface Entry {
   readonly lease: KeptLease;
   /** When the next renewal is due, on the monotonic clock. */
   dueMillis: number;
-  /** When the renewal that is open on the current stream was sent. */
-  askedMillis: number | undefined;
+  /** How long the last response took. */
+  tookMillis: number;
+  /** The shorter of the last two such times, so that a single outage does not count. */
+  usualMillis: number;
   timer: Timer | undefined;
 }
 
-const method = services.lease.leaseKeepAlive;
+const { path } = services.lease.leaseKeepAlive;
 const reconnectBounds = { firstMillis: 20, lastMillis: 1_000 } as const;
+/** etcd handles the renewals of a stream one after the other, so more would only wait longer. */
+const maxOpenRenewals = 2;
+const maxStreams = 4;
 
-/** See the file comment. @internal */
+/** Keeps the leases of one client alive. @internal */
 export class LeaseKeeper {
   readonly #transport: Transport;
   readonly #entries = new Map<bigint, Entry>();
   readonly #backoff: RoundBackoff;
-  #stream: BidiCall | undefined;
-  #endpoint: Endpoint | undefined;
-  /** We closed the current stream ourselves, because no lease was left. */
-  #isClosing = false;
-  #isRunning = false;
-  #idle = new AbortController();
+  /** The streams that are listened to, oldest first. */
+  readonly #streams = new Set<RenewalStream>();
+  /** The stream from which a response is expected. Without one, a new stream is opened. */
+  #current: RenewalStream | undefined;
+  /** Whether the last stream failed, so that the next one is opened after a pause. */
+  #hasFailed = false;
+  /** Ends the waits of `#reopen`; undefined while that does not run. */
+  #reopening: AbortController | undefined;
 
   constructor(transport: Transport) {
     this.#transport = transport;
     this.#backoff = new RoundBackoff(reconnectBounds, transport.runtime.random);
+    transport.maxPauseMillis = () => this.#shareOfRest(1 / 8);
   }
 
   /** @param grantedMillis - When the request that led to the current TTL was sent. */
   add(lease: KeptLease, grantedMillis: number): void {
-    this.remove(lease.id);
-    const entry: Entry = {
-      lease,
-      dueMillis: grantedMillis + (lease.ttlSeconds * 1_000) / 3,
-      askedMillis: undefined,
-      timer: undefined,
-    };
+    this.#entries.get(lease.id)?.timer?.cancel();
+    const tookMillis = this.#now() - grantedMillis;
+    const dueMillis = grantedMillis + (lease.ttlSeconds * 1_000) / 3;
+    const entry = { lease, dueMillis, tookMillis, usualMillis: tookMillis, timer: undefined };
     this.#entries.set(lease.id, entry);
-    if (this.#idle.signal.aborted) this.#idle = new AbortController();
-    this.#schedule(entry);
-    if (!this.#isRunning) {
-      this.#isRunning = true;
-      void this.#run();
-    }
+    this.#tend(entry);
+    // A pause that is under way does not know the deadline of this lease.
+    this.#reopening?.abort();
+    void this.#reopen();
   }
 
   remove(id: bigint): void {
+    this.#entries.get(id)?.timer?.cancel();
+    if (!this.#entries.delete(id) || this.#entries.size > 0) return;
+    this.#keepOnly(undefined);
+  }
+
+  /** Opens streams until there is a current one, or no lease. */
+  async #reopen(): Promise<void> {
+    const transport = this.#transport;
+    if (this.#reopening !== undefined) return;
+    while (this.#current === undefined && this.#entries.size > 0 && !transport.isClosed) {
+      this.#reopening = new AbortController();
+      const { signal } = this.#reopening;
+      const pauseMillis = this.#hasFailed ? this.#backoff.next(transport.endpoints.size) : 0;
+      this.#hasFailed = false;
+      if (pauseMillis > 0)
+        await sleep(
+          transport.runtime.timers,
+          Math.min(pauseMillis, transport.maxPauseMillis()),
+          signal,
+        );
+      if (signal.aborted) continue;
+      try {
+        const waitMillis = Math.min(transport.options.connectMillis, this.#shareOfRest(1 / 4));
+        const open = await transport.prepareStream(path, { signal, waitMillis });
+        if (this.#current === undefined && this.#entries.size > 0) this.#open(open);
+      } catch (error) {
+        this.#hasFailed = !signal.aborted;
+        transport.runtime.logger?.debug("Cannot open the lease stream", {
+          error: error instanceof Error ? error.message : "unknown",
+        });
+      }
+    }
+    this.#reopening = undefined;
+  }
+
+  #open(open: OpenStream): void {
+    // The oldest stream stays: it is the first to respond if all members are slow.
+    const [, second] = this.#streams;
+    if (second !== undefined && this.#streams.size === maxStreams) this.#drop(second);
+    const stream: RenewalStream = new RenewalStream(this.#transport, open, {
+      onResponse: (id, sentMillis, ttl) => this.#onResponse(stream, id, sentMillis, ttl),
+      onEnd: (error) => this.#onEnd(stream, error),
+    });
+    this.#streams.add(stream);
+    this.#current = stream;
+    for (const entry of this.#entries.values()) this.#tend(entry);
+  }
+
+  #onResponse(stream: RenewalStream, id: bigint, sentMillis: number, ttlSeconds: number): void {
+    if (!this.#streams.has(stream)) return;
     const entry = this.#entries.get(id);
-    if (entry === undefined) return;
-    entry.timer?.cancel();
-    this.#entries.delete(id);
-    if (this.#entries.size > 0) return;
-    this.#idle.abort();
-    this.#isClosing = this.#stream !== undefined;
-    this.#stream?.cancel();
+    this.#backoff.reset();
+    if (entry !== undefined && ttlSeconds > 0) {
+      const tookMillis = this.#now() - sentMillis;
+      entry.usualMillis = Math.min(entry.tookMillis, tookMillis);
+      entry.tookMillis = tookMillis;
+      entry.dueMillis = Math.max(entry.dueMillis, sentMillis + (ttlSeconds * 1_000) / 3);
+      entry.lease.renewed(sentMillis, ttlSeconds);
+    } else if (entry !== undefined) {
+      this.remove(id);
+      entry.lease.expired();
+    }
+    if (!this.#streams.has(stream)) return;
+    if (stream !== this.#current || this.#streams.size > 1) {
+      this.#transport.endpoints.prefer(stream.endpoint);
+      this.#keepOnly(stream);
+    } else if (entry !== undefined && this.#entries.get(id) === entry) this.#tend(entry);
   }
 
-  async #run(): Promise<void> {
-    const { timers } = this.#transport.runtime;
-    while (this.#entries.size > 0 && !this.#transport.isClosed) {
-      const hasResponded = await this.#runStream();
-      this.#stream = undefined;
-      if (hasResponded) this.#backoff.reset();
-      const wasClosing = this.#isClosing;
-      this.#isClosing = false;
-      if (wasClosing) continue;
-      const pauseMillis = this.#backoff.next(this.#transport.endpoints.size);
-      if (pauseMillis > 0) await sleep(timers, pauseMillis, this.#idle.signal);
-    }
-    this.#isRunning = false;
-  }
-
-  /** Runs one stream until it ends. Returns whether the server responded to anything. */
-  async #runStream(): Promise<boolean> {
-    let open: OpenStream;
-    try {
-      open = await this.#transport.prepareStream(method.path, { signal: this.#idle.signal });
-    } catch (error) {
-      this.#transport.runtime.logger?.debug("Cannot open the lease stream", {
-        error: error instanceof Error ? error.message : "unknown",
-      });
-      return false;
-    }
-    if (this.#entries.size === 0) return false;
-    open.headers.set("hasleader", "true");
-    let hasResponded = false;
-    const { promise: ended, resolve } = deferred<CallError | undefined>();
-    const call = open.endpoint.channel.bidiStream(method.path, open, {
-      onMessage: (bytes) => {
-        hasResponded = true;
-        open.endpoint.noteHeard();
-        if (!this.#onResponse(bytes)) call.cancel();
-      },
-      onEnd: resolve,
-    });
-    this.#stream = call;
-    this.#endpoint = open.endpoint;
-    this.#transport.track(call);
-    const nowMillis = this.#transport.runtime.clock.monotonicMillis();
-    for (const entry of this.#entries.values()) {
-      const wasOpen = entry.askedMillis !== undefined;
-      entry.askedMillis = undefined;
-      if (wasOpen || entry.dueMillis <= nowMillis) this.#renew(entry);
-    }
-    const error = await ended;
-    this.#transport.untrack(call);
-    await this.#classifyEnd(error, open);
-    return hasResponded;
-  }
-
-  async #classifyEnd(error: unknown, open: OpenStream): Promise<void> {
-    if (this.#isClosing || this.#transport.isClosed) return;
+  #onEnd(stream: RenewalStream, error: CallError | undefined): void {
+    if (!this.#streams.delete(stream) || this.#transport.isClosed) return;
+    const { endpoint, token } = stream;
     const errorClass = classifyError({
-      grpcCode: error instanceof CallError ? error.grpcCode : statusCode.unavailable,
-      details: error instanceof CallError ? error.details : "Stream ended by the server",
-      method: method.path,
+      grpcCode: error?.grpcCode ?? statusCode.unavailable,
+      details: error?.details ?? "Stream ended by the server",
+      method: path,
       safety: "read",
-      endpoint: open.endpoint.name,
+      endpoint: endpoint.name,
     });
-    if (errorClass.retry === "refresh-token") await this.#transport.refuseToken(open.token);
-    else this.#transport.endpoints.fail(open.endpoint);
+    if (errorClass.retry === "refresh-token") this.#transport.refuseToken(token);
+    else this.#transport.endpoints.fail(endpoint);
     this.#transport.runtime.logger?.info("Lease stream interrupted", {
-      endpoint: open.endpoint.name,
+      endpoint: endpoint.name,
       error: errorClass.error.message,
     });
+    if (stream !== this.#current) return;
+    this.#current = undefined;
+    this.#hasFailed = true;
+    void this.#reopen();
   }
 
-  /** Handles one response. Returns false if it is malformed. */
-  #onResponse(bytes: Uint8Array): boolean {
-    let response: LeaseKeepAliveResponse;
-    try {
-      response = method.decodeResponse(bytes);
-    } catch {
-      return false;
+  /** Does what is due for a lease, and sets its timer for what comes next. */
+  #tend(entry: Entry): void {
+    const { id, ttlSeconds } = entry.lease;
+    const nowMillis = this.#now();
+    let nextMillis = Infinity;
+    for (const stream of this.#streams) {
+      const dueMillis = (): number => {
+        const open = stream.openOf(id);
+        if (open.length >= maxOpenRenewals) return Infinity;
+        return Math.max(entry.dueMillis, (open.at(-1) ?? -Infinity) + (ttlSeconds * 1_000) / 6);
+      };
+      if (dueMillis() <= nowMillis) stream.renew(id);
+      nextMillis = Math.min(nextMillis, dueMillis());
     }
-    const entry = this.#entries.get(response.id);
-    if (entry?.askedMillis === undefined) return true;
-    const sentMillis = entry.askedMillis;
-    entry.askedMillis = undefined;
-    if (response.ttl <= 0) {
-      this.remove(response.id);
-      entry.lease.expired();
-      return true;
+    const current = this.#current;
+    const [askedMillis] = current?.openOf(id) ?? [];
+    if (current !== undefined && askedMillis !== undefined) {
+      const sinceMillis = Math.max(askedMillis, current.heardMillis);
+      const untilMillis = sinceMillis + patienceMillis(entry, sinceMillis);
+      if (untilMillis > nowMillis) nextMillis = Math.min(nextMillis, untilMillis);
+      else this.#askElsewhere(current, sinceMillis);
     }
-    entry.dueMillis = sentMillis + (response.ttl * 1_000) / 3;
-    this.#schedule(entry);
-    entry.lease.renewed(sentMillis, response.ttl);
-    return true;
+    entry.timer?.cancel();
+    if (nextMillis === Infinity) return;
+    const waitMillis = Math.max(1, nextMillis - nowMillis);
+    entry.timer = this.#transport.runtime.timers.setTimer(waitMillis, () => this.#tend(entry));
   }
 
-  #schedule(entry: Entry): void {
-    const { clock, timers } = this.#transport.runtime;
-    entry.timer?.cancel();
-    const waitMillis = Math.max(0, entry.dueMillis - clock.monotonicMillis());
-    entry.timer = timers.setTimer(waitMillis, () => this.#renew(entry));
+  #askElsewhere({ endpoint }: RenewalStream, silentSinceMillis: number): void {
+    endpoint.noteSilence(silentSinceMillis);
+    this.#transport.endpoints.fail(endpoint);
+    this.#current = undefined;
+    void this.#reopen();
   }
 
-  #renew(entry: Entry): void {
-    const stream = this.#stream;
-    // Without a stream the renewal stays due, and is sent as soon as there is one.
-    if (stream === undefined || this.#isClosing) return;
-    if (this.#entries.get(entry.lease.id) !== entry) return;
-    const { clock, timers } = this.#transport.runtime;
-    // Taken before the write, because the server starts counting later than this.
-    entry.askedMillis = clock.monotonicMillis();
-    stream.write(method.encodeRequest({ id: entry.lease.id }));
-    entry.timer?.cancel();
-    entry.timer = timers.setTimer((entry.lease.ttlSeconds * 1_000) / 6, () => {
-      if (this.#stream !== stream || entry.askedMillis === undefined) return;
-      this.#endpoint?.noteSilence(entry.askedMillis);
-      stream.cancel();
-    });
+  #keepOnly(kept: RenewalStream | undefined): void {
+    for (const stream of this.#streams) if (stream !== kept) this.#drop(stream);
+    this.#current = kept;
+    this.#hasFailed = false;
+    this.#reopening?.abort();
+    for (const entry of this.#entries.values()) this.#tend(entry);
   }
+
+  #drop(stream: RenewalStream): void {
+    this.#streams.delete(stream);
+    stream.cancel();
+  }
+
+  /** A share of the time that the most urgent lease has left. O(leases). */
+  #shareOfRest(share: number): number {
+    let lostAtMillis = Infinity;
+    for (const { lease } of this.#entries.values())
+      lostAtMillis = Math.min(lostAtMillis, lease.lostAtMillis);
+    return Math.max((lostAtMillis - this.#now()) * share, restMillis);
+  }
+
+  #now(): number {
+    return this.#transport.runtime.clock.monotonicMillis();
+  }
+}
+
+/** How long a stream may be silent before another one is opened. Longer if responses are usually slow. */
+function patienceMillis({ lease, usualMillis }: Entry, sinceMillis: number): number {
+  const ttlMillis = lease.ttlSeconds * 1_000;
+  return Math.max(
+    Math.min(ttlMillis / 6, (lease.lostAtMillis - sinceMillis) / 3),
+    Math.min(ttlMillis / 3, 1.5 * usualMillis),
+    restMillis,
+  );
 }

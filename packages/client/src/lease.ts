@@ -1,15 +1,13 @@
 import { services } from "@quorate/api";
-import { Backoff, deferred, onAbort, sleep } from "@quorate/platform";
 
-import { CallError, type ChannelCall } from "./channel.ts";
-import { InvalidArgumentError, LeaseLostError, ServerError, TransportError } from "./errors.ts";
+import { CallError } from "./channel.ts";
+import { InvalidArgumentError, LeaseLostError, ServerError } from "./errors.ts";
 import { toHeader, type Header } from "./key-value.ts";
-import { LeaseHolder, type Lease } from "./lease-holder.ts";
+import { LeaseHolder, type Lease, type Renewal } from "./lease-holder.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
-import { checkDeadline, type CallOptions } from "./options.ts";
+import type { CallOptions } from "./options.ts";
 import { statusCode } from "./status-code.ts";
-import type { OpenStream, Transport } from "./transport.ts";
-import { classifyError } from "./classify-error.ts";
+import type { Outgoing, Transport } from "./transport.ts";
 
 /** A granted lease that is not renewed. */
 export interface LeaseGrant {
@@ -64,22 +62,15 @@ export class LeaseClient {
     ttlSeconds: number,
     options: CallOptions & { readonly id?: bigint } = {},
   ): Promise<LeaseGrant> {
-    if (!Number.isSafeInteger(ttlSeconds)) {
-      throw new InvalidArgumentError(`Cannot grant a lease: ttl ${ttlSeconds} is not an integer`);
-    }
-    const request = { ttl: ttlSeconds, id: options.id ?? 0n };
-    const response = await this.#transport.unary(services.lease.leaseGrant, request, {
-      ...options,
-      requireLeader: true,
-    });
-    return { header: toHeader(response.header), id: response.id, ttlSeconds: response.ttl };
+    const { header, id, ttlSeconds: granted } = await this.#grant(ttlSeconds, options);
+    return { header, id, ttlSeconds: granted };
   }
 
   /**
    * Grants a lease and renews it until it is revoked or lost, or the client is closed.
    *
-   * The TTL counts from this call. If it seems to have passed while the grant waited for the store,
-   * the lease is renewed first.
+   * The TTL counts from when the grant was sent. If the store took much of it to respond, the lease
+   * is renewed first.
    * @param options - `id` is the lease's id. By default the server chooses one.
    * @throws What {@link LeaseClient.grant} throws; {@link LeaseLostError} if the lease expired
    *   before the grant was confirmed.
@@ -88,10 +79,8 @@ export class LeaseClient {
     ttlSeconds: number,
     options: HoldOptions & { readonly id?: bigint } = {},
   ): Promise<Lease> {
-    const sentMillis = this.#transport.runtime.clock.monotonicMillis();
-    const grant = await this.grant(ttlSeconds, options);
-    const lease = this.#holder(grant.id, sentMillis, grant.ttlSeconds, options);
-    return lease.isAlive() || this.#transport.isClosed ? lease : this.adopt(grant.id, options);
+    const grant = await this.#grant(ttlSeconds, options);
+    return await this.#holder(grant.id, grant, options);
   }
 
   /**
@@ -100,9 +89,7 @@ export class LeaseClient {
    * @throws {@link LeaseLostError} if the server does not know it.
    */
   async adopt(id: bigint, options: HoldOptions = {}): Promise<Lease> {
-    const sentMillis = this.#transport.runtime.clock.monotonicMillis();
-    const ttlSeconds = await this.keepAliveOnce(id, options);
-    return this.#holder(id, sentMillis, ttlSeconds, options);
+    return await this.#holder(id, await this.#renewOne(id, options), options);
   }
 
   /** Ends a lease and deletes its keys. Succeeds if the lease does not exist. */
@@ -148,9 +135,7 @@ export class LeaseClient {
    * @throws {@link LeaseLostError} if the server does not know the lease.
    */
   async keepAliveOnce(id: bigint, options: CallOptions = {}): Promise<number> {
-    const ttlSeconds = (await this.keepAliveAll([id], options)).get(id) ?? 0;
-    if (ttlSeconds <= 0) throw new LeaseLostError(id, "expired");
-    return ttlSeconds;
+    return (await this.#renewOne(id, options)).ttlSeconds;
   }
 
   /**
@@ -163,113 +148,91 @@ export class LeaseClient {
     ids: readonly bigint[],
     options: CallOptions = {},
   ): Promise<ReadonlyMap<bigint, number>> {
-    checkDeadline(options);
-    const { clock, timers, random } = this.#transport.runtime;
-    const budgetMillis = options.deadlineMillis ?? this.#transport.options.defaultDeadlineMillis;
-    const untilMillis = clock.monotonicMillis() + budgetMillis;
-    const backoff = new Backoff({ firstMillis: 25, lastMillis: 1_000 }, random);
-    for (;;) {
-      try {
-        const leftMillis = Math.max(1, untilMillis - clock.monotonicMillis());
-        return await this.#renew(ids, leftMillis, options.signal);
-      } catch (error) {
-        const waitMillis = backoff.next();
-        const isHopeless =
-          !isRepeatable(error) ||
-          options.signal?.aborted === true ||
-          clock.monotonicMillis() + waitMillis >= untilMillis;
-        if (isHopeless) throw error;
-        await sleep(timers, waitMillis, options.signal);
-      }
+    return (await this.#renew(ids, options)).ttls;
+  }
+
+  async #grant(
+    ttlSeconds: number,
+    options: CallOptions & { readonly id?: bigint },
+  ): Promise<LeaseGrant & Renewal> {
+    if (!Number.isSafeInteger(ttlSeconds)) {
+      throw new InvalidArgumentError(`Cannot grant a lease: ttl ${ttlSeconds} is not an integer`);
     }
+    let sentMillis = 0;
+    const request = { ttl: ttlSeconds, id: options.id ?? 0n };
+    const { header, id, ttl } = await this.#transport.unary(services.lease.leaseGrant, request, {
+      ...options,
+      requireLeader: true,
+      onSent: (millis) => (sentMillis = millis),
+    });
+    return { header: toHeader(header), id, ttlSeconds: ttl, sentMillis };
+  }
+
+  async #renewOne(id: bigint, options: CallOptions): Promise<Renewal> {
+    const { ttls, sentMillis } = await this.#renew([id], options);
+    const ttlSeconds = ttls.get(id) ?? 0;
+    if (ttlSeconds <= 0) throw new LeaseLostError(id, "expired");
+    return { ttlSeconds, sentMillis };
   }
 
   async #renew(
     ids: readonly bigint[],
-    leftMillis: number,
-    signal: AbortSignal | undefined,
-  ): Promise<ReadonlyMap<bigint, number>> {
-    const transport = this.#transport;
-    const open = await transport.prepareStream(keepAlive.path, signal ? { signal } : {});
-    const attemptMillis = Math.min(leftMillis, transport.options.readAttemptMillis);
-    const askedMillis = transport.runtime.clock.monotonicMillis();
-    const { call, response } = renewOnce(open, attemptMillis, ids);
-    const stopWaiting = onAbort(signal, () => call.cancel());
-    if (signal?.aborted === true) call.cancel();
-    transport.track(call);
-    try {
-      const renewed = (await response).map((bytes) => keepAlive.decodeResponse(bytes));
-      open.endpoint.noteSuccess();
-      open.endpoint.noteHeard();
-      return new Map(renewed.map(({ ttl }, at) => [ids[at] ?? 0n, Math.max(ttl, 0)]));
-    } catch (error) {
-      if (error instanceof CallError && signal?.aborted !== true) {
-        if (isTokenRefusal(error)) await transport.refuseToken(open.token);
-        else transport.endpoints.fail(open.endpoint);
-        if (error.grpcCode === statusCode.deadlineExceeded) open.endpoint.noteSilence(askedMillis);
-      }
-      throw transport.streamError(error, keepAlive.path, open.endpoint.name, signal);
-    } finally {
-      transport.untrack(call);
-      stopWaiting();
-      call.cancel();
-    }
+    options: CallOptions,
+  ): Promise<{ readonly ttls: ReadonlyMap<bigint, number>; readonly sentMillis: number }> {
+    let sentMillis = 0;
+    const onSent = (millis: number): number => (sentMillis = millis);
+    const call = { ...options, requireLeader: true, onSent };
+    const ttls = await this.#transport.call(renewalsOf(ids), call, (granted) => granted);
+    return { ttls, sentMillis };
   }
 
-  #holder(id: bigint, sentMillis: number, ttlSeconds: number, options: HoldOptions): Lease {
-    return new LeaseHolder(
+  async #holder(id: bigint, renewal: Renewal, options: HoldOptions): Promise<Lease> {
+    const { sentMillis, ttlSeconds } = renewal;
+    const holder = new LeaseHolder(
       { id, sentMillis, ttlSeconds, marginMillis: options.marginMillis },
       {
         runtime: this.#transport.runtime,
         keeper: this.#keeper,
         closedSignal: this.#transport.closedSignal,
         revoke: (leaseId, call) => this.revoke(leaseId, call),
-        keepAliveOnce: (leaseId, call) => this.keepAliveOnce(leaseId, call),
+        keepAliveOnce: (leaseId, call) => this.#renewOne(leaseId, call),
       },
     );
+    const { deadlineMillis = this.#transport.options.defaultDeadlineMillis, signal } = options;
+    await holder.whenReady(deadlineMillis, signal);
+    return holder;
   }
 }
 
-/** Renews on a stream of its own. Responses come in the order of the requests. */
-function renewOnce(
-  open: OpenStream,
-  deadlineMillis: number,
-  ids: readonly bigint[],
-): { readonly call: ChannelCall; readonly response: Promise<readonly Uint8Array[]> } {
-  const { channel, name } = open.endpoint;
-  const settings = { headers: open.headers, deadlineMillis };
-  const { promise, resolve, reject } = deferred<readonly Uint8Array[]>();
-  const messages: Uint8Array[] = [];
-  const call = channel.bidiStream(keepAlive.path, settings, {
-    onMessage: (message) => {
-      if (messages.push(message) === ids.length) resolve(messages);
+/** Renewals on a stream of their own. Its result has the granted seconds of each lease. */
+function renewalsOf(ids: readonly bigint[]): Outgoing<ReadonlyMap<bigint, number>> {
+  return {
+    path: keepAlive.path,
+    safety: "read",
+    isUrgent: true,
+    send: (channel, settings, onOutcome) => {
+      const ttls = new Map<bigint, number>();
+      let [responses, hasEnded] = [0, false];
+      const end = (outcome: CallError | typeof ttls): void => {
+        if (hasEnded) return;
+        hasEnded = true;
+        onOutcome(outcome);
+        call.cancel();
+      };
+      const call = channel.bidiStream(keepAlive.path, settings, {
+        onMessage: (bytes) => {
+          try {
+            // Responses come in the order of the requests.
+            ttls.set(ids[responses++] ?? 0n, Math.max(keepAlive.decodeResponse(bytes).ttl, 0));
+          } catch {
+            end(new CallError(statusCode.internal, "the response is malformed"));
+          }
+          if (responses === ids.length) end(ttls);
+        },
+        onEnd: (error) => end(error ?? new CallError(statusCode.unavailable, "the stream ended")),
+      });
+      for (const id of ids) call.write(keepAlive.encodeRequest({ id }));
+      return call;
     },
-    onEnd: (error) => reject(error ?? streamEnded(name)),
-  });
-  for (const id of ids) call.write(keepAlive.encodeRequest({ id }));
-  return { call, response: promise };
-}
-
-function streamEnded(endpoint: string): TransportError {
-  return new TransportError("unavailable", `${keepAlive.path} failed: the stream ended`, {
-    grpcCode: statusCode.unavailable,
-    method: keepAlive.path,
-    endpoint,
-    isOutcomeUnknown: false,
-  });
-}
-
-function isTokenRefusal(error: CallError): boolean {
-  const { grpcCode, details } = error;
-  const call = { method: keepAlive.path, safety: "read", endpoint: "" } as const;
-  return classifyError({ ...call, grpcCode, details }).retry === "refresh-token";
-}
-
-function isRepeatable(error: unknown): boolean {
-  if (error instanceof TransportError) return error.code !== "unimplemented";
-  if (!(error instanceof ServerError)) return false;
-  const { grpcCode, message, method, endpoint } = error;
-  return (
-    classifyError({ grpcCode, details: message, method, safety: "read", endpoint }).retry !== "no"
-  );
+  };
 }

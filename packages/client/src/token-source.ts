@@ -1,3 +1,8 @@
+/** A fetched token; undefined if authentication is disabled. @internal */
+export interface Login {
+  readonly token: string | undefined;
+}
+
 /**
  * The token of the client's user, fetched when first needed and again when a server rejects it.
  *
@@ -8,10 +13,16 @@
 export class TokenSource {
   readonly #fetch: () => Promise<string | undefined>;
   #token: Promise<string | undefined> | undefined;
+  #known: Login | undefined;
 
   /** @param fetch - Authenticates; resolves to undefined if authentication is disabled. */
   constructor(fetch: () => Promise<string | undefined>) {
     this.#fetch = fetch;
+  }
+
+  /** The token, if it needs no wait. */
+  get known(): Login | undefined {
+    return this.#known;
   }
 
   /** The token to send now. A failed fetch is not cached. */
@@ -19,17 +30,21 @@ export class TokenSource {
     if (this.#token !== undefined) return this.#token;
     const token = this.#fetch();
     this.#token = token;
-    token.catch(() => {
-      if (this.#token === token) this.#token = undefined;
-    });
+    token.then(
+      (fetched) => {
+        if (this.#token === token) this.#known = { token: fetched };
+      },
+      () => {
+        if (this.#token === token) this.#token = undefined;
+      },
+    );
     return token;
   }
 
-  /** Forgets a rejected token, unless another call has already replaced it. */
-  async invalidate(refused: string | undefined): Promise<void> {
-    const held = this.#token;
-    if (held === undefined) return;
-    const token = await held.catch(() => undefined);
-    if (this.#token === held && token === refused) this.#token = undefined;
+  /** Forgets a rejected token, unless another call has already replaced it or is doing so. */
+  invalidate(refused: string | undefined): void {
+    if (this.#known === undefined || this.#known.token !== refused) return;
+    this.#token = undefined;
+    this.#known = undefined;
   }
 }

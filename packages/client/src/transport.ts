@@ -1,26 +1,33 @@
 import type { Span } from "@opentelemetry/api";
+import { services } from "@quorate/api";
 import { endSpan, injectSpan, startCallSpan } from "@quorate/platform/tracing";
 import { parseEndpoint } from "./endpoint-address.ts";
 import { setMaxListeners } from "node:events";
-import { onAbort, Backoff, sleep } from "@quorate/platform";
+import { onAbort, Backoff, deferred, sleep, within } from "@quorate/platform";
 
-import { CallError } from "./channel.ts";
+import { CallError, type CallSettings, type Channel, type ChannelCall } from "./channel.ts";
+import { restMillis } from "./connect-failure.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { EndpointSet } from "./endpoint-set.ts";
 import { ClientClosedError, InvalidArgumentError, TransportError, EtcdError } from "./errors.ts";
 import { KnownStore } from "./known-store.ts";
+import { LateAttempts } from "./late-attempts.ts";
 import { checkDeadline, type CallOptions } from "./options.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
+import { ResponseTimes } from "./response-times.ts";
 import { safetyOf, type CallableMethod, type MethodSafety } from "./method-safety.ts";
 import { type Runtime } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
-import { TokenSource } from "./token-source.ts";
+import { TokenSource, type Login } from "./token-source.ts";
 import { classifyError, toError, type FailedCall, type CallErrorClass } from "./classify-error.ts";
 
 /** Bounds of the pause between two rounds over all endpoints. */
 const retryBounds = { firstMillis: 25, lastMillis: 1_000 } as const;
 /** After this many new tokens in one call, the token is not the problem. */
 const maxTokenRefreshes = 2;
+/** A connection takes a round trip each for TCP, TLS and HTTP/2. Each may take `connectMillis`. */
+const handshakes = 3;
+const maxTimerMillis = 2 ** 31 - 1;
 
 /** Settings of one call, inside the client. @internal */
 export interface TransportCallOptions extends CallOptions {
@@ -32,6 +39,8 @@ export interface TransportCallOptions extends CallOptions {
   readonly requireLeader?: boolean;
   /** Overrides the method's safety: a transaction that only reads is a read. */
   readonly safety?: MethodSafety;
+  /** Gets the time at which the attempt that succeeded was sent, on the monotonic clock. */
+  readonly onSent?: (sentMillis: number) => void;
 }
 
 /** An open stream whose connection is established. @internal */
@@ -42,25 +51,47 @@ export interface OpenStream {
   readonly headers: Map<string, string>;
 }
 
-/** An encoded request. */
-interface Outgoing {
+/** A request that can be sent on any connection. @internal */
+export interface Outgoing<Result> {
   readonly path: string;
   readonly safety: MethodSafety;
-  readonly bytes: Uint8Array;
+  /** Whether a lease depends on it, so that waits and pauses are a share of its time. */
+  readonly isUrgent?: boolean;
+  /** Sends it once. `onOutcome` runs once, never before this has returned. */
+  send(
+    channel: Channel,
+    settings: CallSettings,
+    onOutcome: (outcome: CallError | Result) => void,
+  ): ChannelCall;
 }
 
-interface Attempt {
-  readonly endpoint: Endpoint;
-  readonly token: string | undefined;
+/** One call, as all its attempts see it. */
+interface Call<Result> {
+  readonly outgoing: Outgoing<Result>;
+  readonly options: TransportCallOptions;
   readonly headers: ReadonlyMap<string, string>;
-  readonly untilMillis: number;
-  readonly signal: AbortSignal | undefined;
+  readonly used: { endpoint: string };
+  readonly beginMillis: number;
+  untilMillis: number;
+  /** How long a read waits for a response before it is sent again. */
+  patienceMillis: number;
+  late: LateAttempts<Outcome<Result>> | undefined;
 }
 
-type AttemptResult =
-  | { readonly kind: "response"; readonly bytes: Uint8Array }
-  | { readonly kind: "failed"; readonly errorClass: CallErrorClass }
-  | { readonly kind: "ended-here"; readonly error: EtcdError };
+type Outcome<Result> =
+  | {
+      readonly kind: "response";
+      readonly result: Result;
+      readonly endpoint: Endpoint;
+      readonly sentMillis: number;
+    }
+  | {
+      readonly kind: "failed";
+      readonly errorClass: CallErrorClass;
+      readonly endpoint: Endpoint;
+      readonly token?: string | undefined;
+    }
+  | { readonly kind: "ended-here"; readonly error: unknown };
 
 /**
  * Sends calls to the cluster: chooses an endpoint, adds the token and retries where that is safe.
@@ -72,6 +103,8 @@ type AttemptResult =
  *   connect to a         refused: surely not sent, so even a put may go to b
  *   connect to b         established, the put is sent
  *   connection breaks    the put may have run: it is not repeated, {@link classifyError} decides
+ *
+ * A read whose response is late is sent again, and the first response to any attempt counts.
  * @internal
  */
 export class Transport {
@@ -80,6 +113,9 @@ export class Transport {
   readonly options: ResolvedOptions;
   /** What the responses reveal about the store. */
   readonly store: KnownStore = new KnownStore();
+  readonly responseTimes: ResponseTimes = new ResponseTimes();
+  /** The longest pause that the held leases allow. A login obeys it, because renewals wait for that. */
+  maxPauseMillis: () => number = () => Infinity;
   readonly #tokens: TokenSource | undefined;
   readonly #calls = new Set<{ cancel(): void }>();
   readonly #closed = new AbortController();
@@ -125,58 +161,97 @@ export class Transport {
     request: Request,
     options: TransportCallOptions = {},
   ): Promise<Response> {
-    checkDeadline(options);
     const { path } = method;
     const safety = options.safety ?? safetyOf(path);
-    const outgoing = { path, safety, bytes: method.encodeRequest(request) };
-    const { tracer } = this.runtime;
-    const used = { endpoint: "" };
+    const bytes = method.encodeRequest(request);
+    const outgoing: Outgoing<Uint8Array> = {
+      path,
+      safety,
+      send: (channel, settings, onOutcome) => channel.unary(path, bytes, settings, onOutcome),
+    };
+    return await this.call(outgoing, options, (result, endpoint) => {
+      const response = this.#decode(method, result, endpoint, safety);
+      this.store.note(response);
+      return response;
+    });
+  }
+
+  /**
+   * Sends a request until it succeeds, may not be repeated, or its time is up.
+   *
+   * @throws As {@link Transport.unary}.
+   */
+  async call<Result, Response>(
+    outgoing: Outgoing<Result>,
+    options: TransportCallOptions,
+    toResponse: (result: Result, endpoint: string) => Response,
+  ): Promise<Response> {
+    checkDeadline(options);
+    const { tracer, clock } = this.runtime;
+    const beginMillis = clock.monotonicMillis();
     const headers = new Map<string, string>();
     if (options.requireLeader === true) headers.set("hasleader", "true");
-    const span = tracer === undefined ? undefined : startCallSpan(tracer, "CLIENT", path);
+    const span = tracer === undefined ? undefined : startCallSpan(tracer, "CLIENT", outgoing.path);
     if (span !== undefined) injectSpan(span, headers);
+    const used = { endpoint: "" };
+    const { readAttemptMillis, defaultDeadlineMillis } = this.options;
+    const budgetMillis = options.deadlineMillis ?? defaultDeadlineMillis;
+    const shareMillis =
+      outgoing.isUrgent === true ? Math.max(budgetMillis / 4, restMillis) : Infinity;
+    const call: Call<Result> = {
+      outgoing,
+      options,
+      headers,
+      used,
+      beginMillis,
+      untilMillis: beginMillis + budgetMillis,
+      patienceMillis: this.responseTimes.patienceMillis(Math.min(readAttemptMillis, shareMillis)),
+      late: undefined,
+    };
     try {
-      const bytes = await this.#unaryBytes(outgoing, headers, options, used);
-      const response = this.#decode(method, bytes, used.endpoint, safety);
-      this.store.note(response);
+      const response = toResponse(await this.#repeat(call), used.endpoint);
       if (span !== undefined) endCallSpan(span, undefined, used.endpoint);
       return response;
     } catch (error) {
       if (span !== undefined) endCallSpan(span, error, used.endpoint);
       throw error;
+    } finally {
+      call.late?.[Symbol.dispose]();
     }
   }
 
   /**
    * Chooses an endpoint for a stream and connects to it, in a single attempt.
    *
+   * @param options - `waitMillis` is how long connecting may take; `connectMillis` by default.
    * @throws {@link TransportError} if the endpoint cannot be reached. Back off, then try again.
    */
   async prepareStream(
     path: string,
-    options: { readonly signal?: AbortSignal; readonly endpoint?: string } = {},
+    options: Pick<TransportCallOptions, "signal" | "endpoint"> & { waitMillis?: number } = {},
   ): Promise<OpenStream> {
     this.#assertOpen();
-    const endpoint = this.#endpointFor(options.endpoint);
-    const isUp = await endpoint.connect(this.options.connectMillis, options.signal);
+    const { signal, waitMillis = this.options.connectMillis } = options;
+    const picked = this.#endpointFor(options.endpoint);
+    const endpoint = await this.#connect(picked, options, signal, (each, ended) =>
+      each.connect(waitMillis, ended),
+    );
     this.#assertOpen();
-    if (!isUp) {
-      if (options.signal?.aborted !== true) this.endpoints.fail(endpoint);
-      throw notConnected(path, "read", endpoint);
+    if (endpoint === undefined) {
+      if (signal?.aborted !== true) this.endpoints.fail(picked);
+      throw notConnected(path, "read", picked);
     }
-    this.#hasConnected = true;
-    const headers = new Map<string, string>();
-    const token = await this.#addToken(headers);
+    const token = await this.#tokens?.current();
     this.#assertOpen();
-    return { endpoint, token, headers };
+    return { endpoint, token, headers: new Map(token === undefined ? [] : [["token", token]]) };
   }
 
   /**
    * Forgets the token with which a stream was refused. Returns false for a client without a user.
    */
-  async refuseToken(token: string | undefined): Promise<boolean> {
+  refuseToken(token: string | undefined): boolean {
     if (this.#tokens === undefined) return false;
-    await this.#tokens.invalidate(token);
+    this.#tokens.invalidate(token);
     return true;
   }
 
@@ -195,7 +270,9 @@ export class Transport {
     const { signal, endpoint: wanted } = options;
     const open = await this.prepareStream(method.path, {
       ...(signal === undefined ? {} : { signal }),
-      ...(wanted === undefined ? {} : { endpoint: wanted }),
+      endpoint: wanted,
+      // Nothing repeats this attempt.
+      waitMillis: handshakes * this.options.connectMillis,
     });
     const call = open.endpoint.channel.serverStream(method.path, bytes, {
       headers: open.headers,
@@ -257,126 +334,216 @@ export class Transport {
     this.endpoints.close();
   }
 
-  async #unaryBytes(
-    outgoing: Outgoing,
-    base: ReadonlyMap<string, string>,
-    options: TransportCallOptions,
-    used: { endpoint: string },
-  ): Promise<Uint8Array> {
+  async #repeat<Result>(call: Call<Result>): Promise<Result> {
     const { clock, timers, random } = this.runtime;
-    const budgetMillis = options.deadlineMillis ?? this.options.defaultDeadlineMillis;
-    const beginMillis = clock.monotonicMillis();
-    const untilMillis = beginMillis + budgetMillis;
-    const firstContactMillis = options.deadlineMillis ?? this.options.firstContactMillis;
     const backoff = new Backoff(retryBounds, random);
     let refreshes = 0;
+    let next: Outcome<Result> | undefined;
     for (let attempt = 1; ; attempt += 1) {
-      this.#assertOpen();
-      if (options.signal?.aborted === true) throw cancelled(outgoing, "", options.signal, false);
-      const endpoint = this.#endpointFor(options.endpoint);
-      used.endpoint = endpoint.name;
-      const headers = new Map(base);
-      const token = options.withoutToken === true ? undefined : await this.#addToken(headers);
-      const result = await this.#attempt(outgoing, {
-        endpoint,
-        token,
-        headers,
-        untilMillis,
-        signal: options.signal,
-      });
-      if (result.kind === "response") return result.bytes;
-      if (result.kind === "ended-here") throw result.error;
-      const { errorClass } = result;
-      if (errorClass.isEndpointAtFault) this.endpoints.fail(endpoint);
-      else endpoint.noteSuccess();
-      if (errorClass.retry === "no") throw errorClass.error;
-      if (errorClass.retry === "refresh-token") {
+      const own = next ?? (await this.#attempt(call));
+      const outcome = own.kind === "response" ? own : (call.late?.take() ?? own);
+      next = undefined;
+      if (outcome.kind === "ended-here") throw outcome.error;
+      const { endpoint } = outcome;
+      call.used.endpoint = endpoint.name;
+      if (outcome.kind === "response") {
+        if (outcome !== own && call.options.endpoint === undefined) this.endpoints.prefer(endpoint);
+        call.options.onSent?.(outcome.sentMillis);
+        return outcome.result;
+      }
+      const { error, retry, isEndpointAtFault } = outcome.errorClass;
+      if (isEndpointAtFault) this.endpoints.fail(endpoint);
+      if (retry === "no") throw error;
+      if (retry === "refresh-token") {
         refreshes += 1;
-        if (this.#tokens === undefined || refreshes > maxTokenRefreshes) throw errorClass.error;
-        await this.#tokens.invalidate(token);
+        if (this.#tokens === undefined || refreshes > maxTokenRefreshes) throw error;
+        this.#tokens.invalidate(outcome.token);
         continue;
       }
-      const isRoundOver = attempt % this.endpoints.size === 0 || options.endpoint !== undefined;
-      const waitMillis = isRoundOver ? backoff.next() : 0;
-      const nextMillis = clock.monotonicMillis() + waitMillis;
-      if (nextMillis >= untilMillis) throw errorClass.error;
-      // If no endpoint was ever reached, a wrong address is more likely than an outage.
-      const isHopeless = !this.#hasConnected && nextMillis >= beginMillis + firstContactMillis;
-      if (isHopeless && isRoundOver) throw errorClass.error;
-      if (waitMillis > 0) await sleep(timers, waitMillis, options.signal);
+      const isRoundOver =
+        attempt % this.endpoints.size === 0 || call.options.endpoint !== undefined;
+      const pauseMillis = isRoundOver ? this.#pauseMillis(call, backoff) : 0;
+      const nowMillis = clock.monotonicMillis();
+      const signal = call.late?.signal ?? call.options.signal;
+      if (nowMillis + pauseMillis >= call.untilMillis) {
+        if (call.late)
+          await within(timers, call.untilMillis - nowMillis, call.late.allEnded, signal);
+        next = call.late?.take();
+        if (next === undefined) throw error;
+      } else if (isRoundOver) {
+        if (this.#isHopeless(call, nowMillis + pauseMillis)) throw error;
+        if (call.late !== undefined) call.patienceMillis *= 2;
+        await sleep(timers, pauseMillis, signal);
+      }
     }
   }
 
-  async #attempt(outgoing: Outgoing, attempt: Attempt): Promise<AttemptResult> {
-    const { endpoint, signal, untilMillis } = attempt;
+  #pauseMillis({ outgoing, options, untilMillis }: Call<unknown>, backoff: Backoff): number {
+    const leftMillis = untilMillis - this.runtime.clock.monotonicMillis();
+    const ownMillis = outgoing.isUrgent === true ? leftMillis / 4 : Infinity;
+    const leasesMillis = options.withoutToken === true ? this.maxPauseMillis() : Infinity;
+    return Math.min(backoff.next(), Math.max(Math.min(ownMillis, leasesMillis), restMillis));
+  }
+
+  /**
+   * If no endpoint was ever reached, a wrong address is more likely than an outage. One that has not
+   * refused may be far away, and gets the time for all its handshakes.
+   */
+  #isHopeless({ options, beginMillis }: Call<unknown>, atMillis: number): boolean {
+    if (this.#hasConnected) return false;
+    const { firstContactMillis, connectMillis } = this.options;
+    const silenceMillis = this.endpoints.isSlowToConnect ? handshakes * connectMillis : 0;
+    const limitMillis = options.deadlineMillis ?? Math.max(firstContactMillis, silenceMillis);
+    return atMillis >= beginMillis + limitMillis;
+  }
+
+  async #attempt<Result>(call: Call<Result>): Promise<Outcome<Result>> {
+    const { outgoing, options } = call;
+    const signal = call.late?.signal ?? options.signal;
     const { clock } = this.runtime;
-    const connectMillis = Math.min(
-      this.options.connectMillis,
-      untilMillis - clock.monotonicMillis(),
-    );
-    const isUp =
+    this.#assertOpen();
+    if (signal?.aborted === true) return endedByCaller(outgoing, "", signal, false);
+    let token: string | undefined;
+    if (this.#tokens !== undefined && options.withoutToken !== true) {
+      const login = this.#tokens.known ?? (await this.#logIn(call, this.#tokens, signal));
+      if ("kind" in login) return login;
+      token = login.token;
+    }
+    const picked = this.#endpointFor(options.endpoint);
+    call.used.endpoint = picked.name;
+    const leftMillis = call.untilMillis - clock.monotonicMillis();
+    const waitMillis = Math.min(this.options.connectMillis, leftMillis);
+    const endpoint = await this.#connect(picked, options, signal, (each, ended) =>
       outgoing.safety === "write"
-        ? await endpoint.connectTested(connectMillis, signal)
-        : await endpoint.connect(connectMillis, signal);
+        ? each.connectTested(waitMillis, ended)
+        : each.connect(waitMillis, ended),
+    );
     if (this.isClosed) return { kind: "ended-here", error: new ClientClosedError() };
-    if (signal?.aborted === true) {
-      return { kind: "ended-here", error: cancelled(outgoing, endpoint.name, signal, false) };
-    }
-    if (!isUp) {
-      const error = notConnected(outgoing.path, outgoing.safety, endpoint);
-      return { kind: "failed", errorClass: { error, retry: "elsewhere", isEndpointAtFault: true } };
-    }
-    this.#hasConnected = true;
-    const leftMillis = untilMillis - clock.monotonicMillis();
-    // Only a read gets a shorter deadline, because only a read can be sent again.
-    const isCutShort = outgoing.safety === "read" && this.options.readAttemptMillis < leftMillis;
-    const attemptMillis = isCutShort ? this.options.readAttemptMillis : Math.max(leftMillis, 1);
-    return this.#send(outgoing, attempt, attemptMillis);
+    if (isAborted(signal)) return endedByCaller(outgoing, picked.name, signal, false);
+    if (endpoint !== undefined) return this.#send(call, endpoint, token, signal);
+    return failedAt(picked, notConnected(outgoing.path, outgoing.safety, picked), true);
   }
 
-  #send(outgoing: Outgoing, attempt: Attempt, attemptMillis: number): Promise<AttemptResult> {
-    const { endpoint, signal } = attempt;
-    const { path, bytes } = outgoing;
-    const settings = { headers: attempt.headers, deadlineMillis: attemptMillis };
-    return new Promise((resolve) => {
-      const call = endpoint.unary(path, bytes, settings, (outcome) => {
-        this.#calls.delete(call);
-        stopWaiting();
-        if (outcome instanceof CallError) {
-          resolve(this.#failed(outgoing, endpoint, signal, outcome));
-          return;
-        }
-        endpoint.noteSuccess();
-        resolve({ kind: "response", bytes: outcome });
-      });
-      const stopWaiting = onAbort(signal, () => call.cancel());
-      this.#calls.add(call);
+  /**
+   * Waits for the token. A deadline that the program has chosen includes this wait. The built-in one
+   * begins anew after it, since a login at a distant store takes as long as a call.
+   */
+  async #logIn(
+    call: Call<unknown>,
+    tokens: TokenSource,
+    signal: AbortSignal | undefined,
+  ): Promise<Login | Outcome<never>> {
+    const { clock, timers } = this.runtime;
+    const { defaultDeadlineMillis, firstContactMillis } = this.options;
+    const isChosen =
+      call.options.deadlineMillis !== undefined || firstContactMillis === defaultDeadlineMillis;
+    const leftMillis = isChosen ? call.untilMillis - clock.monotonicMillis() : maxTimerMillis;
+    const fetched = tokens.current().then((token) => ({ token }));
+    try {
+      const login = await within(timers, Math.min(leftMillis, maxTimerMillis), fetched, signal);
+      if (!isChosen) call.untilMillis = clock.monotonicMillis() + defaultDeadlineMillis;
+      if (login !== undefined) return login;
+    } catch (error) {
+      if (!isChosen || !(error instanceof EtcdError && error.isTransient))
+        return { kind: "ended-here", error };
+      return failedAt(this.#endpointFor(call.options.endpoint), error, false);
+    }
+    if (isAborted(signal)) return endedByCaller(call.outgoing, "", signal, false);
+    const endpoint = this.endpoints.pick();
+    const { path } = services.auth.authenticate;
+    const error = endpoint.isReady
+      ? noResponse(path, endpoint)
+      : notConnected(path, "read", endpoint);
+    return failedAt(endpoint, error, false);
+  }
+
+  /** Connects to the picked endpoint or, unless the call names one, to any that is sooner. */
+  async #connect(
+    picked: Endpoint,
+    options: Pick<TransportCallOptions, "endpoint">,
+    signal: AbortSignal | undefined,
+    connect: (endpoint: Endpoint, signal: AbortSignal | undefined) => Promise<boolean>,
+  ): Promise<Endpoint | undefined> {
+    let endpoint: Endpoint | undefined;
+    if (options.endpoint === undefined && !picked.isReady)
+      endpoint = await this.endpoints.connectAny(picked, signal, connect);
+    else if (await connect(picked, signal)) endpoint = picked;
+    if (endpoint !== undefined) this.#hasConnected = true;
+    return endpoint;
+  }
+
+  /** Sends one attempt. Only a read can be sent again, so only a read runs out of patience. */
+  async #send<Result>(
+    call: Call<Result>,
+    endpoint: Endpoint,
+    token: string | undefined,
+    signal: AbortSignal | undefined,
+  ): Promise<Outcome<Result>> {
+    const { outgoing, patienceMillis } = call;
+    const { clock, timers } = this.runtime;
+    const { channel } = endpoint;
+    const sentMillis = clock.monotonicMillis();
+    const leftMillis = Math.max(call.untilMillis - sentMillis, 1);
+    const earlier = call.late?.on(channel);
+    if (earlier !== undefined) {
+      // This member has the request already.
+      await within(timers, Math.min(patienceMillis, leftMillis), earlier.outcome, signal);
+      endpoint.noteSilence(sentMillis);
+      return failedAt(endpoint, noResponse(outgoing.path, endpoint), true);
+    }
+    const headers = token === undefined ? call.headers : new Map(call.headers).set("token", token);
+    const first = deferred<Outcome<Result>>();
+    let settle = first.resolve;
+    const sent = outgoing.send(channel, { headers, deadlineMillis: leftMillis }, (result) => {
+      this.#calls.delete(sent);
+      stopWaiting();
+      patience?.cancel();
+      if (channel === endpoint.channel) endpoint.noteOutcome(sentMillis, result);
+      if (result instanceof CallError) {
+        settle(this.#failed(outgoing, endpoint, token, signal, result));
+        return;
+      }
+      endpoint.noteSuccess();
+      if (outgoing.safety === "read") this.responseTimes.note(clock.monotonicMillis() - sentMillis);
+      settle({ kind: "response", result, endpoint, sentMillis });
     });
+    const stopWaiting = onAbort(signal, () => sent.cancel());
+    this.#calls.add(sent);
+    const keepListening = (): void => {
+      const { promise, resolve } = deferred<Outcome<Result> | undefined>();
+      settle = (outcome) => resolve(isFinal(outcome) ? outcome : undefined);
+      stopWaiting();
+      call.late ??= new LateAttempts(call.options.signal);
+      call.late.add({ channel, call: sent, outcome: promise });
+      endpoint.noteSilence(sentMillis);
+      first.resolve(failedAt(endpoint, noResponse(outgoing.path, endpoint), true));
+    };
+    const isCutShort = outgoing.safety === "read" && patienceMillis < leftMillis;
+    const patience = isCutShort ? timers.setTimer(patienceMillis, keepListening) : undefined;
+    return await first.promise;
   }
 
   #failed(
-    outgoing: Outgoing,
+    outgoing: Outgoing<unknown>,
     endpoint: Endpoint,
+    token: string | undefined,
     signal: AbortSignal | undefined,
-    error: CallError,
-  ): AttemptResult {
-    if (this.isClosed) {
-      return {
-        kind: "ended-here",
-        error: new ClientClosedError(outgoing.safety === "write"),
-      };
-    }
-    if (signal?.aborted === true && error.grpcCode === statusCode.cancelled) {
-      return { kind: "ended-here", error: cancelled(outgoing, endpoint.name, signal, true) };
-    }
+    { grpcCode, details }: CallError,
+  ): Outcome<never> {
+    const { path: method, safety } = outgoing;
+    if (this.isClosed)
+      return { kind: "ended-here", error: new ClientClosedError(safety === "write") };
+    if (signal?.aborted === true && grpcCode === statusCode.cancelled)
+      return endedByCaller(outgoing, endpoint.name, signal, true);
     const errorClass = classifyError({
-      grpcCode: error.grpcCode,
-      details: error.details,
-      method: outgoing.path,
-      safety: outgoing.safety,
+      grpcCode,
+      details,
+      method,
+      safety,
       endpoint: endpoint.name,
     });
-    return { kind: "failed", errorClass };
+    if (!errorClass.isEndpointAtFault) endpoint.noteSuccess();
+    return { kind: "failed", errorClass, endpoint, token };
   }
 
   #decode<Response>(
@@ -408,13 +575,6 @@ export class Transport {
     return endpoint;
   }
 
-  async #addToken(headers: Map<string, string>): Promise<string | undefined> {
-    if (this.#tokens === undefined) return undefined;
-    const token = await this.#tokens.current();
-    if (token !== undefined) headers.set("token", token);
-    return token;
-  }
-
   #assertOpen(): void {
     if (this.isClosed) throw new ClientClosedError();
   }
@@ -428,12 +588,36 @@ function notConnected(path: string, safety: "read" | "write", endpoint: Endpoint
   return toError({ ...call, endpoint: name });
 }
 
-function cancelled(
-  outgoing: Outgoing,
+function noResponse(method: string, { name }: Endpoint): EtcdError {
+  const [grpcCode, details] = [statusCode.deadlineExceeded, "Deadline exceeded"];
+  return toError({ grpcCode, details, method, safety: "read", endpoint: name });
+}
+
+/** An attempt that had no effect, so that the call may go on elsewhere. */
+function failedAt(
+  endpoint: Endpoint,
+  error: EtcdError,
+  isEndpointAtFault: boolean,
+): Outcome<never> {
+  return { kind: "failed", endpoint, errorClass: { error, retry: "elsewhere", isEndpointAtFault } };
+}
+
+/** Whether another attempt with the same token would end in the same way. */
+function isFinal(outcome: Outcome<unknown>): boolean {
+  return outcome.kind !== "failed" || outcome.errorClass.retry !== "elsewhere";
+}
+
+/** A function call makes the compiler forget earlier checks. */
+function isAborted(signal: AbortSignal | undefined): signal is AbortSignal {
+  return signal?.aborted === true;
+}
+
+function endedByCaller(
+  outgoing: Outgoing<unknown>,
   endpoint: string,
   signal: AbortSignal,
   wasSent: boolean,
-): EtcdError {
+): Outcome<never> {
   const call = {
     grpcCode: statusCode.cancelled,
     details: "cancelled by the caller",
@@ -441,7 +625,7 @@ function cancelled(
     safety: wasSent ? outgoing.safety : "read",
     endpoint,
   } as const;
-  return toError(call, signal.reason);
+  return { kind: "ended-here", error: toError(call, signal.reason) };
 }
 
 function endCallSpan(span: Span, error: unknown, endpoint: string): void {

@@ -13,7 +13,7 @@
  * A store that was restored while the client was away can have passed its former revision, so that
  * the watch resumes without an error. The count gives that away, and the watch is closed.
  */
-import { sleep } from "@quorate/platform";
+import { sleep, within } from "@quorate/platform";
 
 import type { Client } from "./client.ts";
 import { EtcdError } from "./errors.ts";
@@ -22,8 +22,8 @@ import type { CallOptions } from "./options.ts";
 import type { WatchBatch, Watcher } from "./watcher.ts";
 
 const retryMillis = 250;
-/** A late response only says how things were long ago. */
-const deadlineMillis = 3_000;
+/** Requests that overlap are at least this far apart, which bounds their number. */
+const minOverlapMillis = 2_000;
 
 /** The state of the range as a quorum reported it. */
 interface Probe {
@@ -33,7 +33,7 @@ interface Probe {
   readonly askedMillis: number;
 }
 
-/** See the head of the file. `Mirror` does all of this for its users. @internal */
+/** The age of a watch. `Mirror` does all of this for its users. @internal */
 export class WatchAge {
   readonly #client: Client;
   readonly #range: KeyRange;
@@ -90,18 +90,25 @@ export class WatchAge {
     this.#reach(batch.revision);
   }
 
-  /** Asks at an interval until the signal aborts. */
+  /** Asks at an interval until the signal aborts. A slow response does not hold up the next request. */
   async keepAsking(signal: AbortSignal, intervalMillis: number = 2_000): Promise<void> {
     const { runtime, closed } = this.#client;
+    const ask = (): Promise<boolean> =>
+      this.#ask({ signal }).then(
+        () => true,
+        (error: unknown) => {
+          if (!(error instanceof EtcdError) && !signal.aborted) throw error;
+          return false;
+        },
+      );
     let delayMillis = intervalMillis;
     while ((await sleep(runtime.timers, delayMillis, signal)) && !closed.aborted) {
-      try {
-        await this.#ask({ deadlineMillis, signal });
-        delayMillis = intervalMillis;
-      } catch (error) {
-        if (!(error instanceof EtcdError) && !signal.aborted) throw error;
-        delayMillis = Math.min(retryMillis, intervalMillis);
-      }
+      const nextMillis = this.#now() + intervalMillis;
+      const waitMillis = Math.max(intervalMillis, minOverlapMillis);
+      const hasFailed = (await within(runtime.timers, waitMillis, ask(), signal)) === false;
+      delayMillis = hasFailed
+        ? Math.min(retryMillis, intervalMillis)
+        : Math.max(0, nextMillis - this.#now());
     }
   }
 
@@ -111,6 +118,8 @@ export class WatchAge {
     const counting = { ...options, countOnly: true };
     const { revision, count } = await this.#client.range(this.#range, counting);
     if (watcher === undefined || watcher !== this.#watcher) return;
+    // The response to a later request has overtaken this one.
+    if (askedMillis < (this.#open?.askedMillis ?? this.#asOfMillis)) return;
     if (revision < reached) {
       this.#giveUp();
       return;

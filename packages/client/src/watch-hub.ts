@@ -68,6 +68,8 @@ interface Registration {
 }
 
 const reconnectBounds = { firstMillis: 25, lastMillis: 2_000 } as const;
+/** How often the wait for the first response of a stream is doubled. */
+const maxDoublings = 4;
 /** If a watch is refused this often in a row because of its token, it lacks the permission. */
 const maxTokenRefusals = 3;
 
@@ -94,6 +96,8 @@ export class WatchHub {
   #stream: WatchStream | undefined;
   #isRunning = false;
   #tokenRefusals = 0;
+  /** Streams in a row that were dropped for want of a first response. */
+  #silentStreams = 0;
   #idle = new AbortController();
 
   constructor(transport: Transport) {
@@ -177,27 +181,31 @@ export class WatchHub {
   /**
    * Waits until a stream ends. A stream without a first response is dropped after the time that a
    * read may take: an idle connection may have died long ago, and keepalive takes much longer to
-   * notice.
+   * notice. Each further stream gets longer, so that a slow store is heard in the end.
    */
   async #untilEnd(stream: WatchStream): Promise<unknown> {
-    const millis = this.#transport.options.readAttemptMillis;
+    const { options, responseTimes, endpoints } = this.#transport;
+    const rounds = Math.min(Math.floor(this.#silentStreams / endpoints.size), maxDoublings);
+    const millis = Math.ceil(responseTimes.patienceMillis(options.readAttemptMillis) * 2 ** rounds);
     const { clock, timers } = this.#transport.runtime;
     const askedMillis = clock.monotonicMillis();
     const patience = timers.setTimer(millis, () => {
       if (stream.hasResponded) return;
+      this.#silentStreams += 1;
       stream.open.endpoint.noteSilence(askedMillis);
       stream.giveUp(`No response to a new watch within ${millis} ms`);
     });
     const error = await stream.ended;
     patience.cancel();
+    if (stream.hasResponded) this.#silentStreams = 0;
     return error;
   }
 
-  async #classifyEnd(error: unknown, stream: WatchStream): Promise<Error | undefined> {
+  #classifyEnd(error: unknown, stream: WatchStream): Error | undefined {
     if (stream.isClosing || this.#transport.isClosed) return undefined;
     const { endpoint, token } = stream.open;
     if (stream.isTokenRefused) {
-      await this.#transport.refuseToken(token);
+      this.#transport.refuseToken(token);
       return undefined;
     }
     const errorClass = classifyError({
@@ -209,7 +217,7 @@ export class WatchHub {
     });
     if (errorClass.retry === "refresh-token") {
       this.#tokenRefusals += 1;
-      const isRefreshed = await this.#transport.refuseToken(token);
+      const isRefreshed = this.#transport.refuseToken(token);
       return isRefreshed && this.#tokenRefusals <= maxTokenRefusals ? undefined : errorClass.error;
     }
     this.#transport.endpoints.fail(endpoint);

@@ -164,7 +164,7 @@ function hold(ttlSeconds: number) {
       keeper: { add: () => undefined, remove: () => undefined },
       closedSignal: new AbortController().signal,
       revoke: () => Promise.resolve(),
-      keepAliveOnce: () => Promise.resolve(ttlSeconds),
+      keepAliveOnce: () => Promise.resolve({ sentMillis: now(), ttlSeconds }),
     },
   );
   const advance = (millis: number): void => scheduler.advance(millis);

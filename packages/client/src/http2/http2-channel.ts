@@ -18,16 +18,13 @@ import {
   type ChannelCall,
   type ServerStreamCall,
 } from "../channel.ts";
-import { toReason } from "../connect-failure.ts";
+import { restMillis, toReason } from "../connect-failure.ts";
 import { parseEndpoint, type EndpointAddress } from "../endpoint-address.ts";
 import type { ResolvedOptions } from "../resolved-options.ts";
 import type { Runtime } from "../runtime.ts";
 import { statusCode } from "../status-code.ts";
 import { Http2Call } from "./http2-call.ts";
 import { Http2Connection } from "./http2-connection.ts";
-
-/** After a failure to connect, callers get its reason for this long, without another attempt. */
-const restMillis = 100;
 
 /** Makes the channel of an endpoint, for `ClientOptions.runtime.createChannel`. */
 export function createHttp2Channel(

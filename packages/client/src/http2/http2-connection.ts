@@ -3,6 +3,7 @@ import type { Socket } from "node:net";
 import { deferred, type Timer } from "@quorate/platform";
 
 import type { CallSettings } from "../channel.ts";
+import { maxDialMillis } from "../endpoint.ts";
 import type { ResolvedOptions } from "../resolved-options.ts";
 import type { Runtime } from "../runtime.ts";
 
@@ -38,7 +39,7 @@ export class Http2Connection {
     this.#session = session;
     this.#options = options;
     this.#runtime = runtime;
-    const limitMillis = Math.max(options.connectMillis, options.keepaliveTimeoutMillis);
+    const limitMillis = Math.max(options.connectMillis, maxDialMillis);
     this.#timer = runtime.timers.setTimer(limitMillis, () => {
       resolve(`no response within ${limitMillis} ms`);
       this.#destroy();
