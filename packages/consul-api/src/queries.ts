@@ -19,6 +19,8 @@ export interface Query {
   evaluate(caller: Caller): string | Uint8Array | undefined;
   /** How long ago a quorum confirmed what it reads. */
   ageMillis(): number;
+  /** How long a quorum takes to do so. @default 0 */
+  readonly responseMillis?: number;
   /** Whether clients use it as a signal, so that a new index alone wakes them. @default false */
   readonly isSignal?: boolean;
 }
@@ -238,7 +240,7 @@ function isSame(a: Result, b: Result, { isSignal = false }: Query): boolean {
 
 function ageHeaders(query: Query): readonly string[] {
   const ageMillis = Math.round(query.ageMillis());
-  const isCurrent = ageMillis <= usualAgeMillis;
-  const lastContact = isCurrent ? "0" : String(ageMillis);
-  return ["X-Consul-KnownLeader", String(isCurrent), "X-Consul-LastContact", lastContact];
+  const hasLeader = ageMillis <= usualAgeMillis + 2 * (query.responseMillis ?? 0);
+  const lastContact = ageMillis <= usualAgeMillis ? "0" : String(ageMillis);
+  return ["X-Consul-KnownLeader", String(hasLeader), "X-Consul-LastContact", lastContact];
 }

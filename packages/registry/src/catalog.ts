@@ -185,13 +185,13 @@ export class Catalog implements Disposable {
 
   /** Waits until the catalog's own rows hold a revision, such as that of a write, or time is up. */
   async waitFor(revision: number, timeoutMillis: number): Promise<void> {
-    using deadline = new Deadline(this.client.runtime.timers, timeoutMillis);
+    using deadline = this.#deadline(timeoutMillis);
     await this.#own.waitFor(revision, deadline.signal);
   }
 
   /** Waits until it holds everything written before this call. @throws Errors of the store. */
   async sync(timeoutMillis: number): Promise<void> {
-    using deadline = new Deadline(this.client.runtime.timers, timeoutMillis);
+    using deadline = this.#deadline(timeoutMillis);
     const options = { signal: deadline.signal };
     const synced = await Promise.all(
       [this.#own, ...this.#foreign].map((mirror) => mirror.sync(options)),
@@ -201,6 +201,11 @@ export class Catalog implements Disposable {
         "outdated",
         "Cannot read the catalog: the store does not send its changes",
       );
+  }
+
+  /** A distant store gets longer. */
+  #deadline(timeoutMillis: number): Deadline {
+    return new Deadline(this.client.runtime.timers, timeoutMillis + 2 * this.client.responseMillis);
   }
 
   /** Stops following. Idempotent. */

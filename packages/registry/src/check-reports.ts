@@ -156,6 +156,10 @@ export class CheckReports {
   /** Renews the leases of probed checks. Must be called every second. */
   renew(): void {
     for (const lease of this.#probeLeases.keys()) this.#renewer.renew(lease, graceSeconds);
+    // At a distant store, the first row under a lease may take longer than its TTL to come back.
+    const sinceMillis = this.#now() - 4 * this.#catalog.client.responseMillis;
+    for (const { id, untilMillis } of this.#shared.values())
+      if (id !== 0n && untilMillis > sinceMillis) this.#renewer.renew(id, graceSeconds);
   }
 
   /** Writes the results that the store lacks. @throws The first error of the store. */
@@ -219,7 +223,7 @@ export class CheckReports {
     return writing;
   }
 
-  /** A lease that no row stands under is renewed by nobody, so it is soon no longer handed out. */
+  /** A lease that no row stands under is soon no longer handed out, and then no longer renewed. */
   #sharedLease(ttlSeconds: number): Promise<bigint> {
     const known = this.#shared.get(ttlSeconds);
     if (known !== undefined && (known.untilMillis > this.#now() || this.#probeLeases.has(known.id)))

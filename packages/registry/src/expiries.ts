@@ -46,7 +46,8 @@ export class Expiries {
   /** Must be called every second. @throws Errors of the store. */
   async record(): Promise<void> {
     // What it has not heard of may be a recovery.
-    while (this.#catalog.ageMillis < 5_000 && this.#plan().operations.length > 0)
+    const maxAgeMillis = 5_000 + this.#catalog.client.responseMillis;
+    while (this.#catalog.ageMillis < maxAgeMillis && this.#plan().operations.length > 0)
       await this.#writer.commit(() => this.#plan());
   }
 

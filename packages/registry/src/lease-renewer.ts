@@ -1,11 +1,15 @@
 import type { CallOptions, Client } from "@quorate/client";
-import type { Timer } from "@quorate/platform";
+import { type Timer, within } from "@quorate/platform";
 
 /** Renewals that are asked for within this time travel together. */
 const gatherMillis = 25;
 /** The longest that a lease may go without the renewal that was asked for. */
 const maxSpacingMillis = 2_000;
 const batchLeases = 2_000;
+/** The next batch waits this long for the response to one. Those to a distant store overlap. */
+const overlapMillis = 1_000;
+/** The client asks another member after a quarter of it, and listens to both. */
+const deadlineMillis = 6_000;
 
 interface Renewal {
   readonly lease: bigint;
@@ -24,7 +28,7 @@ interface Renewal {
 export class LeaseRenewer {
   readonly #client: Client;
   readonly #signal: AbortSignal;
-  /** Each of them is due, or on its way to the store, or rests. */
+  /** Each of them is due, or rests from when it was sent. */
   readonly #renewals = new Map<bigint, Renewal>();
   readonly #due: Renewal[] = [];
   /** Leases that were renewed lately enough, batch by batch, and until when; monotonic. */
@@ -38,23 +42,27 @@ export class LeaseRenewer {
   }
 
   /** Renews a lease soon, and tries until the store responds. */
-  // Hot: once for every heartbeat. A look-up by a bigint is dear, so there is only one.
   renew(lease: bigint, ttlSeconds: number): void {
-    let renewal = this.#renewals.get(lease);
-    if (renewal === undefined) {
-      renewal = { lease, spacingMillis: 0, isWanted: true };
-      this.#renewals.set(lease, renewal);
-      this.#due.push(renewal);
-    }
-    renewal.spacingMillis = Math.min(Math.max(ttlSeconds, 1) * 100, maxSpacingMillis);
-    renewal.isWanted = true;
-    this.#schedule(gatherMillis);
+    this.#want(lease, Math.min(Math.max(ttlSeconds, 1) * 100, maxSpacingMillis));
   }
 
   /** Carries out all requests now, as before the process ends. */
   async flush(): Promise<void> {
     const wanted = [...this.#renewals.values()].filter(({ isWanted }) => isWanted);
     await this.#send(wanted, { deadlineMillis: 1_000 });
+  }
+
+  // Hot: once for every heartbeat. A look-up by a bigint is dear, so there is only one.
+  #want(lease: bigint, spacingMillis: number): void {
+    let renewal = this.#renewals.get(lease);
+    if (renewal === undefined) {
+      renewal = { lease, spacingMillis, isWanted: true };
+      this.#renewals.set(lease, renewal);
+      this.#due.push(renewal);
+    }
+    renewal.spacingMillis = spacingMillis;
+    renewal.isWanted = true;
+    this.#schedule(gatherMillis);
   }
 
   #schedule(delayMillis: number): void {
@@ -82,15 +90,13 @@ export class LeaseRenewer {
       if (bySpacing.get(renewal.spacingMillis)?.push(renewal) === undefined)
         bySpacing.set(renewal.spacingMillis, [renewal]);
     }
+    for (const [spacingMillis, renewals] of bySpacing)
+      this.#rests.add({ untilMillis: nowMillis + spacingMillis, renewals });
+    const sending = this.#send(batch, { deadlineMillis, signal: this.#signal }).catch(() => {
+      for (const { lease, spacingMillis } of batch) this.#want(lease, spacingMillis);
+    });
     this.#isRenewing = true;
-    try {
-      await this.#send(batch, { deadlineMillis: 2_000, signal: this.#signal });
-      for (const [spacingMillis, renewals] of bySpacing)
-        this.#rests.add({ untilMillis: nowMillis + spacingMillis, renewals });
-    } catch {
-      for (const renewal of batch) renewal.isWanted = true;
-      this.#due.push(...batch);
-    }
+    await within(this.#client.runtime.timers, overlapMillis, sending);
     this.#isRenewing = false;
     if (this.#renewals.size > 0)
       this.#schedule(batch.length === batchLeases ? 0 : 4 * gatherMillis);

@@ -63,7 +63,7 @@ export class Reaper {
   async reap(): Promise<void> {
     const { client, keys } = this.#catalog;
     // What it has not heard of may be a recovery.
-    if (this.#catalog.ageMillis > 5_000) return;
+    if (this.#catalog.ageMillis > 5_000 + client.responseMillis) return;
     for (const { instance, dueMillis } of this.#failing.values()) {
       const { node, definition } = instance;
       const isOwn = node.name === this.#name;

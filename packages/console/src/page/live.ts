@@ -24,7 +24,8 @@ export interface Pace {
 const scanFactor = 6;
 const scanPauseMillisMax = 30_000;
 const lateMillis = 5_000;
-const responseMillis = 25_000;
+/** A page needs up to 25 round trips to the store, which may be a second each. */
+const responseMillis = 60_000;
 
 /**
  * Asks for a URL again and again while the tab is visible. While only its parameters change, the last

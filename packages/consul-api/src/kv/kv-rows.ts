@@ -147,7 +147,8 @@ export class KvRows {
 
   /** Waits until the rows hold everything written so far, or up to a revision. */
   async sync(revision?: number): Promise<void> {
-    using deadline = new Deadline(this.client.runtime.timers, 5_000);
+    const { runtime, responseMillis } = this.client;
+    using deadline = new Deadline(runtime.timers, 5_000 + 2 * responseMillis);
     const { signal } = deadline;
     if (revision !== undefined) await this.mirror.waitFor(revision, signal);
     else if (!(await this.mirror.sync({ signal }))) throw new HttpError(503, "No cluster leader");

@@ -100,6 +100,7 @@ export function readCatalog(
       index: () => catalog.indexOf(topic),
       subscribe: (listener) => catalog.subscribe(topic, listener),
       ageMillis: () => catalog.ageMillis,
+      responseMillis: catalog.client.responseMillis,
       evaluate,
       isSignal: topic === "services",
     });

@@ -102,6 +102,7 @@ async function serve(
     },
     isSignal: isFolder,
     ageMillis: () => rows.mirror.ageMillis,
+    responseMillis: rows.client.responseMillis,
     evaluate,
   });
 }

@@ -7,7 +7,8 @@ import type { Context } from "../program/context.ts";
 import type { Endpoints } from "./endpoint.ts";
 import { readAccess } from "./users.ts";
 
-const timeoutMillis = 2_000;
+/** Metrics over TLS take three round trips, which may be a second each. */
+const timeoutMillis = 4_000;
 
 /** Its routes. The members' metrics are public, and are read with the certificate of the console. */
 export function clusterRoutes({ get }: Endpoints, { globals }: Context): readonly Route[] {

@@ -54,8 +54,11 @@ async function list(visitor: Visitor, query: Query): Promise<KeyList> {
         );
   const isRestricted = spans !== undefined;
   const entries: KeyEntry[] = [];
-  const untilMillis = performance.now() + listMillis;
+  const beginMillis = performance.now();
+  let untilMillis: number | undefined;
   for await (const { key, entry } of found) {
+    // The first key shows how far away the store is.
+    untilMillis ??= beginMillis + Math.max(listMillis, 3 * (performance.now() - beginMillis));
     const isLate = performance.now() > untilMillis && keyText(key) !== query("from");
     if (entries.length === maxEntries || isLate)
       return { entries, next: keyText(key), isRestricted };

@@ -38,7 +38,7 @@ export class Commands {
       ...this.#context,
       client: () => Promise.resolve(client),
       credentials: () => Promise.resolve(undefined),
-      globals: { ...globals, cert: undefined, key: undefined, "command-timeout": 3_000 },
+      globals: { ...globals, cert: undefined, key: undefined, "command-timeout": undefined },
     };
   }
 

@@ -18,13 +18,9 @@ export interface Span {
   readonly end: Buffer | undefined;
 }
 
-const checkMillis = 5_000;
-
 /** Admits the store's users. The check needs no quorum, so that a broken cluster can be looked at. */
 export function visitors(own: Client): Access<Visitor> {
-  const users = storeUser(own, (client) =>
-    client.maintenance.status({}, { deadlineMillis: checkMillis }),
-  );
+  const users = storeUser(own, (client) => client.maintenance.status({}));
   return {
     name: users.name,
     admit: (request, serve) => users.admit(request, (client) => serve({ client, request })),

@@ -54,10 +54,9 @@ export interface Facts {
 export async function gatherFacts(client: Client, options: DoctorOptions): Promise<Facts> {
   const { now = Date.now, sinceMillis = 3_600_000, aggregatorUrls = [], dataDirectory } = options;
   const call = callOf(options);
-  const [cluster, hasQuorum] = await Promise.all([
-    readMemberFacts(client, options, options.metricsUrls),
-    askQuorum(client, options),
-  ]);
+  const cluster = await readMemberFacts(client, options, options.metricsUrls);
+  // Only now, so that connecting and logging in do not count against its time.
+  const hasQuorum = await askQuorum(client, options);
   const nowMillis = now();
   const store = hasQuorum === false ? undefined : client;
   const read = async <Part>(part: (client: Client) => Promise<Part>): Promise<Part | Unread> =>

@@ -9,7 +9,7 @@ import type { Client } from "@quorate/client";
 import { redactUrl } from "@quorate/platform";
 import { type MemberMetrics, toMemberMetrics } from "./member-metrics.ts";
 import { MetricsPage } from "./metrics-page.ts";
-import { askAny, get, type Reach, whyNot } from "./reach.ts";
+import { askAny, callOf, get, type Reach, whyNot } from "./reach.ts";
 
 /** A member, and what it says or why it says nothing. */
 export interface MemberFacts {
@@ -63,7 +63,7 @@ interface MemberList {
 const maxUrlsOfMember = 4;
 
 /**
- * Asks all members. It takes at most twice `timeoutMillis`.
+ * Asks all members. With `timeoutMillis`, it takes at most twice that.
  *
  * @param metricsUrls - Further places where members serve `/metrics`.
  * @throws Only the reason of `reach.signal`.
@@ -99,8 +99,12 @@ function toUrl(endpoint: string, isSecure: boolean): string {
 }
 
 async function readList(client: Client, reach: Reach): Promise<MemberList> {
-  const asked = await askAny(client, reach, (call) =>
-    client.cluster.memberList({ linearizable: false }, call),
+  // As the first call, it also connects and logs in. The client's own limits allow for that.
+  const asked = await askAny(client, reach, ({ deadlineMillis: _limit, ...call }) =>
+    client.cluster.memberList(
+      { linearizable: false },
+      { ...(reach.timeoutMillis !== undefined && callOf(reach)), ...call },
+    ),
   );
   if ("errors" in asked) {
     const refusal = asked.errors.find(

@@ -9,15 +9,15 @@ import { withTimeLimit } from "../program/time-limit.ts";
 export interface Reach {
   /** For `https`. With it, an endpoint `host:port` means `https`. @default Node's authorities */
   readonly tls?: ConnectionOptions | undefined;
-  /** For each request. @default 3000 */
+  /** For each request. @default 5000 */
   readonly timeoutMillis?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /** This host's clock, in Unix milliseconds. @default Date.now */
   readonly now?: (() => number) | undefined;
 }
 
-/** How long one request may take. */
-export function timeoutOf({ timeoutMillis = 3_000 }: Reach): number {
+/** How long one request may take. The default allows for four round trips of a second. */
+export function timeoutOf({ timeoutMillis = 5_000 }: Reach): number {
   return timeoutMillis;
 }
 

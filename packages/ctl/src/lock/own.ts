@@ -113,7 +113,9 @@ async function own(context: Context, { what, ttlSeconds, command, acquire }: Cla
   } finally {
     // If this fails, the lease expires by itself.
     await session
-      .close({ deadlineMillis: context.globals["command-timeout"] ?? 2000 })
+      .close({
+        deadlineMillis: context.globals["command-timeout"] ?? 2000 + 2 * client.responseMillis,
+      })
       .catch(() => undefined);
   }
 }

@@ -1,6 +1,6 @@
 import type { Member, StatusResponse } from "@quorate/api";
 import type { CallOptions, Client } from "@quorate/client";
-import { messageOf } from "@quorate/platform";
+import { codeOf, messageOf } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 
@@ -54,9 +54,13 @@ export async function endpointsOf(
   return (await listMembers(context)).flatMap(({ clientUrls }) => clientUrls);
 }
 
-/** Limits a call to a member that may hang. Unlike a deadline, it does not wait for one that is down. */
+/**
+ * Limits a call to a member that may hang. Unlike a deadline, it does not wait for one that is down.
+ * Without `--command-timeout` the client's own limits do that, and allow for a distant member.
+ */
 export function briefly({ globals }: Context): CallOptions {
-  return { signal: AbortSignal.timeout(globals["command-timeout"] ?? 5000) };
+  const limitMillis = globals["command-timeout"];
+  return limitMillis === undefined ? {} : { signal: AbortSignal.timeout(limitMillis) };
 }
 
 /** Limits a call whose time grows with the data. */
@@ -107,6 +111,7 @@ export async function askMembers(
 /** Why a call to one member failed, in a few words. */
 export function failureText(error: unknown): string {
   const isLate =
-    error instanceof Error && error.cause instanceof Error && error.cause.name === "TimeoutError";
+    codeOf(error) === "deadline-exceeded" ||
+    (error instanceof Error && error.cause instanceof Error && error.cause.name === "TimeoutError");
   return isLate ? "no response in time" : messageOf(error).replace(/^\/\S+ failed: /, "");
 }

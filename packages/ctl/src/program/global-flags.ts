@@ -46,9 +46,12 @@ const etcdctlFlags = {
   cacert: storeSettings.caFile,
   cert: storeSettings.certFile,
   key: storeSettings.keyFile,
-  "dial-timeout": duration({ default: "2s", help: "time limit for a connection" }),
+  "dial-timeout": duration({
+    default: "2s",
+    help: "time limit for each of the three handshakes of a connection",
+  }),
   "command-timeout": duration({
-    help: "time limit for a call (default 10s, and 1s to reach a store at all)",
+    help: "time limit for a call (default 10s, and 1s if no endpoint accepts a connection)",
   }),
 };
 

@@ -20,7 +20,6 @@ export interface AggregatorSettings extends PlanOptions {
   readonly isAssumed: boolean;
 }
 
-const askMillis = 3_000;
 const defaultLatenessMillis = 15_000;
 
 /**
@@ -77,10 +76,8 @@ async function askInstances(
           fail,
         )
       : [aggregator];
-  const timeout = context.globals["command-timeout"] ?? askMillis;
-  const brief = { ...context, globals: { ...context.globals, "command-timeout": timeout } };
   const ask = async (url: string): Promise<NonNullable<InstanceStatus["settings"]>> => {
-    const { id, settings } = await readStatus(brief, url);
+    const { id, settings } = await readStatus(context, url);
     if (settings === undefined) throw new Error(`"${id}" is too old to tell its settings`);
     return settings;
   };

@@ -125,8 +125,9 @@ export class ClusterPoller {
     signal: AbortSignal,
     request: (options: { deadlineMillis: number; signal: AbortSignal }) => Promise<void>,
   ): Promise<boolean> {
-    const { instruments, logger } = this.#dependencies;
-    const deadlineMillis = Math.min(Math.max(this.#pollMillis, 1_000), maxDeadlineMillis);
+    const { client, instruments, logger } = this.#dependencies;
+    const nearMillis = Math.min(Math.max(this.#pollMillis, 1_000), maxDeadlineMillis);
+    const deadlineMillis = nearMillis + 2 * client.responseMillis;
     const polls = instruments.quorate_exporter_polls_total;
     try {
       await request({ deadlineMillis, signal });
