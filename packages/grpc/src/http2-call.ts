@@ -9,6 +9,7 @@ import { messageBytes } from "./message-reader.ts";
 import { RequestBody, type RequestBodyContext, type RequestBodyOwner } from "./request-body.ts";
 import type { RequestMemory } from "./request-memory.ts";
 import type { CallHead } from "./request-head.ts";
+import type { ResponseTurns, TurnWaiter } from "./response-turns.ts";
 import type { BidiStream, RpcObserver, RpcStatus, UnaryCall } from "./rpc-server.ts";
 import { StatusCode } from "./status-code.ts";
 
@@ -18,6 +19,7 @@ export interface CallConnection {
   readonly address: string;
   readonly commonName: string | undefined;
   readonly memory: RequestMemory;
+  readonly turns: ResponseTurns;
 }
 
 /** What all calls of a server share. */
@@ -31,6 +33,8 @@ export interface Http2CallContext extends RequestBodyContext {
 /** Status of the calls that remain when the server closes. It makes clients try another server. */
 const closingStatus = { code: StatusCode.UNAVAILABLE, message: "server is shutting down" } as const;
 
+const overflowText = "too many answers of one connection wait to be sent";
+
 /** A client that cancels sooner than this did not wait for the response, whatever its deadline. */
 const minWaitMillis = 100;
 
@@ -42,7 +46,7 @@ const minWaitMillis = 100;
  * everything written has been sent.
  */
 export class Http2Call
-  implements UnaryCall, BidiStream, StreamHandler, RequestBodyOwner, DeadlineOwner
+  implements UnaryCall, BidiStream, StreamHandler, RequestBodyOwner, DeadlineOwner, TurnWaiter
 {
   readonly #context: Http2CallContext;
   readonly #connection: CallConnection;
@@ -56,6 +60,10 @@ export class Http2Call
   #hasBegun = false;
   #needsDrain = false;
   #drainListener: (() => void) | undefined;
+  /** Set while the handler waits for its turn. */
+  #resume: (() => void) | undefined;
+  /** What the turns of the connection count of the response. */
+  #turnBytes = 0;
 
   /** The request of a call that takes only one, kept until the client has finished sending. */
   #request: Buffer | undefined;
@@ -101,6 +109,7 @@ export class Http2Call
       this.#deadline = this.#context.deadlines.add(millis, this);
     }
     if (method.kind !== "bidi-stream") return;
+    this.#stream.isResumable = true;
     try {
       method.handle(this);
     } catch (error) {
@@ -130,8 +139,32 @@ export class Http2Call
   respond(chunks: readonly Uint8Array[]): void {
     if (this.#state !== "open") return;
     const bytes = this.#send(chunks);
+    if (this.#stream.takesTurns) {
+      this.#turnBytes = this.#queue.bytesLeft;
+      this.#connection.turns.add(this.#turnBytes);
+    }
+    this.#stream.isLarge = bytes > initialWindowBytes;
     if (bytes <= maxMessageBytes) this.#end(StatusCode.OK, "");
     else this.#end(StatusCode.RESOURCE_EXHAUSTED, `grpc: ${tooLargeToSend(bytes)}`);
+  }
+
+  waitForTurn(resume: () => void): boolean {
+    const { turns } = this.#connection;
+    this.#stream.takesTurns = true;
+    if (!turns.isFull || this.#state !== "open") return false;
+    this.#resume = resume;
+    turns.wait(this);
+    return true;
+  }
+
+  onTurn(): void {
+    const resume = this.#resume;
+    this.#resume = undefined;
+    if (resume !== undefined) process.nextTick(() => this.#run(resume));
+  }
+
+  onNoTurn(): void {
+    this.takeFault(StatusCode.RESOURCE_EXHAUSTED, overflowText);
   }
 
   write(chunks: readonly Uint8Array[]): boolean {
@@ -164,7 +197,11 @@ export class Http2Call
   }
 
   end(): void {
-    if (this.#state === "open") this.#end(StatusCode.OK, "");
+    if (this.#state !== "open") return;
+    // Unlike one that was broken off, a stream that is complete is read to its end.
+    this.#stream.isResumable = false;
+    this.#stream.isLarge = this.#hasBegun;
+    this.#end(StatusCode.OK, "");
   }
 
   fail(status: RpcStatus): void {
@@ -209,6 +246,7 @@ export class Http2Call
 
   onReset(): void {
     this.#queue.clear();
+    this.#releaseTurn();
     if (this.#state === "open") this.#cancel(StatusCode.CANCELLED, undefined);
   }
 
@@ -221,6 +259,7 @@ export class Http2Call
   }
 
   onSent(): void {
+    this.#releaseTurn();
     if (!this.#needsDrain) return;
     if (this.#queue.bytesLeft * 2 > this.#context.writeBufferBytes) return;
     this.#needsDrain = false;
@@ -232,12 +271,11 @@ export class Http2Call
   }
 
   onOverflow(): void {
-    const text = "too many answers of one connection wait to be sent";
     if (this.#state === "open") {
-      this.#cancel(StatusCode.RESOURCE_EXHAUSTED, text);
+      this.#cancel(StatusCode.RESOURCE_EXHAUSTED, overflowText);
     } else {
       this.#queue.dropWaiting();
-      this.#sendStatus(StatusCode.RESOURCE_EXHAUSTED, text);
+      this.#sendStatus(StatusCode.RESOURCE_EXHAUSTED, overflowText);
     }
     if (this.#queue.bytesLeft === 0) return;
     // A partly sent message cannot be left incomplete. Clients read this reset as
@@ -331,6 +369,13 @@ export class Http2Call
     this.#stream.begin(responseHead, this.#queue);
   }
 
+  #releaseTurn(): void {
+    if (this.#turnBytes === 0) return;
+    const { bytesLeft } = this.#queue;
+    if (bytesLeft < this.#turnBytes) this.#connection.turns.release(this.#turnBytes - bytesLeft);
+    this.#turnBytes = bytesLeft;
+  }
+
   #hasRoom(): boolean {
     if (this.#queue.bytesLeft >= this.#context.writeBufferBytes) this.#needsDrain = true;
     return !this.#needsDrain;
@@ -368,6 +413,10 @@ export class Http2Call
   #finish(state: "ended" | "cancelled", code: StatusCode): void {
     this.#state = state;
     if (this.#deadline !== undefined) this.#context.deadlines.remove(this.#deadline);
+    if (this.#resume !== undefined) {
+      this.#connection.turns.leave(this);
+      this.onTurn();
+    }
     this.#body?.stop();
     this.#request = undefined;
     const { observer } = this.#context;

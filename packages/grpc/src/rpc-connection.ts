@@ -11,6 +11,7 @@ import {
 import type { Http2Stream } from "./http2/http2-stream.ts";
 import { RequestMemory } from "./request-memory.ts";
 import { type MethodTable, parseRequestHead, type RequestHead } from "./request-head.ts";
+import { ResponseTurns } from "./response-turns.ts";
 import { commonNameOf, peerOf } from "./socket-peer.ts";
 
 /** What the connections of a server share. */
@@ -45,6 +46,7 @@ export class RpcConnection implements Http2ConnectionOwner {
       address: peerOf(socket),
       commonName: commonNameOf(socket),
       memory: new RequestMemory(),
+      turns: new ResponseTurns(context.options.keepaliveTimeoutMillis),
     };
     this.http2 = new Http2Connection(context.options, socket, context.shared, this);
   }

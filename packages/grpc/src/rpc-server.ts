@@ -91,6 +91,14 @@ export interface UnaryCall extends RpcCall {
    * modify them afterwards.
    */
   respond(chunks: readonly Uint8Array[]): void;
+  /**
+   * Call this before composing a response that may be large, and before each part of it. Such a
+   * response is never cut, however slowly the client reads. Absent if the transport has no turns.
+   *
+   * @param resume - Runs once, later: when the connection has room, or the call is cancelled.
+   * @returns Whether the handler has to stop until then. After `resume` it asks again.
+   */
+  waitForTurn?(resume: () => void): boolean;
 }
 
 /** The sending half of a streaming call. */

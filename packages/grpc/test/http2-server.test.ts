@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { describe, it } from "node:test";
 import { gzipSync } from "node:zlib";
-import { Http2RpcServer } from "@quorate/grpc";
+import { Http2RpcServer, StatusCode, type UnaryCall } from "@quorate/grpc";
 import { deferred } from "@quorate/platform";
 import { FrameFlag, FrameType } from "../src/http2/frame.ts";
 import {
@@ -120,6 +120,24 @@ describe("Http2RpcServer: the connection", () => {
       await client.expectClose();
       await closed;
     });
+  });
+
+  it("closes without waiting for suspended clients whose streams have ended", async () => {
+    await TestServer.run(
+      async (server) => {
+        const [idle, watcher] = [await server.open(), await server.open({ settings: [[4, 0]] })];
+        watcher.open(paths.sink);
+        await until("the stream is open", () => server.sinks.length === 1);
+        for (const { socket } of [idle, watcher]) socket.pause();
+        server.sinks[0]?.write([message]);
+        server.sinks[0]?.fail({ code: StatusCode.UNAVAILABLE, message: "stopped" });
+        const closed = server.harness.rpc.close(3_600_000);
+        await server.untilDeserted();
+        await closed;
+        for (const client of [idle, watcher]) await client.destroy();
+      },
+      { keepaliveTimeoutMillis: 3_600_000 },
+    );
   });
 
   it("refills the windows for padding and late data", async () => {
@@ -501,6 +519,52 @@ describe("Http2RpcServer: responses that wait for the client", () => {
       }
       await client.destroy();
     });
+  });
+
+  /** Opens calls whose handlers wait for their turn. @returns Their ids, and how many have responded. */
+  const answerInTurns = async (server: TestServer, client: RawClient) => {
+    const ids = Array.from({ length: 2 * count }, () => client.newStream());
+    client.send(...ids.map((id) => call(id, paths.hold)));
+    await until("all calls are held", () => server.held.size === ids.length);
+    const composed = { count: 0 };
+    const answer = (held: UnaryCall): void => {
+      if (held.isCancelled || held.waitForTurn?.(() => answer(held)) === true) return;
+      composed.count += 1;
+      held.respond([large]);
+    };
+    for (const held of server.held) answer(held);
+    server.held.clear();
+    return { ids, composed };
+  };
+
+  it("take turns, 64 MiB at a time, if their handlers ask for that", async () => {
+    await TestServer.run(
+      async (server) => {
+        const client = await server.open({ settings: [[4, maxWindow]] });
+        const { ids, composed } = await answerInTurns(server, client);
+        await client.barrier();
+        assert.equal(composed.count, 68);
+        const echo = client.newStream();
+        client.send(call(echo, paths.echo), windowUpdate(0, maxWindow - 65_535));
+        for (const id of [echo, ...ids]) assert.equal((await client.answer(id)).grpcStatus, "0");
+        await client.destroy();
+      },
+      { keepaliveTimeoutMillis: 600_000 },
+    );
+  });
+
+  it("get no turn if the client reads nothing", async () => {
+    await TestServer.run(
+      async (server) => {
+        const client = await server.open({ settings: [[4, 0]] });
+        const { ids, composed } = await answerInTurns(server, client);
+        for (const id of ids.slice(68))
+          assert.equal((await client.answer(id)).grpcMessage, tooMany);
+        assert.equal(composed.count, 68);
+        await client.destroy();
+      },
+      { keepaliveTimeoutMillis: 100 },
+    );
   });
 
   it("make the server stop reading from clients that do not read", async () => {

@@ -71,7 +71,7 @@ export class FrameSender {
    */
   isBlocked = false;
   isDirty = false;
-  /** Memory held by the streams that wait for a window. */
+  /** Memory held by the streams that wait for a window, without responses that take turns. */
   waitingBytes = 0;
   readonly #socket: Duplex;
   readonly #isKernelSocket: boolean;
@@ -305,14 +305,15 @@ export class FrameSender {
    * unless it gets more data.
    */
   #isOverflow(stream: Http2Stream, bytes: number): boolean {
-    if (bytes + waitingStreamBytes <= stream.waitingBytes) return false;
+    if (stream.takesTurns || bytes + waitingStreamBytes <= stream.waitingBytes) return false;
     const max = bytes > initialWindowBytes ? maxWaitingLargeBytes : maxWaitingAllBytes;
     return this.waitingBytes - stream.waitingBytes > max;
   }
 
   #count(stream: Http2Stream, bytes: number): void {
-    this.waitingBytes += bytes + waitingStreamBytes - stream.waitingBytes;
-    stream.waitingBytes = bytes + waitingStreamBytes;
+    const counted = (stream.takesTurns ? 0 : bytes) + waitingStreamBytes;
+    this.waitingBytes += counted - stream.waitingBytes;
+    stream.waitingBytes = counted;
   }
 
   #uncount(stream: Http2Stream): void {

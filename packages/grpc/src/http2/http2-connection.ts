@@ -48,6 +48,8 @@ export interface Http2ConnectionOwner {
 
 /** How long a client that violated the protocol may take to read the reason and close. */
 const faultLingerMillis = 1_000;
+/** How long a closing server waits for a client to which it owes nothing. */
+const farewellMillis = 250;
 const settingsPrice = 10;
 const probePing = Buffer.from("quiet?\0\0", "latin1");
 const drainPing = Buffer.from("drained?", "latin1");
@@ -90,6 +92,9 @@ export class Http2Connection
   #settingsTimer: NodeJS.Timeout | undefined;
   #blockTimer: NodeJS.Timeout | undefined;
   #lingerTimer: NodeJS.Timeout | undefined;
+  #farewellTimer: NodeJS.Timeout | undefined;
+  /** When the last large response was passed to the socket. */
+  #largeSentMillis = -Infinity;
 
   constructor(
     options: Http2ConnectionOptions,
@@ -146,11 +151,20 @@ export class Http2Connection
     readSocket(socket, (chunk) => this.#takeChunk(chunk));
   }
 
-  /** Accepts no more requests, and closes when the last stream has ended (RFC 9113, 6.8). */
+  /**
+   * Accepts no more requests, and closes when the last stream has ended (RFC 9113, 6.8). A client that
+   * is owed nothing is not waited for: it may be suspended, and nobody is served meanwhile.
+   */
   drain(): void {
     if (this.#state !== "open") return;
     this.#handleHeldChunk(); // This chunk arrived earlier.
     this.#state = "draining";
+    let wasOwed = this.#isOwed();
+    this.#farewellTimer = setInterval(() => {
+      const isOwed = this.#isOwed();
+      if (!wasOwed && !isOwed) this.#socket.destroy();
+      wasOwed = isOwed;
+    }, farewellMillis);
     if (this.#streams.table.size > 0) {
       this.#goAway(maxWindowBytes, ErrorCode.NO_ERROR, "server is shutting down");
       this.#sender.control(FrameType.PING, 0, 0, drainPing);
@@ -237,6 +251,7 @@ export class Http2Connection
   }
 
   onResponseSent(stream: Http2Stream): void {
+    if (stream.isLarge) this.#largeSentMillis = performance.now();
     this.#streams.onResponseSent(stream);
   }
 
@@ -381,6 +396,16 @@ export class Http2Connection
     this.#sender.control(FrameType.GOAWAY, 0, 0, payload);
   }
 
+  /** Whether the client would lose a response if the socket were closed now. O(streams). */
+  #isOwed(): boolean {
+    // The end of a large response may still wait in the kernel for a slow client.
+    if (performance.now() - this.#largeSentMillis < this.#options.keepaliveTimeoutMillis)
+      return true;
+    for (const stream of this.#streams.table.values())
+      if (!(stream.isResumable && stream.isEnding)) return true;
+    return false;
+  }
+
   #endIfDrained(): void {
     if (this.#state !== "draining" || this.#streams.table.size > 0) return;
     this.#goAway(this.#streams.table.lastId, ErrorCode.NO_ERROR, "server is shutting down");
@@ -431,6 +456,7 @@ export class Http2Connection
     this.#sender.stop();
     this.#stopTimers();
     clearTimeout(this.#lingerTimer);
+    clearInterval(this.#farewellTimer);
     this.#dropChunk();
     if (this.#isEndHeld) return; // The held end will be handled later.
     if (this.#loopBudget.isSpent(performance.now())) this.#loopBudget.holdClose(this);

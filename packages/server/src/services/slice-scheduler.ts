@@ -19,6 +19,8 @@ export interface SlicedTask {
   readonly heldBytes: number | undefined;
   /** Whether the call has gone away, so that the task can be dropped. */
   readonly isCancelled: boolean;
+  /** As `UnaryCall.waitForTurn`. The task leaves the rotation meanwhile. @default it never waits */
+  waitForTurn?(resume: () => void): boolean;
   /** Runs the next slice. Must not throw. Returns whether there is more to do. */
   runSlice(): boolean;
 }
@@ -122,6 +124,8 @@ export class SliceScheduler {
       if (task === undefined) break;
       if (task.isCancelled) {
         this.#heldBytes -= task.heldBytes ?? 0;
+        this.#remove(task);
+      } else if (task.waitForTurn?.(() => this.add(task)) === true) {
         this.#remove(task);
       } else if (this.#mayContinue(task, beginMillis)) {
         hasRun = true;

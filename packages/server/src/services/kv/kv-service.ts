@@ -18,6 +18,7 @@ import { DeleteRangeCall, PutCall, TxnCall } from "./kv-call.ts";
 import { checkQuota } from "../maintenance/quota.ts";
 import { rangeMethod } from "./range-service.ts";
 import { rangeStreamMethod } from "./range-stream.ts";
+import { postponeRead } from "./read-turn.ts";
 import { headerOf, type ServiceContext } from "../service-context.ts";
 import { responseTooLarge, ServiceError, toStatus } from "../status.ts";
 import { asUser } from "../auth/user-proposal.ts";
@@ -68,6 +69,7 @@ function checkSize({ options }: ServiceContext, bytes: Uint8Array): void {
 function readTxn(context: ServiceContext, request: TxnRequest, call: UnaryCall): void {
   const { member, headers } = context;
   const read = (): void => {
+    if (postponeRead(context, call, () => whenSerializable(context, fail, read))) return;
     context.access.checkTxn(call, request);
     const applied = member.state.readTxn(request);
     if (applied.isCut) call.fail(responseTooLarge);

@@ -8,6 +8,7 @@ import { checkCall, checkRangePermission } from "../calls.ts";
 import { composePointResponse, composeRangeResponse } from "./range-response.ts";
 import { readPointRequest, type PointRequest } from "./range-request.ts";
 import { readInSlices } from "./range-slices.ts";
+import { postponeRead } from "./read-turn.ts";
 import type { ServiceContext } from "../service-context.ts";
 import { recordRange } from "../service-meter.ts";
 import { SharedLists, type ReadList } from "./shared-lists.ts";
@@ -52,6 +53,13 @@ function begin(
   else member.read(read);
 }
 
+function postpone(context: ServiceContext, call: UnaryCall, read: QueuedRead): boolean {
+  return postponeRead(context, call, () => context.member.readSerializable(read));
+}
+
+/** A read of a larger pair takes turns with the other large responses of its connection. */
+const maxSmallRowBytes = 4_096;
+
 /** A read of one key at the current revision, which needs neither a query nor a list of pairs. */
 // Hot: test/bench/questions/range.ts.
 class PointRead implements QueuedRead {
@@ -81,6 +89,8 @@ class PointRead implements QueuedRead {
       if (access.isEnabled) access.checkRange(call, this.#key, rangeEndNone);
       const { state } = member;
       const row = state.peek(this.#key);
+      const isLarge = row !== undefined && row.length > maxSmallRowBytes;
+      if (isLarge && postpone(this.#context, call, this)) return;
       const header = headers.field(state.store.currentRevision, member.term);
       call.respond(composePointResponse(header, row));
       this.#durations.end(true);
@@ -155,6 +165,7 @@ class RangeRead implements QueuedRead {
       call.fail(toStatus(failureError(failure)));
       return;
     }
+    if (!this.#request.countOnly && postpone(context, call, this)) return;
     const beganMillis = context.clock.monotonicMillis();
     try {
       checkRangePermission(context, call, this.#request);

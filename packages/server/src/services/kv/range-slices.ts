@@ -78,6 +78,10 @@ class SlicedRange implements SlicedTask {
     return this.#call.isCancelled;
   }
 
+  waitForTurn(resume: () => void): boolean {
+    return this.#call.waitForTurn?.(resume) ?? false;
+  }
+
   runSlice(): boolean {
     try {
       checkInstalled(this.#context);

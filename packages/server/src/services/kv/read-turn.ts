@@ -1,0 +1,26 @@
+import type { UnaryCall } from "@quorate/grpc";
+import type { ServiceContext } from "../service-context.ts";
+
+/**
+ * Postpones a read whose response may be large while its connection has too much to send. The read has
+ * had its read round, and the member's state only gets newer, so it needs no second one.
+ *
+ * @returns Whether it is postponed. `readAgain` then runs when its turn has come.
+ */
+export function postponeRead(
+  { slices }: ServiceContext,
+  call: UnaryCall,
+  readAgain: () => void,
+): boolean {
+  const resume = (): void =>
+    // Thousands may get their turn at once.
+    slices.add({
+      heldBytes: undefined,
+      isCancelled: call.isCancelled,
+      runSlice: () => {
+        readAgain();
+        return false;
+      },
+    });
+  return call.waitForTurn?.(resume) ?? false;
+}
