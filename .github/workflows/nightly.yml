@@ -15,17 +15,24 @@ jobs:
       matrix:
         command:
           - npm run test:nightly
+          - npm run bad-day
+          - npm run bad-day -- --scenario far-apart
           - npm run mutants
           - npm run sim -- --seconds 7200
           - env QUORATE_FUZZ_SECONDS=60 npm test -- fuzz
     steps:
       - uses: actions/checkout@v4
         with:
-          # The upgrade test builds earlier releases.
+          # The upgrade test and the bad day build earlier releases.
           fetch-depth: 0
       - uses: actions/setup-node@v4
         with:
           node-version: "24"
+      - uses: actions/setup-go@v5
+        if: contains(matrix.command, 'bad-day')
+        with:
+          go-version-file: test/bad-day/go/go.mod
+          cache-dependency-path: test/bad-day/go/go.sum
       - run: sudo apt-get update && sudo apt-get install --yes strace iproute2 prometheus faketime
       - name: Build vmagent, which judges the import of its rules
         if: matrix.command == 'npm run test:nightly'
@@ -43,3 +50,10 @@ jobs:
             kubernetes-server=1.34.3 kubernetes-client=1.34.3
           echo "KUBERNETES_BINARIES=$RUNNER_TEMP/kubernetes/bin" >> "$GITHUB_ENV"
       - run: sudo --preserve-env=PATH,VMAGENT_BINARY,KUBERNETES_BINARIES ${{ matrix.command }}
+      - name: Keep the timeline and the logs of a bad day
+        if: failure() && contains(matrix.command, 'bad-day')
+        uses: actions/upload-artifact@v4
+        with:
+          name: bad-day-${{ strategy.job-index }}
+          path: .cache/bad-day/seed-*
+          include-hidden-files: true

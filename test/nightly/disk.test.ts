@@ -1,5 +1,5 @@
 /**
- * Disks that fail, hang or are full: a member that cannot trust its disk ends at once with a reason,
+ * Disks that fail or hang: a member that cannot trust its disk ends at once with a reason,
  * the others serve, and nothing that was acknowledged is missing (B3 to B5, B11, P4).
  */
 import assert from "node:assert/strict";
@@ -13,12 +13,10 @@ import { leaderOf, metricOf, write } from "../support/cluster-requests.ts";
 import { Load } from "../support/load.ts";
 import type { MemberProcess } from "../support/member-process.ts";
 import { AttachedStrace, straceWrapper } from "../support/strace.ts";
-import { Tmpfs } from "../support/tmpfs.ts";
 import { assertServes } from "./service.ts";
 
 const flags = ["--backend-batch-interval=50ms", "--wal-segment-bytes=1048576"];
 const servingMaxMillis = 3_000;
-const mebibyte = 1024 * 1024;
 
 type File = "log" | "log directory" | "database";
 
@@ -133,28 +131,6 @@ test("a leader whose disk hangs hands over; a slow follower holds nobody up (B11
   const seconds = await metricOf(slow, "etcd_disk_wal_fsync_duration_seconds_sum");
   assert.ok(seconds > 4, `its disk was slow: ${seconds} s of syncs`);
   await hanging[Symbol.asyncDispose]();
-  await load.stop();
-  await checkLoad(cluster.endpoints, load);
-});
-
-test("a full disk ends the member that has it, which goes on when there is room (B5)", async () => {
-  using disk = new Tmpfs(24 * mebibyte);
-  await using cluster = await ClusterProcesses.start(3, {
-    parent: (index) => (index === 0 ? disk.path : undefined),
-    flags,
-  });
-  await using load = new Load("full", cluster.endpoints);
-  await load.acknowledged(10);
-  const full = cluster.member(0);
-  await disk.fill();
-  await endsWith(full, errorTexts.ENOSPC);
-  await assertServes(cluster.members.slice(1), servingMaxMillis);
-  full.launch();
-  assert.equal((await full.ended()).code, 1, "it does not start on a full disk");
-  assert.match(full.log.at(-1) ?? "", errorTexts.ENOSPC);
-  disk.free();
-  disk.resize(256 * mebibyte);
-  await full.start();
   await load.stop();
   await checkLoad(cluster.endpoints, load);
 });

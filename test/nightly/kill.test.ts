@@ -1,6 +1,6 @@
 /**
- * Members killed at each kind of operation on their files, and again and again while others serve:
- * they start again by themselves, and nothing that was acknowledged is lost (B1, B14, P4 to P8).
+ * Members killed at each kind of operation on their files: they start again by themselves, and
+ * nothing that was acknowledged is lost (B1, B14, P4 to P8).
  */
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -8,19 +8,16 @@ import { test } from "node:test";
 import { connect, EtcdError } from "@quorate/client";
 import { checkLoad } from "../support/check-load.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
-import { lead, leaderOf, statusOf, write } from "../support/cluster-requests.ts";
+import { leaderOf, statusOf, write } from "../support/cluster-requests.ts";
 import { Load } from "../support/load.ts";
 import type { MemberProcess } from "../support/member-process.ts";
 import { type FileOperation, killWrapper, operationsIn, traceWrapper } from "./file-operations.ts";
-import { assertServes } from "./service.ts";
 
 /** Small files and short intervals: all of a life in a second or two. */
 const flags = [
   ...["--snapshot-count=40", "--snapshot-catchup-entries=10", "--wal-segment-bytes=16384"],
   "--backend-batch-interval=20ms",
 ];
-/** Others lead and serve within this time after the leader was killed (V1). */
-const servingMaxMillis = 3_000;
 
 /** All that a member does to its files; returns the revision up to which it compacted. */
 async function work(member: MemberProcess): Promise<number> {
@@ -124,29 +121,6 @@ test("a member that receives a state, at each operation of that", async () => {
   await load.acknowledged(10);
   await load.stop();
   await checkLoad(cluster.endpoints, load);
-});
-
-test("the leader again and again, then a majority, then all", async () => {
-  for (const size of [3, 5]) {
-    await using cluster = await ClusterProcesses.start(size);
-    await using load = new Load(`kills-${size}`, cluster.endpoints);
-    for (let turn = 0; turn < 20; turn += 1) {
-      await load.acknowledged(10);
-      const leader = await leaderOf(cluster);
-      await leader.kill();
-      await assertServes(
-        cluster.members.filter((member) => member !== leader),
-        servingMaxMillis,
-      );
-      await leader.start();
-      const count = turn % 2 === 0 ? size : Math.ceil(size / 2);
-      await Promise.all(cluster.members.slice(0, count).map((member) => member.kill()));
-      await cluster.startAll();
-    }
-    await lead(cluster, cluster.member(0));
-    await load.stop();
-    await checkLoad(cluster.endpoints, load);
-  }
 });
 
 async function isFulfilled(promise: Promise<unknown>): Promise<boolean> {

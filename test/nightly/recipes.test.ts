@@ -1,6 +1,6 @@
 /**
- * A hundred services, with candidates, lock holders and watchers, through outages, moved addresses
- * and a restore: everything is right again within one TTL and 5 s, and nobody was restarted (R2, R3).
+ * A hundred services, with candidates, lock holders and watchers, through moved addresses and an
+ * older copy of the store: everything is right again within one TTL and 5 s, and nobody was restarted (R2, R3).
  */
 import assert from "node:assert/strict";
 import { type ChildProcess, fork } from "node:child_process";
@@ -8,7 +8,6 @@ import { once } from "node:events";
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
-import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
 import { write } from "../support/cluster-requests.ts";
@@ -89,27 +88,6 @@ async function expectRight(after: string, serving: readonly MemberProcess[]): Pr
 async function killAll(): Promise<void> {
   await Promise.all(cluster.members.map((member) => member.kill()));
 }
-
-test("single members are away for 1, 10 and 60 s", async () => {
-  for (const [index, seconds] of [1, 10, 60].entries()) {
-    const away = cluster.member(index);
-    await away.kill();
-    const others = cluster.members.filter((member) => member !== away);
-    const back = pause(seconds * 1_000).then(() => away.start());
-    await expectRight(`${away.name} was killed`, others);
-    await back;
-    await expectRight(`${away.name} was away for ${seconds} s`, cluster.members);
-  }
-});
-
-test("all members are away for 1, 8, 25 and 60 s", async () => {
-  for (const seconds of [1, 8, 25, 60]) {
-    await killAll();
-    await pause(seconds * 1_000);
-    await cluster.startAll();
-    await expectRight(`all members were away for ${seconds} s`, cluster.members);
-  }
-});
 
 test("the store is put back to an older copy", async () => {
   const copyOf = ({ name }: MemberProcess): string => join(cluster.directory, `${name}-copy`);

@@ -29,20 +29,6 @@ export async function leaderOf({
   });
 }
 
-/** Hands leadership to a member. */
-export async function lead(cluster: ClusterProcesses, member: MemberProcess): Promise<void> {
-  await until(waitMillis, `${member.name} to lead`, async () => {
-    const leader = await leaderOf(cluster);
-    if (leader === member) return true;
-    const targetId = (await statusOf(member)).header?.memberId ?? 0n;
-    await using client = connect({ endpoints: [leader.endpoint] });
-    await client.maintenance
-      .moveLeader({ targetId }, { deadlineMillis: attemptMillis })
-      .catch(() => undefined);
-    return undefined;
-  });
-}
-
 /** Writes a few values through any of these members, however long that takes. */
 export async function write(
   members: readonly MemberProcess[],

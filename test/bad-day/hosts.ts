@@ -1,0 +1,41 @@
+/** The names of the hosts. Each is a network namespace, and the last digit is its site. */
+export interface Hosts {
+  readonly members: readonly string[];
+  /** Each has an agent, a service and witnesses. */
+  readonly clients: readonly string[];
+  readonly aggregators: readonly string[];
+  readonly all: readonly string[];
+}
+
+/** The host of the rig itself. No trouble touches its links. */
+export const operator = "op1";
+
+export function hostsOf(memberCount: number): Hosts {
+  const members = Array.from({ length: memberCount }, (_, index) => `m${index + 1}`);
+  const [clients, aggregators] = [
+    ["h1", "h2", "h3"],
+    ["a1", "a2"],
+  ];
+  return { members, clients, aggregators, all: [...members, ...clients, ...aggregators] };
+}
+
+export function siteOf(host: string): string {
+  return host.slice(-1);
+}
+
+/** An address in 198.18.0.0/15, which is set aside for tests (RFC 2544). */
+export function addressOf(host: string): string {
+  return `198.18.${host.charCodeAt(0)}.${siteOf(host)}`;
+}
+
+export function clientUrlOf(member: string): string {
+  return `https://${addressOf(member)}:2379`;
+}
+
+export function aggregatorUrlOf(host: string): string {
+  return `https://${addressOf(host)}:7206`;
+}
+
+export function peerUrlOf(member: string): string {
+  return `https://${addressOf(member)}:2380`;
+}

@@ -1,0 +1,93 @@
+/** What happens on a day. The seed decides everything but the moment of each packet. */
+import { SeededRandom } from "@quorate/platform/sim";
+import { type Hosts, hostsOf } from "./hosts.ts";
+import { distance } from "./troubles/distance.ts";
+import { harmless, troubles } from "./troubles/index.ts";
+import { loseDisk } from "./troubles/lost-disk.ts";
+import type { Episode } from "./troubles/trouble.ts";
+
+export interface PlanOptions {
+  readonly seed: string;
+  readonly scenario: string;
+  /** Names of troubles. */
+  readonly only: readonly string[] | undefined;
+}
+
+/** Troubles that begin together, by name. The next step follows a few seconds after their end. */
+export type Step = Readonly<Record<string, Episode>>;
+
+interface Scenario {
+  readonly hosts: Hosts;
+  /** The commit that runs until the upgrade. @default this checkout */
+  readonly beginsWithRelease?: string | undefined;
+  /** A state of the network that lasts from before the first start to the end. */
+  readonly setting?: ReturnType<typeof distance>;
+  readonly steps: readonly Step[];
+}
+
+export interface Plan extends Scenario {
+  /** The command that repeats it. */
+  readonly command: string;
+}
+
+export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenario>> = {
+  /** The upgrade, then every other trouble once in any order, most with a harmless one beside it. */
+  everything: (random) => {
+    const hosts = hostsOf(random.pick([3, 5]));
+    const drawAll = (table: typeof troubles): Step[] => {
+      return Object.entries(table).map(([name, draw]) => ({
+        [name]: draw(random.split(name), hosts),
+      }));
+    };
+    const [upgrade = {}, ...others] = drawAll(troubles);
+    const companions = Object.entries(harmless).flatMap(([name, draw]) => {
+      return [1, 2, 3].map(() => ({ [name]: draw(random, hosts) }));
+    });
+    const steps = random.shuffle(others).map((step, at) => ({ ...step, ...companions[at] }));
+    return { hosts, beginsWithRelease: "6e51696a", steps: [upgrade, ...random.shuffle(steps)] };
+  },
+  /** Five members 300 ms apart lose a disk twice, and get back to five voters by themselves. */
+  "far-apart": (random) => {
+    const hosts = hostsOf(5);
+    const losers = random.shuffle(["the leader", random.pick(hosts.members)]);
+    const steps = losers.map((who) => ({ "lost-disk": loseDisk(who, random.between(1, 15)) }));
+    return { hosts, setting: distance(300, 10), steps };
+  },
+};
+
+/** @throws Error for an unknown scenario or trouble, or a seed that is no number */
+export function drawPlan({ seed, scenario, only }: PlanOptions): Plan {
+  if (!/^\d+$/.test(seed)) throw new Error(`Cannot use the seed "${seed}": expected a number`);
+  const drawn = scenarios[scenario]?.(new SeededRandom(BigInt(seed)));
+  if (drawn === undefined) {
+    throw new Error(`Cannot play "${scenario}": expected ${Object.keys(scenarios).join(" or ")}`);
+  }
+  const command = `npm run bad-day -- --scenario ${scenario} --seed ${seed}`;
+  if (only === undefined) return { ...drawn, command };
+  const names = new Set(drawn.steps.flatMap((step) => Object.keys(step)));
+  for (const name of only) {
+    if (!names.has(name)) throw new Error(`Cannot play "${name}": expected ${[...names].join()}`);
+  }
+  return {
+    ...drawn,
+    beginsWithRelease: only.includes("upgrade") ? drawn.beginsWithRelease : undefined,
+    steps: drawn.steps.filter((step) => only.some((name) => name in step)),
+    command: `${command} --only ${only.join()}`,
+  };
+}
+
+export function describePlan({ command, hosts, beginsWithRelease, setting, steps }: Plan): string {
+  const release = beginsWithRelease === undefined ? "" : `, all of ${beginsWithRelease} at first`;
+  return [
+    `${command}\n`,
+    `Members on ${hosts.members.join(" ")}, aggregators on ${hosts.aggregators.join(" ")}, ` +
+      `agents and witnesses on ${hosts.clients.join(" ")}${release}.`,
+    ...(setting === undefined ? [] : [`All day, ${setting.says}.`]),
+    ...steps.flatMap((step, index) => {
+      return Object.entries(step).map(([name, { says }], at) => {
+        return `${(at === 0 ? `${index + 1}.` : "+").padStart(4)} ${name}: ${says}`;
+      });
+    }),
+    "",
+  ].join("\n");
+}

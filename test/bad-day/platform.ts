@@ -1,0 +1,59 @@
+/** How the members, agents and aggregators are started: the shipped settings, TLS and users. */
+import type { Day } from "./day.ts";
+import { addressOf, aggregatorUrlOf, clientUrlOf, operator, peerUrlOf } from "./hosts.ts";
+
+/** The shipped quota of 2 GiB would take minutes to fill. */
+export const quotaBytes = 32 * 1024 * 1024;
+/** Where the aggregators send their results. */
+export const receiver = { host: addressOf(operator), port: 9090 };
+
+export function memberCommand(day: Day, host: string): string[] {
+  const file = (name: string): string => day.credentials.file(name);
+  return [
+    `${day.releaseOf(host)}/quorate`,
+    `--name=${host}`,
+    `--data-dir=${day.diskOf(host).path}/data`,
+    `--listen-client-urls=${clientUrlOf(host)}`,
+    `--advertise-client-urls=${clientUrlOf(host)}`,
+    `--listen-peer-urls=${peerUrlOf(host)}`,
+    `--initial-advertise-peer-urls=${peerUrlOf(host)}`,
+    initialCluster(day),
+    `--quota-backend-bytes=${quotaBytes}`,
+    ...["--auto-compaction-mode=periodic", "--auto-compaction-retention=1"],
+    ...[`--cert-file=${file(`${host}.crt`)}`, `--key-file=${file(`${host}.key`)}`],
+    ...["--client-cert-auth", `--trusted-ca-file=${file("client-ca.crt")}`],
+    `--peer-cert-file=${file(`${host}-peer.crt`)}`,
+    `--peer-key-file=${file(`${host}-peer.key`)}`,
+    ...["--peer-client-cert-auth", `--peer-trusted-ca-file=${file("peer-ca.crt")}`],
+  ];
+}
+
+export function initialCluster({ hosts }: Day): string {
+  return `--initial-cluster=${hosts.members.map((host) => `${host}=${peerUrlOf(host)}`).join()}`;
+}
+
+export function agentCommand(day: Day, host: string): string[] {
+  return [
+    `${day.releaseOf(host)}/quorate-agent`,
+    `--node=${host}`,
+    `--advertise-address=${addressOf(host)}`,
+    `--endpoints=${day.endpoints.join()}`,
+    ...day.credentials.flagsOf("agent"),
+    ...["--user=agent", `--password-file=${day.credentials.file("password")}`],
+  ];
+}
+
+export function aggregatorCommand(day: Day, host: string): string[] {
+  const file = (name: string): string => day.credentials.file(name);
+  return [
+    `${day.releaseOf(host)}/quorate-aggregator`,
+    `--id=${host}`,
+    `--data-dir=${day.diskOf(host).path}/data`,
+    `--listen-url=${aggregatorUrlOf(host)}`,
+    `--remote-write-url=http://${receiver.host}:${receiver.port}/api/v1/write`,
+    `--endpoints=${day.endpoints.join()}`,
+    ...day.credentials.flagsOf("aggregator"),
+    ...[`--tls-cert-file=${file(`${host}.crt`)}`, `--tls-key-file=${file(`${host}.key`)}`],
+    `--tls-client-ca-file=${file("client-ca.crt")}`,
+  ];
+}

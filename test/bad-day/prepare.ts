@@ -1,0 +1,73 @@
+/** Installs and builds what a day needs, or says what is missing. */
+import { execFile, execFileSync, spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { buildRelease } from "../support/earlier-release.ts";
+import type { Plan } from "./plan.ts";
+
+const root = join(import.meta.dirname, "../..");
+export const cache = join(root, ".cache/bad-day");
+/** The program of the `go` folder. */
+export const goProgram = join(cache, "bin/bad-day");
+export const etcdctl = join(cache, "bin/etcdctl");
+/** The directory of this checkout's commands. */
+export const currentRelease = join(root, "node_modules/.bin");
+
+const isRoot = process.getuid?.() === 0;
+export const unshareArguments = [
+  ...(isRoot ? [] : ["--map-root-user"]),
+  ...["--net", "--mount", "--pid", "--mount-proc", "--fork", "--kill-child"],
+];
+
+/** Debian's package for each command. */
+const packages = {
+  ip: "iproute2",
+  ss: "iproute2",
+  unshare: "util-linux",
+  faketime: "faketime",
+  curl: "curl",
+};
+
+/** @throws Error that says what is missing, and how to get it */
+export async function prepare({ beginsWithRelease }: Plan): Promise<void> {
+  if (process.platform !== "linux") throw new Error("Cannot play a bad day: it needs Linux");
+  installPackages();
+  const probe = [...unshareArguments, "ip", "tuntap", "add", "probe", "mode", "tun"];
+  const { status, stderr } = spawnSync("unshare", probe, { encoding: "utf8" });
+  if (status !== 0) {
+    throw new Error(`Cannot make namespaces with a TUN device; run as root: ${stderr.trim()}`);
+  }
+  if (!isInstalled("go")) {
+    throw new Error("Cannot build the witnesses: Go is missing; see https://go.dev/doc/install");
+  }
+  console.log("Building etcd's clients, which takes minutes the first time ...");
+  await promisify(execFile)(
+    "go",
+    ["build", "-buildvcs=false", "-o", `${cache}/bin/`, ".", "tool"],
+    {
+      cwd: join(import.meta.dirname, "go"),
+      env: { ...process.env, CGO_ENABLED: "0" },
+    },
+  );
+  if (beginsWithRelease === undefined) return;
+  console.log(`Building the release ${beginsWithRelease}, likewise ...`);
+  await buildRelease(beginsWithRelease);
+}
+
+function installPackages(): void {
+  const missing = Object.entries(packages).flatMap(([command, name]) => {
+    return isInstalled(command) ? [] : name;
+  });
+  if (missing.length === 0) return;
+  const names = [...new Set(missing)];
+  if (!isRoot || !isInstalled("apt-get")) {
+    throw new Error(`Cannot play a bad day: install the packages ${names.join(", ")} first`);
+  }
+  console.log(`Installing ${names.join(", ")} ...`);
+  execFileSync("apt-get", ["update", "-qq"]);
+  execFileSync("apt-get", ["install", "--yes", "-qq", "--no-install-recommends", ...names]);
+}
+
+function isInstalled(command: string): boolean {
+  return spawnSync("sh", ["-c", `command -v ${command}`]).status === 0;
+}

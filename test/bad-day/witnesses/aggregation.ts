@@ -1,0 +1,67 @@
+/**
+ * A sender writes two steady gauges to both aggregators by remote write, and a rule sums them. One
+ * of the pair keeps leading, so results keep arriving, and each has the right value (R6).
+ */
+import { writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { request } from "node:https";
+import { tmpdir } from "node:os";
+import { buffer } from "node:stream/consumers";
+import { compressSync, uncompressSync } from "snappy";
+import { decodeSamples, encodeSamples } from "../../support/traffic/write-request.ts";
+import type { Day } from "../day.ts";
+import { silences } from "../history.ts";
+import { aggregatorUrlOf, operator } from "../hosts.ts";
+import { now } from "../journal.ts";
+import { receiver } from "../platform.ts";
+import type { Witness } from "./witness.ts";
+
+const rules = { rules: [{ match: "connections_open", without: ["pod"], interval: "5s" }] };
+const pods = { "cart-0": 3, "cart-1": 4 };
+const sum = 7;
+/** A window, the lateness of 15 s, and twice the leader's TTL of 10 s, with some slack. */
+const silenceMaxMillis = 50_000;
+
+export const aggregation: Witness = {
+  async start(day, source) {
+    const file = `${tmpdir()}/rules.json`;
+    writeFileSync(file, JSON.stringify(rules));
+    await day.quoratectl(["rules", "apply", "-f", file, "--propagation-delay=1s"]);
+    createServer(async (incoming, response) => {
+      const body = await buffer(incoming).catch(() => undefined);
+      for (const { atMillis, value } of body ? decodeSamples(uncompressSync(body) as Buffer) : []) {
+        day.journal.add({ at: now(), host: operator, source, kind: "result", atMillis, value });
+      }
+      response.writeHead(204).end();
+    }).listen(receiver);
+    setInterval(() => send(day), 1_000);
+  },
+  check(history, name) {
+    const results = history.journal.of<{ value: number | "stale" }>(name, "result");
+    const wrong = results.flatMap((result) => {
+      if (result.value === sum) return [];
+      return { at: result.at, says: `a result is ${result.value}, not ${sum}`, evidence: [result] };
+    });
+    return [...wrong, ...silences(results, history.served([]), silenceMaxMillis, "no result came")];
+  },
+};
+
+function send(day: Day): void {
+  const samples = Object.entries(pods).map(([pod, value]) => {
+    return { labels: { __name__: "connections_open", pod }, atMillis: Date.now(), value };
+  });
+  const body = compressSync(Buffer.from(encodeSamples(samples)));
+  const headers = { "content-encoding": "snappy", "content-type": "application/x-protobuf" };
+  for (const host of day.hosts.aggregators) deliver(host);
+
+  /** Repeats the request until it is accepted, as Prometheus does. */
+  function deliver(host: string): void {
+    const again = (): unknown => setTimeout(deliver, 1_000, host);
+    const options = { method: "POST", headers, ...day.credentials.tlsOf("aggregator") };
+    request(`${aggregatorUrlOf(host)}/api/v1/write`, options, (response) => {
+      if (Number(response.resume().statusCode) >= 500) again();
+    })
+      .on("error", again)
+      .end(body);
+  }
+}

@@ -1,0 +1,38 @@
+import { join } from "node:path";
+import { sourceArguments } from "../../support/typescript/arguments.mjs";
+import type { Day } from "../day.ts";
+import type { History } from "../history.ts";
+import type { Finding } from "../journal.ts";
+
+/** Clients that work all day and record what they see, and the checker of those records. */
+export interface Witness {
+  /** @param name - The source of its entries in the journal. */
+  start(day: Day, name: string): void | Promise<void>;
+  check(history: History, name: string): Finding[] | Promise<Finding[]>;
+}
+
+/** The command that runs a TypeScript program of this folder. */
+export function script(file: string): string[] {
+  return [process.execPath, ...sourceArguments, join(import.meta.dirname, file)];
+}
+
+/**
+ * Runs a client on a host, with the variables of etcdctl and of Consul's clients. Those on the first
+ * host log in with a password, the others with their certificate.
+ */
+export function runClient(
+  day: Day,
+  { name, host, repeats = false }: { name: string; host: string; repeats?: boolean },
+  command: readonly string[],
+): void {
+  const { credentials, hosts, endpoints } = day;
+  const environment = {
+    ETCDCTL_ENDPOINTS: endpoints.join(),
+    ETCDCTL_CACERT: credentials.file("client-ca.crt"),
+    ETCDCTL_CERT: credentials.file("witness.crt"),
+    ETCDCTL_KEY: credentials.file("witness.key"),
+    ...(host === hosts.clients[0] ? { ETCDCTL_USER: credentials.loginOf("witness") } : {}),
+    CONSUL_HTTP_TOKEN: credentials.loginOf("web"),
+  };
+  day.run({ host, name, command: () => command, environment, repeats });
+}
