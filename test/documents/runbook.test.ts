@@ -200,8 +200,9 @@ test("a member is dead", async () => {
 test("a member is dead, and its data are lost", async () => {
   await two.kill();
   rmSync(two.dataDirectory, { recursive: true });
-  await follow("A member is dead 2");
-  await follow("Adding a member again 1");
+  // The unit has Restart=always.
+  const systemd = setInterval(() => two.isRunning || two.launch(), 2_000);
+  await follow("A member is dead 2").finally(() => clearInterval(systemd));
   await assertAllVoteAndHaveTheData();
 });
 

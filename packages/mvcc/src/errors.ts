@@ -124,5 +124,5 @@ export class StoreCorruptError extends MvccError {
 }
 
 const corruptAdvice =
-  "remove this member from the cluster, move its data directory aside and add it again, " +
+  'remove this member and add an empty one with "quoratectl member replace", ' +
   "or restore a backup if there is no other member";

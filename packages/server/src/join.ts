@@ -68,7 +68,7 @@ export class RemovedMemberError extends JoinError {
   constructor(dataDirectory: string, known: KnownCluster) {
     super(
       `Cannot start from "${dataDirectory}": member ${known.memberId.toString(16)} was removed ` +
-        "from the cluster; add it again and start with an empty data directory",
+        'from the cluster; run "quoratectl member add", and it starts as a new member',
     );
     this.known = known;
   }
@@ -206,8 +206,8 @@ async function checkNotSeen(
         return { memberId: successor.id, clusterId, initialCluster: undefined };
       if (successor !== undefined) throw startedBefore(successor);
       throw new JoinError(
-        `Cannot start as member ${id}: it was removed from the cluster; add it again and start ` +
-          'with "--initial-cluster-state=existing"',
+        `Cannot start as member ${id}: it was removed from the cluster; run ` +
+          '"quoratectl member add", and it starts as a new member',
       );
     }
     const own = description.members.find((each) => each.id === memberId);

@@ -68,8 +68,8 @@ export class StaleDirectoryError extends Error {
   constructor(memberId: MemberId, witness: MemberId, reason: string) {
     super(
       `Cannot go on as member ${memberId.toString(16)}: its data directory is older than what it ` +
-        `has promised to member ${witness.toString(16)}: ${reason}; remove this member from the ` +
-        "cluster, move its data directory aside, and add it again",
+        `has promised to member ${witness.toString(16)}: ${reason}; remove this member and add ` +
+        'an empty one with "quoratectl member replace"',
     );
   }
 }
