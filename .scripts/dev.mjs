@@ -27,11 +27,19 @@ for (const name of Object.keys(testEnvironment)) {
 const commands = {
   start: async (given) => {
     await build();
+    // Its process would stay for as long as the member, and a moment longer.
+    await (await import("esbuild")).stop();
     const { ETCD_DATA_DIR, QUORATE_DATA_DIR } = process.env;
     const isPlaced = given.some((argument) => /^--?(data-dir|config-file|v)(=|$)/.test(argument));
     const place = isPlaced || ETCD_DATA_DIR || QUORATE_DATA_DIR ? [] : ["--data-dir=.quorate"];
     const program = ["packages/server/bin/quorate.js", ...place, ...given];
-    await run(process.execPath, program, { listen: announceMember });
+    /** @type {Agent | undefined} */
+    let agent;
+    await run(process.execPath, program, {
+      listen: (log) => (agent ??= announceMember(log)),
+      // The agent writes to the member while it stops.
+      beforeEnd: () => agent?.stop(),
+    });
   },
   test: (given) => test(given, (path) => !/\/(interop|nightly)\//.test(path)),
   "test:interop": async (given) => {
@@ -89,6 +97,7 @@ const commands = {
 };
 
 requireNode();
+endWithParent();
 const [name = "", ...given] = process.argv.slice(2);
 const command = commands[name];
 if (command === undefined)
@@ -189,9 +198,11 @@ function node(given) {
  * @param {object} [options]
  * @param {(text: string) => void} [options.listen] - Gets what the program writes to standard error.
  * @param {NodeJS.ProcessEnv | undefined} [options.env]
+ * @param {() => Promise<void> | undefined} [options.beforeEnd] - Awaited before a signal is passed
+ *   on, and after the program has ended.
  * @returns {Promise<void>}
  */
-function run(command, given, { listen, env } = {}) {
+function run(command, given, { listen, env, beforeEnd } = {}) {
   return new Promise((resolve) => {
     const child = spawn(command, given, {
       cwd: root,
@@ -203,13 +214,17 @@ function run(command, given, { listen, env } = {}) {
       listen?.(String(chunk));
     });
     /** @param {NodeJS.Signals} signal */
-    const forward = (signal) => child.kill(signal);
+    const forward = async (signal) => {
+      await beforeEnd?.();
+      child.kill(signal);
+    };
     // A terminal sends its interrupt to the child as well: it ends both.
     const signals = process.stdin.isTTY ? ["SIGTERM", "SIGHUP"] : ["SIGTERM", "SIGHUP", "SIGINT"];
     for (const signal of signals) process.on(signal, forward);
     if (process.stdin.isTTY) process.on("SIGINT", () => undefined);
     child.on("error", (error) => fail(`Cannot run ${command}: ${error.message}`));
-    child.on("exit", (code, signal) => {
+    child.on("exit", async (code, signal) => {
+      await beforeEnd?.();
       for (const name of signals) process.off(name, forward);
       if (code === 0) resolve();
       else process.exit(code === null ? 128 + (signal === "SIGINT" ? 2 : 15) : code);
@@ -217,15 +232,18 @@ function run(command, given, { listen, env } = {}) {
   });
 }
 
+/** @typedef {{ stop(): Promise<void> }} Agent */
+
 /**
  * Once a member serves clients, starts an agent beside it and says what to type next.
  *
  * @param {string} log
+ * @returns {Agent | undefined}
  */
 function announceMember(log) {
   const [, url, endpoint] =
     /"ready to serve client requests".*"((?:http:..)([^"]+))"/.exec(log) ?? [];
-  if (url === undefined) return;
+  if (url === undefined) return undefined;
   const env = {
     QUORATE_AGENT_ENDPOINTS: endpoint,
     QUORATE_AGENT_ADVERTISE_ADDRESS: "127.0.0.1",
@@ -237,7 +255,7 @@ function announceMember(log) {
     env,
     stdio: "inherit",
   });
-  agent.unref();
+  const ended = new Promise((resolve) => agent.on("exit", resolve).on("error", resolve));
   const {
     QUORATE_AGENT_HTTP_ADDRESS: http = "127.0.0.1:8500",
     QUORATE_AGENT_DNS_ADDRESS: dns = "127.0.0.1:8600",
@@ -257,6 +275,29 @@ In another terminal:
 
 Ctrl-C stops both; the data stays.
 `);
+  return {
+    stop: async () => {
+      if (!agent.killed) agent.kill();
+      const limit = setTimeout(() => agent.kill("SIGKILL"), 10_000);
+      await ended;
+      clearTimeout(limit);
+    },
+  };
+}
+
+/**
+ * npm passes a signal on to the shell that runs this file, and dash ends without passing it further.
+ * So package.json has the shell replace itself for `start`. This covers the other commands, and an npm
+ * that is killed.
+ */
+function endWithParent() {
+  if (process.env["npm_lifecycle_event"] === undefined) return;
+  const parent = process.ppid;
+  const timer = setInterval(() => {
+    if (process.ppid === parent) return;
+    clearInterval(timer);
+    process.kill(process.pid, "SIGTERM");
+  }, 200).unref();
 }
 
 function requireNode() {

@@ -46,6 +46,7 @@ describe("npm start", () => {
         detached: true,
       });
       const ended = once(child, "exit");
+      const pid = child.pid ?? assert.fail("npm has not started");
       try {
         for await (const chunk of child.stdout) {
           if (String(chunk).includes(`Console: http://${endpoint}/console/`)) break;
@@ -55,10 +56,11 @@ describe("npm start", () => {
         await client.put("greeting", "hello");
         await until(120_000, "the agent", async () => (await isReady()) || undefined);
       } finally {
-        // The whole group, as Ctrl-C does.
-        if (child.pid !== undefined) process.kill(-child.pid, "SIGTERM");
+        // First to npm alone, as a supervisor does; then to the whole group, as Ctrl-C does.
+        process.kill(expected === undefined ? pid : -pid, "SIGTERM");
         await ended;
       }
+      if (expected === undefined) assert.throws(() => process.kill(-pid, 0), { code: "ESRCH" });
       await until(
         120_000,
         "the agent's end",
