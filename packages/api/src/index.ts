@@ -17,6 +17,7 @@ export {
   type WireErrorCode,
   type WireStatusCode,
 } from "./errors.ts";
+export { isHistoryGrowing, type HistoryFacts } from "./history-growth.ts";
 export type { MessageField } from "./message-field.ts";
 export type { ProtoFile } from "./proto-file.ts";
 export type { Method, MethodKind } from "./method.ts";

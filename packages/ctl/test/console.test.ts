@@ -2,19 +2,19 @@
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
 import { get } from "node:https";
-import type { IncomingMessage } from "node:http";
-import { tmpdir } from "node:os";
+import { get as getPlain, type IncomingMessage } from "node:http";
+import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { test } from "node:test";
 import fc from "fast-check";
 import { connect, prefixEnd } from "@quorate/client";
 import type { ClusterView, KeyList, Page, Queue, ServiceNames } from "@quorate/console";
+import { keyBytes, keyText } from "@quorate/platform";
 import { startAgent } from "../../../test/support/agent-program.ts";
 import { issue, save } from "../../../test/support/certificates.ts";
 import { ChildProgram } from "../../../test/support/child-program.ts";
 import { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
-import { keyBytes, keyText } from "../src/console/key-text.ts";
 
 test("the text of a key gives its bytes back, and shows what is invisible", () => {
   const part = fc.oneof(
@@ -211,5 +211,31 @@ test("over TLS the console trusts the CA in the member's file, and without it ca
     const { members } = (await json(response)) as ClusterView;
     assert.equal(members.length, 2);
     for (const { state } of members) assert.match(state, expected);
+  }
+});
+
+test("a member serves its console under its own names only, and etcd's APIs under all", async () => {
+  const statusOf = (endpoint: string, path: string, host: string): Promise<number | undefined> =>
+    new Promise((resolve, reject) => {
+      getPlain(`http://${endpoint}${path}`, { headers: { host } }, (response) =>
+        resolve(response.resume().statusCode),
+      ).on("error", reject);
+    });
+  for (const [list, accepted, refused] of [
+    [undefined, ["localhost:1", "10.1.2.3", "[::1]:1", hostname(), "own.test"], ["other.test"]],
+    ["*,listed.test", ["listed.test", "own.test"], ["other.test"]],
+    ["*", ["other.test"], []],
+  ] as const) {
+    const listed = list === undefined ? [] : [`--host-whitelist=${list}`];
+    const flags = ["--advertise-client-urls=http://own.test:1", ...listed];
+    await using cluster = await ClusterProcesses.start(1, { flags });
+    const { endpoint } = cluster.member(0);
+    for (const host of accepted)
+      assert.equal(await statusOf(endpoint, "/console/", host), 200, host);
+    for (const host of refused) {
+      const paths = ["/console/", "/console/api/keys", "/version"];
+      const statuses = await Promise.all(paths.map((path) => statusOf(endpoint, path, host)));
+      assert.deepEqual(statuses, [421, 421, 200]);
+    }
   }
 });

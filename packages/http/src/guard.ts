@@ -56,6 +56,25 @@ export function guardOf(settings: GuardSettings): GuardOptions {
   };
 }
 
+/**
+ * The guard of a site for browsers. Unlike {@link guardOf} it never accepts an unknown name, because a
+ * page that has rebound its name sends its GET requests without an `Origin`.
+ *
+ * @param ownHosts - Besides `localhost` and the name of this machine; as names or URLs.
+ */
+export function pageGuardOf(
+  { hostAllowList = [], corsOrigins = [] }: Pick<GuardSettings, "hostAllowList" | "corsOrigins">,
+  ownHosts: readonly string[],
+): GuardOptions {
+  if (hostAllowList.includes("*")) return { allowedHosts: hostAllowList, corsOrigins };
+  const machine = [hostname(), hostname().replace(/\..*/, "")];
+  return {
+    allowedHosts: hostAllowList,
+    corsOrigins,
+    ownHosts: ["localhost", ...machine, ...ownHosts],
+  };
+}
+
 /** Headers of every response. They forbid browsers to treat it as a page. */
 export const securityHeaders: readonly (readonly [string, string])[] = Object.entries({
   "X-Content-Type-Options": "nosniff",

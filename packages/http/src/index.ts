@@ -5,6 +5,7 @@ export {
   type GuardOptions,
   type GuardSettings,
   guardOf,
+  pageGuardOf,
   securityHeaders,
 } from "./guard.ts";
 export { healthRoutes } from "./health-routes.ts";

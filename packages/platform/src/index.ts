@@ -13,6 +13,7 @@ export type { LogField, Logger, LogLevel } from "./logger.ts";
 export { decodeSecret, decodeText, encodingOf, type DecodedText } from "./decode-text.ts";
 export { parseDuration } from "./duration.ts";
 export { escapeControls } from "./escape-controls.ts";
+export { keyBytes, keyText } from "./key-text.ts";
 export { redactUrl, redactUrls } from "./redact.ts";
 export { codeOf, type Fields, messageOf, parseFields, toFields } from "./untyped.ts";
 export type { Counter, Gauge, Histogram } from "./meter.ts";

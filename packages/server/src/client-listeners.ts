@@ -8,6 +8,7 @@ import {
   type RpcMethod,
 } from "@quorate/grpc";
 import type { GrpcJsServer } from "@quorate/grpc/grpc-js";
+import { type GuardOptions, pageGuardOf } from "@quorate/http";
 import { RefusalLog } from "@quorate/platform/tls";
 import type { ServerOptions } from "./config/options.ts";
 import { ConsoleProcess } from "./console-process.ts";
@@ -52,7 +53,8 @@ export async function openClientListeners(
   const rpc = await createRpcServer(methods, options, runtime);
   const held = new HeldConnections(rpc, runtime.timers);
   const { hasConsole, clientTls: tls, dataDirectory } = options.member;
-  const pages = new ConsoleProcess({ ...runtime, rpc: held, tls, dataDirectory });
+  const guard = consoleGuardOf(options);
+  const pages = new ConsoleProcess({ ...runtime, rpc: held, guard, tls, dataDirectory });
   const http = createHttpServer(context, runtime.metrics, {
     ...options.member,
     maxRequestBytes: maxRequestBytesOf(options),
@@ -123,6 +125,15 @@ export async function openClientListeners(
       await Promise.all(ports.map((port) => port.close()));
     },
   };
+}
+
+/** A member's own names are its `--name` and the hosts of all its URLs. */
+function consoleGuardOf({ member }: ServerOptions): GuardOptions {
+  const { advertiseClientUrls, advertisePeerUrls, listenClientUrls } = member;
+  const { listenClientHttpUrls = [], consoleHosts = member.hostAllowList } = member;
+  const urls = [advertiseClientUrls, advertisePeerUrls, listenClientUrls, listenClientHttpUrls];
+  const settings = { hostAllowList: consoleHosts, corsOrigins: member.corsOrigins };
+  return pageGuardOf(settings, [member.name, ...urls.flat()]);
 }
 
 /** Counts refused connections. Logs TLS problems and reaching the limit, at a bounded rate. */

@@ -17,14 +17,23 @@ import { type IncomingMessage, request as send, type ServerResponse } from "node
 import { createRequire } from "node:module";
 import { setPriority, tmpdir } from "node:os";
 import { join } from "node:path";
-import { PortServer, type RpcServer } from "@quorate/grpc";
-import { createRouter, respondWithText, type Router, siteRoutes } from "@quorate/http";
+import { PortServer, type RpcCall, type RpcServer } from "@quorate/grpc";
+import {
+  admitRequest,
+  createRouter,
+  type GuardOptions,
+  respondWithText,
+  type Router,
+  siteRoutes,
+} from "@quorate/http";
 import { type Logger, messageOf, type Timer, type Timers } from "@quorate/platform";
 import type { TlsSettings } from "./tls/tls-settings.ts";
 
 /** What a {@link ConsoleProcess} works with. */
 export interface ConsoleDependencies {
   readonly rpc: Pick<RpcServer, "accept">;
+  /** Stricter than the guard of etcd's APIs, which accepts any host name by default. */
+  readonly guard: GuardOptions;
   /** For reading the metrics of the other members. */
   readonly tls: TlsSettings | undefined;
   readonly dataDirectory: string;
@@ -43,7 +52,17 @@ const responseMillis = 120_000;
 const niceness = 10;
 const heapMebibytes = 1_024;
 
-/** See the head of the file. */
+/** The member names the browser's address in it, and the console repeats that in its calls. */
+const browserHeader = "quorate-browser";
+/** Stands for the address of the console's connections. No other connection can have it. */
+const consoleAddress = { remoteAddress: { value: "console" }, remotePort: { value: 0 } };
+
+/** The address of the browser for which the console makes a call; undefined for other calls. */
+export function browserOf(call: RpcCall): string | undefined {
+  return call.peer === "console:0" ? (call.header(browserHeader) ?? "unknown") : undefined;
+}
+
+/** Serves `/console/`, and starts and stops the process behind it. */
 export class ConsoleProcess {
   readonly #dependencies: ConsoleDependencies;
   #running: Promise<Running> | undefined;
@@ -61,6 +80,7 @@ export class ConsoleProcess {
       if (response.headersSent) response.destroy();
       else respondWithText(response, 503, `Cannot serve the console: ${messageOf(error)}\n`);
     };
+    if (!admitRequest(this.#dependencies.guard, request, response)) return;
     if (this.#isClosed) return fail("the member stops");
     this.#idle?.cancel();
     this.#idle = this.#dependencies.timers.setTimer(idleMillis, () => void this.#stop());
@@ -101,7 +121,10 @@ function pass(
   fail: (error: unknown) => void,
 ): void {
   const { method, url: path } = request;
-  const { origin: _checked, ...headers } = request.headers;
+  const { origin: _checked, ...sent } = request.headers;
+  const { remoteAddress = "", remotePort } = request.socket;
+  const host = remoteAddress.includes(":") ? `[${remoteAddress}]` : remoteAddress;
+  const headers = { ...sent, [browserHeader]: host === "" ? "unknown" : `${host}:${remotePort}` };
   const signal = AbortSignal.timeout(responseMillis);
   const passed = send({ socketPath, method, path, headers, signal, agent: false });
   passed.on("error", fail).on("response", (result) => {
@@ -128,7 +151,9 @@ async function start(dependencies: ConsoleDependencies, onExit: () => void): Pro
     mkdtemp(join(dataDirectory, "console-")),
   );
   const [path, socketPath] = [join(folder, "store"), join(folder, "console")];
-  const port = new PortServer({ address: { kind: "unix", path } }, { rpc });
+  const accept: RpcServer["accept"] = (socket) =>
+    rpc.accept(Object.defineProperties(socket, consoleAddress));
+  const port = new PortServer({ address: { kind: "unix", path } }, { rpc: { accept } });
   const flags = { endpoints: `unix:${path}`, "member-socket": socketPath, ...tlsFlagsOf(tls) };
   const words = Object.entries(flags).flatMap(([name, value]) =>
     value ? `--${name}=${value}` : [],

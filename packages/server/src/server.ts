@@ -21,9 +21,11 @@ import {
 import type { MemberId } from "@quorate/raft";
 import type { MembershipView } from "@quorate/state-machine";
 import { ScheduledBackups } from "@quorate/snapshot";
+import { AuditLog } from "./audit/audit-log.ts";
 import { openClientListeners } from "./client-listeners.ts";
 import type { ServerOptions } from "./config/options.ts";
 import { reportFreeSpace } from "./node/free-space.ts";
+import { historyOf, warnOfGrowingHistory } from "./node/history-warning.ts";
 import { collectMember, countLostLines, createNodeMetrics } from "./node/node-metrics.ts";
 import { maxConnectionsOf } from "./node/open-files.ts";
 import type { NodeRuntime } from "./node/node-runtime.ts";
@@ -150,6 +152,7 @@ async function startOn(
   let transport: SocketPeerTransport | undefined;
   const respondToJoin =
     joining && createResponder(joining.token, (request) => admission?.respond(request));
+  const audit = await AuditLog.open(options.member.auditLogPath, storage.state, runtime);
   const member = new Member(timingOf(options), {
     ...runtime,
     storage,
@@ -188,7 +191,7 @@ async function startOn(
   );
   findPeerUrls = () => address.peerUrls(knownPeerUrls() ?? []);
   collectMember(metrics, member, options.member);
-  const context = contextOf(member, options, runtime);
+  const context = { ...contextOf(member, options, runtime), audit };
   const listeners = await openClientListeners(context, options, runtime);
   member.start();
   const publisher = new Publisher(
@@ -201,6 +204,7 @@ async function startOn(
   const backupRuntime = { ...runtime, fileSystem: storage.fileSystem, meter: metrics.backups };
   const backups = backupOptions && new ScheduledBackups(backupOptions, name, member, backupRuntime);
   const freeSpace = reportFreeSpace(options.member, storage.fileSystem, runtime);
+  const history = warnOfGrowingHistory(options.member, () => historyOf(member), runtime);
   // What a member replays while it catches up did not happen now.
   void member.joined.then(() => metrics.massDeletions.clear());
   const ready = publisher.publish().then(() => member.joined);
@@ -212,12 +216,14 @@ async function startOn(
     admission?.close();
     compactor.close();
     freeSpace.close();
+    history.close();
     await backups?.close();
     publisher.close();
     listeners.stopListening();
     await transferLeadership(member, options.cluster.electionTimeoutMillis);
     await listeners.close();
     await member.close();
+    await audit?.close();
     await storage.close();
     await closeRuntime(runtime);
     logger.info("closed server");

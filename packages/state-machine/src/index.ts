@@ -139,3 +139,4 @@ export {
   type StateMachineErrorCode,
 } from "./errors.ts";
 export { toRangeResponse } from "./range-query.ts";
+export type { KeyChange, KeyChangeListener, RequestOrigin } from "./key-changes.ts";

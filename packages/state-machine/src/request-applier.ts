@@ -26,6 +26,7 @@ import type { AuthChange } from "./auth-request.ts";
 import type { AuthTable } from "./auth-table.ts";
 import { MalformedRequestError, RequestError } from "./errors.ts";
 import type { ClusterVersionRequest, LeaseExpireRequest } from "./internal-request.ts";
+import type { EndedLease } from "./key-changes.ts";
 import type { LeaseTable } from "./lease-table.ts";
 import type { MemberAttributes, MemberTable } from "./member-table.ts";
 import { leaseGrantCostBytes, putCostBytes, txnCostBytes } from "./quota.ts";
@@ -82,6 +83,8 @@ export class RequestApplier {
   readonly #state: ReplicatedState;
   #isMutating = false;
   #costBytes = 0;
+  /** Hears of each lease that a request removes. */
+  onLeaseEnded: ((lease: EndedLease) => void) | undefined;
 
   constructor(state: ReplicatedState) {
     this.#state = state;
@@ -308,6 +311,7 @@ export class RequestApplier {
       txn?.end();
       leases.remove(id);
     });
+    this.onLeaseEnded?.({ id, keys, revision: store.currentRevision });
   }
 
   #header(): ResponseHeaderInit {

@@ -36,6 +36,7 @@ import {
   type RefusedError,
 } from "./errors.ts";
 import type { HeldBatch, HeldBatches } from "./held-batch.ts";
+import { KeyChangeReporter, type KeyChangeListener } from "./key-changes.ts";
 import { LeaseTable } from "./lease-table.ts";
 import { decodeMemberChange, type MemberChange } from "./member-change.ts";
 import { MemberTable } from "./member-table.ts";
@@ -123,6 +124,7 @@ export class StateMachine {
   #failure: ApplyFailedError | undefined;
   #isRestoring = false;
   #onSpaceTaken: (costBytes: number) => void = () => undefined;
+  #reporter: KeyChangeReporter | undefined;
   /** Where the last open or restore left off. */
   #loaded: AppliedPoint = { index: 0, term: 0, configuration: emptyConfiguration };
   /**
@@ -258,6 +260,13 @@ export class StateMachine {
     this.#onSpaceTaken = listener;
   }
 
+  /** Reports what each request does to keys from now on. Replaces the previous listener. */
+  onKeyChanges(listener: KeyChangeListener): void {
+    const reporter = new KeyChangeReporter(listener);
+    this.#reporter = reporter;
+    this.#applier.onLeaseEnded = (lease) => reporter.noteEndedLease(lease);
+  }
+
   /**
    * Reads one key as of everything applied so far.
    *
@@ -364,7 +373,9 @@ export class StateMachine {
     this.#checkUsable();
     this.#isRestoring = true;
     const before = this.#appliedIndex;
+    const first = this.#store.currentRevision + 1;
     await this.#store.restoreFrom(path);
+    this.#reporter?.reportSkipped(first, this.#store.currentRevision);
     this.#load();
     assert(this.#appliedIndex >= before, `snapshot is not older than ${before}`);
     this.#isRestoring = false;
@@ -404,6 +415,7 @@ export class StateMachine {
     const reader = new BatchReader(data);
     while (reader.nextBatch()) {
       const batch = held?.find(reader, data);
+      this.#reporter?.beginBatch(reader.member, batch !== undefined);
       if (batch === undefined) {
         const hasCaller = held === undefined;
         while (reader.nextRequest()) {
@@ -436,7 +448,9 @@ export class StateMachine {
 
   #applyRequest(request: DecodedRequest, term: number, hasCaller: boolean): RequestOutcome {
     try {
-      return this.#applier.apply(request, term, hasCaller);
+      const response = this.#applier.apply(request, term, hasCaller);
+      this.#reporter?.report(request, response);
+      return response;
     } catch (error) {
       if (this.#applier.isMutating) throw error;
       return toRefusal(error);

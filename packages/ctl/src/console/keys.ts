@@ -3,10 +3,9 @@ import { type Client, compare, type KeyValue, op } from "@quorate/client";
 import type { KeyEntry, KeyHistory, KeyList, KeyVersion } from "@quorate/console";
 import { decodeEntry, defaultKvRoot } from "@quorate/consul-api/locks";
 import { HttpError, type Route } from "@quorate/http";
-import { codeOf } from "@quorate/platform";
+import { codeOf, keyBytes, keyText } from "@quorate/platform";
 import { z } from "zod";
 import { type Endpoints, type Query, searchOf, wholeNumber } from "./endpoint.ts";
-import { keyBytes, keyText } from "./key-text.ts";
 import { leaseView } from "./queues.ts";
 import {
   keyAfter,

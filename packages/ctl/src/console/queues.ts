@@ -8,9 +8,8 @@ import { type Client, compare, type KeyValue, op, toText } from "@quorate/client
 import type { LeaseView, Page, Queue, QueueEntry } from "@quorate/console";
 import { defaultKvRoot, type Lock, readLocks } from "@quorate/consul-api/locks";
 import type { Route } from "@quorate/http";
-import { codeOf } from "@quorate/platform";
+import { codeOf, keyText } from "@quorate/platform";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
-import { keyText } from "./key-text.ts";
 import {
   mayRead,
   rangeOf,

@@ -1,5 +1,6 @@
 /** All that the console serves. Its page is `@quorate/console`. */
 import { mkdtemp, rm } from "node:fs/promises";
+import type { IncomingMessage } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -38,11 +39,15 @@ export interface WebConsole extends AsyncDisposable {
 
 const credentials = z.object({ user: z.string(), password: z.string() });
 
-/** @param own - Only its endpoints and TLS are used: each request acts as its own user. */
+/**
+ * @param own - Only its endpoints and TLS are used: each request acts as its own user.
+ * @param connectFor - Makes a client that stands for `own` during one request.
+ */
 export async function createConsole(
   context: Context,
   own: Client,
   guard: GuardOptions,
+  connectFor?: (request: IncomingMessage) => Client,
 ): Promise<WebConsole> {
   const { siteFolder } = await import("@quorate/console");
   const [site, folder] = await Promise.all([
@@ -52,7 +57,7 @@ export async function createConsole(
   const closed = new AbortController();
   const catalogs = new Catalogs(own);
   const commands = new Commands(context);
-  const made = endpoints(visitors(own));
+  const made = endpoints(visitors(own, connectFor));
   const api: RouteTable = {
     root: "/console/api",
     routes: [

@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { rm } from "node:fs/promises";
-import { createServer } from "node:http";
+import { createServer, type IncomingMessage } from "node:http";
 import { dirname } from "node:path";
-import { connect, createHttp2Channel } from "@quorate/client";
-import { guardOf } from "@quorate/http";
+import { type Client, connect, createHttp2Channel } from "@quorate/client";
+import { pageGuardOf } from "@quorate/http";
 import type { Context } from "../program/context.ts";
 import { type ListenFlags, serveRoutes } from "../program/serve-routes.ts";
 import { createConsole } from "./routes.ts";
@@ -17,7 +17,7 @@ export interface ConsoleFlags extends ListenFlags {
 export async function serve(context: Context, flags: ConsoleFlags): Promise<void> {
   const socket = flags["member-socket"];
   if (socket !== undefined) return await serveMember(context, socket);
-  const guard = guardOf({ ...flags, listenHost: flags.listen.host });
+  const guard = pageGuardOf(flags, [flags.listen.host]);
   await using app = await createConsole(context, await context.client(), guard);
   await serveRoutes(context, flags, app.router, "/console/");
 }
@@ -28,7 +28,10 @@ async function serveMember(context: Context, socket: string): Promise<void> {
     endpoints: context.globals.endpoints,
     runtime: { createChannel: createHttp2Channel },
   });
-  await using app = await createConsole(context, client, { allowedHosts: ["*"], corsOrigins: [] });
+  const guard = { allowedHosts: ["*"], corsOrigins: [] };
+  await using app = await createConsole(context, client, guard, (request) =>
+    connectFor(request, client.endpoints),
+  );
   const server = createServer(app.router).listen(socket);
   await once(server, "listening");
   context.output.write("ready\n");
@@ -36,4 +39,20 @@ async function serveMember(context: Context, socket: string): Promise<void> {
   for await (const _ of context.input);
   server.close().closeAllConnections();
   await rm(dirname(socket), { recursive: true, force: true });
+}
+
+/** Its calls repeat the browser's address, which the member has named, for the audit log. */
+function connectFor(request: IncomingMessage, endpoints: readonly string[]): Client {
+  const name = "quorate-browser";
+  const address = String(request.headers[name] ?? "unknown");
+  const createChannel: typeof createHttp2Channel = (...given) => {
+    const channel = createHttp2Channel(...given);
+    const unary = channel.unary.bind(channel);
+    channel.unary = (path, message, settings, onOutcome) => {
+      const headers = new Map(settings.headers).set(name, address);
+      return unary(path, message, { ...settings, headers }, onOutcome);
+    };
+    return channel;
+  };
+  return connect({ endpoints, runtime: { createChannel } });
 }

@@ -19,11 +19,18 @@ export interface Span {
 }
 
 /** Admits the store's users. The check needs no quorum, so that a broken cluster can be looked at. */
-export function visitors(own: Client): Access<Visitor> {
-  const users = storeUser(own, (client) => client.maintenance.status({}));
+export function visitors(
+  own: Client,
+  connectFor?: (request: IncomingMessage) => Client,
+): Access<Visitor> {
+  const usersOf = (base: Client): Access<Client> =>
+    storeUser(base, (client) => client.maintenance.status({}));
   return {
-    name: users.name,
-    admit: (request, serve) => users.admit(request, (client) => serve({ client, request })),
+    name: usersOf(own).name,
+    admit: async (request, serve) => {
+      await using base = connectFor?.(request);
+      await usersOf(base ?? own).admit(request, (client) => serve({ client, request }));
+    },
   };
 }
 

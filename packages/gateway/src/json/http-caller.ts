@@ -38,7 +38,8 @@ export class HttpCaller {
 
   get peer(): string {
     const { remoteAddress, remotePort } = this.#request.socket;
-    return remoteAddress === undefined ? "unknown" : `${remoteAddress}:${remotePort}`;
+    if (remoteAddress === undefined) return "unknown";
+    return `${remoteAddress.includes(":") ? `[${remoteAddress}]` : remoteAddress}:${remotePort}`;
   }
 
   /** A certificate is not lent to the clients of a gateway. */

@@ -304,7 +304,12 @@ const groups: Readonly<Record<string, readonly Flag[]>> = {
       "Time limit for the response to a ping; 0 is 20s.",
     ),
     flag("grpc-transport", "text", "native", "native, or grpc-js as a slower fallback."),
-    flag("host-whitelist", "list", "*", "Host names accepted over plain HTTP."),
+    flag(
+      "host-whitelist",
+      "list",
+      "*",
+      "Host names accepted over plain HTTP; the console needs them named.",
+    ),
     flag("cors", "list", "", "Origins whose pages may use HTTP; * allows all."),
     flag("enable-grpc-gateway", "boolean", "true", "Serve RPCs as JSON below /v3/."),
     flag("enable-console", "boolean", "true", "Serve the web console; it needs the gateway."),
@@ -314,6 +319,12 @@ const groups: Readonly<Record<string, readonly Flag[]>> = {
     flag("log-level", "text", "info", "debug, info, warn, error, panic or fatal."),
     flag("log-format", "text", "json", "json or console."),
     flag("log-outputs", "list", "default", "default, stderr, stdout, systemd/journal or files."),
+    flag(
+      "audit-log",
+      "path",
+      "",
+      "File that says who wrote or deleted which key; none when empty.",
+    ),
     flag("metrics", "text", "basic", "extensive adds latency histograms for each RPC."),
   ],
   Tracing: [

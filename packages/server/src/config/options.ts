@@ -74,6 +74,8 @@ export interface MemberOptions {
   readonly grpcTransport: "native" | "grpc-js";
   /** Undefined: all hosts. */
   readonly hostAllowList: readonly string[] | undefined;
+  /** Names of the console besides the member's own; `*` allows all. @default `hostAllowList` */
+  readonly consoleHosts?: readonly string[];
   /** @default none */
   readonly corsOrigins?: readonly string[];
   /** @default false */
@@ -95,6 +97,8 @@ export interface MemberOptions {
   readonly logLevel: LogLevel;
   readonly logFormat: "json" | "console";
   readonly logOutputs: readonly string[];
+  /** The file that says who wrote or deleted which key. @default none */
+  readonly auditLogPath?: string | undefined;
   readonly hasExtensiveMetrics: boolean;
   readonly warningApplyMillis: number;
   readonly warningRequestMillis: number;
@@ -171,7 +175,6 @@ function readMember(reader: TextReader): MemberOptions {
       `expected at least ${minQuotaBytes} bytes; 8 GiB are ${8 * 1024 ** 3}`,
     );
   }
-  const hosts = reader.list("host-whitelist");
   const listenClientUrls = reader.urls("listen-client-urls", true);
   const listenPeerUrls = reader.urls("listen-peer-urls", true);
   const listenMetricsUrls = reader.urls("listen-metrics-urls", true);
@@ -203,7 +206,7 @@ function readMember(reader: TextReader): MemberOptions {
     keepaliveIntervalMillis: reader.duration("grpc-keepalive-interval"),
     keepaliveTimeoutMillis: reader.duration("grpc-keepalive-timeout") || 20_000,
     grpcTransport: reader.choice("grpc-transport", ["native", "grpc-js"]),
-    hostAllowList: hosts.includes("*") ? undefined : hosts,
+    ...readHosts(reader),
     corsOrigins: reader.list("cors"),
     clientTls: readTls(reader, "", {
       "listen-client-urls": listenClientUrls,
@@ -221,6 +224,7 @@ function readMember(reader: TextReader): MemberOptions {
     logLevel: readLogLevel(reader),
     logFormat: reader.choice("log-format", ["json", "console"]),
     logOutputs: reader.list("log-outputs"),
+    auditLogPath: reader.text("audit-log") || undefined,
     hasExtensiveMetrics: reader.choice("metrics", ["basic", "extensive"]) === "extensive",
     warningApplyMillis: reader.duration("warning-apply-duration"),
     warningRequestMillis: reader.duration("warning-unary-request-duration"),
@@ -228,6 +232,16 @@ function readMember(reader: TextReader): MemberOptions {
       100,
       reader.duration("watch-progress-notify-interval") || 600_000,
     ),
+  };
+}
+
+/** `*` opens etcd's APIs to all names. It opens the console only if the operator gives it alone. */
+function readHosts(reader: TextReader): Pick<MemberOptions, "hostAllowList" | "consoleHosts"> {
+  const hosts = reader.list("host-whitelist");
+  const names = hosts.filter((host) => host !== "*");
+  return {
+    hostAllowList: hosts.includes("*") ? undefined : hosts,
+    consoleHosts: names.length === 0 && reader.isGiven("host-whitelist") ? hosts : names,
   };
 }
 

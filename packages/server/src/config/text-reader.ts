@@ -27,6 +27,11 @@ export class TextReader {
     return text;
   }
 
+  /** Whether the operator has set it. */
+  isGiven(name: string): boolean {
+    return (this.#settings.get(name)?.origin ?? "default") !== "default";
+  }
+
   list(name: string): readonly string[] {
     return parseList(this.text(name));
   }

@@ -258,6 +258,10 @@ export function collectMember(
     i.etcd_server_has_leader.set(member.leader === undefined ? 0 : 1);
     i.etcd_server_is_leader.set(member.isLeader ? 1 : 0);
     i.etcd_server_is_learner.set(member.isLearner ? 1 : 0);
+    i.quorate_quarantined.set(member.isQuarantined ? 1 : 0);
+    i.quorate_awaited_voters.clear();
+    for (const id of members.awaitedVoters)
+      i.quorate_awaited_voters.with({ server_id: id.toString(16) }).set(1);
     i.etcd_server_proposals_committed_total.set(log.commitIndex);
     i.etcd_server_proposals_applied_total.set(member.state.appliedIndex);
     i.etcd_server_proposals_pending.set(member.pendingProposals);

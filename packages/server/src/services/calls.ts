@@ -160,7 +160,7 @@ export interface ProposeRequest<Kind extends keyof ResponseMessages> {
  * @throws ServiceError `request-too-large`.
  */
 export function propose<Kind extends keyof ResponseMessages>(
-  { member, options, logger }: ServiceContext,
+  { member, options, logger, audit }: ServiceContext,
   { call, identity, decoded, bytes, onResponse, onError }: ProposeRequest<Kind>,
 ): void {
   if (bytes.length > options.requestBytesMax) throw new ServiceError("request-too-large");
@@ -179,7 +179,9 @@ export function propose<Kind extends keyof ResponseMessages>(
       }
     }
   });
-  member.propose(asUser(identity, proposal), call);
+  const signed = asUser(identity, proposal);
+  if (call !== undefined) audit?.noteCaller(signed, call);
+  member.propose(signed, call);
 }
 
 /** The message of the response. An outcome of another kind is a bug. */

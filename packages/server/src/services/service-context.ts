@@ -1,5 +1,6 @@
 import type { ResponseHeaderInit } from "@quorate/api";
-import type { Member } from "@quorate/member";
+import type { RpcCall } from "@quorate/grpc";
+import type { Member, MemberProposal } from "@quorate/member";
 import type { FileSystem, Runtime } from "@quorate/platform";
 import type { Access } from "./auth/access.ts";
 import { HeaderEncoder } from "./header.ts";
@@ -38,6 +39,8 @@ export interface ServiceContext extends Runtime {
   readonly access: Access;
   /** @default nothing is measured */
   readonly meter?: ServiceMeter;
+  /** Learns the caller of each request for the log. @default there is no audit log */
+  readonly audit?: { noteCaller(proposal: MemberProposal, call: RpcCall): void } | undefined;
   /** Runs long work of all calls in slices. */
   readonly slices: SliceScheduler;
 }

@@ -124,6 +124,15 @@ export const quorateMetrics = {
     type: "gauge",
     help: "1 if the member compacts the history by itself while it leads, otherwise 0.",
   },
+  quorate_quarantined: {
+    type: "gauge",
+    help: "1 if the member serves no clients because its data differ from the others', otherwise 0.",
+  },
+  quorate_awaited_voters: {
+    type: "gauge",
+    help: "1 for each member that was added as a voter and has no vote until it has caught up.",
+    labels: { server_id: "text" },
+  },
   quorate_disk_free_bytes: {
     type: "gauge",
     help: "Bytes that the member may still write to the file system of a directory.",
@@ -147,6 +156,10 @@ export const quorateMetrics = {
   quorate_log_lines_dropped_total: {
     type: "counter",
     help: "Log lines dropped because the log output was too slow.",
+  },
+  quorate_audit_log_lines_dropped_total: {
+    type: "counter",
+    help: "Lines of the audit log dropped because its file was too slow or could not be written.",
   },
   quorate_handler_errors_total: {
     type: "counter",

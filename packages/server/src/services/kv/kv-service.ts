@@ -58,8 +58,10 @@ export function kvMethods(context: ServiceContext): readonly RpcMethod[] {
   ];
 }
 
-function submit({ access, member }: ServiceContext, call: UnaryCall, write: MemberProposal): void {
-  member.propose(asUser(access.identityOf(call), write), call);
+function submit(context: ServiceContext, call: UnaryCall, write: MemberProposal): void {
+  const proposal = asUser(context.access.identityOf(call), write);
+  context.audit?.noteCaller(proposal, call);
+  context.member.propose(proposal, call);
 }
 
 function checkSize({ options }: ServiceContext, bytes: Uint8Array): void {
