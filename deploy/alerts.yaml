@@ -21,7 +21,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The data of member {{ $labels.instance }} differ from those of the others"
-          description: The store refuses writes. Remove the member and disarm the alarm; its log has the steps.
+          description: The store refuses writes. quoratectl doctor says which member to replace.
       - alert: QuorateDiskSlow
         expr: >-
           histogram_quantile(0.99, sum by (job, instance, le)

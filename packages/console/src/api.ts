@@ -247,6 +247,8 @@ export interface AccessView {
 /** The members of the cluster. */
 export interface ClusterView {
   readonly members: readonly MemberView[];
+  /** How many members may fail now; null if that is unknown. */
+  readonly tolerance: { readonly failures: number | null };
   /** Why the list of members could not be read. */
   readonly problem?: string | undefined;
 }

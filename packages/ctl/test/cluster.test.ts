@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { softwareVersion } from "@quorate/program";
 import { until } from "../../../test/support/deadline.ts";
 import { freePorts } from "../../../test/support/free-port.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
@@ -39,7 +40,10 @@ test("a member is added, promoted and made the leader, and status follows until 
     );
     assert.match(await ok("move-leader two"), /^Leadership transferred from \w+ to \w+\n$/);
     assert.equal(await states(), "follower,leader");
-    await ok("status --exit-code");
+    assert.match(
+      await ok("status --exit-code"),
+      / follower +\d\S+ \(commit \S+\) [^]*\nThe cluster tolerates 0 failures now: 2 of 2 voters work/,
+    );
     assert.match(await ok("member list", { typed: [] }), /^ID +STATUS +NAME /);
     assert.match(
       (await run("member remove one", { typed: ["n"] })).stderr,
@@ -58,6 +62,16 @@ test("a member is added, promoted and made the leader, and status follows until 
     stdout,
     /1 of 2 voters respond, and a majority is 2\.\nMember two \(\w+\) does not respond: .*refused/,
   );
+});
+
+test("status does not count a new voter before it has a vote", async () => {
+  await using member = await startMemberInProcess();
+  const { ok } = atStore(() => member.endpoint);
+  await ok(`member add two --yes --peer-urls http://127.0.0.1:${(await freePorts(1))[0]}`);
+  const { members, tolerance } = JSON.parse(await ok("status -o json"));
+  const { failures, voters, working, notCounted } = tolerance;
+  assert.deepEqual([failures, voters, working, notCounted[0].why], [0, 1, 1, "unstarted"]);
+  assert.deepEqual([members[1].version, members[1].release.version], ["3.7.1", softwareVersion]);
 });
 
 test("a full store shows its alarm, and takes writes after compact, defrag and alarm disarm", async () => {

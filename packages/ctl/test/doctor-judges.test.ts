@@ -68,6 +68,25 @@ const syncs = (normal: number, slow: number) =>
   );
 const history = "etcd_debugging_mvcc_current_revision 900000";
 
+const compacted = (ageMillis: number) =>
+  one(`${history}
+etcd_debugging_mvcc_compact_revision 1000
+etcd_debugging_mvcc_db_compaction_last ${(now - ageMillis) / 1_000}`);
+const used = (revision: number, bytes: number) =>
+  one(`etcd_debugging_mvcc_current_revision ${revision}
+etcd_mvcc_db_total_size_in_use_in_bytes ${bytes}`);
+const awaited = (added: MemberFacts) =>
+  cluster(
+    ...["a", "b", "c"].map((id) => member(id, 'quorate_awaited_voters{server_id="d"} 1')),
+    added,
+  );
+const earlier = toMemberMetrics(
+  new MetricsPage(`etcd_server_id{server_id="a"} 1
+etcd_server_has_leader 1
+etcd_server_version{server_version="3.7.1"} 1
+quorate_grpc_connections 0`),
+) as MemberMetrics;
+
 function aggregator(status: Partial<InstanceStatus>, placedIds: string[] = []): Partial<Facts> {
   const own = { id: "x", url: "http://x:7206" };
   const said = {
@@ -120,25 +139,35 @@ const leaderless = ["a", "b", "c"].map((id) =>
 
 // prettier-ignore
 const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: string, said?: RegExp])[] = [
-  ["three healthy members", {}, ""],
+  ["three healthy members", {}, "", /tolerates 1 failure now: 3 of 3 voters work, and it needs 2/],
   ["two members", cluster(member("a"), member("b")), "no-fault-tolerance", /Add a third/],
-  ["one of five down", cluster(silent("a"), ...["b", "c", "d", "e"].map((id) => member(id))), "member-down"],
+  ["one of five down", cluster(silent("a"), ...["b", "c", "d", "e"].map((id) => member(id))), "member-down", /member replace a.*tolerates 1 failure now: 4 of 5/],
   ["a learner down", cluster(member("b"), silent("a", { isLearner: true })), "member-down"],
   ["a member never started", cluster(silent("d", { name: "" }), ...["a", "b", "c", "e"].map((id) => member(id))), "member-not-started"],
-  ["a member behind a firewall", cluster(silent("a", { isRunning: true }), member("b"), member("c")), "member-unreachable"],
+  ["a member behind a firewall", cluster(silent("a", { isRunning: true }), member("b"), member("c")), "member-unreachable", /0 failures now, as far as is known/],
   ["metrics at another port", cluster(silent("a", { isRunning: true }), silent("b"), silent("c")), "", /--metrics-url/],
-  ["a store that refuses", { ...cluster(), hasQuorum: undefined }, "access-refused"],
+  ["a store that refuses", { ...cluster(), hasQuorum: undefined }, "access-refused", /"failures":null/],
   ["a member cut off", one("etcd_server_has_leader 0"), "member-cut-off no-fault-tolerance"],
   ["no leader", { ...cluster(...leaderless), hasQuorum: false }, "no-leader"],
   ["members that hang", { hasQuorum: false }, "reads-time-out"],
-  ["lag", one("", { lagEntries: 6_000 }), "member-lagging", /6000 log entries/],
+  ["lag", one("", { lagEntries: 6_000 }), "member-lagging no-fault-tolerance", /6000 log entries/],
   ["a learner", cluster(member("a", "", { isLearner: true }), member("b")), "learner", /member promote a/],
   ["an upgrade", one('quorate_build_info{version="1.1.0",commit="d"} 1'), "versions-differ"],
-  ["other data", one('etcd_debugging_server_alarms{alarm_type="CORRUPT"} 1'), "corrupt", /member remove a/],
+  ["other data", one('etcd_debugging_server_alarms{alarm_type="CORRUPT"} 1'), "corrupt no-fault-tolerance", /member replace a.*a \(quarantined\)/],
+  ["other data before the alarm", one("quorate_quarantined 1", { name: "b" }), "corrupt no-fault-tolerance", /member replace a/],
+  ["an earlier release", cluster(member("a", "", { metrics: earlier }), member("b"), member("c")), "versions-differ", /an earlier Quorate/],
+  ["a new voter that catches up", awaited(member("d")), "", /tolerates 1 failure now: 3 of 3 .* d \(catching up\)/],
+  ["a new voter that has not started", awaited(silent("d", { name: "" })), "member-not-started", /tolerates 1 failure now: 3 of 3 .* d \(unstarted\)/],
+  ["a new voter of etcd that has not started", cluster(silent("d", { name: "" }), member("a"), member("b"), member("c")), "member-not-started no-fault-tolerance", /tolerates 0 failures now: 3 of 4/],
   ["85% of the quota", one("etcd_mvcc_db_total_size_in_bytes 1.7e9"), "quota-near", /1.7 GB of 2.0 GB/],
   ["a long history", one(history), "no-compaction", /compact 900000/],
   ["a history that is compacted", one(`${history}\nquorate_auto_compaction_enabled 1`), ""],
   ["a client that compacts", one(`${history}\netcd_debugging_mvcc_compact_revision 700000`), ""],
+  ["a client that has just begun to compact", compacted(5 * minute), ""],
+  ["a client that has stopped compacting", compacted(2 * day), "no-compaction"],
+  ["a history of a tenth of the quota", used(1_000, 2e8), "no-compaction", /1000 revisions of 100 keys take 200.* MB; the quota is 2.0 GB/],
+  ["a small history", used(1_000, 1e8), ""],
+  ["large keys that stay", used(110, 9e8), ""],
   ["unused space", one("etcd_mvcc_db_total_size_in_bytes 9e8\netcd_mvcc_db_total_size_in_use_in_bytes 1e8"), "fragmented"],
   ["a full disk", one('quorate_disk_free_bytes{directory="wal"} 1e6'), "disk-full", /1.0 MB free for its wal/],
   ["a full disk for backups", one('quorate_disk_free_bytes{directory="backup"} 0'), "disk-low"],

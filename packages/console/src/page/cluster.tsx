@@ -45,7 +45,7 @@ function Members(): VNode {
   const live = useLive<ClusterView>("cluster", { pauseMillis: 2_000 });
   return (
     <Loaded live={live}>
-      {({ members, problem }) => {
+      {({ members, tolerance: { failures }, problem }) => {
         const running = members.filter(({ state }) => state !== "down").length;
         const leader = members.find(({ state }) => state === "leader");
         const hasLeader = members.some(({ state }) => state === "leader" || state === "follower");
@@ -62,6 +62,12 @@ function Members(): VNode {
                 tone={metrics === undefined ? "plain" : running === members.length ? "good" : "bad"}
               >
                 {metrics === undefined ? "unknown" : `${running} of ${members.length}`}
+              </Figure>
+              <Figure
+                name="failures tolerated"
+                tone={failures === 0 && members.length > 1 ? "bad" : "plain"}
+              >
+                {failures ?? "unknown"}
               </Figure>
               <Figure name="leader" tone={leader || isUnknown ? "plain" : "bad"}>
                 {leader?.name ?? (isUnknown ? "unknown" : "none")}

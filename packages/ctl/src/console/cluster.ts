@@ -3,6 +3,7 @@ import type { ClusterView, Diagnosis, MemberView } from "@quorate/console";
 import type { Route } from "@quorate/http";
 import { tlsOf } from "../aggregator/instance-status.ts";
 import { type MemberFacts, readMemberFacts } from "../doctor/member-facts.ts";
+import { toleranceOfMembers } from "../doctor/member-tolerance.ts";
 import type { Context } from "../program/context.ts";
 import type { Endpoints } from "./endpoint.ts";
 import { readAccess } from "./users.ts";
@@ -18,6 +19,7 @@ export function clusterRoutes({ get }: Endpoints, { globals }: Context): readonl
       const hasWitness = facts.members.some(({ isReachable }) => isReachable);
       return {
         members: facts.members.map((each) => viewOf(each, hasWitness)),
+        tolerance: toleranceOfMembers(facts.members),
         problem: facts.listError,
       };
     }),

@@ -12,6 +12,12 @@ import type { Context } from "../program/context.ts";
 const areUrls = (items: readonly string[]): string | undefined =>
   items.every((item) => parseHttpUrl(item)) ? undefined : "expected URLs such as http://HOST:PORT";
 
+/** The flag `--metrics-url`. */
+export const metricsUrls: ReturnType<typeof list> = list(
+  { help: "where members serve /metrics, if not at their client URLs" },
+  areUrls,
+);
+
 /** `quoratectl doctor`. */
 export const doctorCommand: Command<Context> = command({
   name: "doctor",
@@ -35,10 +41,7 @@ export const doctorCommand: Command<Context> = command({
       placeholder: "DIR",
       help: "a member's directory on this host, to check its disk",
     }),
-    "metrics-url": list(
-      { help: "where members serve /metrics, if not at their client URLs" },
-      areUrls,
-    ),
+    "metrics-url": metricsUrls,
     "aggregator-url": list(
       { help: "where aggregators listen (default: those in the store)" },
       areUrls,

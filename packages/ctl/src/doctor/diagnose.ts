@@ -8,6 +8,7 @@ import { coverageOf } from "./judges/coverage.ts";
 import { judgeBackups, judgeDeletions, judgeSpace } from "./judges/data.ts";
 import { judgeCertificates, judgeClocks, judgeDisks } from "./judges/hosts.ts";
 import { judgeMembers } from "./judges/members.ts";
+import { toleranceOfMembers } from "./member-tolerance.ts";
 
 const judges: readonly ((facts: Facts) => readonly Finding[])[] = [
   judgeMembers,
@@ -47,8 +48,10 @@ export function judge(facts: Facts): Diagnosis {
     }))
     .sort((one, other) => severities.indexOf(one.severity) - severities.indexOf(other.severity));
   const { checked, unchecked } = coverageOf(facts);
+  const tolerance = toleranceOfMembers(facts.cluster.members);
   return {
     findings,
+    tolerance: { ...tolerance, summary: oneLine(tolerance.summary) },
     checked,
     unchecked: unchecked.map(({ what, why }) => ({ what: oneLine(what), why: oneLine(why) })),
   };

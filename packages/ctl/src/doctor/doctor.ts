@@ -41,12 +41,14 @@ export async function doctor(context: Context, flags: DoctorFlags): Promise<void
   );
 }
 
-function describe(output: Output, { findings, checked, unchecked }: Diagnosis): string {
+function describe(output: Output, diagnosis: Diagnosis): string {
+  const { findings, tolerance, checked, unchecked } = diagnosis;
   const isWell = findings.every(({ severity }) => severity === "notice");
   // Backups that are not scheduled hide no fault.
   const isWhole = unchecked.every(({ what }) => what === "backups");
   const lines = [
     ...findings.flatMap((finding) => [...describeFinding(output, finding), ""]),
+    tolerance.summary,
     ...(checked.length > 0 ? [`Checked: ${checked.join(", ")}.`] : []),
     ...unchecked.map(({ what, why }) => `Not checked: ${what}: ${why}.`),
     ...(isWell

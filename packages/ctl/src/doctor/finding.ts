@@ -1,3 +1,5 @@
+import type { Tolerance } from "../status/tolerance.ts";
+
 /** Something that is wrong, and what to do. All texts are single lines, and may quote other people. */
 export interface Finding {
   /** Stays the same across releases, for scripts: `no-quorum`. */
@@ -25,6 +27,7 @@ export interface Gap {
 export interface Diagnosis {
   /** The most severe first. */
   readonly findings: readonly Finding[];
+  readonly tolerance: Tolerance;
   /** Such as `3 members`. */
   readonly checked: readonly string[];
   readonly unchecked: readonly Gap[];

@@ -93,6 +93,20 @@ export async function readMemberFacts(
   };
 }
 
+/**
+ * The metrics of the members that serve them at these endpoints or URLs.
+ *
+ * @param endpoints - Without a scheme, `reach.tls` decides about it.
+ */
+export async function readMetrics(
+  endpoints: readonly string[],
+  reach: Reach,
+): Promise<readonly MemberMetrics[]> {
+  const urls = new Set(endpoints.map((endpoint) => toUrl(endpoint, reach.tls !== undefined)));
+  const scrapes = await Promise.all([...urls].map((url) => scrape(url, reach)));
+  return scrapes.flatMap(({ metrics }) => metrics ?? []);
+}
+
 function toUrl(endpoint: string, isSecure: boolean): string {
   if (/^(https?|unixs?):/.test(endpoint)) return endpoint.replace(/\/$/, "");
   return `${isSecure ? "https" : "http"}://${endpoint}`;

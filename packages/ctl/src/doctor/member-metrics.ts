@@ -11,13 +11,23 @@ export interface MemberMetrics {
   readonly knownMemberIds: readonly string[];
   /** The other members to which it has a connection. */
   readonly connectedMemberIds: readonly string[];
-  /** Of Quorate with its commit, or else of etcd. */
+  /** Whether it serves no clients, because its data differ from the others'. */
+  readonly isQuarantined: boolean;
+  /** Members that were added as voters, and have no vote until they have caught up. */
+  readonly awaitedVoterIds: readonly string[];
+  /** Such as `0.1.0 (commit 1a2b3c4)` for Quorate, or `etcd 3.7.1`. */
   readonly version: string | undefined;
+  /** Absent for etcd, and for releases of Quorate that do not report it. */
+  readonly release: { readonly version: string; readonly commit: string } | undefined;
   readonly commitIndex: number | undefined;
   readonly appliedIndex: number | undefined;
   readonly revision: number | undefined;
   /** 0 if the history was never compacted. */
   readonly compactRevision: number;
+  /** Absent if there was none since the member started. */
+  readonly compactedAtMillis: number | undefined;
+  /** Whether the member reports the time of compactions; etcd 3.4 does not. */
+  readonly hasCompactionTime: boolean;
   readonly isAutoCompacting: boolean | undefined;
   readonly keys: number | undefined;
   readonly sizeBytes: number | undefined;
@@ -71,7 +81,9 @@ export interface MassDeletion {
 export function toMemberMetrics(page: MetricsPage): MemberMetrics | undefined {
   const [id] = page.labels("etcd_server_id", "server_id");
   if (id === undefined) return undefined;
-  const build = page.samples("quorate_build_info")[0]?.labels;
+  const alarms = page.labels("etcd_debugging_server_alarms", "alarm_type");
+  const quarantined = page.value("quorate_quarantined");
+  const compactedAt = page.value("etcd_debugging_mvcc_db_compaction_last");
   const quotaBytes = page.value("etcd_server_quota_backend_bytes") ?? 0;
   const compaction = page.value("quorate_auto_compaction_enabled");
   return {
@@ -81,20 +93,21 @@ export function toMemberMetrics(page: MetricsPage): MemberMetrics | undefined {
     hasLeader: page.value("etcd_server_has_leader") === 1,
     knownMemberIds: page.labels("etcd_network_known_peers", "Remote"),
     connectedMemberIds: page.labels("etcd_network_active_peers", "Remote"),
-    version:
-      build === undefined
-        ? page.labels("etcd_server_version", "server_version")[0]
-        : `${build["version"]} (commit ${build["commit"]})`,
+    isQuarantined: quarantined === undefined ? alarms.includes("CORRUPT") : quarantined === 1,
+    awaitedVoterIds: page.labels("quorate_awaited_voters", "server_id"),
+    ...versionsOf(page),
     commitIndex: page.value("etcd_server_proposals_committed_total"),
     appliedIndex: page.value("etcd_server_proposals_applied_total"),
     revision: page.value("etcd_debugging_mvcc_current_revision"),
     compactRevision: Math.max(0, page.value("etcd_debugging_mvcc_compact_revision") ?? 0),
+    compactedAtMillis: millisOf(compactedAt),
+    hasCompactionTime: compactedAt !== undefined,
     isAutoCompacting: compaction === undefined ? undefined : compaction === 1,
     keys: page.value("etcd_debugging_mvcc_keys_total"),
     sizeBytes: page.value("etcd_mvcc_db_total_size_in_bytes"),
     sizeInUseBytes: page.value("etcd_mvcc_db_total_size_in_use_in_bytes"),
     quotaBytes: quotaBytes > 0 ? quotaBytes : undefined,
-    alarms: page.labels("etcd_debugging_server_alarms", "alarm_type"),
+    alarms,
     disks: page
       .samples("quorate_disk_free_bytes")
       .map(({ labels, value }) => ({ directory: labels["directory"] ?? "", freeBytes: value })),
@@ -106,6 +119,25 @@ export function toMemberMetrics(page: MetricsPage): MemberMetrics | undefined {
     startedAtMillis: millisOf(page.value("process_start_time_seconds")),
     nowMillis: millisOf(page.value("quorate_time_seconds")),
   };
+}
+
+/** The ids of the awaited voters, as the member that has applied the most knows them. */
+export function awaitedVotersOf(all: readonly (MemberMetrics | undefined)[]): readonly string[] {
+  const [newest] = all
+    .flatMap((metrics) => metrics ?? [])
+    .sort((one, other) => (other.appliedIndex ?? 0) - (one.appliedIndex ?? 0));
+  return newest?.awaitedVoterIds ?? [];
+}
+
+function versionsOf(page: MetricsPage): Pick<MemberMetrics, "version" | "release"> {
+  const { version, commit } = page.samples("quorate_build_info")[0]?.labels ?? {};
+  if (version !== undefined && commit !== undefined)
+    return { version: `${version} (commit ${commit})`, release: { version, commit } };
+  // Every release of Quorate has this metric, and gives etcd's version as its own.
+  if (page.value("quorate_grpc_connections") !== undefined)
+    return { version: "an earlier Quorate", release: undefined };
+  const [etcd] = page.labels("etcd_server_version", "server_version");
+  return { version: etcd && `etcd ${etcd}`, release: undefined };
 }
 
 function certificatesOf(page: MetricsPage): readonly CertificateFacts[] {

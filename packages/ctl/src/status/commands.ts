@@ -1,4 +1,5 @@
 import { command, type Node, toggle } from "@quorate/program";
+import { metricsUrls } from "../doctor/commands.ts";
 import { revision } from "../keys/flags.ts";
 import type { Context } from "../program/context.ts";
 
@@ -8,14 +9,18 @@ const cluster = toggle({ help: "all members, instead of --endpoints" });
 export const statusCommands: ReadonlyArray<Node<Context>> = [
   command({
     name: "status",
-    summary: "show all members: who leads, who lags, how full they are, and alarms",
+    summary: "show all members: who leads, who lags, how full they are, and how many may fail",
     details:
       "One member that responds is enough; it needs no majority. LAG is the number of committed log\n" +
-      "entries that a member has yet to apply; under load, a few are normal.",
+      "entries that a member has yet to apply; under load, a few are normal. VERSION comes from\n" +
+      "the member's /metrics; if those cannot be read, it is the version of etcd's API.",
     examples: [
       ["status --exit-code", "fail if a member is down, nobody leads, or there is an alarm"],
     ],
-    flags: { exitCode: toggle({ help: "end with 1 if there is a problem" }) },
+    flags: {
+      exitCode: toggle({ help: "end with 1 if there is a problem" }),
+      "metrics-url": metricsUrls,
+    },
     load: async () => (await import("./status.ts")).status,
   }),
   {

@@ -1,4 +1,8 @@
 import type { Member } from "@quorate/api";
+import { tlsOf } from "../aggregator/instance-status.ts";
+import { readMetrics } from "../doctor/member-facts.ts";
+import { awaitedVotersOf, type MemberMetrics } from "../doctor/member-metrics.ts";
+import { replaceCommand } from "../doctor/replace-command.ts";
 import {
   askMembers,
   askStatus,
@@ -11,6 +15,7 @@ import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { sizeText } from "../program/readable.ts";
 import { formatTable } from "../program/table.ts";
+import { type Standing, toleranceOf, unknownTolerance } from "./tolerance.ts";
 
 /** A member; the numbers are absent if it does not respond. */
 interface MemberStatus {
@@ -18,7 +23,12 @@ interface MemberStatus {
   readonly id: string;
   readonly endpoint: string | undefined;
   readonly state: "leader" | "follower" | "learner" | "no leader" | "unreachable" | "unstarted";
+  /** As etcd's clients see it. */
   readonly version?: string;
+  /** What runs, in words; absent if the member's metrics cannot be read. */
+  readonly software?: string | undefined;
+  /** Of Quorate. */
+  readonly release?: MemberMetrics["release"];
   readonly revision?: number;
   readonly lagEntries?: number;
   readonly sizeBytes?: number;
@@ -30,18 +40,16 @@ interface MemberStatus {
 
 /** Of the quota; from here on it is time to act. */
 const fullShare = 0.8;
-const remedies: Readonly<Record<string, string>> = {
-  NOSPACE: "writes are rejected until compact, defrag and alarm disarm have made room",
-  CORRUPT: "its data differ, and writes are rejected; replace it, then run alarm disarm",
-};
+const heading = "name,id,endpoint,state,version,revision,lag,size,in use,quota,alarms".split(",");
 
 /** Shows all members. */
 export async function status(
   context: Context,
-  flags: { readonly exitCode: boolean },
+  flags: { readonly exitCode: boolean; readonly "metrics-url": readonly string[] },
 ): Promise<void> {
   const { listed, listProblem } = await knownMembers(context);
   const reports = await askMembers(context, listed);
+  const heard = await askMetrics(context, reports, flags["metrics-url"]);
   const statuses = reports.flatMap((report) => report?.status ?? []);
   // Asked for by themselves, alarms would need a majority. Each member lists them among its errors.
   const errors = [...new Set(statuses.flatMap((each) => each.errors))];
@@ -50,42 +58,89 @@ export async function status(
     return type === undefined ? [] : [{ id: BigInt(id), type }];
   });
   const committed = Math.max(0, ...statuses.map(({ raftIndex }) => raftIndex));
-  const term = Math.max(0, ...statuses.map(({ raftTerm }) => raftTerm));
-  const members = listed.map((member, index) => ({
-    ...describe(member, reports[index], { committed, term }),
-    alarms: alarms.filter(({ id }) => id === member.id).map(({ type }) => type),
-  }));
+  // Without pre-vote, a member that is cut off counts its term up.
+  const term = Math.max(0, ...statuses.map((each) => (each.leader === 0n ? 0 : each.raftTerm)));
+  const members = listed.map((member, index) => {
+    const metrics = heard.find(({ id }) => id === member.id.toString(16));
+    return {
+      ...describe(member, reports[index], { committed, term }),
+      software: metrics?.version,
+      release: metrics?.release,
+      alarms: alarms.filter(({ id }) => id === member.id).map(({ type }) => type),
+    };
+  });
+  const standings = members.map((member, index): Standing => {
+    const own = reports[index]?.status;
+    const hasLeader = own?.leader !== 0n && own?.raftTerm === term;
+    return standingOf(member, { isLearner: listed[index]?.isLearner === true, hasLeader }, heard);
+  });
+  const tolerance = listProblem === undefined ? toleranceOf(standings) : unknownTolerance;
   const leader = members.find(({ state }) => state === "leader");
   const problems = [
     ...(listProblem === undefined ? [] : [listProblem]),
-    ...(leader === undefined && listProblem === undefined ? [noLeader(listed, reports)] : []),
-    ...listed.flatMap((member, index) => problemsOf(member, reports[index], leader !== undefined)),
+    ...(leader === undefined && listProblem === undefined ? [noLeader(standings)] : []),
+    ...listed.flatMap((member, index) =>
+      problemsOf(member, reports[index], leader === undefined ? undefined : members),
+    ),
     ...alarms.map(({ id, type }) => {
       const member = listed.find((each) => each.id === id);
       const who = member === undefined ? `member ${id.toString(16)}` : memberText(member);
-      return `Alarm ${type} of ${who}: ${remedies[type] ?? "see its log"}.`;
+      const remedy = remedyOf(type, id.toString(16), listProblem === undefined ? standings : []);
+      return `Alarm ${type} of ${who}: ${remedy}.`;
     }),
   ];
-  await context.output.print({ leader: leader?.id ?? null, members, problems }, () => {
-    const heading = [
-      "name",
-      "id",
-      "endpoint",
-      "state",
-      "version",
-      "revision",
-      "lag",
-      "size",
-      "in use",
-      "quota",
-      "alarms",
-    ];
-    const lines = problems.map((problem) => `${context.output.paint("red", problem)}\n`);
-    return (
-      formatTable(heading, members.map(rowOf)) + (lines.length > 0 ? `\n${lines.join("")}` : "")
-    );
+  await context.output.print({ leader: leader?.id ?? null, members, tolerance, problems }, () => {
+    const lines = [tolerance.summary, ...problems.map((each) => context.output.paint("red", each))];
+    return `${formatTable(heading, members.map(rowOf))}\n${lines.join("\n")}\n`;
   });
   if (flags.exitCode && problems.length > 0) throw new Failure("error", "The cluster has problems");
+}
+
+/** etcd's API tells neither Quorate's version, nor who is quarantined or awaited. The metrics do. */
+async function askMetrics(
+  { globals, signal }: Context,
+  reports: ReadonlyArray<Report | undefined>,
+  metricsUrls: readonly string[],
+): Promise<readonly MemberMetrics[]> {
+  const endpoints = reports.flatMap((report) => (report?.status ? report.endpoint : []));
+  const reach = { tls: await tlsOf(globals), timeoutMillis: globals["command-timeout"], signal };
+  return await readMetrics([...endpoints, ...metricsUrls], reach);
+}
+
+function standingOf(
+  { id, name, lagEntries, alarms }: MemberStatus,
+  { isLearner, hasLeader }: { readonly isLearner: boolean; readonly hasLeader: boolean },
+  heard: readonly MemberMetrics[],
+): Standing {
+  const metrics = heard.find((each) => each.id === id);
+  const isQuarantined = metrics?.isQuarantined ?? alarms.includes("CORRUPT");
+  const own = lagEntries === undefined ? undefined : { hasLeader, isQuarantined, lagEntries };
+  return {
+    id,
+    name,
+    isLearner,
+    isAwaited: awaitedVotersOf(heard).includes(id),
+    hasStarted: name !== "",
+    isRunning: own !== undefined || heard.some((each) => each.connectedMemberIds.includes(id)),
+    own,
+  };
+}
+
+/** A member is replaced only if a majority has other data: its own may be the right ones. */
+function remedyOf(alarm: string, id: string, members: readonly Standing[]): string {
+  if (alarm === "NOSPACE")
+    return "writes are rejected until compact, defrag and alarm disarm have made room";
+  if (alarm !== "CORRUPT") return "see its log";
+  const member = members.find((each) => each.id === id);
+  const voters = members.filter(({ isLearner, isAwaited }) => !isLearner && !isAwaited);
+  const sound = voters.filter((each) => each !== member && each.own?.isQuarantined === false);
+  const remedy =
+    member !== undefined && 2 * sound.length > voters.length
+      ? `run ${replaceCommand(member, members)}`
+      : member === undefined && members.length > 0
+        ? "it is not a member, so run alarm disarm if doctor names no other"
+        : "keep every data directory, and see quoratectl doctor";
+  return `its data differ, and writes are rejected; ${remedy}`;
 }
 
 /** Learners and quarantined members report their status, but not the member list. */
@@ -152,22 +207,30 @@ function describe(
   };
 }
 
-function noLeader(members: readonly Member[], reports: ReadonlyArray<Report | undefined>): string {
-  const voters = reports.filter((_, index) => members[index]?.isLearner === false);
-  const running = voters.filter((report) => report?.status).length;
+function noLeader(members: readonly Standing[]): string {
+  const voters = members.filter(({ isLearner, isAwaited }) => !isLearner && !isAwaited);
+  const running = voters.filter(({ own }) => own !== undefined).length;
   return `No member that responds leads: ${running} of ${voters.length} voters respond, and a majority is ${Math.floor(voters.length / 2) + 1}.`;
 }
 
-function problemsOf(member: Member, report: Report | undefined, hasLeader: boolean): string[] {
+/** @param led - All members; undefined if none leads, so that none can be replaced. */
+function problemsOf(
+  member: Member,
+  report: Report | undefined,
+  led: readonly MemberStatus[] | undefined,
+): string[] {
   const who = `Member ${memberText(member)}`;
   if (report === undefined) return [`${who} was added, but has not started.`];
-  if (report.status === undefined)
-    return [`${who} does not respond: ${failureText(report.error)}.`];
+  if (report.status === undefined) {
+    const replace = led && replaceCommand({ ...member, id: member.id.toString(16) }, led);
+    const remedy = replace === undefined ? "" : ` If its data are lost or damaged, run ${replace}.`;
+    return [`${who} does not respond: ${failureText(report.error)}.${remedy}`];
+  }
   const { dbSize, dbSizeQuota, leader, errors } = report.status;
   const problems = errors
     .filter((text) => !/\balarm:|no leader/.test(text))
     .map((text) => `${who} reports: ${text}`);
-  if (hasLeader && leader === 0n) problems.push(`${who} has no contact with the leader.`);
+  if (led !== undefined && leader === 0n) problems.push(`${who} has no contact with the leader.`);
   if (dbSizeQuota > 0 && dbSize >= fullShare * dbSizeQuota) {
     problems.push(
       `${who} has used ${percent(dbSize, dbSizeQuota)} of its quota: run compact and defrag.`,
@@ -185,7 +248,7 @@ function rowOf(member: MemberStatus): string[] {
     member.id,
     member.endpoint,
     member.state,
-    member.version,
+    member.software ?? (member.version && `API ${member.version}`),
     member.revision?.toString(),
     member.lagEntries?.toString(),
     size(sizeBytes),

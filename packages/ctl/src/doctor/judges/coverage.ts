@@ -5,7 +5,7 @@ import { nameOf } from "../wording.ts";
 import { type HeardMember, heardMembers } from "./heard.ts";
 
 /** What was looked at, and what could not be. */
-export function coverageOf(facts: Facts): Omit<Diagnosis, "findings"> {
+export function coverageOf(facts: Facts): Pick<Diagnosis, "checked" | "unchecked"> {
   const { cluster, catalog, aggregators, ruleChanges, localDisk } = facts;
   if (cluster.members.length === 0)
     return {

@@ -1,14 +1,17 @@
 /** The data of the store: alarms, space, deletions and backups. */
+import { isHistoryGrowing } from "@quorate/api";
 import { counted } from "../../counted.ts";
 import { sizeText } from "../../program/readable.ts";
 import type { DeletionFacts } from "../deletion-facts.ts";
 import type { Facts } from "../facts.ts";
 import { type Finding, type Step, step } from "../finding.ts";
-import { shellWord, spanOf, timeOf } from "../wording.ts";
+import type { MemberFacts } from "../member-facts.ts";
+import { votersOf } from "../member-tolerance.ts";
+import { replaceCommand } from "../replace-command.ts";
+import { nameOf, shellWord, spanOf, timeOf } from "../wording.ts";
 import { type HeardMember, heardMembers, ifAny } from "./heard.ts";
 
 const quotaShare = 0.8;
-const maxHistoryRevisions = 100_000;
 const minFragmentedBytes = 128 * 1024 * 1024;
 
 const defragment = "quoratectl defrag --cluster";
@@ -20,33 +23,39 @@ const keepCompacted = step(
 /** Findings about alarms, the quota, compaction and fragmentation. */
 export function judgeSpace(facts: Facts): readonly Finding[] {
   const members = heardMembers(facts);
-  const corrupt = members.filter(({ alarms }) => alarms.includes("CORRUPT"));
   const quota = judgeQuota(members);
+  const history = judgeHistory(members, facts.nowMillis);
   return [
-    ...ifAny(
-      corrupt.map(({ name }) => name),
-      {
-        code: "corrupt",
-        severity: "critical",
-        summary:
-          "The data of members differ from the others' (alarm CORRUPT), so the cluster accepts no writes.",
-        steps: [
-          2 * corrupt.length < facts.cluster.members.length
-            ? step(
-                "Remove them, move their data directories aside without deleting them, and add them again:",
-                ...corrupt.map(({ id }) => `quoratectl member remove ${shellWord(id, "ID")}`),
-                disarm,
-              )
-            : step(
-                "No majority agrees. Stop all members, start the one with the right data once with --force-new-cluster, then:",
-                disarm,
-              ),
-        ],
-      },
-    ),
+    ...judgeCorruption(facts.cluster.members),
     // Its remedy includes those of the others.
-    ...(quota.length > 0 ? quota : [...judgeHistory(members), ...judgeFragmentation(members)]),
+    ...(quota.length > 0 ? quota : [...history, ...judgeFragmentation(members)]),
   ];
+}
+
+function judgeCorruption(members: readonly MemberFacts[]): readonly Finding[] {
+  const corrupt = members.filter(
+    ({ metrics }) => metrics?.isQuarantined === true || metrics?.alarms.includes("CORRUPT"),
+  );
+  const voters = votersOf(members);
+  const isMinority = 2 * voters.filter((each) => corrupt.includes(each)).length < voters.length;
+  return ifAny(corrupt.map(nameOf), {
+    code: "corrupt",
+    severity: "critical",
+    summary:
+      "The data of members differ from the others' (alarm CORRUPT), so the cluster accepts no writes.",
+    steps: [
+      isMinority
+        ? step(
+            "Replace them, one at a time. Each keeps its old data aside, and gets the others'; " +
+              "for etcd or an earlier release, move its data directory away before it starts again:",
+            ...corrupt.map((member) => replaceCommand(member, members)),
+          )
+        : step(
+            "No majority agrees. Stop all members, and copy every data directory. Start the one with the right data once with --force-new-cluster, then:",
+            disarm,
+          ),
+    ],
+  });
 }
 
 function judgeQuota(members: readonly HeardMember[]): readonly Finding[] {
@@ -82,19 +91,23 @@ function judgeQuota(members: readonly HeardMember[]): readonly Finding[] {
   });
 }
 
-function judgeHistory(members: readonly HeardMember[]): readonly Finding[] {
-  const [member] = members.filter(
-    ({ revision = 0, compactRevision, keys = 0, isAutoCompacting }) => {
-      // A client that compacts, as Kubernetes does, keeps only a small part of all revisions.
-      const least = Math.max(maxHistoryRevisions, 2 * keys, compactRevision);
-      return !(isAutoCompacting ?? compactRevision > 0) && revision - compactRevision > least;
-    },
-  );
+function judgeHistory(members: readonly HeardMember[], nowMillis: number): readonly Finding[] {
+  const member = members.find((each) => {
+    const { revision = 0, keys = 0, sizeInUseBytes = 0, isAutoCompacting } = each;
+    const sinceMillis = each.compactedAtMillis ?? each.startedAtMillis;
+    const quietMillis =
+      each.hasCompactionTime && sinceMillis !== undefined
+        ? (each.nowMillis ?? nowMillis) - sinceMillis
+        : undefined;
+    const history = { ...each, revision, keys, sizeInUseBytes, quietMillis };
+    return isAutoCompacting !== true && isHistoryGrowing(history);
+  });
   if (member === undefined) return [];
-  const { revision = 0, compactRevision, keys = 0, sizeInUseBytes = 0 } = member;
+  const { revision = 0, compactRevision, keys = 0, sizeInUseBytes = 0, quotaBytes } = member;
+  const quota = quotaBytes === undefined ? "" : `; the quota is ${sizeText(quotaBytes)}`;
   return ifAny(
     [
-      `${revision - compactRevision} revisions of ${counted(keys, "key")} take ${sizeText(sizeInUseBytes)}`,
+      `${revision - compactRevision} revisions of ${counted(keys, "key")} take ${sizeText(sizeInUseBytes)}${quota}`,
     ],
     {
       code: "no-compaction",

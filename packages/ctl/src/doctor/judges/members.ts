@@ -1,12 +1,12 @@
 /** Whether the members run, agree on a leader, and can lose one more. */
 import { counted } from "../../counted.ts";
+import { maxLagEntries } from "../../status/tolerance.ts";
 import type { Facts } from "../facts.ts";
 import { type Finding, type Step, step } from "../finding.ts";
 import type { MemberFacts } from "../member-facts.ts";
-import { nameOf, shellWord } from "../wording.ts";
-
-/** As far as etcd lets a member fall behind before it refuses requests. */
-const maxLagEntries = 5_000;
+import { toleranceOfMembers, votersOf } from "../member-tolerance.ts";
+import { replaceCommand } from "../replace-command.ts";
+import { nameOf } from "../wording.ts";
 
 /** Findings about members and their quorum. */
 export function judgeMembers(facts: Facts): readonly Finding[] {
@@ -54,7 +54,7 @@ function refused(details: readonly string[]): Finding {
 
 function outageOf({ cluster: { members, listError }, hasQuorum }: Facts): Finding | undefined {
   if (hasQuorum === true) return undefined;
-  const voters = members.filter(({ isLearner }) => !isLearner);
+  const voters = votersOf(members);
   const hasLeader = members.some(({ metrics }) => metrics?.hasLeader === true);
   // Without the list, a learner that is down looks like a voter.
   const isSure = hasQuorum === false || listError === undefined || !hasLeader;
@@ -92,8 +92,8 @@ function noQuorum(voters: readonly MemberFacts[], running: readonly MemberFacts[
     steps: [
       start("Start them again; then nothing is lost."),
       step(
-        `Only if they are lost for good: stop all members, start ${survivor} once with ` +
-          "--force-new-cluster (in its configuration file, if it has one), move the data directories of the others aside, and add them again. Writes that " +
+        `Only if they are lost for good: stop all members, copy every data directory that is left, start ${survivor} once with ` +
+          "--force-new-cluster (in its configuration file, if it has one), and add the others again with new data directories. Writes that " +
           "it has not received are lost.",
       ),
     ],
@@ -137,15 +137,17 @@ function judgeMember(member: MemberFacts, all: readonly MemberFacts[]): readonly
     return warn(
       "member-not-started",
       `Member ${name} was added, but has never started.`,
-      step("Start it with --initial-cluster-state existing, or take it out again:", remove),
+      step(
+        "Start it with --join or --initial-cluster-state existing; after member replace, with its " +
+          "former settings. Or take it out again:",
+        remove,
+      ),
     );
   if (!member.isRunning) {
-    const peerUrls = shellWord(member.peerUrls.join() || "URL", "URL");
-    const add = `quoratectl member add ${shellWord(member.name || "NAME", "NAME")} --peer-urls ${peerUrls}`;
     const replace = step(
-      "If its data are lost, move aside what is left of its data directory, replace it, and start it:",
-      remove,
-      add,
+      "If its data are lost or damaged, replace it, and start it with the same settings. It keeps " +
+        "its old data aside; for etcd or an earlier release, move its data directory away first:",
+      replaceCommand(member, all),
     );
     return warn("member-down", `Member ${name} is down.`, start("Start it again."), replace);
   }
@@ -181,19 +183,18 @@ function judgeMember(member: MemberFacts, all: readonly MemberFacts[]): readonly
 }
 
 function judgeTolerance(members: readonly MemberFacts[]): readonly Finding[] {
-  const voters = members.filter(({ isLearner }) => !isLearner);
-  const working = voters.filter(
-    ({ isRunning, metrics }) => isRunning && metrics?.hasLeader !== false,
-  );
-  if (voters.length < 2 || working.length !== majorityOf(voters)) return [];
+  const { voters, majority, notCounted, working: sure } = toleranceOfMembers(members);
+  // A member that is connected to the others has a finding of its own, and probably works.
+  const working = sure + notCounted.filter(({ why }) => why === "not reached").length;
+  if (voters < 2 || working !== majority) return [];
   return [
     {
       code: "no-fault-tolerance",
       severity: "warning",
-      summary: `One more failure stops the cluster: ${working.length} of ${voters.length} voting members work, and it needs them all.`,
+      summary: `One more failure stops the cluster: ${working} of ${voters} voting members work, and it needs them all.`,
       details: [],
       steps: [
-        working.length < voters.length
+        notCounted.length > 0
           ? step("Restart or upgrade no other member until all are back.")
           : step("Add a third member:", "quoratectl member add NAME --peer-urls URL"),
       ],

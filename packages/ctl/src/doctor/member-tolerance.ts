@@ -1,0 +1,26 @@
+import { type Tolerance, toleranceOf } from "../status/tolerance.ts";
+import type { MemberFacts } from "./member-facts.ts";
+import { awaitedVotersOf } from "./member-metrics.ts";
+
+/** The members that have a vote now. */
+export function votersOf(members: readonly MemberFacts[]): readonly MemberFacts[] {
+  const awaited = awaitedVotersOf(members.map(({ metrics }) => metrics));
+  return members.filter(({ id, isLearner }) => !isLearner && !awaited.includes(id));
+}
+
+/** How many failures a cluster tolerates, by the metrics of its members. */
+export function toleranceOfMembers(members: readonly MemberFacts[]): Tolerance {
+  const awaited = awaitedVotersOf(members.map(({ metrics }) => metrics));
+  return toleranceOf(
+    members.map(({ id, name, peerUrls, isLearner, isRunning, metrics, lagEntries = 0 }) => ({
+      id,
+      name,
+      isLearner,
+      isRunning,
+      isAwaited: awaited.includes(id),
+      // Without the member list, no member has a name or a peer URL.
+      hasStarted: name !== "" || peerUrls.length === 0,
+      own: metrics && { ...metrics, lagEntries },
+    })),
+  );
+}
