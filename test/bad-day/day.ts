@@ -144,10 +144,11 @@ export class Day {
     const { name } = this.programOf(host);
     const own = name === "member" ? clientUrlOf(host) : aggregatorUrlOf(host);
     const url = `${name === "agent" ? "http://127.0.0.1:8500" : own}${route}`;
-    const curl = ["curl", "-sS", "--fail-with-body", "--max-time", "10", url];
+    const retries = ["--retry", "999", "--retry-delay", "1", "--retry-all-errors"];
+    const curl = ["curl", "--silent", "--fail", "--max-time", "10", ...retries, url];
     const files = this.credentials.flagsOf("root").flatMap((flag) => flag.split("="));
-    await this.until(`${route} of the ${name} on ${host}`, () => {
-      return this.execute(host, [...curl, ...files]);
+    await this.execute(host, [...curl, ...files]).catch(() => {
+      throw new Error(`Waited ${patienceMillis / 1_000} s for ${route} of the ${name} on ${host}`);
     });
   }
 

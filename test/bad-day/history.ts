@@ -100,7 +100,7 @@ export function silences(
       const since = previous?.at ?? begin;
       const millis = (next?.at ?? end) - since;
       if (millis <= limitMillis) return [];
-      const says = `${what} for ${seconds(millis)} from ${seconds(since)}  on`;
+      const says = `${what} for ${seconds(millis)} from ${seconds(since)} on`;
       return { at: since + limitMillis, says, evidence: [previous ?? [], next ?? []].flat() };
     });
   });

@@ -1,6 +1,7 @@
 /** How the members, agents and aggregators are started: the shipped settings, TLS and users. */
 import type { Day } from "./day.ts";
 import { addressOf, aggregatorUrlOf, clientUrlOf, operator, peerUrlOf } from "./hosts.ts";
+import { currentRelease } from "./prepare.ts";
 
 /** The shipped quota of 2 GiB would take minutes to fill. */
 export const quotaBytes = 32 * 1024 * 1024;
@@ -17,7 +18,10 @@ export function memberCommand(day: Day, host: string): string[] {
     `--advertise-client-urls=${clientUrlOf(host)}`,
     `--listen-peer-urls=${peerUrlOf(host)}`,
     `--initial-advertise-peer-urls=${peerUrlOf(host)}`,
-    initialCluster(day),
+    // The release before the upgrade has no `--join`. A member with data accepts either flag.
+    day.releaseOf(host) === currentRelease
+      ? `--join=${day.hosts.members.map(peerUrlOf).join()}`
+      : initialCluster(day),
     `--quota-backend-bytes=${quotaBytes}`,
     ...["--auto-compaction-mode=periodic", "--auto-compaction-retention=1"],
     ...[`--cert-file=${file(`${host}.crt`)}`, `--key-file=${file(`${host}.key`)}`],

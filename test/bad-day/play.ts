@@ -1,6 +1,6 @@
 /** Plays a plan and judges it. `main.ts` runs this in namespaces that end with it. */
 import { execFileSync } from "node:child_process";
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { buildRelease } from "../support/earlier-release.ts";
 import { Day } from "./day.ts";
@@ -36,6 +36,7 @@ execFileSync("mount", ["-t", "tmpfs", "tmpfs", "/dev/shm"]);
 const release = beginsWithRelease ? await buildRelease(beginsWithRelease) : currentRelease;
 const day = new Day({ hosts, network, journal, logFolder, release });
 
+const waitedBefore = waitedMillis();
 const findings: Finding[] = [];
 let begin: number | undefined;
 try {
@@ -93,9 +94,22 @@ function report(): never {
   writeFileSync(`${logFolder}/timeline.txt`, fullTimeline(journal.entries, findings));
   if (findings.length > 0) {
     console.log(`\n${shortTimeline(journal.entries, findings)}`);
+    const waiting = Math.round((100 * (waitedMillis() - waitedBefore)) / now());
+    if (waiting > 60) {
+      console.log(`The machine was busy: processes waited for a core ${waiting} % of the time.`);
+    }
     console.log(`Failed, with ${findings.length} findings. To repeat the plan: ${plan.command}`);
   } else console.log(`\nNo witness saw a broken promise: ${plan.command}`);
   if (findings.length > 0 || options.keep) console.log(`Timeline and logs: ${logFolder}`);
   else rmSync(logFolder, { recursive: true });
   process.exit(findings.length === 0 ? 0 : 1);
+}
+
+/** How long some process of the machine has had to wait for a core; 0 if the kernel does not say. */
+function waitedMillis(): number {
+  try {
+    return Number(/total=(\d+)/.exec(readFileSync("/proc/pressure/cpu", "utf8"))?.[1]) / 1_000;
+  } catch {
+    return 0;
+  }
 }

@@ -60,16 +60,22 @@ func ownOnce(client *clientv3.Client, verb, name string, turn time.Duration) err
 }
 
 // ownByEtcdctl takes turns with `etcdctl lock` or `elect`, which print their key once they own.
-// Arguments: how long, then the command.
+// Arguments: lock or elect, the name, how long, and the path of etcdctl.
 func ownByEtcdctl(args []string) {
 	client := connect(endpoints...)
 	for ; ; time.Sleep(pace) {
-		command := exec.Command(args[1], args[2:]...)
+		command := exec.Command(args[3], args[0], args[1])
+		if args[0] == "elect" {
+			command.Args = append(command.Args, "etcdctl")
+			if dismiss(client, args[1], "etcdctl") != nil {
+				continue
+			}
+		}
 		command.Stderr = os.Stderr
 		output := must(command.StdoutPipe())
 		check(command.Start())
 		if key, err := bufio.NewReader(output).ReadString('\n'); err == nil {
-			confirm(client, strings.TrimSpace(key), duration(args[0]))
+			confirm(client, strings.TrimSpace(key), duration(args[2]))
 		}
 		_ = command.Process.Signal(os.Interrupt)
 		// Without a store, etcdctl tries to unlock for ever.
@@ -77,6 +83,21 @@ func ownByEtcdctl(args []string) {
 		_ = command.Wait()
 		impatience.Stop()
 	}
+}
+
+// dismiss deletes the keys that a candidate has left. `etcdctl elect` has a fixed TTL of a minute,
+// which begins anew with each leader of the store, so on a bad day they would hardly ever expire.
+func dismiss(client *clientv3.Client, name, candidate string) error {
+	_, err := call(func(ctx context.Context) (*clientv3.GetResponse, error) {
+		got, err := client.Get(ctx, name+"/", clientv3.WithPrefix())
+		for at := 0; err == nil && at < len(got.Kvs); at++ {
+			if string(got.Kvs[at].Value) == candidate {
+				_, err = client.Delete(ctx, string(got.Kvs[at].Key))
+			}
+		}
+		return got, err
+	})
+	return err
 }
 
 // confirm reads an owner's key again and again. etcd's clients learn late that a lease has ended,

@@ -5,7 +5,7 @@
  *   lock|elect NAME SECONDS    takes turns of that length
  */
 import { setTimeout as pause } from "node:timers/promises";
-import { EtcdError } from "@quorate/client";
+import { type Client, EtcdError } from "@quorate/client";
 import { Election, Mutex, openSession, RecipeError, type Session } from "@quorate/recipes";
 import { now } from "../journal.ts";
 import { connectAsEtcdctl, record } from "./own-client.ts";
@@ -37,20 +37,21 @@ async function takeTurn(session: Session): Promise<void> {
   }
 }
 
-/** Does the work with one session after the other, and records each that is lost. */
+/** Does the work with one session after the other. */
 async function repeat(work: (session: Session) => Promise<void>): Promise<never> {
   const client = connectAsEtcdctl();
   for (; ; await pause(paceMillis)) {
-    try {
-      await using session = await openSession(client, { ttlSeconds });
-      const onLost = (): void => {
-        record("gave-up", { triedMillis, reason: String(session.lost.reason) });
-      };
-      session.lost.addEventListener("abort", onLost);
-      await work(session).finally(() => session.lost.removeEventListener("abort", onLost));
-    } catch (error) {
+    await inSession(client, work).catch((error: unknown) => {
       if (!(error instanceof EtcdError || error instanceof RecipeError)) throw error;
       record("failed", { error: error.message });
-    }
+    });
   }
+}
+
+async function inSession(client: Client, work: (session: Session) => Promise<void>): Promise<void> {
+  await using session = await openSession(client, { ttlSeconds });
+  const onLost = (): void =>
+    record("gave-up", { triedMillis, reason: String(session.lost.reason) });
+  session.lost.addEventListener("abort", onLost);
+  await work(session).finally(() => session.lost.removeEventListener("abort", onLost));
 }

@@ -17,11 +17,11 @@ export const election = owners("elect", 8);
 
 function owners(verb: "lock" | "elect", turnSeconds: number): Witness {
   const [key, turn] = [`day/${verb}`, `${turnSeconds}s`];
-  const words = verb === "lock" ? [verb, key] : [verb, key, "candidate"];
+  const words = verb === "lock" ? [verb, key] : [verb, key, "quoratectl"];
   return {
     start(day, name) {
       runClient(day, { name, host: "h1" }, [goProgram, "own", verb, key, turn]);
-      runClient(day, { name, host: "h2" }, [goProgram, "own-by-etcdctl", turn, etcdctl, ...words]);
+      runClient(day, { name, host: "h2" }, [goProgram, "own-by-etcdctl", verb, key, turn, etcdctl]);
       runClient(day, { name, host: "h3" }, [
         ...script("holder-main.ts"),
         verb,
