@@ -55,7 +55,7 @@ const domainErrors = {
   "revision-exhausted": "no-space",
   "backend-foreign-file": internal,
   "backend-failed": internal,
-  "backend-closed": internal,
+  "backend-closed": "stopped",
   "disk-full": "no-space",
   "store-corrupt": internal,
 } as const satisfies Record<
