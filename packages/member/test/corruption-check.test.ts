@@ -85,19 +85,25 @@ test("a member is found out at its start, and stays quarantined when it starts a
   assert.deepEqual({ isQuarantined, isOverruled }, { isQuarantined: true, isOverruled: false });
 });
 
-test("two members that differ both stop, until a third breaks the tie", async () => {
-  const corruptionCheck = { isInitial: true, periodMillis: 20_000, afterCompactionMillis: 0 };
+test("two members that differ both stop, until a third that missed the comparison breaks the tie", async () => {
+  const corruptionCheck = { ...never, periodMillis: 20_000 };
   const cluster = await SimCluster.started(1, { corruptionCheck });
-  await cluster.advance(2_000);
-  damages["value"]?.(membersOf(cluster)[0] as Member, membersOf(cluster));
-  await cluster.whileTimePasses(cluster.nodes[2]?.close() ?? Promise.resolve());
-  await cluster.advance(35_000);
-  assert.deepEqual(findings(cluster).quarantined, [11n, 22n]);
-  assert.deepEqual(findings(cluster).overruled, []);
+  await cluster.advance(12_500);
+  const { leader, followerNode: third } = cluster.roles();
+  const two = membersOf(cluster).filter((member) => member !== third.member);
+  damages["value"]?.(leader, membersOf(cluster));
+  // It applies the marker, but nobody hears its digest, and it does not hash again after a restart.
+  for (const { memberId } of two) cluster.network.cut(third.id, memberId);
+  await cluster.advance(1_500);
+  await cluster.whileTimePasses(third.close());
+  await cluster.advance(8_000);
+  const ids = two.map(({ memberId }) => memberId);
+  assert.deepEqual(findings(cluster), { quarantined: ids, overruled: [], alarmed: ids });
+  cluster.network.healAll();
   await cluster.startAll();
   await cluster.advance(4_000);
-  assert.deepEqual(findings(cluster).quarantined, [11n]);
-  assert.deepEqual(findings(cluster).overruled, [11n]);
+  const { quarantined, overruled } = findings(cluster);
+  assert.deepEqual([quarantined, overruled], [[leader.memberId], [leader.memberId]]);
 });
 
 const plain: Digest = {

@@ -6,7 +6,7 @@
  * ```
  *
  * A member proposes a marker when it has started and when it has installed a snapshot; the leader
- * also does so periodically. The marker is a lease checkpoint without leases, which every release
+ * also does so periodically, and so does a member that can break a tie. The marker is a lease checkpoint without leases, which every release
  * applies without effect, so that a member can be downgraded at any time.
  *
  * A member that differs is *quarantined*: it serves no clients, sends no snapshots and hands over
@@ -22,7 +22,7 @@ import type { MemberContext } from "../member-context.ts";
 import type { MemberPart } from "../member-part.ts";
 import { toProposal, type MemberProposal } from "../proposals/member-proposal.ts";
 import { describeDifference } from "./describe-difference.ts";
-import { withHistory, type Digest, type MemberDigest } from "./digest.ts";
+import { differences, withHistory, type Digest, type MemberDigest } from "./digest.ts";
 import { findReference, type Group, type Verdict } from "./find-reference.ts";
 import type { ReportExchange } from "./report-exchange.ts";
 import { foundersOf } from "./restore-evidence.ts";
@@ -145,12 +145,28 @@ export class CorruptionCheck implements MemberPart {
     if (!this.#member.hasJoined || state.members.members.length < 2) return false;
     if (nowMillis >= this.#dueMillis) return true;
     const isRunning = this.#hashing !== undefined || this.#isAwaitingReports;
+    if (this.#hashing === undefined && this.#hasMissedDispute()) return true;
     if (isRunning || leadingTerm() === undefined) return false;
     const { periodMillis = 0, afterCompactionMillis = 0 } = timing.corruptionCheck ?? {};
     const hasPassed = (millis: number): boolean =>
       millis > 0 && nowMillis - this.#lastCheck.atMillis >= millis;
     const isCompacted = state.store.compactRevision !== this.#lastCheck.compactRevision;
     return hasPassed(periodMillis) || (isCompacted && hasPassed(afterCompactionMillis));
+  }
+
+  /**
+   * Whether peers differ at a marker that this member has passed without hashing, in a snapshot or
+   * before a restart. Without its digest they may be tied, so it has all members compared again.
+   */
+  #hasMissedDispute(): boolean {
+    const { state } = this.#context;
+    const ownIndex = this.#own?.digest.index ?? 0;
+    const missed = state.members.members
+      .flatMap(({ id }) => this.#reports.of(toMemberId(id))?.digest ?? [])
+      .filter(({ index }) => index > ownIndex && index <= state.appliedIndex);
+    return missed.some((a) =>
+      missed.some((b) => a.index === b.index && differences(a, b).length > 0),
+    );
   }
 
   #proposeMarker(): void {
