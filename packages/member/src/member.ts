@@ -39,6 +39,7 @@ import { StaleDataCheck } from "./consensus/stale-data-check.ts";
 import { Ticker } from "./consensus/ticker.ts";
 import { FlushSchedule } from "./flush-schedule.ts";
 import { LeaderRequestKind, LeaderRequests } from "./leader-requests.ts";
+import { LeaseCheckpoints } from "./leases/lease-checkpoints.ts";
 import { LeaseRouter } from "./leases/lease-router.ts";
 import { Lessor } from "./leases/lessor.ts";
 import { LogCompactor } from "./log/log-compactor.ts";
@@ -142,9 +143,7 @@ export class Member {
     this.#corruptionCheck = new CorruptionCheck(context, this, this.#reports);
     this.#membership = new Membership(context, leaderRequests);
     this.#joining = new Joining(memberId, state, (listener) => this.readIndex(listener));
-    const lessor = new Lessor(context, (ids, term, onEnd) => {
-      this.propose(encodeExpiry(ids, term, onEnd));
-    });
+    const lessor = this.#createLessor();
     this.leases = new LeaseRouter(lessor, leaderRequests, context);
     this.#logCompactor = new LogCompactor(context);
     const dispatcher = new EntryDispatcher(context, {
@@ -444,6 +443,14 @@ export class Member {
     const hasLeader = this.leader !== undefined;
     for (const part of this.#parts) part.tick?.(now, hasLeader);
     this.#flush();
+  }
+
+  #createLessor(): Lessor {
+    return new Lessor(
+      this.#context,
+      (ids, term, onEnd) => this.propose(encodeExpiry(ids, term, onEnd)),
+      new LeaseCheckpoints(this.#context, this),
+    );
   }
 
   #createDriver(): RaftDriver {

@@ -11,6 +11,7 @@ import { LeaseRenewal, RenewalBatch } from "../src/leases/lease-renewal.ts";
 import { LeaseSchedule } from "../src/leases/lease-schedule.ts";
 import { Lessor } from "../src/leases/lessor.ts";
 import type { Member } from "../src/member.ts";
+import type { MemberTiming } from "../src/member-timing.ts";
 import { toProposal } from "../src/proposals/member-proposal.ts";
 import { SimCluster } from "./support/sim-cluster.ts";
 
@@ -189,8 +190,8 @@ test("a new leader's Lessor schedules leases in several turns, with full TTL and
 });
 
 /** A cluster with a leader, another member, and leases 1 to `count` of ten seconds. */
-async function startCluster(count: number) {
-  const cluster = await SimCluster.started(7);
+async function startCluster(count: number, timing: Partial<MemberTiming> = {}) {
+  const cluster = await SimCluster.started(7, timing);
   const { leader, follower } = cluster.roles();
   for (let id = 1n; id <= count; id += 1n) {
     const message = { id, ttl: 10 };
@@ -245,4 +246,18 @@ test("a renewal that a leader took and lost is repeated", async () => {
   assert.deepEqual(here, [10], "the next leader answers");
   await cluster.advance(6_000);
   assert.deepEqual(there, [undefined], "a leader without a quorum never does");
+});
+
+test("with checkpoints, a new leader goes on from the time that was left, unless a renewal followed", async () => {
+  const { cluster, leader, follower } = await startCluster(3, { leaseCheckpointMillis: 2_000 });
+  await cluster.advance(5_000);
+  const answers = [renewAll(leader, [2n]), renewAll(follower, [3n])];
+  while (answers.flat().length < 2) await cluster.advance(1);
+  assert.deepEqual(answers, [[10], [10]]);
+  cluster.isolate(leader);
+  await cluster.advance(9_900);
+  assert.deepEqual(
+    [...follower.state.leases.records()].map(({ id }) => id),
+    [2n, 3n],
+  );
 });

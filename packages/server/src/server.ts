@@ -310,6 +310,7 @@ function timingOf({ cluster, member }: ServerOptions): MemberTiming {
     isStrictReconfigCheck: cluster.isStrictReconfigCheck,
     learnersMax: cluster.learnersMax,
     corruptionCheck: member.corruptionCheck,
+    leaseCheckpointMillis: member.leaseCheckpointMillis,
   };
 }
 

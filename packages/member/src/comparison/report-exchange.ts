@@ -15,7 +15,7 @@ import { isDigest, type Digest } from "./digest.ts";
  * What this release can do that an older one cannot. A new kind of log entry needs a name here, and
  * must not be proposed until `Member.membersLacking` is empty for it.
  */
-const ownFeatures = ["users", "digest-1"] as const;
+const ownFeatures = ["users", "digest-1", "lease-checkpoints"] as const;
 
 /** One of the things that a member can report. */
 export type Feature = (typeof ownFeatures)[number];

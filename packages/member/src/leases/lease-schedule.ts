@@ -49,13 +49,14 @@ export class LeaseSchedule {
    * @param extensionMillis - Added once after a change of leader: the old leader may have renewed
    *   the lease up to the moment it lost its quorum, and a lease must never expire early.
    */
-  add(record: LeaseRecord, nowMillis: number, extensionMillis: number): void {
+  add(record: LeaseRecord, nowMillis: number, extensionMillis: number): ScheduledLease {
     const { id } = record;
     this.remove(id);
     const deadline = nowMillis + record.ttlSeconds * 1000 + extensionMillis;
     const lease = new ScheduledLease(record, deadline);
     this.#leases.set(highOfId(id), lowOfId(id), lease);
     this.#push(lease);
+    return lease;
   }
 
   /** Removes a lease that was revoked. O(log n). */
@@ -203,6 +204,8 @@ export class ScheduledLease {
   checkAt: number;
   /** Its expiry was proposed: it can no longer be renewed. */
   isExpiring = false;
+  /** Whether the log has, or may get, a checkpoint of it; see `lease-checkpoints.ts`. */
+  checkpoint: "none" | "made" | "clearing";
   /** Its index in the heap. */
   position = 0;
 
@@ -211,5 +214,6 @@ export class ScheduledLease {
     this.ttlMillis = record.ttlSeconds * 1000;
     this.deadline = deadline;
     this.checkAt = deadline;
+    this.checkpoint = record.remainingTtlSeconds > 0 ? "made" : "none";
   }
 }

@@ -15,6 +15,7 @@ import { highOfId, idOfHalves, type LeaseRecord, lowOfId } from "@quorate/state-
 import type { MemberMeter } from "../member-meter.ts";
 import type { MemberPart } from "../member-part.ts";
 import type { MemberTiming } from "../member-timing.ts";
+import type { LeaseCheckpoints } from "./lease-checkpoints.ts";
 import { type LeaseRenewal, RenewalBatch } from "./lease-renewal.ts";
 import { LeaseSchedule, type ScheduledLease } from "./lease-schedule.ts";
 
@@ -53,13 +54,14 @@ type ProposeExpiry = (
   onEnd: (isApplied: boolean) => void,
 ) => void;
 
-/** See the head of the file. */
+/** Decides, on the leader, when leases expire. */
 export class Lessor implements MemberPart {
   /** Added to every lease at a change of leader. */
   readonly #promotionExtensionMillis: number;
   readonly #dependencies: LessorDependencies;
   readonly #proposeExpiry: ProposeExpiry;
   readonly #schedule: LeaseSchedule;
+  readonly #checkpoints: LeaseCheckpoints | undefined;
   /** Renewals of leases that are being expired, by lease id; each batch holds one renewal. */
   readonly #waitingForRevoke = new Map<bigint, RenewalBatch[]>();
   #term: number | undefined;
@@ -67,11 +69,16 @@ export class Lessor implements MemberPart {
   #promotion: Iterator<LeaseRecord> | undefined;
 
   /** @param proposeExpiry - Proposes to expire leases; the proposal must be void in other terms. */
-  constructor(dependencies: LessorDependencies, proposeExpiry: ProposeExpiry) {
+  constructor(
+    dependencies: LessorDependencies,
+    proposeExpiry: ProposeExpiry,
+    checkpoints?: LeaseCheckpoints,
+  ) {
     const { timing } = dependencies;
     this.#promotionExtensionMillis = timing.electionTicks * timing.tickMillis;
     this.#dependencies = dependencies;
     this.#proposeExpiry = proposeExpiry;
+    this.#checkpoints = checkpoints;
     // An expiry that is not applied within the time of a request is proposed again.
     this.#schedule = new LeaseSchedule(timing.requestTimeoutMillis);
   }
@@ -90,6 +97,7 @@ export class Lessor implements MemberPart {
   promote(term: number): void {
     this.demote();
     this.#term = term;
+    this.#checkpoints?.begin(this.#now());
     this.#promotion = this.#dependencies.state.leases.records()[Symbol.iterator]();
     this.#continuePromotion();
     this.#scan();
@@ -120,24 +128,29 @@ export class Lessor implements MemberPart {
     if (this.#term === undefined) return;
     const record = this.#dependencies.state.leases.get(id);
     // One entry may grant a lease and revoke it.
-    if (record !== undefined) this.#schedule.add(record, this.#now(), 0);
+    if (record === undefined) return;
+    const lease = this.#schedule.add(record, this.#now(), 0);
+    this.#checkpoints?.handleGrant(lease);
   }
 
   /** Leases were revoked or have expired: answers the renewals that waited for that. */
   handleRevocations(): void {
     for (const [id, waiting] of this.#waitingForRevoke) {
+      if (this.#find(highOfId(id), lowOfId(id))?.isExpiring === true) continue;
+      this.#waitingForRevoke.delete(id);
       // If one entry revoked the lease and granted it again, this renews the new one.
       const ttlSeconds = this.#renew(highOfId(id), lowOfId(id), this.#now());
-      if (ttlSeconds === undefined) continue;
-      this.#waitingForRevoke.delete(id);
-      for (const { renewals } of waiting) for (const each of renewals) each.finish(ttlSeconds);
+      for (const batch of waiting) {
+        if (ttlSeconds === undefined) batch.router.retry(batch);
+        else for (const each of batch.renewals) each.finish(ttlSeconds);
+      }
     }
   }
 
   /**
    * Renews leases after a quorum has confirmed that this member leads. Each renewal ends with the
    * TTL in seconds, or 0 if there is no such lease. For a lease that is being expired, it ends when
-   * the expiry is applied.
+   * the expiry is applied; for one with a checkpoint, it is tried again.
    */
   renew(batch: RenewalBatch): void {
     const now = this.#now();
@@ -145,7 +158,7 @@ export class Lessor implements MemberPart {
     for (const renewal of batch.renewals) {
       const ttlSeconds = this.#renew(renewal.idHigh, renewal.idLow, now);
       if (ttlSeconds === undefined) {
-        this.#waitForRevoke(renewal, batch);
+        this.#putOff(renewal, batch);
         continue;
       }
       if (ttlSeconds !== 0) renewed += 1;
@@ -158,7 +171,7 @@ export class Lessor implements MemberPart {
    * Renews a lease by the halves of its id, after a quorum has confirmed that this member leads.
    *
    * @returns TTL in seconds, or 0 if there is no such lease; undefined for one that is being
-   *   expired, as its renewal has no answer until the expiry is applied.
+   *   expired or has a checkpoint, as its renewal has no answer until an entry is applied.
    */
   tryRenew(idHigh: number, idLow: number): number | undefined {
     const ttlSeconds = this.#renew(idHigh, idLow, this.#now());
@@ -181,7 +194,11 @@ export class Lessor implements MemberPart {
   // Hot: test/bench, row leases-100000.
   #renew(idHigh: number, idLow: number, nowMillis: number): number | undefined {
     const lease = this.#find(idHigh, idLow);
-    return lease === undefined ? 0 : this.#schedule.renew(lease, nowMillis);
+    if (lease === undefined) return 0;
+    const ttlSeconds = this.#schedule.renew(lease, nowMillis);
+    if (lease.checkpoint === "none" || ttlSeconds === undefined) return ttlSeconds;
+    this.#checkpoints?.clear(lease);
+    return undefined;
   }
 
   /** Finds a lease, and schedules it if the promotion has not reached it yet. */
@@ -194,9 +211,13 @@ export class Lessor implements MemberPart {
     return this.#schedule.find(idHigh, idLow);
   }
 
-  #waitForRevoke(renewal: LeaseRenewal, { router, endMillis }: RenewalBatch): void {
+  #putOff(renewal: LeaseRenewal, { router, endMillis }: RenewalBatch): void {
     const alone = new RenewalBatch(router, endMillis);
     alone.renewals.push(renewal);
+    if (this.#find(renewal.idHigh, renewal.idLow)?.isExpiring !== true) {
+      router.retry(alone);
+      return;
+    }
     const id = idOfHalves(renewal.idHigh, renewal.idLow);
     const waiting = this.#waitingForRevoke.get(id);
     if (waiting === undefined) this.#waitingForRevoke.set(id, [alone]);
@@ -245,6 +266,7 @@ export class Lessor implements MemberPart {
         else this.#schedule.retryAt(due, this.#now() + scanMillis);
       });
     }
+    this.#checkpoints?.continue(now, (id) => this.#find(highOfId(id), lowOfId(id)));
     const { timers } = this.#dependencies;
     const hasMore = (this.#schedule.nextCheckAt ?? Infinity) <= now;
     const again = (): void => this.#scan();

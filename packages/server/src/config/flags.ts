@@ -149,6 +149,12 @@ const groups: Readonly<Record<string, readonly Flag[]>> = {
       "true",
       "Start an election only if the other members would vote in it.",
     ),
+    flag(
+      "enable-lease-checkpoint",
+      "boolean",
+      "false",
+      "Record every 5m how long leases have left, so that a new leader does not restart their TTL.",
+    ),
     flag("max-learners", "integer", "1", "Maximum number of learners."),
   ],
   Security: [

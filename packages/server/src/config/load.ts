@@ -1,7 +1,7 @@
 import { originProblem } from "@quorate/program";
 import { flagsByName } from "./flags.ts";
-import { parseFeatureGates } from "./corruption-check.ts";
-import { featureGates, foreignFlags } from "./foreign-flags.ts";
+import { disobeyedGates } from "./feature-gates.ts";
+import { foreignFlags } from "./foreign-flags.ts";
 import { completeSettings, readOptions, type ServerOptions } from "./options.ts";
 import type { Setting } from "./setting.ts";
 import { readArguments, readEnvironment } from "./sources.ts";
@@ -100,9 +100,7 @@ function checkForeignFlags(
     }
     reader.check(name, flag);
     if (name === "feature-gates") {
-      const fixed = [...parseFeatureGates(text).keys()].filter(
-        (gate) => !featureGates.get(gate)?.flag,
-      );
+      const fixed = disobeyedGates(reader);
       if (fixed.length > 0)
         warnings.push(`${label}: ${fixed.join(", ")} cannot be switched in this version`);
     } else if (flag.handling === "warned") warnings.push(`${label} has no effect in this version`);

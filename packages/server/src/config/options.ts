@@ -13,6 +13,7 @@ import { readTls, type TlsSettings } from "../tls/tls-settings.ts";
 import type { AccessOptions } from "../services/auth/access.ts";
 import { readAccess } from "./access.ts";
 import { readCorruptionCheck } from "./corruption-check.ts";
+import { readLeaseCheckpointMillis } from "./feature-gates.ts";
 import { flags } from "./flags.ts";
 import { type JoinOptions, readJoin } from "./join.ts";
 import type { Problems } from "./problems.ts";
@@ -90,6 +91,8 @@ export interface MemberOptions {
   readonly backups?: BackupOptions | undefined;
   /** @default only when another member asks for it */
   readonly corruptionCheck?: CorruptionCheckTiming;
+  /** Time between checkpoints of leases. @default there are none */
+  readonly leaseCheckpointMillis?: number | undefined;
   /** @default no spans */
   readonly tracing?: TracingOptions | undefined;
   /** How users are known. @default as etcd */
@@ -216,6 +219,7 @@ function readMember(reader: TextReader): MemberOptions {
     peerTls: readTls(reader, "peer-", { "listen-peer-urls": listenPeerUrls }),
     access: readAccess(reader),
     corruptionCheck: readCorruptionCheck(reader),
+    leaseCheckpointMillis: readLeaseCheckpointMillis(reader),
     backups: readBackups(reader),
     tracing: readTracing(reader),
     hasJsonGateway: reader.boolean("enable-grpc-gateway"),

@@ -235,7 +235,7 @@ function createPeerMeter(i: MemberInstruments, local: string): PeerTransportMete
 export function collectMember(
   { registry, instruments: i }: NodeMetrics,
   member: Member,
-  { quotaBytes, corruptionCheck, autoCompaction }: MemberOptions,
+  { quotaBytes, corruptionCheck, autoCompaction, leaseCheckpointMillis }: MemberOptions,
 ): void {
   const local = member.memberId.toString(16);
   i.etcd_server_version.with({ server_version: protocolVersion }).set(1);
@@ -246,6 +246,8 @@ export function collectMember(
   const switched = new Map([
     ["InitialCorruptCheck", corruptionCheck?.isInitial === true],
     ["CompactHashCheck", (corruptionCheck?.afterCompactionMillis ?? 0) > 0],
+    ["LeaseCheckpoint", leaseCheckpointMillis !== undefined],
+    ["LeaseCheckpointPersist", leaseCheckpointMillis !== undefined],
   ]);
   for (const [name, { stage, isOn }] of featureGates) {
     i.etcd_server_feature_enabled.with({ name, stage }).set((switched.get(name) ?? isOn) ? 1 : 0);
