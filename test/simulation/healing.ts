@@ -1,11 +1,12 @@
 /** The healed phase: who must work again, and whether they agree. */
 import { CheckFailure } from "./checkers/check-failure.ts";
+import { DistanceChecker } from "./checkers/distance-checker.ts";
 import { ServiceChecker } from "./checkers/service-checker.ts";
 import { linksOf } from "./faults/network-faults.ts";
 import type { FaultKind } from "./plan/fault.ts";
 import type { Machine } from "./world/machine.ts";
 import type { World } from "./world/world.ts";
-import { calmFaults } from "./world/link-faults.ts";
+import { calmFaults, withDistance } from "./world/link-faults.ts";
 
 /**
  * Mends everything, or a majority alone, in which case the others stay as they are or worse (D9).
@@ -19,7 +20,7 @@ export function heal(world: World): readonly Machine[] {
   const core = isCoreAlone ? members.slice(0, (members.length >> 1) + 1) : members;
   world.clients.healAll();
   for (const machine of world.clientMachines) machine.timers.goOn();
-  world.peers.setFaults(calmFaults);
+  world.peers.setFaults(withDistance(calmFaults, world.plan.roundTripMillis));
   for (const machine of members.slice(core.length)) lose(world, machine, random.nextInt(3));
   const healed = isCoreAlone ? core : world.machines;
   world.peers.heal(healed.map(({ memberId }) => memberId));
@@ -31,8 +32,21 @@ export function heal(world: World): readonly Machine[] {
     machine.disk.slowMillis = 0;
     machine.releaseAll();
   }
-  if (isServiceDue(world)) watchService(world, core);
+  if (world.plan.roundTripMillis === undefined && isServiceDue(world)) watchService(world, core);
   return core;
+}
+
+/**
+ * Lets time pass until every member of a core that is far apart has served (V5), and then moves the
+ * members together: what clients are promised from then on assumes short round trips.
+ */
+export async function serveAtDistance(world: World, core: readonly Machine[]): Promise<void> {
+  if (world.plan.roundTripMillis === undefined) return;
+  if (isServiceDue(world)) {
+    const checker = new DistanceChecker(world, core);
+    while (!world.hasFailed() && checker.look()) await world.advance(lookMillis);
+  }
+  world.peers.setFaults(calmFaults);
 }
 
 /** Time between two looks whether a core serves. */

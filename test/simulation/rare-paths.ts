@@ -25,6 +25,8 @@ export const rarePaths = [
   "client: connection broke under open calls",
   "client: connection lost before the call was sent",
   "client: keepalive gave a silent connection up",
+  "damage of a first member put it ahead of those that joined (C58)",
+  "damage of an old version was seen (C59)",
   "damage of the log was seen",
   "damage of the store was seen",
   "defragment under load (C26)",

@@ -32,7 +32,7 @@ export function worldAfter({ plan, random, coverage }: World, options: WorldOpti
     new ReadChecker(coverage),
   ];
   const calm = { ...plan, members, machine, network: calmFaults, faults: [], workloads: [] };
-  return new World(calm, coverage, judges, options);
+  return new World({ ...calm, roundTripMillis: 0 }, coverage, judges, options);
 }
 
 /** See the head of the file. */

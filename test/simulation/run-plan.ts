@@ -3,8 +3,9 @@ import { SimCrashedError } from "@quorate/platform/sim";
 import { CheckFailure } from "./checkers/check-failure.ts";
 import { createCheckers } from "./checkers/create-checkers.ts";
 import { Coverage, type CoverageJson } from "./coverage.ts";
+import { DamagedCluster } from "./damaged-cluster.ts";
 import { Injector } from "./faults/injector.ts";
-import { heal, whyNotConverged } from "./healing.ts";
+import { heal, serveAtDistance, whyNotConverged } from "./healing.ts";
 import type { Plan } from "./plan/plan.ts";
 import { restoreAndChange, worldAfter } from "./restored-cluster.ts";
 import { Stage } from "./schedules/stage.ts";
@@ -48,11 +49,14 @@ const clientsMillis = 120_000;
 const calmMillis = 3_000;
 /** Longest time of a script. */
 const scriptMillis = 300_000;
+/** The same for a damaged cluster, whose members may be far apart. */
+const damageMillis = 1_200_000;
 
 /** Plays a plan to its end or its first broken promise. Never throws for what it finds. */
 export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
   const coverage = new Coverage();
   const first = new World(plan, coverage, createCheckers(plan, coverage), options);
+  const worlds = [first];
   let world = first;
   const onRejection = (error: unknown): void => {
     if (!isOfTheDead(error)) world.fail(new Error("unhandled rejection", { cause: error }));
@@ -62,16 +66,21 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
     await withGuardedGlobals(async () => {
       await play(first, options);
       const { backup } = first;
-      if (backup === undefined || first.hasFailed()) return;
-      world = worldAfter(first, options);
-      await follow(world, restoreAndChange(world, backup));
+      if (backup !== undefined && !world.hasFailed()) {
+        worlds.push((world = worldAfter(first, options)));
+        await follow(world, restoreAndChange(world, backup));
+      }
+      if (plan.isDamagePlayed === true && !world.hasFailed()) {
+        const damaged = new DamagedCluster(first, options);
+        worlds.push((world = damaged.world));
+        await follow(world, damaged.play(), damageMillis);
+      }
     });
   } catch (error) {
     world.fail(error);
   } finally {
     process.off("unhandledRejection", onRejection);
   }
-  const worlds = [...new Set([first, world])];
   return {
     failure: world.hasFailed() ? toFailure(world) : undefined,
     virtualMillis: worlds.reduce((sum, { scheduler }) => sum + scheduler.nowMillis, 0),
@@ -97,6 +106,7 @@ async function play(world: World, { script }: RunOptions): Promise<void> {
   world.trace("heals");
   injector.stop();
   const core = heal(world);
+  await serveAtDistance(world, core);
   await world.advance(calmMillis);
   ending.abort();
   await waitFor(world, "V1", clientsMillis, () => {
@@ -116,13 +126,17 @@ async function act(stage: Stage, script: (stage: Stage) => Promise<void>): Promi
 }
 
 /** Lets time pass until a script has ended; one that does not end is broken. */
-async function follow(world: World, script: Promise<void>): Promise<void> {
+async function follow(
+  world: World,
+  script: Promise<void>,
+  withinMillis = scriptMillis,
+): Promise<void> {
   let isOver = false;
   script.then(
     () => (isOver = true),
     (error: unknown) => world.fail(error),
   );
-  await waitFor(world, "script", scriptMillis, () => (isOver ? "" : "it still waits"));
+  await waitFor(world, "script", withinMillis, () => (isOver ? "" : "it still waits"));
 }
 
 /** @param why - What is missing; empty when nothing is. */

@@ -2,6 +2,7 @@
 import { SeededRandom } from "@quorate/platform/sim";
 import { defaultMemberLimits, type MemberLimits } from "@quorate/server/member";
 import { calmFaults, drawLinkFaults, type LinkFaults } from "../world/link-faults.ts";
+import { atDistance } from "./distance.ts";
 import { drawFaultKinds, drawFaults, type FaultKind } from "./fault.ts";
 import { focuses, focusPlan, type Focus } from "./focus.ts";
 import { workloadKinds, type MachinePlan, type Plan, type WorkloadKind } from "./plan.ts";
@@ -14,8 +15,11 @@ import { workloadKinds, type MachinePlan, type Plan, type WorkloadKind } from ".
 export function drawPlan(seed: bigint, focus?: Focus): Plan {
   const random = new SeededRandom(seed).split("focus");
   const theme = focus ?? (random.chance(0.2) ? random.pick(focuses) : undefined);
-  const plan = drawBroadPlan(seed);
-  return withPromptWitnesses(theme === undefined ? plan : focusPlan(plan, theme));
+  const broad = drawBroadPlan(seed);
+  const plan = theme === undefined ? broad : focusPlan(broad, theme);
+  if (plan.faults.some(({ kind }) => forgetful.includes(kind))) return withPromptWitnesses(plan);
+  const distance = new SeededRandom(seed).split("distance");
+  return theme === "distance" || distance.chance(0.15) ? atDistance(plan, distance) : plan;
 }
 
 /** After these only the others can tell a member what it has forgotten. */
@@ -26,7 +30,6 @@ const forgetful: readonly FaultKind[] = ["stale-copy", "lying-sync", "lost-write
  * in elections: nothing holds up to an old copy and links that hold a word back for seconds.
  */
 function withPromptWitnesses(plan: Plan): Plan {
-  if (!plan.faults.some(({ kind }) => forgetful.includes(kind))) return plan;
   const { network } = plan;
   const dropProbability = Math.min(network.dropProbability, 0.1);
   return { ...plan, network: { ...network, dropProbability, spikeProbability: 0 } };
@@ -57,6 +60,7 @@ function drawBroadPlan(seed: bigint): Plan {
     faults: drawFaults(root.split("faults"), { members, faultyMillis, gapMillis, kinds }),
     faultyMillis,
     isCoreHealedAlone: random.chance(0.4),
+    isDamagePlayed: root.split("damage").chance(0.2),
   };
 }
 
@@ -90,6 +94,7 @@ function drawTiming(random: SeededRandom, network: LinkFaults): Plan["timing"] {
     corruptionCheck: { isInitial: true, periodMillis: 3_000, afterCompactionMillis: 500 },
     logBytesMax: random.chance(0.9) ? 64 * 1024 * 1024 : 8_192,
     warningApplyMillis: 100,
+    leaseCheckpointMillis: random.split("checkpoints").pick([undefined, 700, 2_500]),
     limits: drawLimits(random.split("limits")),
   };
 }

@@ -18,6 +18,8 @@ export const focuses = [
   "users",
   "aggregator",
   "backups",
+  "distance",
+  "damage",
 ] as const;
 
 /** One of {@link focuses}. */
@@ -65,6 +67,22 @@ const themes: Readonly<Record<Focus, Theme>> = {
     members: [3, 5, 5],
     gapMillis: 700,
     change: () => ({ probeMillis: 10 }),
+  },
+  distance: {
+    faults: [...disturbances, "pause", "restart", "half-open", "add-member"],
+    workloads: ["kv", "lease"],
+    members: [3, 5, 5],
+    gapMillis: 2_000,
+    change: () => ({ probeMillis: 100 }),
+  },
+  // The damage comes after the run, in a cluster of its own.
+  damage: {
+    faults: [],
+    workloads: [],
+    members: [3],
+    gapMillis: 1_000,
+    faultyMillis: [1, 2],
+    change: () => ({ isDamagePlayed: true }),
   },
   snapshots: {
     faults: [...disturbances, "pause", "clog", "slow-disk", "bad-links", "crash-all", "restart"],

@@ -39,6 +39,10 @@ export interface Plan {
   readonly machine: MachinePlan;
   /** How links between members are when nothing is cut. */
   readonly network: LinkFaults;
+  /** What distance adds to a round trip between members, also after the healing. @default 0 */
+  readonly roundTripMillis?: number;
+  /** Whether a new cluster with these settings is damaged after the run. @default false */
+  readonly isDamagePlayed?: boolean;
   /** Time between reads that every member is asked for beside all workloads; 0 for none. */
   readonly probeMillis: number;
   /** Each has streams of its own, so that leaving another out changes nothing in it. */

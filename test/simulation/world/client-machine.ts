@@ -33,7 +33,8 @@ export class ClientMachine {
     this.client = connect({
       endpoints,
       endpointSyncMillis: random.chance(0.3) && isAllKnown ? 3_000 : 0,
-      defaultDeadlineMillis: random.pick([1_000, 5_000, 10_000]),
+      defaultDeadlineMillis:
+        random.pick([1_000, 5_000, 10_000]) + 4 * (world.plan.roundTripMillis ?? 0),
       runtime: {
         ...{ clock: this.#clock, timers: this.timers, random },
         createChannel: (endpoint, options, runtime) => {

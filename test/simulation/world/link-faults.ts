@@ -36,6 +36,11 @@ export const calmFaults: LinkFaults = {
   snapshotPauseMillis: 2,
 };
 
+/** The same link between machines that are further apart. */
+export function withDistance(faults: LinkFaults, roundTripMillis: number = 0): LinkFaults {
+  return { ...faults, delayMinMillis: faults.delayMinMillis + roundTripMillis / 2 };
+}
+
 /** Draws a subset of the faults and their rates: random subsets find more than all of them (D7). */
 export function drawLinkFaults(random: SeededRandom): LinkFaults {
   const maybe = (probability: number): number =>

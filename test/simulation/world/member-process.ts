@@ -1,5 +1,6 @@
 /** One life of a member's process: everything that the real one starts, on simulated ground. */
 import type { RpcMethod, RpcStatus, UnaryCall } from "@quorate/grpc";
+import { LeaseRenewal } from "@quorate/member";
 import type { FileSystem } from "@quorate/platform";
 import type { MemberId, RaftStatus } from "@quorate/raft";
 import { SimCrashedError, type SeededRandom, type SimFileSystem } from "@quorate/platform/sim";
@@ -88,6 +89,10 @@ export class MemberProcess implements ObservedProcess {
     return this.#required().member.state;
   }
 
+  get isQuarantined(): boolean | undefined {
+    return this.#parts?.member.isQuarantined;
+  }
+
   get pendingProposals(): number | undefined {
     return this.#parts?.member.pendingProposals;
   }
@@ -154,6 +159,16 @@ export class MemberProcess implements ObservedProcess {
         observer.readServed(this, floorIndex);
         onServed?.();
       });
+    });
+  }
+
+  /** Renews a lease that nobody has; `onDecided` is called if a leader has said so. */
+  probeRenewal(onDecided: () => void): void {
+    const handleRenewed = ({ ttlSeconds }: LeaseRenewal): void => {
+      if (ttlSeconds !== undefined && this.#isAlive) onDecided();
+    };
+    this.#timers.run(() => {
+      this.#parts?.member.leases.renew(new LeaseRenewal(0, 0, 0, { handleRenewed }));
     });
   }
 

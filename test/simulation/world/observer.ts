@@ -16,6 +16,8 @@ export interface ObservedProcess {
   readonly state: StateMachine;
   /** What its consensus knows now. O(members). */
   status(): RaftStatus;
+  /** Whether it serves no clients because its data differ; undefined while it starts. */
+  readonly isQuarantined?: boolean | undefined;
   /** Requests on their way through the log; undefined while it starts. */
   readonly pendingProposals?: number | undefined;
   /** Their bytes. */

@@ -17,6 +17,7 @@ import type { Coverage } from "../coverage.ts";
 import type { Plan } from "../plan/plan.ts";
 import { ClientMachine } from "./client-machine.ts";
 import { ClientNetwork } from "./client-network.ts";
+import { withDistance } from "./link-faults.ts";
 import { describeError, Machine } from "./machine.ts";
 import { RemovedError } from "./member-process.ts";
 import { tellAll, type WorldObserver } from "./observer.ts";
@@ -108,7 +109,7 @@ export class World {
       ...{ scheduler, coverage, onFailure },
       random: this.random.split("peer network"),
     });
-    this.peers.setFaults(plan.network);
+    this.peers.setFaults(withDistance(plan.network, plan.roundTripMillis));
     this.clients = new ClientNetwork({
       ...{ scheduler, coverage },
       random: this.random.split("client network"),
