@@ -10,6 +10,8 @@ import type { KeyValue } from "./key-value.ts";
 import { LeaseClient } from "./lease.ts";
 import { LeaseKeeper } from "./lease-keeper.ts";
 import {
+  deleteOptionNames,
+  putOptionNames,
   toDeleteRequest,
   toDeleteResult,
   toPutRequest,
@@ -19,9 +21,17 @@ import {
   type PutOptions,
   type PutResult,
 } from "./operation.ts";
-import { resolveOptions, type CallOptions, type ClientOptions } from "./options.ts";
+import { checkOptions } from "./option-names.ts";
+import {
+  callOptionNames,
+  callOptionsOf,
+  resolveOptions,
+  type CallOptions,
+  type ClientOptions,
+} from "./options.ts";
 import { readPages, type PageOptions, type RangePage } from "./pager.ts";
 import {
+  rangeOptionNames,
   toRangeRequest,
   toRangeResult,
   type RangeOptions,
@@ -40,7 +50,7 @@ import {
   type ServiceClients,
 } from "./service-calls.ts";
 import { readSnapshot } from "./snapshot.ts";
-import { Transport } from "./transport.ts";
+import { Transport, type TransportCallOptions } from "./transport.ts";
 import { Txn } from "./txn.ts";
 import { Watcher, type WatchOptions } from "./watcher.ts";
 import { WatchHub } from "./watch-hub.ts";
@@ -59,6 +69,11 @@ export type KvClient = Pick<
   Client,
   "get" | "range" | "getAll" | "pages" | "put" | "delete" | "txn" | "compact"
 >;
+
+const rangeNames = { ...rangeOptionNames, ...callOptionNames };
+const putNames = { ...putOptionNames, ...callOptionNames };
+const deleteNames = { ...deleteOptionNames, ...callOptionNames };
+const compactNames = { physical: true, ...callOptionNames };
 
 /** The parts that all namespaces of a client share. */
 interface Core {
@@ -197,6 +212,7 @@ export class Client implements AsyncDisposable {
    * ```
    */
   async range(range: KeyRange, options: RangeOptions & CallOptions = {}): Promise<RangeResult> {
+    checkOptions("read", options, rangeNames);
     const request = toRangeRequest(range, options, this.#namespace);
     const call = callOptions(options, options.serializable !== true);
     const response = await this.#core.transport.unary(services.kv.range, request, call);
@@ -249,6 +265,7 @@ export class Client implements AsyncDisposable {
    * ```
    */
   async put(key: Bytes, value: Bytes, options: PutOptions & CallOptions = {}): Promise<PutResult> {
+    checkOptions("put", options, putNames);
     const request = toPutRequest(key, value, options, this.#namespace);
     const response = await this.#core.transport.unary(
       services.kv.put,
@@ -268,6 +285,7 @@ export class Client implements AsyncDisposable {
    * ```
    */
   async delete(range: KeyRange, options: DeleteOptions & CallOptions = {}): Promise<DeleteResult> {
+    checkOptions("delete", options, deleteNames);
     const request = toDeleteRequest(range, options, this.#namespace);
     const call = callOptions(options);
     const response = await this.#core.transport.unary(services.kv.deleteRange, request, call);
@@ -312,6 +330,7 @@ export class Client implements AsyncDisposable {
    *   store has not reached the revision.
    */
   async compact(revision: number, options: CompactOptions = {}): Promise<void> {
+    checkOptions("compact", options, compactNames);
     const request = { revision, physical: options.physical ?? false };
     await this.#core.transport.unary(services.kv.compact, request, callOptions(options));
   }
@@ -409,13 +428,8 @@ export class Client implements AsyncDisposable {
   }
 }
 
-/** Extracts the call options from options that contain more. */
-function callOptions({ deadlineMillis, signal }: CallOptions, requireLeader = true) {
-  return {
-    ...(deadlineMillis !== undefined && { deadlineMillis }),
-    ...(signal !== undefined && { signal }),
-    requireLeader,
-  };
+function callOptions(options: CallOptions, requireLeader = true): TransportCallOptions {
+  return { ...callOptionsOf(options), requireLeader };
 }
 
 function openCore(options: ClientOptions): Core {

@@ -8,6 +8,8 @@
  */
 import type { WireErrorCode } from "@quorate/api";
 
+import { withJsonForm } from "./json-form.ts";
+
 /** Codes of the errors that a server reports; see `wireErrors` in `@quorate/api`. */
 export type ServerErrorCode = WireErrorCode | "unknown-server-error";
 
@@ -169,6 +171,7 @@ export class LeaseLostError extends EtcdError {
     super(`Lease ${leaseId.toString(16)} is lost: ${reason}`);
     this.leaseId = leaseId;
     this.reason = reason;
+    withJsonForm(this);
   }
 }
 

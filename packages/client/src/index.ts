@@ -38,6 +38,7 @@ export {
 } from "./mirror.ts";
 export type { HoldOptions, LeaseClient, LeaseGrant, LeaseTimeToLive } from "./lease.ts";
 export type { Lease } from "./lease-holder.ts";
+export type { LeaseReference } from "./lease-reference.ts";
 export type {
   AuthClient,
   ClusterClient,
@@ -65,12 +66,16 @@ export {
   type TransportErrorCode,
 } from "./errors.ts";
 export { toBytes, toText } from "./bytes.ts";
-// For other packages: the age of a watch, and the rows of the service registry.
+// For other packages: the checks of options, the age of a watch, and the rows of the service registry.
 export {
   /** @deprecated Import it from `@quorate/platform`. */
   onAbort,
 } from "@quorate/platform";
 export { createHttp2Channel } from "./http2/http2-channel.ts";
+export { withJsonForm } from "./json-form.ts";
+export { holdOptionNames } from "./lease.ts";
+export { checkChoice, checkOptions, optionProblems, type OptionNames } from "./option-names.ts";
+export { callOptionNames, callOptionsOf } from "./options.ts";
 export { WatchAge } from "./watch-age.ts";
 export {
   formatInstance,

@@ -33,7 +33,7 @@ const maxRowLength = 256 * 1_024;
 
 /** Whether a text can name a service. */
 export function isServiceName(name: string): boolean {
-  return servicePattern.test(name) && name !== "." && name !== "..";
+  return typeof name === "string" && servicePattern.test(name) && name !== "." && name !== "..";
 }
 
 /**
@@ -44,7 +44,8 @@ export function isServiceName(name: string): boolean {
 export function instanceProblems(instance: Instance): readonly string[] {
   const problems: string[] = [];
   if (!isServiceName(instance.service)) problems.push("service: expected letters, digits, . _ -");
-  if (!idPattern.test(instance.id)) problems.push("id: expected letters, digits, . _ - :");
+  if (instance.id === undefined || !idPattern.test(instance.id))
+    problems.push("id: expected letters, digits, . _ - :");
   problems.push(...bodyProblems(instance));
   if (problems.length === 0 && formatInstance(instance).length > maxRowLength) {
     problems.push(`instance: expected at most ${maxRowLength} characters of JSON`);

@@ -1,5 +1,6 @@
 import { concatBytes, toBytes, type Bytes } from "./bytes.ts";
 import { InvalidArgumentError } from "./errors.ts";
+import { checkOptions } from "./option-names.ts";
 
 /**
  * The keys that an operation applies to.
@@ -21,6 +22,7 @@ export interface WireRange {
   readonly rangeEnd: Uint8Array;
 }
 
+const forms = { prefix: true, from: true, begin: true, end: true } as const;
 const none = new Uint8Array(0);
 const toTheEnd = new Uint8Array([0]);
 
@@ -54,6 +56,7 @@ export function toWireRange(range: KeyRange, namespace: Uint8Array = none): Wire
     const key = toBytes(range);
     return { key: key.length === 0 ? key : concatBytes(namespace, key), rangeEnd: none };
   }
+  checkRange(range);
   if ("prefix" in range) {
     const full = concatBytes(namespace, toBytes(range.prefix));
     const end = prefixEnd(full);
@@ -73,6 +76,16 @@ export function toWireRange(range: KeyRange, namespace: Uint8Array = none): Wire
     key: begin.length === 0 ? toTheEnd : begin,
     rangeEnd: concatBytes(namespace, end),
   };
+}
+
+function checkRange(range: unknown): void {
+  const isObject = typeof range === "object" && range !== null && !Array.isArray(range);
+  if (isObject) checkOptions("use the range", range, forms);
+  const has = (name: string): number => Number(isObject && Reflect.get(range, name) !== undefined);
+  if (has("prefix") + has("from") + has("begin") === 1 && has("begin") === has("end")) return;
+  throw new InvalidArgumentError(
+    "Cannot use the range: expected a key, { prefix }, { from } or { begin, end }",
+  );
 }
 
 /** The smallest key after `key`. */

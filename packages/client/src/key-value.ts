@@ -1,6 +1,8 @@
+import { isUtf8 } from "node:buffer";
 import type { KeyValue as KeyValueMessage, ResponseHeader as HeaderMessage } from "@quorate/api";
 
 import { toText } from "./bytes.ts";
+import { toBase64, withJsonForm } from "./json-form.ts";
 
 /**
  * One stored pair.
@@ -48,6 +50,24 @@ export class KeyValue {
   json(): unknown {
     return JSON.parse(this.text());
   }
+
+  /**
+   * The pair for `JSON.stringify`, with key, value and lease as texts. Bytes that are not UTF-8 are in
+   * `keyBase64` or `valueBase64` instead.
+   */
+  toJSON(): Readonly<Record<string, string | number>> {
+    const { key, value, createRevision, modRevision, version, lease } = this;
+    return {
+      ...(isUtf8(key) ? { key: exactText(key) } : { keyBase64: toBase64(key) }),
+      ...(isUtf8(value) ? { value: exactText(value) } : { valueBase64: toBase64(value) }),
+      ...{ createRevision, modRevision, version, lease: String(lease) },
+    };
+  }
+}
+
+/** Unlike `toText`, it keeps a byte order mark. */
+function exactText(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
 }
 
 /** Which member responded, and at which revision of the store. */
@@ -61,10 +81,10 @@ export interface Header {
 
 /** The header of a response, with zeros if the server sent none. @internal */
 export function toHeader(message: HeaderMessage | undefined): Header {
-  return {
+  return withJsonForm({
     clusterId: message?.clusterId ?? 0n,
     memberId: message?.memberId ?? 0n,
     revision: message?.revision ?? 0,
     raftTerm: message?.raftTerm ?? 0,
-  };
+  });
 }

@@ -4,7 +4,8 @@ import { deferred, type Deferred, type Timer, onAbort, within } from "@quorate/p
 
 import { LeaseLostError, type LeaseLossReason } from "./errors.ts";
 import type { KeptLease, LeaseKeeper } from "./lease-keeper.ts";
-import type { CallOptions } from "./options.ts";
+import { checkOptions } from "./option-names.ts";
+import { callOptionNames, type CallOptions } from "./options.ts";
 import type { Runtime } from "./runtime.ts";
 
 /**
@@ -137,6 +138,7 @@ export class LeaseHolder implements Lease, KeptLease {
   }
 
   async keepAliveOnce(options: CallOptions = {}): Promise<void> {
+    checkOptions("renew a lease", options, callOptionNames);
     if (!this.isAlive()) throw new LeaseLostError(this.id, this.#lossReason);
     try {
       const { sentMillis, ttlSeconds } = await this.#dependencies.keepAliveOnce(this.id, options);
@@ -152,10 +154,16 @@ export class LeaseHolder implements Lease, KeptLease {
   }
 
   async revoke(options: CallOptions = {}): Promise<void> {
+    checkOptions("revoke a lease", options, callOptionNames);
     this.#lose("revoked");
     if (this.#isRevoked || this.#dependencies.closedSignal.aborted) return;
     this.#isRevoked = true;
     await this.#dependencies.revoke(this.id, options);
+  }
+
+  /** The lease for `JSON.stringify`, with its id as a decimal text. */
+  toJSON(): { readonly id: string; readonly ttlSeconds: number } {
+    return { id: String(this.id), ttlSeconds: this.#ttlSeconds };
   }
 
   /** Revokes the lease. If that fails, the lease expires on its own. */

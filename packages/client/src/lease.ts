@@ -2,10 +2,13 @@ import { services } from "@quorate/api";
 
 import { CallError } from "./channel.ts";
 import { InvalidArgumentError, LeaseLostError, ServerError } from "./errors.ts";
+import { withJsonForm } from "./json-form.ts";
 import { toHeader, type Header } from "./key-value.ts";
 import { LeaseHolder, type Lease, type Renewal } from "./lease-holder.ts";
 import type { LeaseKeeper } from "./lease-keeper.ts";
-import type { CallOptions } from "./options.ts";
+import { toLeaseId, type LeaseReference } from "./lease-reference.ts";
+import { checkOptions, type OptionNames } from "./option-names.ts";
+import { callOptionNames, type CallOptions } from "./options.ts";
 import { statusCode } from "./status-code.ts";
 import type { Outgoing, Transport } from "./transport.ts";
 
@@ -37,6 +40,9 @@ export interface HoldOptions extends CallOptions {
   readonly marginMillis?: number;
 }
 
+/** The names of {@link HoldOptions}. @internal */
+export const holdOptionNames: OptionNames<HoldOptions> = { ...callOptionNames, marginMillis: true };
+
 const keepAlive = services.lease.leaseKeepAlive;
 
 /** Leases: grants, renewals and the keys that end with them. */
@@ -62,8 +68,9 @@ export class LeaseClient {
     ttlSeconds: number,
     options: CallOptions & { readonly id?: bigint } = {},
   ): Promise<LeaseGrant> {
+    checkOptions("grant a lease", options, { ...callOptionNames, id: true });
     const { header, id, ttlSeconds: granted } = await this.#grant(ttlSeconds, options);
-    return { header, id, ttlSeconds: granted };
+    return withJsonForm({ header, id, ttlSeconds: granted });
   }
 
   /**
@@ -79,6 +86,7 @@ export class LeaseClient {
     ttlSeconds: number,
     options: HoldOptions & { readonly id?: bigint } = {},
   ): Promise<Lease> {
+    checkOptions("hold a lease", options, { ...holdOptionNames, id: true });
     const grant = await this.#grant(ttlSeconds, options);
     return await this.#holder(grant.id, grant, options);
   }
@@ -88,12 +96,16 @@ export class LeaseClient {
    *
    * @throws {@link LeaseLostError} if the server does not know it.
    */
-  async adopt(id: bigint, options: HoldOptions = {}): Promise<Lease> {
+  async adopt(lease: LeaseReference, options: HoldOptions = {}): Promise<Lease> {
+    checkOptions("adopt a lease", options, holdOptionNames);
+    const id = toLeaseId(lease);
     return await this.#holder(id, await this.#renewOne(id, options), options);
   }
 
   /** Ends a lease and deletes its keys. Succeeds if the lease does not exist. */
-  async revoke(id: bigint, options: CallOptions = {}): Promise<void> {
+  async revoke(lease: LeaseReference, options: CallOptions = {}): Promise<void> {
+    checkOptions("revoke a lease", options, callOptionNames);
+    const id = toLeaseId(lease);
     try {
       await this.#transport.unary(
         services.lease.leaseRevoke,
@@ -107,25 +119,27 @@ export class LeaseClient {
 
   /** Reads the remaining time of a lease. */
   async timeToLive(
-    id: bigint,
+    lease: LeaseReference,
     options: CallOptions & { readonly keys?: boolean } = {},
   ): Promise<LeaseTimeToLive> {
-    const request = { id, keys: options.keys ?? false };
+    checkOptions("read a lease", options, { ...callOptionNames, keys: true });
+    const request = { id: toLeaseId(lease), keys: options.keys ?? false };
     const method = services.lease.leaseTimeToLive;
     const response = await this.#transport.unary(method, request, options);
-    return {
+    return withJsonForm({
       header: toHeader(response.header),
       id: response.id,
       ttlSeconds: response.ttl,
       grantedTtlSeconds: response.grantedTtl,
       keys: response.keys.map((key) => key.subarray(this.#namespaceLength)),
-    };
+    });
   }
 
   /** Ids of all leases of the cluster. */
   async list(options: CallOptions = {}): Promise<readonly bigint[]> {
+    checkOptions("list leases", options, callOptionNames);
     const response = await this.#transport.unary(services.lease.leaseLeases, {}, options);
-    return response.leases.map((lease) => lease.id);
+    return withJsonForm(response.leases.map((lease) => lease.id));
   }
 
   /**
@@ -134,21 +148,23 @@ export class LeaseClient {
    * @returns The granted seconds, counted from the call or later.
    * @throws {@link LeaseLostError} if the server does not know the lease.
    */
-  async keepAliveOnce(id: bigint, options: CallOptions = {}): Promise<number> {
-    return (await this.#renewOne(id, options)).ttlSeconds;
+  async keepAliveOnce(lease: LeaseReference, options: CallOptions = {}): Promise<number> {
+    checkOptions("renew a lease", options, callOptionNames);
+    return (await this.#renewOne(toLeaseId(lease), options)).ttlSeconds;
   }
 
   /**
    * Renews several leases once, on one stream. Tries other endpoints while the deadline allows.
    *
-   * @param ids - At least one.
+   * @param leases - At least one.
    * @returns The granted seconds of each; 0 for a lease that the server does not know.
    */
   async keepAliveAll(
-    ids: readonly bigint[],
+    leases: readonly LeaseReference[],
     options: CallOptions = {},
   ): Promise<ReadonlyMap<bigint, number>> {
-    return (await this.#renew(ids, options)).ttls;
+    checkOptions("renew leases", options, callOptionNames);
+    return (await this.#renew(leases.map(toLeaseId), options)).ttls;
   }
 
   async #grant(
@@ -156,7 +172,8 @@ export class LeaseClient {
     options: CallOptions & { readonly id?: bigint },
   ): Promise<LeaseGrant & Renewal> {
     if (!Number.isSafeInteger(ttlSeconds)) {
-      throw new InvalidArgumentError(`Cannot grant a lease: ttl ${ttlSeconds} is not an integer`);
+      const given = typeof ttlSeconds === "number" ? ttlSeconds : `of type ${typeof ttlSeconds}`;
+      throw new InvalidArgumentError(`Cannot grant a lease: ttl ${given} is not an integer`);
     }
     let sentMillis = 0;
     const request = { ttl: ttlSeconds, id: options.id ?? 0n };

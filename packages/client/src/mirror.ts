@@ -14,9 +14,10 @@ import { Backoff, LinkedSignal, messageOf, onAbort, sleep } from "@quorate/platf
 
 import type { Client } from "./client.ts";
 import { EtcdError, InvalidArgumentError, ServerError, WatchCompactedError } from "./errors.ts";
-import type { KeyRange } from "./key-range.ts";
+import { toWireRange, type KeyRange } from "./key-range.ts";
 import type { KeyValue } from "./key-value.ts";
-import type { CallOptions } from "./options.ts";
+import { checkOptions, type OptionNames } from "./option-names.ts";
+import { callOptionNames, type CallOptions } from "./options.ts";
 import { WatchAge } from "./watch-age.ts";
 import type { WatchEvent, Watcher } from "./watcher.ts";
 
@@ -72,6 +73,18 @@ export interface MirrorListener<Row> {
   readonly onError?: (error: unknown) => void;
 }
 
+const mirrorOptionNames: OptionNames<MirrorOptions<unknown>> = {
+  parse: true,
+  verifyMillis: true,
+  reloadMillis: true,
+  maxRows: true,
+  pageSize: true,
+  signal: true,
+  age: true,
+};
+
+const listenerNames: OptionNames<MirrorListener<unknown>> = { onUpdate: true, onError: true };
+
 const retryBounds = { firstMillis: 250, lastMillis: 2_000 };
 /** How long a wait for a revision counts on an event before it asks how far the watch is. */
 const progressMillis = 50;
@@ -105,6 +118,11 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
   #isTelling = (): boolean => false;
 
   constructor(client: Client, range: KeyRange, options: MirrorOptions<Row>) {
+    checkOptions("mirror", options, mirrorOptionNames);
+    if (typeof options?.parse !== "function")
+      throw new InvalidArgumentError("Cannot mirror: expected a function parse among the options");
+    // A mistake in the range would otherwise be retried for ever.
+    toWireRange(range);
     this.#client = client;
     this.#range = range;
     this.#options = options;
@@ -136,7 +154,9 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
   }
 
   /** Follows the range in the background until the mirror is closed, whatever fails meanwhile. */
-  start({ onUpdate, onError = () => undefined }: MirrorListener<Row> = {}): void {
+  start(listener: MirrorListener<Row> = {}): void {
+    checkOptions("start the mirror", listener, listenerNames);
+    const { onUpdate, onError = () => undefined } = listener;
     let told = this.#changedRevision;
     void (async () => {
       this.#isTelling = () => told !== this.#changedRevision;
@@ -225,6 +245,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
    * @throws Errors of the store, if no quorum responds.
    */
   async sync(options: CallOptions = {}): Promise<boolean> {
+    checkOptions("sync the mirror", options, callOptionNames);
     const { revision } = await this.#client.range(this.#range, { ...options, countOnly: true });
     if (this.revision < revision) this.#watcher?.requestProgress();
     return await this.waitFor(revision, options.signal);

@@ -11,7 +11,10 @@ import { concatBytes, toBytes, type Bytes } from "./bytes.ts";
 import { InvalidArgumentError } from "./errors.ts";
 import { KeyValue, toHeader, type Header } from "./key-value.ts";
 import { toWireRange, type KeyRange } from "./key-range.ts";
+import { toLeaseId, type LeaseReference } from "./lease-reference.ts";
+import { checkOptions, type OptionNames } from "./option-names.ts";
 import {
+  rangeOptionNames,
   toRangeRequest,
   toRangeResult,
   type RangeOptions,
@@ -21,7 +24,7 @@ import {
 /** Options of a put. */
 export interface PutOptions {
   /** Lease to bind the key to; 0n binds it to none. @default 0n */
-  readonly lease?: bigint;
+  readonly lease?: LeaseReference;
   /** Returns the pair as it was before. @default false */
   readonly previous?: boolean;
   /** Keeps the value, which must then be empty; the key must exist. @default false */
@@ -55,6 +58,17 @@ export interface DeleteResult {
   readonly previous: readonly KeyValue[];
 }
 
+/** The names of {@link PutOptions}. @internal */
+export const putOptionNames: OptionNames<PutOptions> = {
+  lease: true,
+  previous: true,
+  ignoreValue: true,
+  ignoreLease: true,
+};
+
+/** The names of {@link DeleteOptions}. @internal */
+export const deleteOptionNames: OptionNames<DeleteOptions> = { previous: true };
+
 /** One step of a transaction. `Result` is the type of its result. */
 export interface Operation<Result> {
   /** @internal */
@@ -67,9 +81,12 @@ export interface Operation<Result> {
 export const op = {
   /** Reads pairs; sees what earlier steps wrote. */
   get: (range: KeyRange, options: RangeOptions = {}): Operation<RangeResult> => ({
-    toRequest: (namespace) => ({
-      request: { case: "requestRange", value: toRangeRequest(range, options, namespace) },
-    }),
+    toRequest: (namespace) => {
+      checkOptions("read", options, rangeOptionNames);
+      return {
+        request: { case: "requestRange", value: toRangeRequest(range, options, namespace) },
+      };
+    },
     toResult: ({ response }, namespaceLength) => {
       if (response?.case !== "responseRange") throw unexpected("range", response?.case);
       return toRangeResult(response.value, namespaceLength);
@@ -77,9 +94,12 @@ export const op = {
   }),
   /** Writes a pair. A transaction may write each key only once. */
   put: (key: Bytes, value: Bytes, options: PutOptions = {}): Operation<PutResult> => ({
-    toRequest: (namespace) => ({
-      request: { case: "requestPut", value: toPutRequest(key, value, options, namespace) },
-    }),
+    toRequest: (namespace) => {
+      checkOptions("put", options, putOptionNames);
+      return {
+        request: { case: "requestPut", value: toPutRequest(key, value, options, namespace) },
+      };
+    },
     toResult: ({ response }, namespaceLength) => {
       if (response?.case !== "responsePut") throw unexpected("put", response?.case);
       return toPutResult(response.value, namespaceLength);
@@ -87,9 +107,12 @@ export const op = {
   }),
   /** Removes pairs. */
   delete: (range: KeyRange, options: DeleteOptions = {}): Operation<DeleteResult> => ({
-    toRequest: (namespace) => ({
-      request: { case: "requestDeleteRange", value: toDeleteRequest(range, options, namespace) },
-    }),
+    toRequest: (namespace) => {
+      checkOptions("delete", options, deleteOptionNames);
+      return {
+        request: { case: "requestDeleteRange", value: toDeleteRequest(range, options, namespace) },
+      };
+    },
     toResult: ({ response }, namespaceLength) => {
       if (response?.case !== "responseDeleteRange") throw unexpected("delete", response?.case);
       return toDeleteResult(response.value, namespaceLength);
@@ -109,7 +132,7 @@ export function toPutRequest(
     // The server must refuse an empty key, so the namespace must not turn it into a valid one.
     key: keyBytes.length === 0 ? keyBytes : concatBytes(namespace, keyBytes),
     value: toBytes(value),
-    lease: options.lease ?? 0n,
+    lease: toLeaseId(options.lease ?? 0n),
     prevKv: options.previous ?? false,
     ignoreValue: options.ignoreValue ?? false,
     ignoreLease: options.ignoreLease ?? false,

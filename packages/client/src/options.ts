@@ -4,8 +4,9 @@ import { redactUrl, type Clock, type Logger, type Random, type Timers } from "@q
 import type { AuthOptions, TlsOptions } from "./credentials.ts";
 import { parseEndpoint } from "./endpoint-address.ts";
 import { InvalidArgumentError, InvalidOptionsError } from "./errors.ts";
+import { optionProblems, type OptionNames } from "./option-names.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
-import type { ChannelFactory } from "./runtime.ts";
+import type { ChannelFactory, Runtime } from "./runtime.ts";
 
 /** How the client detects dead connections. */
 export interface KeepaliveOptions {
@@ -89,6 +90,59 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
+/** The names of {@link CallOptions}. @internal */
+export const callOptionNames: OptionNames<CallOptions> = { deadlineMillis: true, signal: true };
+
+/** The {@link CallOptions} among options that have more, which a call would refuse. */
+export function callOptionsOf({ deadlineMillis, signal }: CallOptions): CallOptions {
+  return {
+    ...(deadlineMillis !== undefined && { deadlineMillis }),
+    ...(signal !== undefined && { signal }),
+  };
+}
+
+const clientNames: OptionNames<ClientOptions> = {
+  endpoints: true,
+  tls: true,
+  auth: true,
+  token: true,
+  defaultDeadlineMillis: true,
+  readAttemptMillis: true,
+  connectMillis: true,
+  keepalive: true,
+  maxMessageBytes: true,
+  messageSizeMaxBytes: true,
+  namespace: true,
+  watchBuffer: true,
+  endpointSyncMillis: true,
+  logger: true,
+  tracer: true,
+  runtime: true,
+};
+
+const tlsNames: OptionNames<TlsOptions> = { ca: true, cert: true, key: true, serverName: true };
+
+const authNames: OptionNames<AuthOptions> = { user: true, password: true };
+
+const keepaliveNames: OptionNames<KeepaliveOptions> = { timeMillis: true, timeoutMillis: true };
+
+const bufferNames: OptionNames<WatchBufferOptions> = {
+  maxBytes: true,
+  maxEvents: true,
+  sizeMaxBytes: true,
+  eventsMax: true,
+};
+
+/** With those that the `runtime` of another client has. */
+const runtimeNames: OptionNames<Runtime> = {
+  clock: true,
+  timers: true,
+  random: true,
+  createChannel: true,
+  logger: true,
+  tracer: true,
+};
+
 /**
  * Refuses NaN as a deadline: no clock ever reaches it, so the call would never end.
  *
@@ -96,8 +150,10 @@ export interface CallOptions {
  * @internal
  */
 export function checkDeadline({ deadlineMillis }: CallOptions): void {
-  if (Number.isNaN(deadlineMillis)) {
-    throw new InvalidArgumentError("Cannot call the store: deadlineMillis is NaN");
+  if (deadlineMillis === undefined || deadlineMillis === null) return;
+  if (typeof deadlineMillis !== "number" || Number.isNaN(deadlineMillis)) {
+    const given = typeof deadlineMillis === "number" ? "NaN" : `a ${typeof deadlineMillis}`;
+    throw new InvalidArgumentError(`Cannot call the store: deadlineMillis is ${given}`);
   }
 }
 
@@ -134,9 +190,24 @@ export function resolveOptions(options: ClientOptions): ResolvedOptions {
     watchBufferMaxBytes: maxWatchBufferBytes,
     watchBufferMaxEvents: maxWatchBufferEvents,
   };
-  const problems = [...endpointProblems(resolved), ...boundProblems(resolved)];
+  const problems = [
+    ...nameProblems(options),
+    ...endpointProblems(resolved),
+    ...boundProblems(resolved),
+  ];
   if (problems.length > 0) throw new InvalidOptionsError(problems);
   return resolved;
+}
+
+function nameProblems(options: ClientOptions): string[] {
+  return [
+    ...optionProblems(options, clientNames),
+    ...optionProblems(options.tls, tlsNames, "tls."),
+    ...optionProblems(options.auth, authNames, "auth."),
+    ...optionProblems(options.keepalive, keepaliveNames, "keepalive."),
+    ...optionProblems(options.watchBuffer, bufferNames, "watchBuffer."),
+    ...optionProblems(options.runtime, runtimeNames, "runtime."),
+  ];
 }
 
 function toList(endpoints: unknown): readonly string[] {
@@ -168,8 +239,11 @@ function endpointProblems(options: ResolvedOptions): string[] {
   if (options.token === "" || (options.token !== undefined && options.auth !== undefined)) {
     problems.push("token: expected a token that is not empty, and no auth beside it");
   }
-  if (options.auth !== undefined && options.auth.user === "") {
+  if (options.auth && (typeof options.auth.user !== "string" || options.auth.user === "")) {
     problems.push("auth.user: expected a name");
+  }
+  if (options.auth && typeof options.auth.password !== "string") {
+    problems.push("auth.password: expected a text");
   }
   return problems;
 }

@@ -14,7 +14,8 @@ import { services, type RangeRequestInit, type RangeResponse } from "@quorate/ap
 import { keyAfter, type WireRange } from "./key-range.ts";
 import { KeyValue } from "./key-value.ts";
 import { ServerError, TransportError } from "./errors.ts";
-import type { CallOptions } from "./options.ts";
+import { checkOptions, type OptionNames } from "./option-names.ts";
+import { callOptionNames, type CallOptions } from "./options.ts";
 import { statusCode } from "./status-code.ts";
 import type { Transport } from "./transport.ts";
 
@@ -36,6 +37,14 @@ export interface RangePage {
   readonly kvs: readonly KeyValue[];
 }
 
+const pageOptionNames: OptionNames<PageOptions> = {
+  ...callOptionNames,
+  pageSize: true,
+  revision: true,
+  keysOnly: true,
+  serializable: true,
+};
+
 /** Clients whose server has no RangeStream, so that each client tries it only once. */
 const withoutRangeStream = new WeakSet<Transport>();
 
@@ -46,6 +55,7 @@ export async function* readPages(
   namespaceLength: number,
   options: PageOptions,
 ): AsyncGenerator<RangePage, void, undefined> {
+  checkOptions("read pages", options, pageOptionNames);
   const request: RangeRequestInit = {
     ...range,
     limit: options.pageSize ?? 1_000,

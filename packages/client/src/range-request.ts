@@ -7,6 +7,7 @@ import {
 
 import { toHeader, KeyValue, type Header } from "./key-value.ts";
 import { toWireRange, type KeyRange } from "./key-range.ts";
+import { checkChoice, checkOptions, type OptionNames } from "./option-names.ts";
 
 /** Options of a range read. */
 export interface RangeOptions {
@@ -50,6 +51,20 @@ export interface RangeResult {
   readonly more: boolean;
 }
 
+/** The names of {@link RangeOptions}. @internal */
+export const rangeOptionNames: OptionNames<RangeOptions> = {
+  revision: true,
+  limit: true,
+  sort: true,
+  keysOnly: true,
+  countOnly: true,
+  serializable: true,
+  minModRevision: true,
+  maxModRevision: true,
+  minCreateRevision: true,
+  maxCreateRevision: true,
+};
+
 const sortTargets = {
   key: RangeRequestSortTarget.KEY,
   version: RangeRequestSortTarget.VERSION,
@@ -65,6 +80,11 @@ export function toRangeRequest(
   namespace: Uint8Array,
 ): RangeRequestInit {
   const { sort } = options;
+  if (sort !== undefined) {
+    checkOptions("read", sort, { by: true, order: true }, "sort.");
+    checkChoice("read", "sort.by", sort.by, Object.keys(sortTargets));
+    checkChoice("read", "sort.order", sort.order, ["ascending", "descending"]);
+  }
   return {
     ...toWireRange(range, namespace),
     revision: options.revision ?? 0,

@@ -7,8 +7,11 @@
  */
 import { services } from "@quorate/api";
 
+import { withJsonForm } from "./json-form.ts";
 import type { CallableMethod } from "./method-safety.ts";
-import type { CallOptions } from "./options.ts";
+import { checkOptions, type OptionNames } from "./option-names.ts";
+import { callOptionNames, type CallOptions } from "./options.ts";
+import { toRequest } from "./request-fields.ts";
 import type { Transport } from "./transport.ts";
 
 /** Options of these calls. */
@@ -16,6 +19,12 @@ export interface MemberCallOptions extends CallOptions {
   /** Uses exactly this endpoint of the client, for calls about one member. @default any */
   readonly endpoint?: string;
 }
+
+/** The names of {@link MemberCallOptions}. @internal */
+export const memberCallOptionNames: OptionNames<MemberCallOptions> = {
+  ...callOptionNames,
+  endpoint: true,
+};
 
 /**
  * The functions of one service. They return promises for single responses, iterators for streams.
@@ -71,7 +80,8 @@ export function serviceClients(transport: Transport): ServiceClients {
   };
 }
 
-type OneRequestMethod = CallableMethod<never, unknown> & {
+type OneRequestMethod = CallableMethod<never, object> & {
+  readonly requestType: string;
   readonly kind: "unary" | "server-stream";
 };
 
@@ -79,12 +89,18 @@ function toCalls<Service extends Record<keyof Service, OneRequestMethod>>(
   transport: Transport,
   service: Service,
 ): ServiceCalls<Service> {
-  const calls = Object.entries<OneRequestMethod>(service).map(([name, method]) => [
-    name,
-    (request: never, options?: MemberCallOptions) =>
-      method.kind === "unary"
-        ? transport.unary(method, request, options)
-        : transport.serverStream(method, request, options),
-  ]);
+  const calls = Object.entries<OneRequestMethod>(service).map(([name, method]) => {
+    const checked = (request: unknown, options: MemberCallOptions | undefined): never => {
+      checkOptions(`call ${name}`, options, memberCallOptionNames);
+      return toRequest(`call ${name}`, method.requestType, request) as never;
+    };
+    const unary = async (request: unknown, options?: MemberCallOptions): Promise<object> =>
+      withJsonForm(await transport.unary(method, checked(request, options), options));
+    async function* stream(request: unknown, options?: MemberCallOptions): AsyncGenerator<object> {
+      for await (const each of transport.serverStream(method, checked(request, options), options))
+        yield withJsonForm(each);
+    }
+    return [name, method.kind === "unary" ? unary : stream];
+  });
   return Object.fromEntries(calls) as ServiceCalls<Service>;
 }

@@ -3,7 +3,8 @@ import { createHash } from "node:crypto";
 import { services } from "@quorate/api";
 
 import { TransportError } from "./errors.ts";
-import type { MemberCallOptions } from "./service-calls.ts";
+import { checkOptions } from "./option-names.ts";
+import { memberCallOptionNames, type MemberCallOptions } from "./service-calls.ts";
 import type { Transport } from "./transport.ts";
 
 const digestBytes = 32;
@@ -19,6 +20,7 @@ export async function* readSnapshot(
   transport: Transport,
   options: MemberCallOptions,
 ): AsyncGenerator<Uint8Array, void, undefined> {
+  checkOptions("read a snapshot", options, memberCallOptionNames);
   const method = services.maintenance.snapshot;
   const hash = createHash("sha256");
   let tail: Uint8Array | undefined;

@@ -10,8 +10,10 @@ import { toBytes, type Bytes } from "./bytes.ts";
 import { InvalidArgumentError } from "./errors.ts";
 import { toHeader, type Header } from "./key-value.ts";
 import { toWireRange, type KeyRange } from "./key-range.ts";
+import { toLeaseId, type LeaseReference } from "./lease-reference.ts";
 import { unexpected, type Operation } from "./operation.ts";
-import type { CallOptions } from "./options.ts";
+import { checkChoice, checkOptions } from "./option-names.ts";
+import { callOptionNames, type CallOptions } from "./options.ts";
 
 /** How a condition compares the stored field with the given value. */
 export type CompareOperator = "==" | "!=" | "<" | ">";
@@ -60,10 +62,10 @@ export const compare = {
       targetUnion: { case: "modRevision", value: revision },
     }),
   /** Lease of the key; 0n for none. */
-  lease: (range: KeyRange, operator: CompareOperator, lease: bigint): Comparison =>
+  lease: (range: KeyRange, operator: CompareOperator, lease: LeaseReference): Comparison =>
     comparison(range, operator, {
       target: CompareCompareTarget.LEASE,
-      targetUnion: { case: "lease", value: lease },
+      targetUnion: { case: "lease", value: toLeaseId(lease) },
     }),
   /** The key exists. */
   exists: (key: Bytes): Comparison => compare.createRevision(key, ">", 0),
@@ -76,6 +78,8 @@ function comparison(
   operator: CompareOperator,
   rest: Pick<CompareInit, "target" | "targetUnion">,
 ): Comparison {
+  if (!Object.hasOwn(operators, operator))
+    checkChoice("compare", "the operator", String(operator), Object.keys(operators));
   return {
     toCompare: (namespace) => ({
       ...toWireRange(range, namespace),
@@ -140,12 +144,15 @@ export class Txn<
     this.#parts = parts;
   }
 
-  /** Adds conditions. All must hold; without any, the transaction succeeds. */
-  if(...comparisons: readonly Comparison[]): Txn<Then, Else> {
-    return new Txn({
-      ...this.#parts,
-      comparisons: [...this.#parts.comparisons, ...comparisons],
-    });
+  /** Adds conditions, or lists of them. All must hold; without any, the transaction succeeds. */
+  if(...conditions: readonly (Comparison | readonly Comparison[])[]): Txn<Then, Else> {
+    const comparisons = this.#parts.comparisons.concat(...conditions);
+    if (comparisons.some((each) => typeof each?.toCompare !== "function")) {
+      throw new InvalidArgumentError(
+        'Cannot add a condition: expected one such as compare.exists("key")',
+      );
+    }
+    return new Txn({ ...this.#parts, comparisons });
   }
 
   /**
@@ -158,12 +165,12 @@ export class Txn<
     if (steps.some((step) => typeof step === "function")) {
       throw new InvalidArgumentError("Cannot await a transaction: call commit()");
     }
-    return new Txn<Steps, Else>({ ...this.#parts, whenTrue: steps });
+    return new Txn<Steps, Else>({ ...this.#parts, whenTrue: checkSteps(steps) });
   }
 
   /** Sets the steps to run if a condition fails. */
   else<const Steps extends readonly Operation<unknown>[]>(...steps: Steps): Txn<Then, Steps> {
-    return new Txn<Then, Steps>({ ...this.#parts, whenFalse: steps });
+    return new Txn<Then, Steps>({ ...this.#parts, whenFalse: checkSteps(steps) });
   }
 
   /**
@@ -188,6 +195,7 @@ export class Txn<
    * @throws {@link EtcdError}, with `isOutcomeUnknown` if it may have run.
    */
   async commit(options: CallOptions = {}): Promise<TxnResult<Then, Else>> {
+    checkOptions("commit", options, callOptionNames);
     const { sender, namespace } = this.#parts;
     const request = this.#request(namespace);
     const response = await sender(request, { ...options, isReadOnly: isReadOnly(request) });
@@ -212,6 +220,13 @@ export class Txn<
     });
     return toTxnResult(response.succeeded, header, results);
   }
+}
+
+function checkSteps(steps: readonly Operation<unknown>[]): readonly Operation<unknown>[] {
+  if (steps.every((step) => typeof step?.toRequest === "function")) return steps;
+  throw new InvalidArgumentError(
+    'Cannot add a step: expected one such as op.put("key", "value") in each argument',
+  );
 }
 
 /** Gives the results the static types of their steps. No other place casts them. */

@@ -10,6 +10,7 @@ import { deferred, type Deferred, onAbort } from "@quorate/platform";
 import { InvalidArgumentError, TransportError } from "./errors.ts";
 import type { WireRange } from "./key-range.ts";
 import { KeyValue } from "./key-value.ts";
+import { checkChoice, checkOptions, type OptionNames } from "./option-names.ts";
 import type { WatchHub, WatchSubscriber } from "./watch-hub.ts";
 
 /** Options of a watch. */
@@ -63,6 +64,14 @@ interface Queued {
   readonly eventCount: number;
 }
 
+const watchOptionNames: OptionNames<WatchOptions> = {
+  startRevision: true,
+  previous: true,
+  only: true,
+  progress: true,
+  signal: true,
+};
+
 /** Estimated memory of an event besides its keys and values. */
 const eventOverheadBytes = 200;
 
@@ -101,6 +110,8 @@ export class Watcher implements WatchSubscriber, AsyncIterable<WatchEvent>, Asyn
     options: WatchOptions,
     limits: WatcherLimits,
   ) {
+    checkOptions("watch", options, watchOptionNames);
+    checkChoice("watch", "only", options.only, ["puts", "deletes"]);
     this.#hub = hub;
     this.#range = range;
     this.#namespaceLength = namespaceLength;

@@ -1,4 +1,5 @@
 import {
+  callOptionsOf,
   compare,
   EtcdError,
   op,
@@ -129,7 +130,7 @@ export class PlacementStore {
    * @throws {@link UnreadablePlacementError}; errors of the client.
    */
   async get(options: CallOptions = {}): Promise<StoredPlacement | undefined> {
-    const kv = await this.client.get(this.#key, options);
+    const kv = await this.client.get(this.#key, callOptionsOf(options));
     return kv && this.#read(kv);
   }
 
@@ -139,12 +140,15 @@ export class PlacementStore {
    * @throws {@link PlacementVersionNotFoundError}; {@link PlacementNotFoundError}
    */
   async getVersion(version: number, options: CallOptions = {}): Promise<StoredPlacement> {
-    const newest = await this.client.get(this.#key, options);
+    const newest = await this.client.get(this.#key, callOptionsOf(options));
     let kv = newest;
     while (kv !== undefined && kv.version > version) {
       const { version: oldest, modRevision } = kv;
       try {
-        kv = await this.client.get(this.#key, { ...options, revision: modRevision - 1 });
+        kv = await this.client.get(this.#key, {
+          ...callOptionsOf(options),
+          revision: modRevision - 1,
+        });
       } catch (error) {
         if (!(error instanceof ServerError && error.code === "compacted")) throw error;
         throw new PlacementVersionNotFoundError(version, oldest, newest?.version ?? 0);
@@ -200,7 +204,8 @@ export class PlacementStore {
     make: (present: StoredPlacement | undefined) => Placement,
     options: PlacementChangeOptions = {},
   ): Promise<StoredPlacement> {
-    const { isDryRun = false, ...callOptions } = options;
+    const { isDryRun = false } = options;
+    const callOptions = callOptionsOf(options);
     let present = await this.client.get(this.#key, callOptions);
     for (let attempt = 1; ; attempt += 1) {
       this.#checkVersion(present, options);
@@ -221,14 +226,15 @@ export class PlacementStore {
    *   {@link PlacementChangeUnknownError}; errors of the client.
    */
   async delete(options: Omit<PlacementChangeOptions, "isDryRun"> = {}): Promise<void> {
-    let present = await this.client.get(this.#key, options);
+    const callOptions = callOptionsOf(options);
+    let present = await this.client.get(this.#key, callOptions);
     for (let attempt = 1; ; attempt += 1) {
       if (present === undefined) throw new PlacementNotFoundError();
       this.#checkVersion(present, options);
-      const result = await this.#write(present, undefined, options);
+      const result = await this.#write(present, undefined, callOptions);
       if (result.isWritten) return;
       present = result.present;
-      await this.#beforeRetry(attempt, present, options);
+      await this.#beforeRetry(attempt, present, callOptions);
     }
   }
 
@@ -268,7 +274,7 @@ export class PlacementStore {
 
   async #timesNow(options: CallOptions): Promise<Omit<SwitchOptions, "nowMillis">> {
     if (this.#times.windowMillis !== undefined) return this.#times;
-    const longest = await new RuleStore(this.client).longestWindowMillis(options);
+    const longest = await new RuleStore(this.client).longestWindowMillis(callOptionsOf(options));
     return { ...this.#times, windowMillis: Math.max(defaultWindowMillis, longest) };
   }
 

@@ -1,4 +1,6 @@
 import {
+  callOptionNames,
+  checkOptions,
   op,
   WatchCompactedError,
   type Bytes,
@@ -7,6 +9,7 @@ import {
   type KeyValue,
 } from "@quorate/client";
 
+import { checkName, checkWait, waitOptionNames } from "./arguments.ts";
 import { NotOwnerError, WaitCancelledError } from "./errors.ts";
 import type { WaitOptions } from "./mutex.ts";
 import { Ownership } from "./ownership.ts";
@@ -51,7 +54,7 @@ export class Election {
   /** @param name - All keys below `<name>/` are reserved for candidates. No slash at the end. */
   constructor(client: Client, name: string) {
     this.client = client;
-    this.name = name;
+    this.name = checkName("an election", name);
   }
 
   /**
@@ -63,7 +66,9 @@ export class Election {
    *   blocks the queue.
    */
   async campaign(session: Session, value: Bytes, options: WaitOptions = {}): Promise<Leadership> {
-    const place = await joinQueue(session, this.name, value, options.signal);
+    checkWait(this.name, session, options);
+    // A session is one candidate, so it always uses its first key.
+    const place = await joinQueue(session, this.name, value, options.signal, { isOnePlace: true });
     return new Leadership(await waitForHead(place, options.signal));
   }
 
@@ -73,11 +78,13 @@ export class Election {
    * @throws NotOwnerError if the session is not a candidate.
    */
   async resume(session: Session, options: WaitOptions = {}): Promise<Leadership> {
+    checkWait(this.name, session, options);
     return new Leadership(await waitForHead(await findPlace(session, this.name), options.signal));
   }
 
   /** The current leader; undefined if there is no candidate. */
   async leader(options: CallOptions = {}): Promise<Leader | undefined> {
+    checkOptions(`read the leader of "${this.name}"`, options, callOptionNames);
     return (await this.#look(options)).leader;
   }
 
@@ -90,6 +97,7 @@ export class Election {
    * @throws WaitCancelledError if the signal ends it.
    */
   async *observe(options: WaitOptions = {}): AsyncGenerator<Leader, void, undefined> {
+    checkOptions(`observe "${this.name}"`, options, waitOptionNames);
     const { signal } = options;
     const callOptions = signal === undefined ? {} : { signal };
     const ended = signal ?? this.client.closed;

@@ -44,13 +44,15 @@ export class NotOwnerError extends RecipeError {
   }
 }
 
-/** The session already waits for this name or holds it. */
+/** An earlier process with this session waits for the name or holds it, or it is a candidate already. */
 export class AlreadyQueuedError extends RecipeError {
   override readonly name = "AlreadyQueuedError";
   override readonly code = "already-queued";
 
   constructor(key: string) {
-    super(`Cannot queue "${key}": this session is queued already; use one session for each holder`);
+    super(
+      `Cannot queue "${key}": this session is queued already; call resume, or use another session`,
+    );
   }
 }
 

@@ -1,4 +1,4 @@
-import { instanceProblems, type Instance } from "@quorate/client";
+import { instanceProblems, optionProblems, type Instance, type OptionNames } from "@quorate/client";
 import { InvalidInstanceError } from "./errors.ts";
 
 /** The instance to register. */
@@ -31,14 +31,24 @@ export interface Resolved {
   readonly foreign: readonly ForeignRow[];
 }
 
+const instanceNames: OptionNames<InstanceInit> = {
+  service: true,
+  id: true,
+  address: true,
+  metadata: true,
+  tags: true,
+};
+
 /**
  * Fills in defaults and checks every field.
  *
  * @throws {@link InvalidInstanceError} listing all mistakes.
  */
-export function toInstance(init: InstanceInit): Instance {
-  const instance = { ...init, metadata: init.metadata ?? {}, tags: init.tags ?? [] };
-  const problems = instanceProblems(instance);
+export function toInstance(init: InstanceInit & Partial<RegisteredInstance>): Instance {
+  // An instance that was read from the registry may be registered as it is.
+  const { key: _key, token: _token, modRevision: _revision, leaseId: _lease, ...given } = init;
+  const instance = { ...given, metadata: given.metadata ?? {}, tags: given.tags ?? [] };
+  const problems = [...optionProblems(given, instanceNames), ...instanceProblems(instance)];
   if (problems.length > 0) throw new InvalidInstanceError(problems);
   return instance;
 }

@@ -1,5 +1,6 @@
-import type { CallOptions, RangeResult } from "@quorate/client";
+import { callOptionNames, type CallOptions, type RangeResult } from "@quorate/client";
 
+import { checkName, checkWait } from "./arguments.ts";
 import { Ownership } from "./ownership.ts";
 import { abandonPlace, assertQueued, findPlace, joinQueue, waitForHead } from "./owner-queue.ts";
 import type { Session } from "./session.ts";
@@ -11,9 +12,10 @@ export interface WaitOptions {
 }
 
 /**
- * A lock with a queue: one session holds it at a time, in order of arrival.
+ * A lock with a queue: one task holds it at a time, in order of arrival.
  *
- * It is compatible with `etcdctl lock`. It is not re-entrant: a session can hold a name only once.
+ * It is compatible with `etcdctl lock`. Tasks may share a session. It is not re-entrant: a task that
+ * holds it and asks again waits for itself.
  *
  * @example
  * ```ts
@@ -34,27 +36,29 @@ export class Mutex {
 
   /** @param name - All keys below `<name>/` are reserved for the queue. No slash at the end. */
   constructor(name: string) {
-    this.name = name;
+    this.name = checkName("a mutex", name);
   }
 
   /**
    * Queues up and waits until the lock is ours.
    *
    * @throws SessionLostError if the session ends first; WaitCancelledError; AlreadyQueuedError if
-   *   this session already waits or holds the lock; ForeignKeyError if a key that does not belong
+   *   an earlier process with this session waits or holds it; ForeignKeyError if a key that does not belong
    *   there blocks the queue.
    */
   async lock(session: Session, options: WaitOptions = {}): Promise<Lock> {
+    checkWait(this.name, session, options);
     const place = await joinQueue(session, this.name, "", options.signal);
     return new Lock(await waitForHead(place, options.signal));
   }
 
   /**
-   * Takes the lock if it is free now; returns undefined if another session has it.
+   * Takes the lock if it is free now; returns undefined if somebody has it.
    *
    * @throws As {@link Mutex.lock}.
    */
   async tryLock(session: Session, options: WaitOptions = {}): Promise<Lock | undefined> {
+    checkWait(this.name, session, options, callOptionNames);
     const place = await joinQueue(session, this.name, "", options.signal);
     let oldest: RangeResult;
     try {
@@ -82,6 +86,7 @@ export class Mutex {
    * @throws NotOwnerError if the session has no place in the queue.
    */
   async resume(session: Session, options: WaitOptions = {}): Promise<Lock> {
+    checkWait(this.name, session, options);
     return new Lock(await waitForHead(await findPlace(session, this.name), options.signal));
   }
 }

@@ -42,17 +42,17 @@ import {
   WaitCancelledError,
 } from "./errors.ts";
 import type { Session } from "./session.ts";
+import { SessionPlaces, type Claim } from "./session-places.ts";
 import { untilAvailable } from "./signals.ts";
 
 /** Pause before joining the queue is retried after an unknown outcome, in milliseconds. */
 const retryPauseMillis = 100;
 
 /** A place in the queue of a name. @internal */
-export interface QueuePlace {
+export interface QueuePlace extends Claim {
   readonly session: Session;
   /** `<name>/`. */
   readonly prefix: string;
-  readonly key: string;
   readonly createRevision: number;
 }
 
@@ -82,17 +82,18 @@ export interface Conflicts {
   toError(found: KeyValue): RecipeError;
 }
 
-/** The key of a session in the queue of a name. */
+/** The key of a session's first place in the queue of a name. */
 export function ownerKey(name: string, session: Session): string {
-  return `${name}/${session.leaseId.toString(16)}`;
+  return SessionPlaces.of(session).firstKey(name);
 }
 
 /**
  * Joins the queue at its end.
  *
- * The transaction creates the key only if it does not exist, and only this session uses the key. So
+ * The transaction creates the key only if it does not exist, and only this task uses the key. So
  * it can be repeated if its outcome is unknown: finding the key then means that it worked.
- * @throws {@link AlreadyQueuedError} if the session was in the queue before.
+ * @throws {@link AlreadyQueuedError} if an earlier process with this session is in the queue, or
+ *   with `isOnePlace` any task.
  * @internal
  */
 export async function joinQueue(
@@ -100,11 +101,32 @@ export async function joinQueue(
   name: string,
   value: Bytes,
   signal: AbortSignal | undefined,
-  conflicts?: Conflicts,
+  { conflicts, isOnePlace = false }: { conflicts?: Conflicts; isOnePlace?: boolean } = {},
 ): Promise<QueuePlace> {
+  const places = SessionPlaces.of(session);
+  const claim = isOnePlace
+    ? { key: places.firstKey(name), free: () => undefined }
+    : places.claim(name);
+  try {
+    const createRevision = await createKey(
+      { session, name, key: claim.key, value },
+      signal,
+      conflicts,
+    );
+    return { ...claim, session, prefix: `${name}/`, createRevision };
+  } catch (error) {
+    claim.free();
+    throw error;
+  }
+}
+
+/** @returns The create revision of the key. */
+async function createKey(
+  { session, name, key, value }: { session: Session; name: string; key: string; value: Bytes },
+  signal: AbortSignal | undefined,
+  conflicts: Conflicts | undefined,
+): Promise<number> {
   const ranges = conflicts?.ranges ?? [];
-  const key = ownerKey(name, session);
-  const prefix = `${name}/`;
   using either = new LinkedSignal(signal, session.lost);
   let isRepeated = false;
   for (;;) {
@@ -118,12 +140,12 @@ export async function joinQueue(
         .then(op.put(key, value, { lease: session.leaseId }))
         .else(op.get(key), ...ranges.map((range) => op.get(range, { limit: 1 })))
         .commit({ signal: either.signal });
-      if (joined.succeeded) return { session, prefix, key, createRevision: joined.revision };
+      if (joined.succeeded) return joined.revision;
       const [pair, ...others] = joined.results.map(({ kvs }) => kvs[0]);
       const conflict = others.find((other) => other !== undefined);
       if (pair === undefined && conflicts && conflict) throw conflicts.toError(conflict);
       if (!isRepeated) throw new AlreadyQueuedError(key);
-      if (pair !== undefined) return { session, prefix, key, createRevision: pair.createRevision };
+      if (pair !== undefined) return pair.createRevision;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       if (error.isOutcomeUnknown) isRepeated = true;
@@ -136,22 +158,30 @@ export async function joinQueue(
   }
 }
 
-/** Finds the place that the session took earlier, in this process or a previous one. @internal */
+/**
+ * Finds the oldest place that the session took earlier, in this process or a previous one. Gives up
+ * those of a previous process's other tasks, which would block the queue. O(length of the queue).
+ * @internal
+ */
 export async function findPlace(
   session: Session,
   name: string,
 ): Promise<QueuePlace & { readonly value: string }> {
-  const key = ownerKey(name, session);
+  const places = SessionPlaces.of(session);
+  const prefix = `${name}/`;
   // Not keysOnly, because etcd 3.7 would omit the lease.
-  const pair = await session.client.get(key);
-  if (pair?.lease !== session.leaseId) throw new NotOwnerError("resume", key);
-  return {
+  const { kvs } = await session.client.range({ prefix }, { sort: { by: "create-revision" } });
+  const [pair, ...others] = kvs.filter((each) => places.isPlace(name, each));
+  if (pair === undefined) throw new NotOwnerError("resume", places.firstKey(name));
+  const placeOf = ({ createRevision }: KeyValue, claim: Claim): QueuePlace => ({
+    ...claim,
     session,
-    prefix: `${name}/`,
-    key,
-    createRevision: pair.createRevision,
-    value: pair.text(),
-  };
+    prefix,
+    createRevision,
+  });
+  for (const other of others.filter((each) => !places.isClaimed(each.keyText())))
+    await abandonPlace(placeOf(other, places.resume(other.keyText())));
+  return { ...placeOf(pair, places.resume(pair.keyText())), value: pair.text() };
 }
 
 /**
@@ -202,6 +232,7 @@ export async function leaveQueue(place: QueuePlace): Promise<boolean> {
     .if(compare.createRevision(place.key, "==", place.createRevision))
     .then(op.delete(place.key))
     .commit();
+  place.free();
   return left.succeeded;
 }
 
@@ -267,7 +298,12 @@ async function look(
     throw new SessionLostError(doing, new NotOwnerError("hold", key));
   }
   const blockers = admission.blockersOf(older.kvs);
-  for (const blocker of blockers) assertQueued(prefix, blocker);
+  for (const blocker of blockers) {
+    assertQueued(prefix, blocker);
+    // Only `resume` or the end of our own session would remove it.
+    if (SessionPlaces.of(session).isLeftBehind(blocker))
+      throw new AlreadyQueuedError(blocker.keyText());
+  }
   assertWaiting(session, signal, doing);
   return { revision: seen.revision, blockers };
 }

@@ -1,6 +1,14 @@
 import { setMaxListeners } from "node:events";
 
-import { compare, type CallOptions, type Client, type Comparison, type Txn } from "@quorate/client";
+import {
+  callOptionNames,
+  checkOptions,
+  compare,
+  type CallOptions,
+  type Client,
+  type Comparison,
+  type Txn,
+} from "@quorate/client";
 import { LinkedSignal, sleep } from "@quorate/platform";
 
 import { OwnershipLostError, type OwnershipLoss } from "./errors.ts";
@@ -24,7 +32,7 @@ const recheckMillis = 200;
  */
 export class Ownership implements AsyncDisposable {
   readonly session: Session;
-  /** The owner key, `<name>/<lease id in hex>`. */
+  /** The owner key, `<name>/<lease id in hex>` for the first task of a session. */
   readonly key: string;
   /** Fencing token: the key's create revision, greater than that of every earlier owner. */
   readonly token: number;
@@ -86,7 +94,13 @@ export class Ownership implements AsyncDisposable {
 
   /** Asks the store whether the key is still ours. The answer may be outdated on arrival. */
   async verify(options: CallOptions = {}): Promise<boolean> {
+    checkOptions(`verify "${this.key}"`, options, callOptionNames);
     return (await this.#look(options)) !== undefined && this.isHeld();
+  }
+
+  /** The key and the token, for `JSON.stringify`. */
+  toJSON(): { readonly key: string; readonly token: number } {
+    return { key: this.key, token: this.token };
   }
 
   /** As unlocking or resigning. If that fails, it is retried for as long as the session lives. */

@@ -1,3 +1,4 @@
+import { checkName, checkWait } from "./arguments.ts";
 import { Lock, type WaitOptions } from "./mutex.ts";
 import {
   exclusive,
@@ -22,8 +23,8 @@ const shared: Admission = {
  * A lock for any number of readers or one writer, in order of arrival: a reader that arrives after
  * a waiting writer waits, too.
  *
- * A `Mutex` or `etcdctl lock` of the same name is a writer. A session can hold a name only once, so
- * an upgrade from reading to writing is an error rather than a deadlock. All methods throw as
+ * A `Mutex` or `etcdctl lock` of the same name is a writer. Tasks may share a session. A reader must
+ * unlock before it writes, or it waits for itself. All methods throw as
  * `Mutex.lock`.
  *
  * @example
@@ -43,22 +44,25 @@ export class ReadWriteLock {
 
   /** @param name - All keys below `<name>/` are reserved for the queue. No slash at the end. */
   constructor(name: string) {
-    this.name = name;
+    this.name = checkName("a lock", name);
   }
 
   /** Waits until all earlier writers are gone. O(length of the queue). */
-  async read(session: Session, { signal }: WaitOptions = {}): Promise<Lock> {
+  async read(session: Session, options: WaitOptions = {}): Promise<Lock> {
+    const signal = checkWait(this.name, session, options);
     const place = await joinQueue(session, this.name, reader, signal);
     return new Lock(await waitForHead(place, signal, shared));
   }
 
   /** Waits until all earlier readers and writers are gone. */
-  async write(session: Session, { signal }: WaitOptions = {}): Promise<Lock> {
+  async write(session: Session, options: WaitOptions = {}): Promise<Lock> {
+    const signal = checkWait(this.name, session, options);
     return new Lock(await waitForHead(await joinQueue(session, this.name, "", signal), signal));
   }
 
   /** Returns undefined if a writer holds the lock or waits for it. */
-  async tryRead(session: Session, { signal }: WaitOptions = {}): Promise<Lock | undefined> {
+  async tryRead(session: Session, options: WaitOptions = {}): Promise<Lock | undefined> {
+    const signal = checkWait(this.name, session, options);
     const head = await tryForHead(
       await joinQueue(session, this.name, reader, signal),
       signal,
@@ -67,8 +71,9 @@ export class ReadWriteLock {
     return head && new Lock(head);
   }
 
-  /** Returns undefined if another session holds the lock. */
-  async tryWrite(session: Session, { signal }: WaitOptions = {}): Promise<Lock | undefined> {
+  /** Returns undefined if somebody holds the lock. */
+  async tryWrite(session: Session, options: WaitOptions = {}): Promise<Lock | undefined> {
+    const signal = checkWait(this.name, session, options);
     const head = await tryForHead(
       await joinQueue(session, this.name, "", signal),
       signal,
@@ -83,7 +88,8 @@ export class ReadWriteLock {
    *
    * @throws NotOwnerError if the session has no place in the queue.
    */
-  async resume(session: Session, { signal }: WaitOptions = {}): Promise<Lock> {
+  async resume(session: Session, options: WaitOptions = {}): Promise<Lock> {
+    const signal = checkWait(this.name, session, options);
     const place = await findPlace(session, this.name);
     return new Lock(await waitForHead(place, signal, place.value === reader ? shared : exclusive));
   }

@@ -14,6 +14,8 @@
 import { setMaxListeners } from "node:events";
 
 import {
+  checkChoice,
+  checkOptions,
   compare,
   EtcdError,
   formatInstance,
@@ -25,11 +27,12 @@ import {
   type Comparison,
   type Instance,
   type KeyValue,
+  type OptionNames,
   type Txn,
 } from "@quorate/client";
 import { Backoff, sleep, LinkedSignal } from "@quorate/platform";
 
-import { InstanceConflictError, SessionLostError } from "./errors.ts";
+import { InstanceConflictError, InvalidInstanceError, SessionLostError } from "./errors.ts";
 import { checkHealth } from "./health-check.ts";
 import { toInstance, type InstanceInit } from "./instance.ts";
 import { LeaseIdRange } from "./lease-id-range.ts";
@@ -65,6 +68,14 @@ export interface RegistrationOptions {
   /** Called on each change of state. Must not throw. @default none */
   readonly onEvent?: (event: RegistrationEvent) => void;
 }
+
+const registrationOptionNames: OptionNames<RegistrationOptions> = {
+  ttlSeconds: true,
+  onConflict: true,
+  health: true,
+  healthIntervalMillis: true,
+  onEvent: true,
+};
 
 /** How long the first write is retried under new leases if it takes longer than their TTL. */
 const firstWriteMillis = 10_000;
@@ -112,6 +123,8 @@ export class Registration implements AsyncDisposable {
     instance: Instance,
     options: RegistrationOptions,
   ): Promise<Registration> {
+    checkOptions(`register "${key}"`, options, registrationOptionNames);
+    checkChoice(`register "${key}"`, "onConflict", options.onConflict, ["replace", "fail"]);
     const registration = new Registration(client, key, instance, options);
     await registration.#open();
     return registration;
@@ -162,7 +175,10 @@ export class Registration implements AsyncDisposable {
   async update(
     changes: Partial<Pick<InstanceInit, "address" | "metadata" | "tags">>,
   ): Promise<void> {
-    this.#instance = toInstance({ ...this.#instance, ...changes });
+    const instance = toInstance({ ...this.#instance, ...changes });
+    if (instance.service !== this.#instance.service || instance.id !== this.#instance.id)
+      throw new InvalidInstanceError(["service and id cannot change: register a new instance"]);
+    this.#instance = instance;
     if (this.#state === "displaced") throw new InstanceConflictError(this.key);
     const session = this.#session;
     if (session?.isAlive() === true && this.#isHealthy) await this.#write(session, false);

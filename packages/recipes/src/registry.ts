@@ -1,12 +1,15 @@
 import {
+  checkOptions,
   isServiceName,
   parseInstance,
+  withJsonForm,
   type CallOptions,
   type Client,
   type Instance,
   type KeyValue,
 } from "@quorate/client";
 
+import { waitOptionNames } from "./arguments.ts";
 import { InvalidInstanceError } from "./errors.ts";
 import {
   toInstance,
@@ -59,6 +62,7 @@ export class Registry {
   readonly root: string;
 
   constructor(client: Client, options: RegistryOptions = {}) {
+    checkOptions("create a registry", options, { root: true });
     this.client = client;
     this.root = options.root ?? defaultRegistryRoot;
     if (!this.root.endsWith("/")) {
@@ -103,6 +107,7 @@ export class Registry {
    * @throws InvalidInstanceError if the name is not a valid service name.
    */
   watch(service?: string, options: InstanceWatchOptions = {}): InstanceWatch {
+    checkOptions("watch the registry", options, waitOptionNames);
     const source = {
       client: this.client,
       prefix: this.prefix(service),
@@ -130,11 +135,11 @@ function readRow(kv: KeyValue, root: string): RegisteredInstance | ForeignRow {
   const key = kv.keyText();
   const parsed = parseInstance(key.slice(root.length), kv.text());
   if ("problem" in parsed) return { key, problem: parsed.problem, modRevision: kv.modRevision };
-  return {
+  return withJsonForm({
     ...parsed.instance,
     key,
     token: kv.createRevision,
     modRevision: kv.modRevision,
     leaseId: kv.lease,
-  };
+  });
 }

@@ -1,3 +1,6 @@
+import { checkOptions } from "@quorate/client";
+
+import { checkName, checkWait } from "./arguments.ts";
 import { LimitMismatchError } from "./errors.ts";
 import type { WaitOptions } from "./mutex.ts";
 import {
@@ -6,6 +9,7 @@ import {
   tryForHead,
   waitForHead,
   type Admission,
+  type Conflicts,
   type QueuePlace,
 } from "./owner-queue.ts";
 import { Ownership } from "./ownership.ts";
@@ -13,12 +17,12 @@ import type { Session } from "./session.ts";
 
 /** Options of a {@link Semaphore}. */
 export interface SemaphoreOptions {
-  /** How many sessions may hold a permit at once: at least 1, and the same for all of them. */
+  /** How many tasks may hold a permit at once: at least 1, and the same for all of them. */
   readonly limit: number;
 }
 
 /**
- * Lets a limited number of sessions hold a permit, one each, in order of arrival.
+ * Lets a limited number of tasks hold a permit, in order of arrival. They may share a session.
  *
  * @example
  * ```ts
@@ -41,12 +45,14 @@ export class Semaphore {
    * @param name - All keys below `<name>/` are reserved for the queue. No slash at the end.
    * @throws RangeError if the limit is not a positive integer.
    */
-  constructor(name: string, { limit }: SemaphoreOptions) {
+  constructor(name: string, options: SemaphoreOptions) {
+    this.name = checkName("a semaphore", name);
+    checkOptions(`create semaphore "${name}"`, options, { limit: true });
+    const limit = options?.limit;
     if (!Number.isSafeInteger(limit) || limit < 1)
       throw new RangeError(
         `Cannot create semaphore "${name}": limit is ${limit}, expected a positive integer`,
       );
-    this.name = name;
     this.limit = limit;
     this.#queue = `${name}/${limit}`;
     this.#admission = { limit, blockersOf: (older) => (older.length < limit ? [] : older) };
@@ -57,14 +63,16 @@ export class Semaphore {
    *
    * @throws LimitMismatchError if holders or waiters use another limit; else as `Mutex.lock`.
    */
-  async acquire(session: Session, { signal }: WaitOptions = {}): Promise<Permit> {
+  async acquire(session: Session, options: WaitOptions = {}): Promise<Permit> {
+    const signal = checkWait(this.name, session, options);
     return new Permit(
       await waitForHead(await this.#join(session, signal), signal, this.#admission),
     );
   }
 
   /** Returns undefined if no permit is free now. @throws As {@link Semaphore.acquire}. */
-  async tryAcquire(session: Session, { signal }: WaitOptions = {}): Promise<Permit | undefined> {
+  async tryAcquire(session: Session, options: WaitOptions = {}): Promise<Permit | undefined> {
+    const signal = checkWait(this.name, session, options);
     const head = await tryForHead(await this.#join(session, signal), signal, this.#admission);
     return head && new Permit(head);
   }
@@ -74,7 +82,8 @@ export class Semaphore {
    *
    * @throws NotOwnerError if the session has no place in the queue.
    */
-  async resume(session: Session, { signal }: WaitOptions = {}): Promise<Permit> {
+  async resume(session: Session, options: WaitOptions = {}): Promise<Permit> {
+    const signal = checkWait(this.name, session, options);
     return new Permit(
       await waitForHead(await findPlace(session, this.#queue), signal, this.#admission),
     );
@@ -82,7 +91,7 @@ export class Semaphore {
 
   #join(session: Session, signal: AbortSignal | undefined): Promise<QueuePlace> {
     const { name, limit } = this;
-    return joinQueue(session, this.#queue, "", signal, {
+    const conflicts: Conflicts = {
       // All of `<name>/` before and after our queue; "0" is the character after "/".
       ranges: [
         { begin: `${name}/`, end: `${this.#queue}/` },
@@ -90,7 +99,7 @@ export class Semaphore {
       ],
       toError: (found) => {
         const key = found.keyText();
-        const inUse = /^\/(\d+)\/[\da-f]+$/.exec(key.slice(name.length))?.[1];
+        const inUse = /^\/(\d+)\/[^/]+$/.exec(key.slice(name.length))?.[1];
         return new LimitMismatchError(
           name,
           limit,
@@ -98,7 +107,8 @@ export class Semaphore {
           inUse === undefined ? undefined : Number(inUse),
         );
       },
-    });
+    };
+    return joinQueue(session, this.#queue, "", signal, { conflicts });
   }
 }
 

@@ -1,12 +1,27 @@
-import type { CallOptions, Client, HoldOptions, Lease } from "@quorate/client";
+import {
+  checkOptions,
+  holdOptionNames,
+  type CallOptions,
+  type Client,
+  type HoldOptions,
+  type Lease,
+  type LeaseReference,
+  type OptionNames,
+} from "@quorate/client";
 
 /** Options of {@link openSession}. */
 export interface SessionOptions extends HoldOptions {
   /** How long the session survives its process. The server may raise it. @default 60 */
   readonly ttlSeconds?: number;
   /** Takes over this existing lease, such as that of an earlier process. @default a new lease */
-  readonly leaseId?: bigint;
+  readonly leaseId?: LeaseReference;
 }
+
+const sessionOptionNames: OptionNames<SessionOptions> = {
+  ...holdOptionNames,
+  ttlSeconds: true,
+  leaseId: true,
+};
 
 /**
  * Opens a session: a lease that is kept alive, to which locks, leaderships and registrations are
@@ -24,6 +39,7 @@ export interface SessionOptions extends HoldOptions {
  * ```
  */
 export async function openSession(client: Client, options: SessionOptions = {}): Promise<Session> {
+  checkOptions("open a session", options, sessionOptionNames);
   const { leaseId, ttlSeconds, ...hold } = options;
   const lease =
     leaseId === undefined
@@ -64,6 +80,11 @@ export class Session implements AsyncDisposable {
   detach(): bigint {
     this.lease.release();
     return this.lease.id;
+  }
+
+  /** The session for `JSON.stringify`. `openSession` takes its `leaseId` as it is. */
+  toJSON(): { readonly leaseId: string; readonly ttlSeconds: number } {
+    return { leaseId: String(this.leaseId), ttlSeconds: this.lease.ttlSeconds };
   }
 
   /** Ends the session and deletes every key bound to it. Idempotent. */

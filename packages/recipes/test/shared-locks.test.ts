@@ -48,8 +48,8 @@ function start() {
     return promise;
   };
   const open = () => run(openSession(client, { ttlSeconds: 5 }));
-  const enter = async (how: Acquire): Promise<Contender> => {
-    const contender: Contender = { session: await open() };
+  const enter = async (how: Acquire, session?: Session): Promise<Contender> => {
+    const contender: Contender = { session: session ?? (await open()) };
     contenders.push(contender);
     how(contender.session).then(
       (held) => (contender.held = held),
@@ -109,14 +109,54 @@ test("Semaphore admits in order of arrival, whichever holder leaves", async () =
   assert.deepEqual(seen, ["HHwwww", "H-Hwww", "H--Hww", "---HHw", "---H-H"]);
 });
 
-test("attempts that would have to wait leave no key, and a reader cannot upgrade", async () => {
+test("tasks that share a session queue like any others", async () => {
+  const mutex: Acquire = (session) => new Mutex("l").lock(session);
+  for (const [kinds, expected] of [
+    [[mutex, mutex, mutex, mutex], "Hwww -Hww --Hw ---H"],
+    [[read, read, write, read], "HHww -Hww --Hw ---H"],
+    [[acquire, acquire, acquire, acquire], "HHww -HHw --HH ---H"],
+  ] as const) {
+    using world = start();
+    const [shared, other] = [await world.open(), await world.open()];
+    for (const [index, how] of kinds.entries())
+      await world.enter(how, index === 2 ? other : shared);
+    const seen = [world.states()];
+    for (const index of [0, 1, 2]) {
+      await world.leave(index);
+      seen.push(world.states());
+    }
+    assert.equal(seen.join(" "), expected);
+    await world.leave(3);
+    const again = await world.enter(kinds[0], shared);
+    assert.ok(
+      again.held?.key.endsWith(`/${shared.leaseId.toString(16)}`),
+      "etcd's key is free again",
+    );
+  }
+});
+
+test("resume takes the oldest place of an earlier process, and gives up its others", async () => {
+  using world = start();
+  const earlier = await world.open();
+  const tasks: Contender[] = [];
+  for (let count = 0; count < 2; count += 1) tasks.push(await world.enter(write, earlier));
+  await world.enter(write, earlier);
+  await world.leave(0);
+  const session = await world.run(openSession(world.client, { leaseId: earlier }));
+  await assert.rejects(world.run(lock.write(session)), { code: "already-queued" });
+  const resumed = await world.run(lock.resume(session));
+  assert.equal(resumed.token, tasks[1]?.held?.token);
+  assert.deepEqual([...world.store.copy().pairs.keys()], [resumed.key]);
+});
+
+test("attempts that would have to wait leave no key", async () => {
   using world = start();
   const { run, open, store } = world;
   const [first, second, third] = [await open(), await open(), await open()];
   assert.ok(await run(lock.tryRead(first)));
   assert.equal(await run(lock.tryWrite(second)), undefined);
   assert.ok(await run(lock.tryRead(second)));
-  await assert.rejects(run(lock.write(first)), { code: "already-queued" });
+  assert.equal(await run(lock.tryWrite(first)), undefined);
   await world.enter(write);
   assert.equal(await run(lock.tryRead(third)), undefined);
   assert.ok(await run(semaphore.tryAcquire(first)));

@@ -15,6 +15,7 @@
  *     it is 8 or more  whose note is 8? alice's: it was written the first time; bob's: it never was
  */
 import {
+  callOptionsOf,
   compare,
   EtcdError,
   op,
@@ -97,7 +98,7 @@ export async function readPresent(
     const { results } = await client
       .txn()
       .then(...reads)
-      .commit(options);
+      .commit(callOptionsOf(options));
     return toPresent(
       results.map(({ kvs }) => kvs[0]),
       canReadOptions,
@@ -120,7 +121,10 @@ export async function readOptions(
   options: CallOptions,
 ): Promise<KeyValue | undefined> {
   try {
-    return await settings.client.get(optionsPrefix(settings.keys) + namespace, options);
+    return await settings.client.get(
+      optionsPrefix(settings.keys) + namespace,
+      callOptionsOf(options),
+    );
   } catch (denial) {
     if (!isDenied(denial)) throw denial;
     await refuseHiddenOptions(settings, namespace, options);
@@ -134,7 +138,7 @@ async function refuseHiddenOptions(
   options: CallOptions,
 ): Promise<void> {
   const notes = await client
-    .getAll({ prefix: notesPrefix(keys, namespace) }, options)
+    .getAll({ prefix: notesPrefix(keys, namespace) }, callOptionsOf(options))
     .catch((error: unknown) => {
       if (isDenied(error)) return { kvs: [] };
       throw error;
@@ -174,7 +178,7 @@ export async function commit(
   let doubt: unknown;
   for (let resends = 0; ; resends += 1) {
     try {
-      const outcome = await transaction.commit(options);
+      const outcome = await transaction.commit(callOptionsOf(options));
       if (outcome.succeeded) return { isWritten: true, revision: outcome.revision };
       const [note, ...found] = outcome.results.map(({ kvs }) => kvs[0]);
       const present = toPresent(found, base.canReadOptions);

@@ -1,4 +1,4 @@
-import type { CallOptions, Client } from "@quorate/client";
+import { callOptionsOf, type CallOptions, type Client } from "@quorate/client";
 import {
   allRules,
   applyChanges,
@@ -155,7 +155,7 @@ export class RuleStore {
 
   /** Reads the list of namespaces, deleted ones included. @throws {@link UnreadableRulesError} */
   async namespaces(options: CallOptions = {}): Promise<StoredNamespaces> {
-    return readNamespaces(await this.client.get(this.keys.namespaces, options));
+    return readNamespaces(await this.client.get(this.keys.namespaces, callOptionsOf(options)));
   }
 
   /**
@@ -287,7 +287,7 @@ export class RuleStore {
   async longestWindowMillis(options: CallOptions = {}): Promise<number> {
     const { namespaces } = await this.namespaces(options);
     const longest = namespaces.map(async ({ name }) => {
-      const kv = await this.client.get(`${this.keys.ruleSetPrefix}${name}`, options);
+      const kv = await this.client.get(`${this.keys.ruleSetPrefix}${name}`, callOptionsOf(options));
       if (kv === undefined) return 0n;
       const { ruleSet } = readRuleSet(kv, {
         options: await readOptions(this.#settings, name, options),
@@ -299,7 +299,7 @@ export class RuleStore {
 
   async #history(stored: StoredRuleSet, options: CallOptions): Promise<readonly RuleSetChange[]> {
     const prefix = notesPrefix(this.keys, stored.ruleSet.namespace);
-    const { kvs } = await this.client.getAll({ prefix }, options);
+    const { kvs } = await this.client.getAll({ prefix }, callOptionsOf(options));
     return listChanges(stored, readNotes(kvs));
   }
 

@@ -27,6 +27,8 @@ const reader = "read";
 const consulPrefix = `${defaultKvRoot}kv/`;
 const keysPerTransaction = 100;
 const slash = 0x2f;
+/** Precedes the lease in the keys of further tasks of a session. */
+const atSign = 0x40;
 
 /** Its routes. */
 export function queueRoutes({ get }: Endpoints): readonly Route[] {
@@ -120,12 +122,12 @@ async function underOwnLease(client: Client, kvs: readonly KeyValue[]): Promise<
   return found;
 }
 
-/** The part after the last slash, if that could be a lease; else empty. */
+/** The part after the last slash or @, if that could be a lease; else empty. */
 // Hot: once for every key of the store.
 function lastHexOf({ key }: KeyValue): string {
   let end = key.length - 1;
   while (isHexDigit(key[end] ?? 0)) end -= 1;
-  if (key[end] !== slash || key.length - end > 17) return "";
+  if ((key[end] !== slash && key[end] !== atSign) || key.length - end > 17) return "";
   return String.fromCharCode(...key.subarray(end + 1));
 }
 

@@ -45,7 +45,7 @@ test(
     assert.equal(lock.key, `try/${first.leaseId.toString(16)}`);
     assert.equal(await mutex.tryLock(second), undefined);
     assert.equal((await client.range({ prefix: "try/" }, { countOnly: true })).count, 1);
-    await assert.rejects(mutex.lock(first), { code: "already-queued" });
+    assert.equal(await mutex.tryLock(first), undefined);
     await lock.unlock();
     assert.equal(lock.isHeld(), false);
     assert.equal(await lock.isOwner(), false);
