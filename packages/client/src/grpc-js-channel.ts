@@ -1,4 +1,5 @@
 /** {@link Channel} on `@grpc/grpc-js`; the only file that knows it. */
+import type { EventEmitter } from "node:events";
 import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 import * as grpc from "@grpc/grpc-js";
@@ -39,6 +40,7 @@ class GrpcJsChannel implements Channel {
   /** When `#client` was first seen to be refused. */
   #refusedMillis: number | undefined;
   #connectFailure: string | undefined;
+  #openCalls = 0;
   #isClosed = false;
 
   constructor(endpoint: string, options: ResolvedOptions, clock: Clock) {
@@ -99,6 +101,7 @@ class GrpcJsChannel implements Channel {
         else onOutcome(toCallError(error));
       },
     );
+    this.#track(call);
     return { cancel: () => cancel(call) };
   }
 
@@ -112,6 +115,7 @@ class GrpcJsChannel implements Channel {
       toMetadata(settings.headers),
       toCallOptions(settings),
     );
+    this.#track(call);
     // If the reader leaves early, the call is cancelled and nothing else handles this error.
     call.on("error", () => undefined);
     return {
@@ -129,6 +133,7 @@ class GrpcJsChannel implements Channel {
       toMetadata(settings.headers),
       toCallOptions(settings),
     );
+    this.#track(call);
     let hasEnded = false;
     const end = (error: CallError | undefined): void => {
       if (hasEnded) return;
@@ -150,7 +155,16 @@ class GrpcJsChannel implements Channel {
 
   close(): void {
     this.#isClosed = true;
-    this.#client.close();
+    if (this.#openCalls === 0) this.#client.close();
+  }
+
+  /** grpc-js cannot ping once it is closed, and would then drop the open calls. So closing waits for them. */
+  #track(call: Pick<EventEmitter, "once">): void {
+    this.#openCalls += 1;
+    call.once("status", () => {
+      this.#openCalls -= 1;
+      if (this.#isClosed) this.close();
+    });
   }
 
   /**

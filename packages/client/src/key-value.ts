@@ -55,12 +55,15 @@ export class KeyValue {
    * The pair for `JSON.stringify`, with key, value and lease as texts. Bytes that are not UTF-8 are in
    * `keyBase64` or `valueBase64` instead.
    */
-  toJSON(): Readonly<Record<string, string | number>> {
+  toJSON?(): Readonly<Record<string, string | number>> {
     const { key, value, createRevision, modRevision, version, lease } = this;
     return {
       ...(isUtf8(key) ? { key: exactText(key) } : { keyBase64: toBase64(key) }),
       ...(isUtf8(value) ? { value: exactText(value) } : { valueBase64: toBase64(value) }),
-      ...{ createRevision, modRevision, version, lease: String(lease) },
+      createRevision,
+      modRevision,
+      version,
+      lease: String(lease),
     };
   }
 }

@@ -11,7 +11,7 @@ import * as grpc from "@grpc/grpc-js";
 import { propagation, SpanStatusCode, trace, type Span, type Tracer } from "@opentelemetry/api";
 import { services, wireErrors, type WireError, type WireErrorCode } from "@quorate/api";
 import { ClientClosedError, connect, createHttp2Channel, type TlsOptions } from "@quorate/client";
-import { deferred, NodeClock, NodeRandom, NodeTimers } from "@quorate/platform";
+import { deferred, NodeClock, NodeRandom, NodeTimers, sleep } from "@quorate/platform";
 
 import { TcpProxy } from "../../../test/support/tcp-proxy.ts";
 import { CallError, type Channel } from "../src/channel.ts";
@@ -468,13 +468,16 @@ testChannels(
       })
       .start();
     await using proxy = await TcpProxy.start(server.port);
-    await using client = connectTo([proxy], { runtime });
+    const keepalive = { timeMillis: 1_000, timeoutMillis: 600_000 };
+    await using client = connectTo([proxy], { runtime, keepalive });
     const watcher = client.watch("a");
     await watcher.whenCreated();
     const read = client.get("a", { deadlineMillis: 100 });
     await assert.rejects(read, { code: "deadline-exceeded" });
     await assert.rejects(client.get("a", { deadlineMillis: 100 }), { code: "deadline-exceeded" });
     assert.equal(proxy.accepted, 2);
+    // The old connection must also outlast its next ping.
+    await sleep(client.runtime.timers, 1.5 * keepalive.timeMillis);
     isGivenUp.resolve();
     for await (const event of watcher) {
       assert.equal(event.kv.modRevision, 8);

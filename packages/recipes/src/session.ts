@@ -83,7 +83,7 @@ export class Session implements AsyncDisposable {
   }
 
   /** The session for `JSON.stringify`. `openSession` takes its `leaseId` as it is. */
-  toJSON(): { readonly leaseId: string; readonly ttlSeconds: number } {
+  toJSON?(): { readonly leaseId: string; readonly ttlSeconds: number } {
     return { leaseId: String(this.leaseId), ttlSeconds: this.lease.ttlSeconds };
   }
 

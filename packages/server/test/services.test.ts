@@ -35,7 +35,7 @@ import { propose } from "../src/services/calls.ts";
 import { compactThroughLog } from "../src/services/kv/compaction.ts";
 import { SliceScheduler } from "../src/services/slice-scheduler.ts";
 import { ServiceError, toStatus } from "../src/services/status.ts";
-import type { RecordedStream } from "./support/recorded-stream.ts";
+import { RecordedStream } from "./support/recorded-stream.ts";
 import { ServiceSetting } from "./support/service-setting.ts";
 
 const { health, kv, lease, maintenance, watch } = services;
@@ -502,6 +502,38 @@ test("a range in slices is complete even if a compaction overtakes it", async ()
     [count, count, store.currentRevision],
   );
   assert.equal(Buffer.from(kvs[0]?.value ?? []).toString(), "new");
+});
+
+test("reads that may be large wait for their turn on the connection, also between slices", async () => {
+  const setting = await ServiceSetting.start();
+  const { cluster, member, methods } = setting;
+  fill(member);
+  const write = member.state.store.beginWrite();
+  write.put("large", Buffer.alloc(100_000), 0n);
+  write.end();
+  const turns: (() => void)[] = [];
+  const whileFull = ({ path }: { readonly path: string }, request: Uint8Array): RecordedStream => {
+    const stream = Object.assign(new RecordedStream(), { turns });
+    const method = methods.find((each) => each.path === path);
+    if (method?.kind === "unary") method.handle(request, stream);
+    return stream;
+  };
+  const large = { key: Buffer.from("large") };
+  const success = [{ request: { case: "requestRange", value: large } }] as const;
+  const waiting: readonly RecordedStream[] = [
+    Object.assign(setting.call(kv.range, wholeRange), { turns }),
+    whileFull(kv.range, wholeRange),
+    whileFull(kv.range, encodeRangeRequest(large)),
+    whileFull(kv.txn, kv.txn.encodeRequest({ success })),
+  ];
+  const small = whileFull(kv.range, encodeRangeRequest({ key: Buffer.from("missing") }));
+  await cluster.advance(1_000);
+  assert.deepEqual([small.status, turns.length], ["ok", waiting.length]);
+  assert.ok(waiting.every(({ status }) => status === undefined));
+  for (const stream of waiting) stream.turns = undefined;
+  for (const resume of turns) resume();
+  await cluster.advance(1_000);
+  assert.ok(waiting.every(({ status }) => status === "ok"));
 });
 
 test("a cancelled call stops the slices of its range", async () => {

@@ -15,6 +15,8 @@ export class RecordedStream implements BidiStream, UnaryCall {
   readonly #unread: Uint8Array[] = [];
   /** Whether writes are taken. */
   hasRoom = true;
+  /** While it is set, large responses wait, and it collects what resumes them. */
+  turns: (() => void)[] | undefined;
   #onMessage: (message: Uint8Array) => void = () => undefined;
   #onDrain: () => void = () => undefined;
 
@@ -43,6 +45,10 @@ export class RecordedStream implements BidiStream, UnaryCall {
   respond(chunks: readonly Uint8Array[]): void {
     this.messages.push(Buffer.concat(chunks));
     this.status ??= "ok";
+  }
+
+  waitForTurn(resume: () => void): boolean {
+    return this.turns?.push(resume) !== undefined;
   }
 
   fail(status: RpcStatus): void {
