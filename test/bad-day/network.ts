@@ -46,7 +46,10 @@ export class Network {
   static async create(hosts: readonly string[]): Promise<Network> {
     execFileSync("mount", ["-t", "tmpfs", "tmpfs", "/run"]);
     const devices = [operator, ...hosts].map((host) => `${host}=${addressOf(host)}`);
-    const router = spawn(goProgram, ["router", ...devices], { stdio: ["pipe", "pipe", "inherit"] });
+    const router = spawn(goProgram, ["router", ...devices], {
+      stdio: ["pipe", "pipe", "inherit"],
+      env: { GOMAXPROCS: "1" },
+    });
     await within(60_000, "the router", once(router.stdout, "data"));
     for (const host of hosts) ip(operator, [`netns add ${host}`, `link set ${host} netns ${host}`]);
     for (const host of [operator, ...hosts]) {

@@ -3,7 +3,7 @@ import { SeededRandom } from "@quorate/platform/sim";
 import { type Hosts, hostsOf } from "./hosts.ts";
 import { distance } from "./troubles/distance.ts";
 import { harmless, troubles } from "./troubles/index.ts";
-import { loseDisk } from "./troubles/lost-disk.ts";
+import { loseDisk } from "./troubles/replacement.ts";
 import type { Episode } from "./troubles/trouble.ts";
 
 export interface PlanOptions {

@@ -44,9 +44,12 @@ export class Program {
     const env = { PATH: process.env["PATH"], BAD_DAY_BEGIN: String(beginMillis), ...environment };
     const child = spawn(program, args, { env, stdio: ["ignore", "pipe", "pipe"] });
     this.#child = child;
-    let lastWords = "";
+    let lastError = "";
     this.#log(`$ ${command().join(" ")}`);
-    createInterface(child.stderr).on("line", (line) => this.#log((lastWords = line)));
+    createInterface(child.stderr).on("line", (line) => {
+      if (/error|cannot/i.test(line)) lastError = line;
+      this.#log(line);
+    });
     createInterface(child.stdout).on("line", (line) => {
       if (line.startsWith("{")) this.#journal.add({ host, source, ...JSON.parse(line) });
       else this.#log(line);
@@ -54,7 +57,7 @@ export class Program {
     child.once("close", (code, signal) => {
       if (this.#child !== child) return;
       this.#child = undefined;
-      const end = { program: source, code: code ?? signal, lastWords };
+      const end = { program: source, code: code ?? signal, lastError };
       if (!repeats) this.#journal.note(host, "crashed", end);
       this.#restart = setTimeout(() => this.start(), restartMillis);
     });

@@ -3,11 +3,11 @@ import { latency } from "./distance.ts";
 import { fullDisk, tightDisk } from "./full-disk.ts";
 import { kill, killClients, outage } from "./kill.ts";
 import { lossyLink, resets, slowLink } from "./links.ts";
-import { lostDisk } from "./lost-disk.ts";
 import { blackout, cutOffHost, oneWayPartition, partition } from "./partition.ts";
 import { pause } from "./pause.ts";
 import { quota } from "./quota.ts";
 import { renewal } from "./renewal.ts";
+import { damage, lostDisk, replace } from "./replacement.ts";
 import { restore } from "./restore.ts";
 import { rollingRestart, upgrade } from "./rolling.ts";
 import type { Trouble } from "./trouble.ts";
@@ -30,6 +30,8 @@ export const troubles: Readonly<Record<string, Trouble>> = {
   "tight-disk": tightDisk,
   "full-disk": fullDisk,
   "lost-disk": lostDisk,
+  damage,
+  replace,
   quota,
   restore,
 };

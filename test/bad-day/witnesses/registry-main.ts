@@ -4,13 +4,20 @@ import { Registry } from "@quorate/recipes";
 import { connectAsEtcdctl, record } from "./own-client.ts";
 
 const [owner, reader] = [new Registry(connectAsEtcdctl()), new Registry(connectAsEtcdctl())];
-for (const id of process.argv.slice(2)) {
-  await owner.register({ service: "api", id, address: "api:80" }, { ttlSeconds: Number(id) });
-}
+await Promise.all(process.argv.slice(2).map(register));
 
 const watch = reader.watch("api");
 void look();
 for await (const event of watch) record("told", { event: event.kind });
+
+/** Only the first registration may fail. From then on the recipe has to keep it up. */
+async function register(id: string): Promise<void> {
+  const instance = { service: "api", id, address: "api:80" };
+  await owner.register(instance, { ttlSeconds: Number(id) }).catch((error: unknown) => {
+    record("failed", { error: String(error) });
+    return pause(500).then(() => register(id));
+  });
+}
 
 /** An instance counts if a read and the watch both have it. */
 async function look(): Promise<never> {

@@ -33,6 +33,8 @@ export function runClient(
     ETCDCTL_KEY: credentials.file("witness.key"),
     ...(host === hosts.clients[0] ? { ETCDCTL_USER: credentials.loginOf("witness") } : {}),
     CONSUL_HTTP_TOKEN: credentials.loginOf("web"),
+    // More threads would only cost processor time.
+    GOMAXPROCS: "1",
   };
   day.run({ host, name, command: () => command, environment, repeats });
 }
