@@ -92,11 +92,16 @@ test("with --join, a member returns by itself", async (t) => {
   });
 
   await t.test("from a directory that cannot be opened", async () => {
-    const id = await idOf(third);
-    await third.kill();
-    await rm(join(third.dataDirectory, "member/wal"), { recursive: true });
-    await third.start();
-    await expectReplaced(third, id);
+    for (const damage of [
+      () => rm(join(third.dataDirectory, "member/wal"), { recursive: true }),
+      () => writeFile(join(third.dataDirectory, "member/snap/db"), "noise".repeat(9_999)),
+    ]) {
+      const id = await idOf(third);
+      await third.kill();
+      await damage();
+      await third.start();
+      await expectReplaced(third, id);
+    }
   });
 
   await t.test("from an old copy of its directory", async () => {
@@ -125,7 +130,7 @@ test("with --join, a member returns by itself", async (t) => {
     third.launch();
     await third.logged(/was removed from the cluster/);
     await third.ended();
-    assert.equal(await copiesOf(third), 1);
+    assert.equal(await copiesOf(third), 2);
   });
 });
 

@@ -4,7 +4,7 @@
  */
 import { dirname } from "node:path";
 import { AlarmType } from "@quorate/api";
-import { StoreCorruptError } from "@quorate/mvcc";
+import { BackendForeignFileError, StoreCorruptError } from "@quorate/mvcc";
 import type { FileSystem } from "@quorate/platform";
 import { toMemberId } from "@quorate/raft";
 import { SnapshotCorruptError, WalCorruptError } from "@quorate/wal";
@@ -20,6 +20,8 @@ export function isUnusableData(error: unknown): boolean {
 }
 
 const unusable = [
+  // The start of the database is overwritten.
+  BackendForeignFileError,
   MismatchedDataError,
   SnapshotCorruptError,
   StaleDirectoryError,
