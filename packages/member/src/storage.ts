@@ -172,7 +172,7 @@ async function openLocked(
   if (!hasLog && (await fileSystem.stat(databasePath)) !== undefined) {
     throw new MismatchedDataError(
       `Cannot start from "${options.dataDirectory}": there is a database but no log in ` +
-        `"${walDirectory}"; restore the log, or start with an empty directory`,
+        `"${walDirectory}"; restore the log, or move the directory aside and start again`,
     );
   }
   // A power cut must not lose the names of new directories, and with them what they contain.

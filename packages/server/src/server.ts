@@ -324,7 +324,7 @@ async function removeOtherMembers(
   await checkMajorityIsLost(clusterId, others, runtime);
   runtime.logger.warn(
     "--force-new-cluster removes all other members; start without it from the next time on, and " +
-      "add other members again, with empty data directories",
+      "move the data directories of the others aside before you add them again",
   );
   return forceNewCluster(storage);
 }

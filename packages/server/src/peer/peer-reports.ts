@@ -16,8 +16,8 @@ export interface PeerReportsDependencies {
 
 /** Problems caused by a restart or by a membership change in progress pass within this time. */
 const passingMillis = 3_000;
-/** An election takes two round trips and a transfer of leadership up to three. */
-const roundTripsPerElectionMin = 3;
+/** An election takes two round trips, and so does handing leadership over. */
+const roundTripsPerElectionMin = 2.5;
 /** The advice leaves room for jitter. */
 const roundTripsPerElectionAdvised = 5;
 /** Round trips in a row that must be too long: fewer may have waited for a busy process. */
