@@ -86,6 +86,17 @@ test("a state that is damaged or too large for the disk is refused and leaves no
   }
 });
 
+test("a state that would fill the disk is refused while there is room left", async () => {
+  const files = new SimFileSystem({ capacityBytes: 100 * state.length });
+  const { intake } = await createIntake({ files });
+  await intake.begin(begin);
+  const receive = async (): Promise<void> => {
+    for (let chunk = 0; chunk < 100; chunk++) await intake.write(state);
+  };
+  await assert.rejects(receive(), { code: "disk-full" });
+  assert.ok((await files.freeBytes("/snap")) >= 10 * state.length);
+});
+
 test("the leader's newer snapshot replaces one that is still arriving", async () => {
   const first = await createIntake();
   await first.intake.begin(begin);

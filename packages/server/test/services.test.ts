@@ -372,6 +372,18 @@ test("a Defragment without disk space fails as if the database were out of space
   assert.deepEqual(stream.status, { code: 8, message });
 });
 
+test("a Snapshot whose client stops reading is ended, and makes room for the next", async () => {
+  const setting = await ServiceSetting.start();
+  const stuck = [0, 1].map(() => setting.call(maintenance.snapshot, new Uint8Array(0)));
+  for (const stream of stuck) stream.write = () => false;
+  await setting.cluster.advance(61_000);
+  const message = "Cannot keep a snapshot open: its reader has taken nothing for 60 s";
+  for (const { status } of stuck) assert.deepEqual(status, { code: 10, message });
+  const next = setting.call(maintenance.snapshot, new Uint8Array(0));
+  await setting.cluster.advance(1_000);
+  assert.equal(next.status, "ok");
+});
+
 const keyCount = 5_000;
 
 /** Writes three revisions of many keys: all created, some changed, some deleted. */

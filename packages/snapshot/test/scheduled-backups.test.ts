@@ -1,9 +1,13 @@
 import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { test } from "node:test";
 import { MemoryBackend } from "@quorate/mvcc";
 import { noopLogger } from "@quorate/platform";
 import { SimFileSystem, SimScheduler, SimTimers } from "@quorate/platform/sim";
 import { StateMachine } from "@quorate/state-machine";
+import { until } from "../../../test/support/deadline.ts";
 import { ScheduledBackups } from "../src/scheduled-backups.ts";
 import { readerOf } from "./snapshot-setting.ts";
 
@@ -12,7 +16,7 @@ const start = Date.parse("2030-01-01T00:00:00Z");
 const nameAt = (hours: number): string => `one-2030-01-01T0${hours}-00-00Z.db`;
 
 /** A member that saves a backup every hour and keeps two, in a directory with these files. */
-async function startBackups(names: readonly string[]) {
+async function startBackups(names: readonly string[], command?: string) {
   const scheduler = new SimScheduler();
   const timers = new SimTimers(scheduler);
   const now = (): number => scheduler.nowMillis;
@@ -23,12 +27,21 @@ async function startBackups(names: readonly string[]) {
   for (const name of names) await (await fileSystem.open(`/backups/${name}`, "create")).close();
   const state = await StateMachine.open({}, { backend: new MemoryBackend(), timers, clock });
   const seen = { intervalSeconds: 0, lastSuccess: 0, failures: 0, warnings: 0 };
+  const runs = { failures: 0, failing: 0, errors: [] as unknown[] };
   const meter = {
     intervalSeconds: { set: (value: number) => (seen.intervalSeconds = value) },
     lastSuccessSeconds: { set: (value: number) => (seen.lastSuccess = value * 1000) },
     failures: { add: () => (seen.failures += 1) },
+    command: {
+      failures: { add: () => (runs.failures += 1) },
+      failing: { set: (value: number) => (runs.failing = value) },
+    },
   };
-  const logger = { ...noopLogger, warn: () => (seen.warnings += 1) };
+  const logger = {
+    ...noopLogger,
+    warn: () => (seen.warnings += 1),
+    error: (_message: string, fields?: object) => runs.errors.push(fields),
+  };
   const readIndex = (listener: (failure: "no-leader" | undefined) => void) => listener(undefined);
   const member = {
     state,
@@ -38,10 +51,22 @@ async function startBackups(names: readonly string[]) {
     isQuarantined: false,
     readIndex,
   };
-  const options = { directory: "/backups", intervalMillis: hour, count: 2 };
+  const options = {
+    directory: "/backups",
+    intervalMillis: hour,
+    count: 2,
+    command: command === undefined ? undefined : { text: command, timeoutMillis: 9 * hour },
+  };
   const runtime = { clock, timers, logger, fileSystem, meter };
   const backups = new ScheduledBackups(options, "one", member, runtime);
-  return { backups, fileSystem, member, seen, pass: (ms: number) => scheduler.advanceAndDrain(ms) };
+  return {
+    backups,
+    fileSystem,
+    member,
+    seen,
+    runs,
+    pass: (ms: number) => scheduler.advanceAndDrain(ms),
+  };
 }
 
 test("backups go on beside a file from the future, and unfinished ones are deleted", async () => {
@@ -102,4 +127,57 @@ test("a member that is cut off counts failures, and keeps its old backups", asyn
   await pass(3 * hour);
   assert.deepEqual(fileSystem.names("/backups"), [nameAt(0)]);
   assert.ok(seen.failures > 0);
+});
+
+test("a backup that would fill its disk is not begun", async () => {
+  const { fileSystem, runs, pass } = await startBackups([]);
+  fileSystem.freeBytes = () => Promise.resolve(10_000);
+  await pass(1);
+  assert.match(JSON.stringify(runs.errors), /has 10000 free bytes, wanted \d+/);
+  assert.deepEqual(fileSystem.names("/backups"), []);
+});
+
+function eventually(what: string, holds: () => boolean): Promise<unknown> {
+  return until(120_000, what, () => Promise.resolve(holds() || undefined));
+}
+
+test("a failed command is logged with its output, counted, and run again", async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-backups-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const command = `test -e ${directory}/up || { echo "no route for $1"; exit 7; }`;
+  const { fileSystem, runs, pass } = await startBackups([], command);
+  await pass(1);
+  await eventually("the failure", () => runs.failures > 0);
+  const path = `/backups/${nameAt(0)}`;
+  const logged = { path, problem: "it exited with status 7", output: `no route for ${path}` };
+  assert.deepEqual(runs, { failures: 1, failing: 1, errors: [logged] });
+  assert.deepEqual(fileSystem.names("/backups"), [nameAt(0), `${nameAt(0)}.pending`]);
+  writeFileSync(join(directory, "up"), "");
+  await pass(61_000);
+  await eventually("the success", () => fileSystem.names("/backups").length === 1);
+  assert.deepEqual([runs.failures, runs.failing], [1, 0]);
+});
+
+test("a command goes on after a restart, holds up no backup, and keeps its file", async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-backups-"));
+  context.after(() => rmSync(directory, { recursive: true }));
+  const command = `cd ${directory}; basename "$1" >> runs; until test -e go; do sleep 0.05; done`;
+  const files = [nameAt(0), `${nameAt(0)}.pending`];
+  const { backups, fileSystem, pass } = await startBackups(files, command);
+  await pass(3.5 * hour);
+  const kept = [0, 2, 3].map(nameAt);
+  assert.deepEqual(
+    fileSystem.names("/backups"),
+    kept.flatMap((name) => [name, `${name}.pending`]),
+  );
+  writeFileSync(join(directory, "go"), "");
+  await eventually("all runs", () => fileSystem.names("/backups").length === kept.length);
+  const ran = readFileSync(join(directory, "runs"), "utf8").trim().split("\n");
+  assert.deepEqual(ran, [0, 3, 2].map(nameAt));
+  await pass(hour);
+  await backups.close();
+  assert.deepEqual(
+    fileSystem.names("/backups").filter((name) => name.endsWith(".db")),
+    [3, 4].map(nameAt),
+  );
 });
