@@ -41,6 +41,8 @@ export type Operation =
       readonly keyPrefix: string;
       readonly keyCount: number;
       readonly keysPerTxn: number;
+      /** Distance between the numbers of two keys. @default 1 */
+      readonly keyStep?: number;
       readonly valueBytes: number;
     }
   /** Grants each of so many leases once, with ids that the caller chooses. */

@@ -143,7 +143,7 @@ function listSource({ keyPrefix, keyCount }: Extract<Operation, { kind: "list" }
 }
 
 function fillSource(operation: Extract<Operation, { kind: "fill" }>): RequestSource {
-  const { keyCount, keysPerTxn } = operation;
+  const { keyCount, keysPerTxn, keyStep = 1 } = operation;
   return {
     path: () => services.kv.txn.path,
     count: Math.ceil(keyCount / keysPerTxn),
@@ -151,7 +151,7 @@ function fillSource(operation: Extract<Operation, { kind: "fill" }>): RequestSou
       const first = index * keysPerTxn;
       const length = Math.min(keysPerTxn, keyCount - first);
       const success = Array.from({ length }, (_, offset) => ({
-        request: { case: "requestPut", value: put(operation, first + offset) } as const,
+        request: { case: "requestPut", value: put(operation, (first + offset) * keyStep) } as const,
       }));
       return prefixed(encodeTxnRequest({ success }));
     },

@@ -19,17 +19,18 @@ const pollMillis = 100;
 /** What maintenance costs with a large database, and what a caller feels of it. */
 export const gigabytesQuestion: Question = {
   name,
-  title: "10^6 keys with two versions of 1 KiB: a snapshot, a new member, a compaction",
+  title: "10^6 keys of 1,200 B in over 2 GiB: a snapshot, a new member, a compaction",
   group: "gigabytes",
   members: [1],
   needsEmptyPeer: true,
   repetitionsMax: scaleRepetitionsMax,
   prepare: async ({ generator, scale }, peer) => {
-    for (let version = 0; version < 2; version++) {
-      const keys = { keyPrefix: "many/", keyCount: scale.manyKeys };
+    // Every fifth key is written twice, so that the compaction has something to remove.
+    for (const keyStep of [1, 5]) {
+      const keys = { keyPrefix: "many/", keyCount: Math.ceil(scale.manyKeys / keyStep), keyStep };
       const { failures } = await generator.run({
         ...{ kind: "closed", endpoints: await peer.endpoints(), connections: 4, callers: 16 },
-        operation: { kind: "fill", ...keys, keysPerTxn: 100, valueBytes: 1024 },
+        operation: { kind: "fill", ...keys, keysPerTxn: 100, valueBytes: 1_200 },
         bound: { seconds: maxSeconds },
       });
       if (failures > 0) throw new Error(`${failures} transactions failed while it was loaded`);
@@ -83,7 +84,10 @@ async function besideCaller(
   return { ...sample, latencies, failures, details };
 }
 
-/** Measures the leader alone, from the start of a learner until that has applied everything. */
+/**
+ * Measures the leader alone, from the start of a learner until that has applied everything.
+ * Quorate's members then compare their data, which counts too; etcd's do not by default.
+ */
 async function addMember({ scale }: Workbench, peer: Peer, client: Client): Promise<Sample> {
   const command = peer.kind === "etcd" ? ([etcdBinary] as const) : quorateCommand;
   await using other = await ClusterProcesses.create(1, { command, flags: commonFlags });
@@ -94,6 +98,7 @@ async function addMember({ scale }: Workbench, peer: Peer, client: Client): Prom
   const { raftAppliedIndex } = await client.maintenance.status({}, call);
   const asking = connect({ endpoints: learner.endpoint });
   const hasCaughtUp = async (): Promise<boolean> => {
+    if (peer.kind === "quorate") return leader.log.some((line) => line.includes("the same data"));
     const status = await asking.maintenance.status({}).catch(() => undefined);
     return status !== undefined && status.raftAppliedIndex >= raftAppliedIndex;
   };
