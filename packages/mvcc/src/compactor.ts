@@ -54,6 +54,7 @@ export class Compactor {
   #holds = 0;
   /** A slice was due while removal was held. */
   #isHeldUp = false;
+  #hasWaited = false;
 
   constructor(options: CompactorOptions, dependencies: CompactorDependencies) {
     this.#options = options;
@@ -68,6 +69,11 @@ export class Compactor {
   /** Whether a removal waits for the end of a {@link Compactor.hold}. */
   get isHeldUp(): boolean {
     return this.#isHeldUp;
+  }
+
+  /** Whether the removal that is under way was held up before, or is now. */
+  get hasWaited(): boolean {
+    return this.#hasWaited;
   }
 
   /** Removes nothing until the returned function is called, once. */
@@ -109,6 +115,7 @@ export class Compactor {
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#isHeldUp = false;
+    this.#hasWaited = false;
     for (const job of this.#queue.splice(0)) job.resolve();
   }
 
@@ -134,6 +141,7 @@ export class Compactor {
       this.#timer = undefined;
       if (this.#holds > 0) this.#isHeldUp = true;
       else this.#runSlice();
+      this.#hasWaited ||= this.#isHeldUp;
     };
     this.#timer = delayMillis === 0 ? timers.setImmediate(run) : timers.setTimer(delayMillis, run);
   }
@@ -167,6 +175,7 @@ export class Compactor {
     instruments.compactionTotalMillis?.observe(clock.monotonicMillis() - this.#startedMillis);
     instruments.lastCompactionSeconds?.set(Math.floor(clock.wallMillis() / 1000));
     this.#queue.shift();
+    this.#hasWaited = false;
     job.resolve();
     if (this.#queue.length > 0) this.#begin();
   }

@@ -34,7 +34,7 @@ const sliceKeys = 20_000;
 /** Rows hashed in one turn of the event loop: some milliseconds. */
 const sliceRows = 2_000;
 /** A slice also ends after this many bytes. */
-const sliceBytes = 2 * 1024 * 1024;
+const sliceBytes = 512 * 1024;
 
 /**
  * Hashes all versions up to a revision as etcd's `HashKV` does: CRC-32C over `key`, then row key
@@ -72,7 +72,7 @@ export async function hashVersions(
     if (history?.findAt(keptAt, found) !== true) return false;
     return found.main === main && found.sub === subOf(rowKey);
   };
-  let hash = crc32c(keyToBytes("key"));
+  const hash = new RowsCrc(crc32c(keyToBytes("key")));
   let begin: Key | undefined = "\0";
   while (begin !== undefined) {
     let rest: Key | undefined;
@@ -87,7 +87,7 @@ export async function hashVersions(
       }
       rows++;
       bytes += row.length;
-      if (isHashed(rowKey, row, main)) hash = crc32c(row, crc32c(keyToBytes(rowKey), hash));
+      if (isHashed(rowKey, row, main)) hash.add(rowKey, row);
       return true;
     });
     begin = rest;
@@ -95,7 +95,38 @@ export async function hashVersions(
     await nextTurn(source.timers);
     if (!bounds.isValid() || source.index !== index) return undefined;
   }
-  return hash;
+  return hash.value();
+}
+
+/** CRC-32C over rows and their keys. Hot: it collects them, since each call makes a `DataView`. */
+class RowsCrc {
+  readonly #waiting = Buffer.allocUnsafeSlow(32 * 1024);
+  #length = 0;
+  #crc: number;
+
+  constructor(crc: number) {
+    this.#crc = crc;
+  }
+
+  /** @param row - May be borrowed from a scan. */
+  add(key: Key, row: Uint8Array): void {
+    const waiting = this.#waiting;
+    const size = key.length + row.length;
+    if (this.#length + size > waiting.length) this.value();
+    if (size > waiting.length) {
+      this.#crc = crc32c(row, crc32c(keyToBytes(key), this.#crc));
+      return;
+    }
+    for (let at = 0; at < key.length; at++) waiting[this.#length++] = key.charCodeAt(at);
+    waiting.set(row.subarray(0, row.length), this.#length);
+    this.#length += row.length;
+  }
+
+  value(): number {
+    this.#crc = crc32c(this.#waiting.subarray(0, this.#length), this.#crc);
+    this.#length = 0;
+    return this.#crc;
+  }
 }
 
 /** Whether any key is alive at the revision; undefined if the bounds became invalid. */

@@ -1,7 +1,7 @@
 import type { Clock, Logger, Timers } from "@quorate/platform";
-import { noopLogger } from "@quorate/platform";
+import { noopLogger, sleep } from "@quorate/platform";
 import { assert } from "@quorate/encoding";
-import { metaKeys, type Backend } from "./backend/backend.ts";
+import { metaKeys, type Backend, type OpenSnapshot } from "./backend/backend.ts";
 import { Compactor } from "./compactor.ts";
 import { CompactedError, FutureRevisionError } from "./errors.ts";
 import { hashVersions, type HashBounds, type HashSource } from "./hash-kv.ts";
@@ -289,12 +289,24 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
   }
 
   /**
+   * Opens a snapshot of the backend. A removal would make the file grow meanwhile by every page that
+   * it changes, so it waits: for two minutes at most, and not for one snapshot after another.
+   */
+  async openSnapshot(): Promise<OpenSnapshot> {
+    const snapshot = await this.backend.openSnapshot();
+    if (!this.#compactor.hasWaited) {
+      void sleep(this.timers, maxRemovalWaitMillis, snapshot.signal).then(this.#compactor.hold());
+    }
+    return snapshot;
+  }
+
+  /**
    * Runs `read` while no stored version is removed, so that it can scan bucket `key` over many
    * turns. Compactions take effect for clients as usual; only their removal waits.
    *
    * @param read - Its argument returns false once the content was replaced or the store has closed.
    *   Nothing may be read then.
-   * @deprecated Use `backend.openSnapshot`, which holds up nothing.
+   * @deprecated Use {@link MvccStore.openSnapshot}.
    */
   async holdVersions<Result>(read: (isHeld: () => boolean) => Promise<Result>): Promise<Result> {
     const epoch = this.#epoch;
@@ -507,6 +519,8 @@ export class MvccStore implements TxnHost, RangeSource, LogSource, HashSource {
 
 /** A hash that outlives the versions it covers. */
 type CompactionHash = Omit<HashKvResult, "revision">;
+
+const maxRemovalWaitMillis = 120_000;
 
 /** As many as etcd keeps. */
 const maxCompactionHashes = 10;

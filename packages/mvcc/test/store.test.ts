@@ -381,3 +381,21 @@ test("N1 holdVersions puts off removal, but readers that overlap do not starve i
   await scheduler.advanceAndDrain(1_000);
   assert.equal(await second, 2);
 });
+
+test("a removal waits for an open snapshot, but not for ever and not for the next", async () => {
+  const { store, scheduler } = await openSimStore();
+  for (const value of ["1", "2", "3"]) put(store, "a", value);
+  const removedAfter = async (millis: number): Promise<number> => {
+    await scheduler.advanceAndDrain(millis);
+    return store.stats().compactionKeysTotal;
+  };
+  const first = await store.openSnapshot();
+  void store.scheduleCompaction(3);
+  assert.equal(await removedAfter(1_000), 0);
+  await store.openSnapshot();
+  await first.close();
+  assert.equal(await removedAfter(1_000), 1);
+  await store.openSnapshot();
+  void store.scheduleCompaction(4);
+  assert.deepEqual([await removedAfter(119_000), await removedAfter(2_000)], [1, 2]);
+});

@@ -348,7 +348,7 @@ export class StateMachine {
 
   /** Pins the state, to be read while further entries are applied. It has all applied so far. */
   async openSnapshot(): Promise<OpenStateSnapshot> {
-    const [content, point] = await this.#withPoint(() => this.#backend.openSnapshot());
+    const [content, point] = await this.#withPoint(() => this.#store.openSnapshot());
     return { ...point, sizeBytes: content.sizeBytes, content };
   }
 

@@ -175,8 +175,8 @@ export type RowVisitor = (key: Key, value: Uint8Array) => boolean;
  */
 export interface OpenSnapshot extends BackendSnapshot {
   /**
-   * Aborts when the snapshot ends: its reader is stuck or too slow, the disk is tight, or the content
-   * of the backend is replaced. Further reads throw the reason.
+   * Aborts when the snapshot ends: it is closed, its reader is stuck or too slow, the disk is tight,
+   * or the content of the backend is replaced. Further reads throw the reason.
    */
   readonly signal: AbortSignal;
   /** The bytes of a compact database file. Each chunk is borrowed until the next is asked for. */

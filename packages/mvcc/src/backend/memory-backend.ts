@@ -172,8 +172,14 @@ export class MemoryBackend implements Backend {
   async openSnapshot(): Promise<OpenSnapshot> {
     await this.flush();
     const pinned = pinRows(this.#durable);
-    const { signal } = new AbortController();
-    return { ...pinned, mark: this.#mark, signal, chunks: () => pinned.chunks(() => undefined) };
+    const closed = new AbortController();
+    return {
+      ...pinned,
+      mark: this.#mark,
+      signal: closed.signal,
+      chunks: () => pinned.chunks(() => undefined),
+      close: () => Promise.resolve(closed.abort()),
+    };
   }
 
   async snapshotTo(path: string): Promise<BackendSnapshot> {

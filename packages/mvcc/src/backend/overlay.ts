@@ -28,7 +28,10 @@ export class Overlay {
   readonly groups: OverlayPoint[] = [];
   /** End of the last unit. */
   readonly #end: OverlayPoint = { versions: 0, writes: 0 };
-  /** Rows before the end of the last group. */
+  /** What removals count for beyond one row each. */
+  #extraRows = 0;
+  /** Rows up to the end of the last unit, and of the last group. */
+  #unitRows = 0;
   #groupRows = 0;
   readonly #maxGroupRows: number;
   readonly #rows: Readonly<Record<BucketName, RowLayer>>;
@@ -95,6 +98,7 @@ export class Overlay {
     if (bucket === "key") {
       const main = isVersionKey(key) ? mainOf(key) : Number.MAX_SAFE_INTEGER;
       if (main > this.#writtenMain) this.#writtenMain = main;
+      if (value === removedRow) this.#extraRows += removalRows - 1;
     }
     this.sizeBytes += key.length + (value === removedRow ? 0 : value.length);
   }
@@ -102,8 +106,9 @@ export class Overlay {
   endUnit(mark: number | undefined): void {
     if (!this.hasOpenUnit) return;
     const end = this.#end;
-    const rows = end.versions + end.writes;
-    if (rows > this.#groupRows && this.writeCount - this.#groupRows > this.#maxGroupRows) {
+    const rows = this.#unitRows;
+    this.#unitRows = this.writeCount + this.#extraRows;
+    if (rows > this.#groupRows && this.#unitRows - this.#groupRows > this.#maxGroupRows) {
       this.groups.push({ versions: end.versions, writes: end.writes });
       this.#groupRows = rows;
     }
@@ -125,6 +130,12 @@ export interface OverlayPoint {
   /** Other writes before it. */
   writes: number;
 }
+
+/**
+ * A removed version counts as so many rows of a group. New versions share their pages, while each
+ * removal may change a page of its own, and the log's syncs wait while those are flushed.
+ */
+const removalRows = 4;
 
 /** Length of a version's row key. */
 const rowKeyBytes = 17;
