@@ -149,6 +149,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["a store that refuses", { ...cluster(), hasQuorum: undefined }, "access-refused", /"failures":null/],
   ["a member cut off", one("etcd_server_has_leader 0"), "member-cut-off no-fault-tolerance"],
   ["no leader", { ...cluster(...leaderless), hasQuorum: false }, "no-leader"],
+  ["etcd 3.4 without a majority", cluster(member("a", "", { metrics: { ...earlier, version: "etcd 3.4.23", hasLeader: false } }), silent("b"), silent("c")), "no-quorum"],
   ["members that hang", { hasQuorum: false }, "reads-time-out"],
   ["lag", one("", { lagEntries: 6_000 }), "member-lagging no-fault-tolerance", /6000 log entries/],
   ["a learner", cluster(member("a", "", { isLearner: true }), member("b")), "learner", /member promote a/],

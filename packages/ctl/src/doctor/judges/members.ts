@@ -52,7 +52,11 @@ function refused(details: readonly string[]): Finding {
   };
 }
 
-function outageOf({ cluster: { members, listError }, hasQuorum }: Facts): Finding | undefined {
+function outageOf(facts: Facts): Finding | undefined {
+  const { members, listError } = facts.cluster;
+  // etcd 3.4 lists its members without asking a majority, so its response confirms nothing.
+  const isOld = members.some(({ metrics }) => metrics?.version?.startsWith("etcd 3.4."));
+  const hasQuorum = isOld && facts.hasQuorum === true ? undefined : facts.hasQuorum;
   if (hasQuorum === true) return undefined;
   const voters = votersOf(members);
   const hasLeader = members.some(({ metrics }) => metrics?.hasLeader === true);
