@@ -51,7 +51,7 @@ try {
   announce("begins", "the calm after the last trouble");
   await pause(calmMillis.last);
 } catch (error) {
-  findings.push({ at: now(), says: `The day cannot go on. ${String(error)}`, evidence: [] });
+  findings.push({ at: now(), says: `the day cannot go on: ${String(error)}`, evidence: [] });
 }
 if (begin !== undefined) await judge(new History(hosts, journal, { begin, end: now() }));
 report();
@@ -85,7 +85,11 @@ async function judge(history: History): Promise<void> {
   for (const crash of journal.of("rig", "crashed")) {
     const excuses = history.spans((state) => state(crash.host).includes("disk full"));
     if (excuses.some(({ begin, end }) => begin <= crash.at && crash.at <= end)) continue;
-    findings.push({ at: crash.at, says: `a program on ${crash.host} ended`, evidence: [crash] });
+    findings.push({
+      at: crash.at,
+      says: `crash: a program on ${crash.host} ended`,
+      evidence: [crash],
+    });
   }
 }
 

@@ -13,10 +13,13 @@ export const etcdctl = join(cache, "bin/etcdctl");
 /** The directory of this checkout's commands. */
 export const currentRelease = join(root, "node_modules/.bin");
 
-const isRoot = process.getuid?.() === 0;
 export const unshareArguments = [
-  ...(isRoot ? [] : ["--map-root-user"]),
-  ...["--net", "--mount", "--pid", "--mount-proc", "--fork", "--kill-child"],
+  "--net",
+  "--mount",
+  "--pid",
+  "--mount-proc",
+  "--fork",
+  "--kill-child",
 ];
 
 /** Debian's package for each command. */
@@ -30,12 +33,14 @@ const packages = {
 
 /** @throws Error that says what is missing, and how to get it */
 export async function prepare({ beginsWithRelease }: Plan): Promise<void> {
-  if (process.platform !== "linux") throw new Error("Cannot play a bad day: it needs Linux");
+  if (process.platform !== "linux" || process.getuid?.() !== 0) {
+    throw new Error("Cannot make namespaces: run it as root on Linux (sudo --preserve-env=PATH)");
+  }
   installPackages();
   const probe = [...unshareArguments, "ip", "tuntap", "add", "probe", "mode", "tun"];
   const { status, stderr } = spawnSync("unshare", probe, { encoding: "utf8" });
   if (status !== 0) {
-    throw new Error(`Cannot make namespaces with a TUN device; run as root: ${stderr.trim()}`);
+    throw new Error(`Cannot make namespaces with a TUN device: ${stderr.trim()}`);
   }
   if (!isInstalled("go")) {
     throw new Error("Cannot build the witnesses: Go is missing; see https://go.dev/doc/install");
@@ -60,7 +65,7 @@ function installPackages(): void {
   });
   if (missing.length === 0) return;
   const names = [...new Set(missing)];
-  if (!isRoot || !isInstalled("apt-get")) {
+  if (!isInstalled("apt-get")) {
     throw new Error(`Cannot play a bad day: install the packages ${names.join(", ")} first`);
   }
   console.log(`Installing ${names.join(", ")} ...`);

@@ -1,10 +1,11 @@
 /** The journal for people: troubles and records in the order of time. */
-import type { Entry, Finding } from "./journal.ts";
+import { type Entry, type Finding, groupBy } from "./journal.ts";
 
 /** How far before a finding the records of its witness are shown, and how many of them. */
 const contextMillis = 10_000;
-const contextCount = 12;
-const shownFindings = 8;
+const contextCount = 8;
+/** So many findings of each witness are shown. */
+const shownFindings = 2;
 
 /** One line for an entry. */
 function describe({ at, host, source, kind, ...fields }: Entry): string {
@@ -27,8 +28,9 @@ export function fullTimeline(entries: readonly Entry[], findings: readonly Findi
 
 /** The first findings, with the troubles up to them, their evidence and the records before it. */
 export function shortTimeline(entries: readonly Entry[], findings: readonly Finding[]): string {
-  const first = findings.slice(0, shownFindings);
-  const end = first.at(-1)?.at ?? 0;
+  const bySource = groupBy(findings, ({ says }) => says.split(":")[0] ?? "");
+  const first = [...bySource.values()].flatMap((own) => own.slice(0, shownFindings));
+  const end = Math.max(...first.map(({ at }) => at));
   const shown = new Set(entries.filter(({ kind, at }) => kind === "begins" && at <= end));
   for (const { at, evidence } of first) {
     const before = entries.filter((entry) => {

@@ -11,11 +11,18 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 )
 
-func init() { commands["leases"] = renewLate }
+func init() {
+	commands["leases"] = func(args []string) {
+		client := connect(endpoints...)
+		for range 3 {
+			go renewLate(client, duration(args[0]))
+		}
+		select {}
+	}
+}
 
 // renewLate renews leases around the end of their TTL, some in time and some too late.
-func renewLate(args []string) {
-	client, ttl := connect(endpoints...), duration(args[0])
+func renewLate(client *clientv3.Client, ttl time.Duration) {
 	for ; ; time.Sleep(pace) {
 		sent := now()
 		lease, err := call(func(ctx context.Context) (*clientv3.LeaseGrantResponse, error) {
@@ -28,7 +35,7 @@ func renewLate(args []string) {
 		record("renewed", fields{"lease": id, "call": sent}, nil)
 		for !errors.Is(err, rpctypes.ErrLeaseNotFound) {
 			if err == nil {
-				time.Sleep(ttl/2 + rand.N(ttl*3/4))
+				time.Sleep(ttl/4 + rand.N(ttl*4/5))
 			}
 			time.Sleep(pace)
 			sent = now()
