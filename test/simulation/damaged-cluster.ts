@@ -7,6 +7,7 @@
 import { compare, EtcdError, op } from "@quorate/client";
 import { MemoryBackend } from "@quorate/mvcc";
 import { QuarantineChecker } from "./checkers/quarantine-checker.ts";
+import { awaitWhole } from "./faults/join-faults.ts";
 import { addMember, promoteMember, replaceMember } from "./faults/membership-faults.ts";
 import { Stage } from "./schedules/stage.ts";
 import { calmFaults } from "./world/link-faults.ts";
@@ -59,7 +60,8 @@ export class DamagedCluster {
         corruptionCheck: checks[this.#check],
       },
     };
-    const calm = { ...plan, ...settings, faults: [], workloads: [] };
+    const joining = { joinListed: own.chance(0.3) ? settings.members : undefined };
+    const calm = { ...plan, ...settings, ...joining, faults: [], workloads: [] };
     this.world = new World(calm, coverage, [this.#checker], options);
     this.#stage = new Stage(this.world);
   }
@@ -79,8 +81,8 @@ export class DamagedCluster {
     for (const victim of victims) struck.push(await this.#damage(victim));
     for (const { key } of struck) await this.#branchOn(key);
     stage.up(...victims);
-    await this.#awaitVerdict(victims);
-    for (const machine of healthy) {
+    await (world.joins ? this.#awaitRebuild(victims) : this.#awaitVerdict(victims));
+    for (const machine of world.joins ? world.present : healthy) {
       const { client } = stage.client(machine);
       const pairs = await stage.insist("a read", () =>
         Promise.all(keys.map((key) => client.get(key))),
@@ -97,6 +99,13 @@ export class DamagedCluster {
     const { world, random } = this.#stage;
     for (const machine of world.machines) machine.start();
     const size = random.pick([3, 3, 4, 5]);
+    if (world.joins !== undefined) {
+      while (world.present.length < size) {
+        const place = world.reservePlace() ?? 0;
+        world.joins.add(place, `m${place + 1}`);
+      }
+      await awaitWhole(world, 600_000);
+    }
     while (world.present.length < size) {
       const machine = await addMember(world);
       if (machine === undefined) throw new Error("Cannot add a member to a healthy cluster");
@@ -173,6 +182,28 @@ export class DamagedCluster {
     const follow = () => txn().then(op.put("filler", "more")).commit();
     const branch = stage.random.pick([create, create, follow, undefined]);
     if (branch !== undefined) await stage.insist<unknown>("a transaction", branch);
+  }
+
+  /** Members with `--join` replace themselves, and the cluster accepts writes again (M8). */
+  async #awaitRebuild(victims: readonly Machine[]): Promise<void> {
+    const stage = this.#stage;
+    const withinMillis = 60_000 + 30 * stage.world.electionMillis;
+    if (this.#check === "after compactions") {
+      await stage.settled();
+      await this.#compact();
+    }
+    const isGone = (): boolean => victims.every(({ isRetired }) => isRetired);
+    await stage.until("the damaged move their data aside", isGone, withinMillis, "M8");
+    await awaitWhole(stage.world, withinMillis);
+    const isDisarmed = ({ running }: Machine): boolean => running?.state.alarms.list().length === 0;
+    await stage.until(
+      "the alarm ends",
+      () => stage.world.present.every(isDisarmed),
+      withinMillis,
+      "M8",
+    );
+    await stage.insist("a write", () => stage.anyone.put("filler", "again"));
+    stage.world.coverage.sometimes("an overruled member rebuilt itself", true);
   }
 
   async #awaitVerdict(victims: readonly Machine[]): Promise<void> {

@@ -82,7 +82,7 @@ function watchService(world: World, core: readonly Machine[]): void {
  * slow disk, or what a script has left behind.
  */
 function isServiceDue({ plan, present, isOperated }: World): boolean {
-  if (plan.faultyMillis === 0 || isOperated) return false;
+  if (plan.faultyMillis === 0 || plan.joinListed !== undefined || isOperated) return false;
   if (present.some(({ isRefused }) => isRefused)) return false;
   return !plan.faults.some(({ kind }) => kind === "slow-disk");
 }

@@ -13,6 +13,7 @@ export const rarePaths = [
   "a silent connection was noticed",
   "a silent stream of a state was given up",
   "a state was streamed",
+  "an overruled member rebuilt itself",
   "an operator made space (B5)",
   "aggregator: a replica began with an empty disk",
   "aggregator: a result ended",

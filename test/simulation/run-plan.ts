@@ -5,6 +5,7 @@ import { createCheckers } from "./checkers/create-checkers.ts";
 import { Coverage, type CoverageJson } from "./coverage.ts";
 import { DamagedCluster } from "./damaged-cluster.ts";
 import { Injector } from "./faults/injector.ts";
+import { isWhole } from "./faults/join-faults.ts";
 import { heal, serveAtDistance, whyNotConverged } from "./healing.ts";
 import type { Plan } from "./plan/plan.ts";
 import { restoreAndChange, worldAfter } from "./restored-cluster.ts";
@@ -43,6 +44,8 @@ export interface RunOptions extends WorldOptions {
 
 /** Time to converge after everything is healed and clients have ended (D9). */
 const convergeMillis = 30_000;
+/** Time in which members with `--join` get all their voters back. */
+const rejoinMillis = 90_000;
 /** Longest time in which clients end: they wait for leases to expire and for watchers. */
 const clientsMillis = 120_000;
 /** How long clients go on after the healing before they are asked to end. */
@@ -106,6 +109,12 @@ async function play(world: World, { script }: RunOptions): Promise<void> {
   world.trace("heals");
   injector.stop();
   const core = heal(world);
+  if (world.joins !== undefined) {
+    await waitFor(world, "M8", rejoinMillis, () =>
+      isWhole(world) ? "" : "a member does not vote",
+    );
+    world.coverage.checked("M8");
+  }
   await serveAtDistance(world, core);
   await world.advance(calmMillis);
   ending.abort();

@@ -2,6 +2,7 @@
 import type { Client } from "@quorate/client";
 import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";
+import { canLoseDisk, isWhole } from "./join-faults.ts";
 import { linksOf } from "./network-faults.ts";
 import type { Strikes } from "./strike.ts";
 
@@ -35,7 +36,7 @@ export const membershipStrikes: Strikes<"transfer" | "add-member" | "remove-memb
     return undefined;
   },
   wipe: ({ world, machine, hit }) => {
-    if (!canShrink(world)) return undefined;
+    if (!(world.joins ? canLoseDisk(world, machine) : canShrink(world))) return undefined;
     hit();
     world.operate(replaceMember(world, machine));
     return undefined;
@@ -49,6 +50,11 @@ function canShrink(world: World): boolean {
 
 /** A machine is lost: its member goes, and a new one takes its place. */
 export async function replaceMember(world: World, lost: Machine): Promise<void> {
+  if (world.joins !== undefined) {
+    world.joins.loseDisk(lost);
+    await world.until(() => isWhole(world), 30_000);
+    return;
+  }
   lost.retire();
   world.isShrinking = true;
   if (!(await removeMember(world, lost))) return;

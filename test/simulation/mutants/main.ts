@@ -9,6 +9,7 @@ import { schedules } from "../schedules/schedules.ts";
 import { consensusMutants } from "./consensus-mutants.ts";
 import { discoveryMutants } from "./discovery-mutants.ts";
 import type { Mutant, Order, Play, Played } from "./mutant.ts";
+import { joinMutants } from "./join-mutants.ts";
 import { serviceMutants } from "./service-mutants.ts";
 import { storageMutants } from "./storage-mutants.ts";
 
@@ -36,6 +37,7 @@ const mutants: readonly Mutant[] = [
   ...storageMutants,
   ...serviceMutants,
   ...discoveryMutants,
+  ...joinMutants,
 ];
 
 /** Each schedule is played with so many different chances. */

@@ -20,6 +20,7 @@ export const focuses = [
   "backups",
   "distance",
   "damage",
+  "joining",
 ] as const;
 
 /** One of {@link focuses}. */
@@ -83,6 +84,26 @@ const themes: Readonly<Record<Focus, Theme>> = {
     gapMillis: 1_000,
     faultyMillis: [1, 2],
     change: () => ({ isDamagePlayed: true }),
+  },
+  // Faults begin while the cluster is being founded, and nobody replaces a lost disk.
+  joining: {
+    faults: [
+      ...disturbances,
+      "crash-all",
+      "pause",
+      "one-way",
+      "disk-error",
+      "wipe",
+      "wipe",
+      "wipe",
+      "wipe",
+      "bit-flip",
+    ],
+    workloads: ["kv"],
+    members: [3, 3, 4, 5, 5],
+    gapMillis: 1_500,
+    faultyMillis: [20_000, 60_000],
+    change: ({ members }) => ({ joinListed: members, isCoreHealedAlone: false }),
   },
   snapshots: {
     faults: [...disturbances, "pause", "clog", "slow-disk", "bad-links", "crash-all", "restart"],
@@ -173,7 +194,7 @@ export function focusPlan(plan: Plan, focus: Focus): Plan {
   const frame = { members, faultyMillis, gapMillis, lastMillis, kinds: theme.faults };
   return {
     ...plan,
-    ...theme.change?.(plan, random),
+    ...theme.change?.({ ...plan, members }, random),
     members,
     faultyMillis,
     faults: drawFaults(random.split("faults"), frame),

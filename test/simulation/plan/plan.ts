@@ -43,6 +43,8 @@ export interface Plan {
   readonly roundTripMillis?: number;
   /** Whether a new cluster with these settings is damaged after the run. @default false */
   readonly isDamagePlayed?: boolean;
+  /** How many machines `--join` names, from the first. @default members have no `--join` */
+  readonly joinListed?: number | undefined;
   /** Time between reads that every member is asked for beside all workloads; 0 for none. */
   readonly probeMillis: number;
   /** Each has streams of its own, so that leaving another out changes nothing in it. */

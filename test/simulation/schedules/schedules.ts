@@ -1,6 +1,7 @@
 import { backupSchedules } from "./backup-schedules.ts";
 import { consensusSchedules } from "./consensus-schedules.ts";
 import { discoverySchedules } from "./discovery-schedules.ts";
+import { joinSchedules } from "./join-schedules.ts";
 import type { Schedule } from "./schedule.ts";
 import { recoverySchedules } from "./recovery-schedules.ts";
 import { serviceSchedules } from "./service-schedules.ts";
@@ -16,4 +17,5 @@ export const schedules: readonly Schedule[] = [
   ...recoverySchedules,
   ...backupSchedules,
   ...discoverySchedules,
+  ...joinSchedules,
 ];

@@ -25,6 +25,8 @@ interface ArmedEffect {
 export class Machine {
   readonly memberId: MemberId;
   readonly name: string;
+  /** Among the addresses of the run, from 0. */
+  readonly place: number;
   readonly files: SimFileSystem;
   readonly disk: Disk;
   readonly clock: SimClock;
@@ -37,7 +39,6 @@ export class Machine {
   readonly #world: World;
   readonly #random: SeededRandom;
   readonly #bootstrap: Bootstrap;
-  readonly #place: number;
   readonly #armed = new Set<ArmedEffect>();
   #process: MemberProcess | undefined;
   #lives = 0;
@@ -50,7 +51,7 @@ export class Machine {
     this.memberId = toMemberId(bootstrap.memberId);
     this.name = `m${place + 1}`;
     this.#bootstrap = bootstrap;
-    this.#place = place;
+    this.place = place;
     this.#world = world;
     const random = world.random.split(`machine ${place}`);
     this.#random = random;
@@ -77,7 +78,7 @@ export class Machine {
 
   /** Where the members find a process that starts now. */
   get peerUrl(): string {
-    return this.#world.peerUrlOf(this.#place, this.#moves);
+    return this.#world.peerUrlOf(this.place, this.#moves);
   }
 
   /** Whether it has another address than it began with. */

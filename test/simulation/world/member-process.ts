@@ -47,6 +47,7 @@ interface Parts {
   readonly publisher: Publisher;
   readonly compactor: AutoCompactor;
   readonly streams: OpenStreams;
+  readonly stopAdmitting: (() => void) | undefined;
 }
 
 /** See the head of the file. */
@@ -194,6 +195,7 @@ export class MemberProcess implements ObservedProcess {
     this.isClosing = true;
     const parts = this.#parts;
     if (parts === undefined) return;
+    parts.stopAdmitting?.();
     parts.compactor.close();
     parts.publisher.close();
     parts.streams.close();
@@ -221,7 +223,13 @@ export class MemberProcess implements ObservedProcess {
 
   #openStorage(): Promise<OpenedStorage> {
     const { clock, name } = this.#machine;
-    const { random, bootstrap } = this.#options;
+    const { random } = this.#options;
+    const { joins } = this.#world;
+    const join = async (isNew: boolean): Promise<Bootstrap> =>
+      isNew && joins
+        ? joins.join(this.#machine, this.#timers, [this.#ownFiles, dataDirectory])
+        : { ...this.#options.bootstrap, initialCluster: undefined };
+    const bootstrap = joins === undefined ? this.#options.bootstrap : join;
     const { segmentBytes, commitIntervalMillis, ...store } = this.#world.plan.machine;
     const logger = this.#world.story.logger(name);
     const timers = this.#timers;
@@ -260,7 +268,8 @@ export class MemberProcess implements ObservedProcess {
       },
     });
     const clientUrls = [`http://${address}`];
-    const publisher = new Publisher(member, { name, clientUrls }, { timers, logger });
+    const own = { name: this.#world.joins?.names.get(this.#machine) ?? name, clientUrls };
+    const publisher = new Publisher(member, own, { timers, logger });
     const target = {
       get isLeader() {
         return member.isLeader;
@@ -272,7 +281,8 @@ export class MemberProcess implements ObservedProcess {
     };
     const { autoCompaction } = plan.machine;
     const compactor = new AutoCompactor(autoCompaction, target, { clock, timers, logger });
-    return { member, storage, methods, server, publisher, compactor, streams };
+    const stopAdmitting = this.#world.joins?.serve(this.#machine, timers, member);
+    return { member, storage, methods, server, publisher, compactor, streams, stopAdmitting };
   }
 
   #createMember(storage: OpenedStorage): Member {

@@ -18,6 +18,7 @@ import type { Plan } from "../plan/plan.ts";
 import { ClientMachine } from "./client-machine.ts";
 import { ClientNetwork } from "./client-network.ts";
 import { withDistance } from "./link-faults.ts";
+import { JoinNetwork } from "./join-network.ts";
 import { describeError, Machine } from "./machine.ts";
 import { RemovedError } from "./member-process.ts";
 import { tellAll, type WorldObserver } from "./observer.ts";
@@ -62,6 +63,8 @@ export class World {
   readonly cluster: InitialCluster;
   readonly peers: PeerNetwork;
   readonly clients: ClientNetwork;
+  /** Undefined if members have no `--join`. */
+  readonly joins: JoinNetwork | undefined;
   readonly machines: Machine[] = [];
   readonly clientMachines: ClientMachine[] = [];
   /** Of the store that is there now; another one after {@link World.replaceStore}. */
@@ -114,12 +117,13 @@ export class World {
       ...{ scheduler, coverage },
       random: this.random.split("client network"),
       answerLeaves: (address, path, frame) => {
-        const machine = this.machines.find((one) => one.address === address);
+        const machine = this.machines.find((one) => one.address === address && one.running);
         machine?.noteEffect("answer");
         if (machine?.process === undefined) return;
         this.observer.answerLeaves(machine.memberId, frame, path);
       },
     });
+    this.joins = plan.joinListed === undefined ? undefined : new JoinNetwork(this);
     this.cluster = initialClusterOf(plan.members);
     for (let place = 0; place < plan.members; place += 1) {
       const own = this.cluster.members.find(({ name }) => name === `m${place + 1}`);

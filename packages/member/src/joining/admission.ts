@@ -115,6 +115,7 @@ export class Admission {
     for (const old of predecessors) {
       const refusal = await this.#change({ kind: "remove", id: old.id });
       if (refusal !== undefined) return refusal;
+      this.#disarm();
       logger.warn("removed a member, because a new one replaces it", {
         name,
         "member-id": old.id.toString(16),

@@ -1,0 +1,4 @@
+import { joinSchedules } from "./join-schedules.ts";
+import { playSchedules } from "./play-schedules.ts";
+
+playSchedules(joinSchedules);
