@@ -1,6 +1,6 @@
 /** Real members that lose their data return with unchanged settings: by `--join`, or by one command. */
 import assert from "node:assert/strict";
-import { cp, readdir, rm, writeFile } from "node:fs/promises";
+import { cp, readdir, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect } from "@quorate/client";
@@ -94,7 +94,7 @@ test("with --join, a member returns by itself", async (t) => {
   await t.test("from a directory that cannot be opened", async () => {
     for (const damage of [
       () => rm(join(third.dataDirectory, "member/wal"), { recursive: true }),
-      () => writeFile(join(third.dataDirectory, "member/snap/db"), "noise".repeat(9_999)),
+      () => truncate(join(third.dataDirectory, "member/snap/db"), 5_000),
     ]) {
       const id = await idOf(third);
       await third.kill();

@@ -81,6 +81,13 @@ export class BackendFailedError extends MvccError {
   }
 }
 
+/** The database file is cut short, or its first pages are damaged. */
+export class BackendDamagedError extends BackendFailedError {
+  constructor(path: string, problem: string) {
+    super(`open database "${path}"`, new Error(problem));
+  }
+}
+
 /** An open snapshot ended before it was read. The database is unharmed. */
 export class SnapshotEndedError extends MvccError {
   override readonly code = "backend-failed";

@@ -12,6 +12,7 @@ export {
 export { maxRevision, toRevision, type Revision } from "./revision.ts";
 export {
   BackendClosedError,
+  BackendDamagedError,
   BackendFailedError,
   BackendForeignFileError,
   CompactedError,

@@ -4,10 +4,10 @@
  */
 import { dirname } from "node:path";
 import { AlarmType } from "@quorate/api";
-import { BackendForeignFileError, StoreCorruptError } from "@quorate/mvcc";
+import { BackendDamagedError, BackendForeignFileError, StoreCorruptError } from "@quorate/mvcc";
 import type { FileSystem } from "@quorate/platform";
 import { toMemberId } from "@quorate/raft";
-import { SnapshotCorruptError, WalCorruptError } from "@quorate/wal";
+import { SnapshotCorruptError, WalCorruptError, WalForeignFileError } from "@quorate/wal";
 import { StaleDirectoryError } from "../consensus/stale-data-check.ts";
 import type { Member } from "../member.ts";
 import type { ClusterDescription, DescribedMember } from "../peer-transport.ts";
@@ -16,10 +16,13 @@ import { DirectoryInUseError, MismatchedDataError, StorageError } from "../stora
 /** Whether an error says that the data are damaged or too old, and not that the disk or a setting is wrong. */
 export function isUnusableData(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
+  // A segment whose head is overwritten is damage; a stray file in the directory is not.
+  if (error instanceof WalForeignFileError) return error.path.endsWith(".wal");
   return unusable.some((kind) => error instanceof kind) || isUnusableData(error.cause);
 }
 
 const unusable = [
+  BackendDamagedError,
   // The start of the database is overwritten.
   BackendForeignFileError,
   MismatchedDataError,

@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import type { FileSystem } from "@quorate/platform";
-import { BackendFailedError, BackendForeignFileError } from "../errors.ts";
+import { BackendDamagedError, BackendForeignFileError } from "../errors.ts";
 import type { DatabaseEngine } from "./database.ts";
 
 /** Magic number of a bbolt meta page, the store of etcd itself. */
@@ -11,7 +11,7 @@ const bboltMagicOffset = 16;
  * Makes sure that a path holds nothing, or a database of ours; returns whether one is there.
  *
  * @throws {@link BackendForeignFileError} with a sentence that says what is there instead;
- *   {@link BackendFailedError} for one of ours that is damaged.
+ *   {@link BackendDamagedError} for one of ours that is damaged.
  */
 export async function checkDatabaseFile(
   files: FileSystem,
@@ -29,7 +29,7 @@ export async function checkDatabaseFile(
   if (!engine.isOwn(read)) throw new BackendForeignFileError(path, describeForeign(read));
   const damage = engine.damageOf(read, found.sizeBytes);
   if (damage === undefined) return true;
-  throw new BackendFailedError(`open database "${path}"`, new Error(damage));
+  throw new BackendDamagedError(path, damage);
 }
 
 /** Name of the lock file that LMDB keeps beside a database. */

@@ -1,5 +1,5 @@
 import { NodeFileSystem, type FileSystem, type Logger, type Timers } from "@quorate/platform";
-import { BackendFailedError, StoreCorruptError } from "../errors.ts";
+import { BackendDamagedError, StoreCorruptError } from "../errors.ts";
 import type { BackendOptions } from "./backend-options.ts";
 import type { DatabaseEngine } from "./database.ts";
 import { lockFileOf } from "./database-file.ts";
@@ -68,7 +68,7 @@ function lmdbEngine(files: FileSystem): DatabaseEngine {
       if (sizeInUseBytes <= sizeBytes) return environment;
       await environment.close();
       const problem = `it is cut short: ${sizeBytes} bytes are left of ${sizeInUseBytes} in use`;
-      throw new BackendFailedError(`open database "${path}"`, new Error(problem));
+      throw new BackendDamagedError(path, problem);
     },
   };
 }
