@@ -37,6 +37,8 @@ tests:
       # The first has failed once, the second fails all the time, the third saves no backups.
       - { series: 'quorate_backup_failures_total{instance="one"}', values: "0x110 1x9" }
       - { series: 'quorate_backup_failures_total{instance="two"}', values: "0+1x120" }
+      - { series: 'quorate_backup_command_failing{instance="one"}', values: "0x110 1x9" }
+      - { series: 'quorate_backup_command_failing{instance="two"}', values: "1x120" }
       - { series: 'quorate_backup_interval_seconds{instance="one"}', values: "60x120" }
       - { series: 'quorate_backup_interval_seconds{instance="two"}', values: "60x120" }
       - { series: 'quorate_backup_interval_seconds{instance="none"}', values: "0x120" }
@@ -133,6 +135,7 @@ tests:
           - { labels: '{alertname="QuorateDiskSlow", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateDatabaseNearQuota", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateBackupFailing", instance="two"}', value: 1 }
+          - { labels: '{alertname="QuorateBackupCommandFailing", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateBackupOverdue", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorDown", instance="a4"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorNoLeader", shard_set="1"}', value: 1 }

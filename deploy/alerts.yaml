@@ -59,6 +59,13 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} cannot save its backups"
           description: Its log gives the reason. Check the free space and the permissions of --backup-dir.
+      - alert: QuorateBackupCommandFailing
+        expr: quorate_backup_command_failing == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The command after the backups of member {{ $labels.instance }} fails"
+          description: Its backups may exist only on its own disk. Its log has the output of --backup-command.
       - alert: QuorateBackupOverdue
         expr: >-
           time() - quorate_backup_last_success_timestamp_seconds

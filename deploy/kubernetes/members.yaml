@@ -125,7 +125,7 @@ spec:
       volumes:
         - { name: tmp, emptyDir: {} }
   volumeClaimTemplates:
-    # The quota, a copy for defragmentation or a snapshot, and the log.
+    # The quota, a copy for defragmentation or a received snapshot, and the log.
     - metadata: { name: data }
       spec:
         accessModes: [ReadWriteOnce]

@@ -54,10 +54,11 @@ const offsets = (...millis: number[]) =>
       member("abc"[at] ?? "", "", { clock: { offsetMillis, errorMillis: 100 } }),
     ),
   );
-const backups = (ageMillis: number, failures: number) =>
+const backups = (ageMillis: number, failures: number, commandFailing = 0) =>
   one(`quorate_backup_interval_seconds 86400
 quorate_backup_last_success_timestamp_seconds ${(now - ageMillis) / 1_000}
-quorate_backup_failures_total ${failures}`);
+quorate_backup_failures_total ${failures}
+quorate_backup_command_failing ${commandFailing}`);
 const expiry = (millis: number) =>
   one(
     `quorate_certificate_expiry_timestamp_seconds{listener="peer",usage="ca"} ${(now + millis) / 1_000}`,
@@ -185,6 +186,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["broken certificate files", one('quorate_certificate_reload_failed{listener="client"} 1'), "certificate-reload-failed"],
   ["a backup after failures", backups(day + minute, 3), ""],
   ["failing backups", backups(day + 10 * minute, 3), "backup-failing"],
+  ["a failing backup command", backups(minute, 0, 1), "backup-command-failing"],
   ["an old backup", backups(3 * day, 0), "backup-overdue", /3d old/],
   ["a compacted deletion", { deletions: [{ revision: 9, keys: 200, atMillis: now, isInHistory: false }] }, "mass-deletion", /restore a backup/],
   ["a placed aggregator missing", aggregator({}, ["x", "y"]), "aggregator-down", /y.* is in the placement/],

@@ -59,6 +59,8 @@ export interface BackupFacts {
   readonly lastAtMillis: number | undefined;
   /** Since the member started. */
   readonly failures: number;
+  /** Whether the last run of `--backup-command` failed. */
+  readonly isCommandFailing?: boolean;
 }
 
 /** A certificate file in use. */
@@ -162,6 +164,7 @@ function backupsOf(page: MetricsPage): BackupFacts | undefined {
     intervalMillis,
     lastAtMillis: millisOf(page.value("quorate_backup_last_success_timestamp_seconds")),
     failures: page.value("quorate_backup_failures_total") ?? 0,
+    isCommandFailing: page.value("quorate_backup_command_failing") === 1,
   };
 }
 

@@ -178,6 +178,7 @@ function undelete({ revision, isInHistory, range }: DeletionFacts): readonly Ste
 export function judgeBackups(facts: Facts): readonly Finding[] {
   const failing: string[] = [];
   const overdue: string[] = [];
+  const uncopied: string[] = [];
   for (const {
     name,
     backups,
@@ -185,6 +186,7 @@ export function judgeBackups(facts: Facts): readonly Finding[] {
     startedAtMillis = nowMillis,
   } of heardMembers(facts)) {
     if (backups === undefined) continue;
+    if (backups.isCommandFailing === true) uncopied.push(`its last run failed on ${name}`);
     const { intervalMillis, lastAtMillis, failures } = backups;
     const ageMillis = nowMillis - (lastAtMillis ?? startedAtMillis);
     const last =
@@ -208,6 +210,12 @@ export function judgeBackups(facts: Facts): readonly Finding[] {
         ),
         save,
       ],
+    }),
+    ...ifAny(uncopied, {
+      code: "backup-command-failing",
+      severity: "warning",
+      summary: "The command that runs after each backup fails.",
+      steps: [step("The member's log has the output of its --backup-command.")],
     }),
     ...ifAny(overdue, {
       code: "backup-overdue",
