@@ -12,6 +12,7 @@ import { completeStoreOptions } from "../src/store-options.ts";
 import {
   bytes,
   describe,
+  openLmdb,
   openSimStore,
   openStore,
   put,
@@ -122,6 +123,30 @@ test("HashKV does not depend on how far the removal of old versions has come (P8
   await assert.rejects(fast.hashKv(199), { code: "compacted" });
   await assert.rejects(fast.hashKv(9999), { code: "future-revision" });
   slow.close();
+});
+
+test("hashHistory covers what can be read at its call, whatever is compacted meanwhile (P8)", async () => {
+  const hashOf = async (oldest: string, isOvertaken: boolean): Promise<number | undefined> => {
+    const store = await openStore(new MemoryBackend(), { isHashingCompactions: false });
+    put(store, "a", oldest);
+    await store.scheduleCompaction(2);
+    for (let n = 0; n < 9_000; n++) put(store, "a", String(n));
+    const hashed = store.hashHistory(() => true);
+    if (isOvertaken) await store.scheduleCompaction(store.currentRevision);
+    return (await hashed)?.hash;
+  };
+  const hash = await hashOf("first", false);
+  assert.equal(await hashOf("first", true), hash);
+  assert.notEqual(await hashOf("other", false), hash, "the version at the compact revision counts");
+});
+
+test("a HashKV that outlives its database ends with a typed error", async (t) => {
+  const directory = await temporaryDirectory();
+  t.after(directory.dispose);
+  const store = await openStore(await openLmdb(join(directory.path, "db")));
+  store.close();
+  await store.backend.close();
+  await assert.rejects(store.hashKv(0), { code: "backend-closed" });
 });
 
 test("hashes taken at compactions answer for the last ten of them", async () => {

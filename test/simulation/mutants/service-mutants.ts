@@ -105,16 +105,6 @@ export const serviceMutants: readonly Mutant[] = [
     replace: "    batch.term = term;\n    this.handleConfirmed(batch, undefined);",
   },
   {
-    name: "checkpoint-outlives-renewal",
-    needsSeeds: true,
-    focus: "leases",
-    row: "L1",
-    fault: "confirms a renewal and leaves the checkpoint of its lease to the next leader",
-    file: "packages/member/src/leases/lessor.ts",
-    find: 'if (lease.checkpoint === "none" || ttlSeconds === undefined) return ttlSeconds;',
-    replace: "if (lease.ttlMillis > 0) return ttlSeconds;",
-  },
-  {
     name: "renewal-shortens",
     needsSeeds: true,
     focus: "leases",

@@ -212,6 +212,8 @@ export class FileBackend implements Backend {
   }
 
   scan(bucket: BucketName, range: ScanRange, visit: RowVisitor): void {
+    // Work in slices may outlive the database, and the engine's own error has no code.
+    if (this.#isClosed) throw new BackendClosedError();
     const layers = [...this.#active.layers(bucket), ...(this.#committing?.layers(bucket) ?? [])];
     const begin = range.begin === "" ? "\0" : range.begin;
     const rows = this.#stored.scan(bucket, begin, range.end);
