@@ -225,7 +225,8 @@ export class DamagedCluster {
     const isFound = (): boolean =>
       victims.every(({ running }) => running?.member?.isOverruled === true) &&
       victims.every((victim) => victim !== (world.leader() ?? victim));
-    const withinMillis = 30_000 + 10 * world.electionMillis;
+    // The others wait a minute for the digest of a member that was stopped while it hashed.
+    const withinMillis = 60_000 + stage.patienceMillis;
     await stage.until("the damaged are overruled and do not lead", isFound, withinMillis, "Q2");
     world.coverage.checked("Q2");
   }

@@ -52,8 +52,8 @@ const clientsMillis = 120_000;
 const calmMillis = 3_000;
 /** Longest time of a script. */
 const scriptMillis = 300_000;
-/** The same for a damaged cluster, whose members may be far apart. */
-const damageMillis = 1_200_000;
+/** The same for the clusters that follow a run, whose election timeouts may be long. */
+const sequelMillis = 1_200_000;
 
 /** Plays a plan to its end or its first broken promise. Never throws for what it finds. */
 export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
@@ -71,12 +71,12 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
       const { backup } = first;
       if (backup !== undefined && !world.hasFailed()) {
         worlds.push((world = worldAfter(first, options)));
-        await follow(world, restoreAndChange(world, backup));
+        await follow(world, restoreAndChange(world, backup), sequelMillis);
       }
       if (plan.isDamagePlayed === true && !world.hasFailed()) {
         const damaged = new DamagedCluster(first, options);
         worlds.push((world = damaged.world));
-        await follow(world, damaged.play(), damageMillis);
+        await follow(world, damaged.play(), sequelMillis);
       }
     });
   } catch (error) {

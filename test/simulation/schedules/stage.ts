@@ -37,6 +37,11 @@ export class Stage {
     return this.world.scheduler.nowMillis;
   }
 
+  /** How long scripts wait for what must come: enough for several elections with split votes. */
+  get patienceMillis(): number {
+    return Math.max(30_000, 15 * this.world.electionMillis);
+  }
+
   /** A client that knows every member. */
   get anyone(): Client {
     this.#anyone ??= this.client().client;
@@ -53,9 +58,10 @@ export class Stage {
   async insist<Answer>(what: string, call: () => Promise<Answer>): Promise<Answer> {
     const { outsideTimers } = this.world;
     const keep = async (): Promise<{ readonly answer: Answer }> => ({ answer: await call() });
-    const end = this.nowMillis + 30_000;
+    const end = this.nowMillis + this.patienceMillis;
     const done = await untilDone(outsideTimers, keep, end, () => this.nowMillis);
-    if (done === undefined) throw new CheckFailure("V1", `"${what}" fails for 30 s`);
+    if (done === undefined)
+      throw new CheckFailure("V1", `"${what}" fails for ${this.patienceMillis} ms`);
     return done.answer;
   }
 
@@ -63,7 +69,7 @@ export class Stage {
   async until(
     what: string,
     holds: () => boolean,
-    withinMillis: number = 30_000,
+    withinMillis: number = this.patienceMillis,
     promise: string = "schedule",
   ): Promise<void> {
     const end = this.nowMillis + withinMillis;
@@ -120,7 +126,7 @@ export class Stage {
 
   /** Hands leadership to a machine, as often as it takes. */
   async lead(machine: Machine): Promise<void> {
-    const end = this.nowMillis + 30_000;
+    const end = this.nowMillis + this.patienceMillis;
     while ((await this.leader()) !== machine) {
       this.expect(this.nowMillis <= end, `V1: ${machine.name} never leads`);
       this.world.leader()?.running?.member?.transferLeadership(machine.memberId);
