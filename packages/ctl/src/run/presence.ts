@@ -59,15 +59,16 @@ export class Presence {
     else void this.#check(probe);
   }
 
-  /** Deregisters for good. It waits no longer than the TTL, after which the store does it. Idempotent. */
+  /** Deregisters for good. It waits for about the TTL, after which the store does it. Idempotent. */
   async end(): Promise<void> {
     this.#ended.abort();
     this.#health?.abort();
-    await within(
-      this.#registry.client.runtime.timers,
-      this.#options.ttlSeconds * 1_000,
-      this.#last,
-    );
+    await within(this.#registry.client.runtime.timers, this.#leaveMillis, this.#last);
+  }
+
+  /** The TTL, and the time that a distant store takes to revoke the lease and to confirm that. */
+  get #leaveMillis(): number {
+    return this.#options.ttlSeconds * 1_000 + 3 * this.#registry.client.responseMillis;
   }
 
   async #check(probe: ActiveProbe): Promise<void> {
@@ -134,7 +135,7 @@ export class Presence {
     await registration.close();
     if (!signal.aborted) return;
     // Closing does not say whether the store has heard of it.
-    const deadlineMillis = this.#options.ttlSeconds * 1_000;
+    const deadlineMillis = this.#leaveMillis;
     const isGone = await this.#registry.client.get(registration.key, { deadlineMillis }).then(
       (row) => row?.createRevision !== registration.token,
       () => false,
