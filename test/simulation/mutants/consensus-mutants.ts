@@ -208,8 +208,8 @@ export const consensusMutants: readonly Mutant[] = [
     row: "B10",
     fault: "never asks again after a lost probe",
     file: "packages/raft/src/replication.ts",
-    find: '    progress.isPaused = false;\n    if (progress.state === "replicate"',
-    replace: '    if (progress.state === "replicate"',
+    find: "    progress.isPaused = false;\n    const isChecked",
+    replace: "    const isChecked",
   },
   {
     name: "forwarded-twice",

@@ -156,9 +156,9 @@ export const serviceMutants: readonly Mutant[] = [
     row: "C47",
     fault: "takes a lock when its predecessor went, without looking at the queue again",
     file: "packages/recipes/src/owner-queue.ts",
-    find: "      await waitForChange(place, predecessor, revision, signal);\n",
+    find: "      await waitForChange(place, blockers, revision, signal);\n",
     replace:
-      "      await waitForChange(place, predecessor, revision, signal);\n" +
+      "      await waitForChange(place, blockers, revision, signal);\n" +
       "      return { ...place, revision };\n",
   },
   {
@@ -169,7 +169,7 @@ export const serviceMutants: readonly Mutant[] = [
     file: "packages/server/src/services/watch/watch-service.ts",
     find:
       "return !this.#isBlocked || " +
-      "this.#framedBytes + this.#stream.bufferedBytes < watchBufferBytes;",
+      "this.#collectedBytes + this.#stream.bufferedBytes < watchBufferBytes;",
     replace: "return watchBufferBytes > 0;",
   },
   {
@@ -338,7 +338,7 @@ export const serviceMutants: readonly Mutant[] = [
     row: "V4",
     fault: "goes on with a connection on which nobody answers",
     file: "packages/client/src/endpoint.ts",
-    find: "if (this.#isClosed || this.#heardMillis > askedMillis) return;",
+    find: "if (this.#isClosed || !this.#isEstablished || this.#heardMillis > askedMillis) return;",
     replace: "if (askedMillis >= 0) return;",
   },
   {

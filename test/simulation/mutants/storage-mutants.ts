@@ -170,8 +170,8 @@ export const storageMutants: readonly Mutant[] = [
     row: "C32",
     fault: "reads negative lease ids as positive ones after a restart",
     file: "packages/state-machine/src/lease-table.ts",
-    find: "decodeLease(BigInt.asIntN(64, idOfRowKey(key)), value)",
-    replace: "decodeLease(BigInt.asUintN(63, idOfRowKey(key)), value)",
+    find: "BigInt.asIntN(64, idOfRowKey(key))",
+    replace: "BigInt.asUintN(63, idOfRowKey(key))",
   },
   {
     name: "attachments-not-reloaded",
