@@ -50,6 +50,12 @@ export class Journal {
     this.add({ at: now(), host, source: "rig", kind, ...fields });
   }
 
+  /** Records a milestone of the day, and prints it as progress. */
+  announce(host: string, says: string): void {
+    this.note(host, "says", { says });
+    console.log(`${(now() / 1_000).toFixed(0).padStart(4)} s  ${says}`);
+  }
+
   /** The entries of a source that have one of these kinds, in the order of time. */
   of<Fields = unknown>(source: string, ...kinds: readonly string[]): (Entry & Fields)[] {
     const found = this.entries.filter(

@@ -41,14 +41,14 @@ const findings: Finding[] = [];
 let begin: number | undefined;
 try {
   plan.setting?.apply(day);
-  announce("begins", "the platform starts");
+  journal.announce(operator, "the platform starts");
   await day.begin();
   for (const [name, witness] of Object.entries(witnesses)) await witness.start(day, name);
   begin = now();
-  announce("begins", "the witnesses are at work");
+  journal.announce(operator, "the witnesses are at work");
   await pause(calmMillis.first);
   for (const step of plan.steps) await play(step);
-  announce("begins", "the calm after the last trouble");
+  journal.announce(operator, "the calm after the last trouble");
   await pause(calmMillis.last);
 } catch (error) {
   findings.push({ at: now(), says: `the day cannot go on: ${String(error)}`, evidence: [] });
@@ -59,17 +59,12 @@ report();
 async function play(step: Step): Promise<void> {
   await Promise.all(
     Object.entries(step).map(async ([name, episode]) => {
-      announce("begins", `${name}: ${episode.says}`);
+      journal.announce(operator, `${name}: ${episode.says}`);
       await episode.play(day);
       journal.note(operator, "ends", { says: name });
     }),
   );
   await pause(calmMillis.between);
-}
-
-function announce(kind: string, says: string): void {
-  journal.note(operator, kind, { says });
-  console.log(`${(now() / 1_000).toFixed(0).padStart(4)} s  ${says}`);
 }
 
 async function judge(history: History): Promise<void> {

@@ -13,7 +13,7 @@ function describe({ at, host, source, kind, ...fields }: Entry): string {
     if (name === "says") return String(value);
     return `${name}=${name === "call" ? (Number(value) / 1_000).toFixed(3) : JSON.stringify(value)}`;
   });
-  return `${stamp(at)} ${host.padEnd(3)} ${source} ${kind} ${details.join(" ")}`.trimEnd();
+  return `${stamp(at)} ${host.padEnd(3)} ${source}${kind === "says" ? ":" : ` ${kind}`} ${details.join(" ")}`.trimEnd();
 }
 
 /** All entries and findings. */
@@ -31,7 +31,7 @@ export function shortTimeline(entries: readonly Entry[], findings: readonly Find
   const bySource = groupBy(findings, ({ says }) => says.split(":")[0] ?? "");
   const first = [...bySource.values()].flatMap((own) => own.slice(0, shownFindings));
   const end = Math.max(...first.map(({ at }) => at));
-  const shown = new Set(entries.filter(({ kind, at }) => kind === "begins" && at <= end));
+  const shown = new Set(entries.filter(({ kind, at }) => kind === "says" && at <= end));
   for (const { at, evidence } of first) {
     const before = entries.filter((entry) => {
       const isNear = entry.at <= at && entry.at > at - contextMillis;

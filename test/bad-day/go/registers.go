@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -18,32 +19,39 @@ func init() {
 	}
 }
 
-// useRegisters reads and writes a few keys in turn, at one member. No value is written twice.
+// useRegisters reads and writes a few keys at one member. No value is written twice.
 func useRegisters(endpoint, host, member string) {
 	client := connect(endpoint)
+	type pair struct{ key, value string }
+	var lastRead atomic.Pointer[pair]
+	go func() {
+		for ; ; time.Sleep(pace + rand.N(2*pace)) {
+			key := anyRegister()
+			read := fields{"member": member, "key": key, "call": now()}
+			got, err := call(func(ctx context.Context) (*clientv3.GetResponse, error) {
+				return client.Get(ctx, key)
+			})
+			if err == nil {
+				read["revision"], read["found"] = got.Header.Revision, valueOf(got)
+				lastRead.Store(&pair{key, valueOf(got)})
+			}
+			record("read", read, err)
+		}
+	}()
 	for turn := 0; ; turn++ {
-		key := fmt.Sprintf("day/registers/%d", rand.IntN(5))
-		value := fmt.Sprintf("%s-%s-%d", host, member, turn)
-
-		read := fields{"member": member, "key": key, "call": now()}
-		got, err := call(func(ctx context.Context) (*clientv3.GetResponse, error) {
-			return client.Get(ctx, key)
-		})
-		if err == nil {
-			read["revision"], read["found"] = got.Header.Revision, valueOf(got)
-		}
-		record("read", read, err)
-
+		key, value := anyRegister(), fmt.Sprintf("%s-%s-%d", host, member, turn)
 		write := fields{"member": member, "key": key, "value": value, "call": now()}
-		if expected, _ := read["found"].(string); expected != "" && turn%2 == 0 {
-			err = swap(client, key, expected, value, write)
+		if last := lastRead.Load(); turn%2 == 0 && last != nil && last.value != "" {
+			write["key"] = last.key
+			record("write", write, swap(client, last.key, last.value, value, write))
 		} else {
-			err = put(client, key, value, write)
+			record("write", write, put(client, key, value, write))
 		}
-		record("write", write, err)
 		time.Sleep(pace + rand.N(2*pace))
 	}
 }
+
+func anyRegister() string { return fmt.Sprintf("day/registers/%d", rand.IntN(5)) }
 
 func put(client *clientv3.Client, key, value string, seen fields) error {
 	done, err := call(func(ctx context.Context) (*clientv3.PutResponse, error) {

@@ -62,7 +62,10 @@ async function expectSuccessor(
     if ((await voterIdOf(day, host)) === formerId) throw new Error("it has its former id");
   });
   await day.probe(host, "/readyz");
-  day.journal.note(host, "votes again", { voters: day.hosts.members.length });
+  day.journal.announce(
+    host,
+    `${host} has a new id, and there are ${day.hosts.members.length} voters`,
+  );
 }
 
 /** @throws Error unless each host is one voter, and there are no other members */

@@ -12,7 +12,7 @@ import { runClient, script, type Witness } from "./witness.ts";
 export const ttlSeconds = 10;
 
 /** A holder had its chance at a member that served so many calls in a row, over at least so long. */
-const chance = { calls: 4, millis: 2_000 };
+const chance = { calls: 6, millis: 2_000 };
 
 /** A command for `quoratectl lock`, which renews after a third of the TTL and gives up at 3/4. */
 export function job(duration: string): string[] {

@@ -22,7 +22,7 @@ export interface Operation extends Entry {
   readonly found?: string;
 }
 
-/** The 5 s of V1, after a read and a write that have waited for their deadlines of 4 s. */
+/** The 5 s of V1, after a call has waited for its deadline of 4 s, and as long for a new login. */
 const silenceMaxMillis = 13_000;
 
 /** Two election timeouts, a call that waits for its deadline, and the pause before the next. */
