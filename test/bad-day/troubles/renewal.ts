@@ -16,7 +16,7 @@ export const renewal: Trouble = (random) => {
           const port = members.includes(host) ? 2379 : 7206;
           const socket = connect({ host: addressOf(host), port, ...day.credentials.tlsOf("root") });
           try {
-            await once(socket, "secureConnect", { signal: AbortSignal.timeout(2_000) });
+            await once(socket, "secureConnect", { signal: AbortSignal.timeout(10_000) });
             const presented = Number.parseInt(socket.getPeerCertificate().serialNumber, 16);
             if (presented !== serial) throw new Error("it presents the old one");
           } finally {

@@ -4,9 +4,10 @@
  */
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
-import { request } from "node:https";
+import { Agent, request } from "node:https";
 import { tmpdir } from "node:os";
 import { buffer } from "node:stream/consumers";
+import { setTimeout as pause } from "node:timers/promises";
 import { compressSync, uncompressSync } from "snappy";
 import { decodeSamples, encodeSamples } from "../../support/traffic/write-request.ts";
 import type { Day } from "../day.ts";
@@ -34,7 +35,7 @@ export const aggregation: Witness = {
       }
       response.writeHead(204).end();
     }).listen(receiver);
-    setInterval(() => send(day), 1_000);
+    for (const host of day.hosts.aggregators) void send(day, host);
   },
   check(history, name) {
     const results = history.journal.of<{ value: number | "stale" }>(name, "result");
@@ -46,22 +47,25 @@ export const aggregation: Witness = {
   },
 };
 
-function send(day: Day): void {
-  const samples = Object.entries(pods).map(([pod, value]) => {
-    return { labels: { __name__: "connections_open", pod }, atMillis: Date.now(), value };
-  });
-  const body = compressSync(Buffer.from(encodeSamples(samples)));
+/** Sends in order, and repeats a request until it is accepted, as Prometheus does. */
+async function send(day: Day, host: string): Promise<never> {
+  const agent = new Agent({ keepAlive: true, ...day.credentials.tlsOf("aggregator") });
   const headers = { "content-encoding": "snappy", "content-type": "application/x-protobuf" };
-  for (const host of day.hosts.aggregators) deliver(host);
-
-  /** Repeats the request until it is accepted, as Prometheus does. */
-  function deliver(host: string): void {
-    const again = (): unknown => setTimeout(deliver, 1_000, host);
-    const options = { method: "POST", headers, ...day.credentials.tlsOf("aggregator") };
-    request(`${aggregatorUrlOf(host)}/api/v1/write`, options, (response) => {
-      if (Number(response.resume().statusCode) >= 500) again();
-    })
-      .on("error", again)
-      .end(body);
+  for (let next = Math.floor(Date.now() / 1_000); ; await pause(1_000)) {
+    const count = Math.floor(Date.now() / 1_000) - next;
+    const samples = Array.from({ length: count }, (_, index) => {
+      return Object.entries(pods).map(([pod, value]) => {
+        const labels = { __name__: "connections_open", pod };
+        return { labels, atMillis: (next + index) * 1_000, value };
+      });
+    });
+    const options = { method: "POST", agent, headers, signal: AbortSignal.timeout(30_000) };
+    const status = await new Promise<number | undefined>((resolve) => {
+      request(`${aggregatorUrlOf(host)}/api/v1/write`, options)
+        .on("response", (response) => resolve(response.resume().statusCode))
+        .on("error", () => resolve(undefined))
+        .end(compressSync(Buffer.from(encodeSamples(samples.flat()))));
+    });
+    if (status !== undefined && status < 500) next += count;
   }
 }

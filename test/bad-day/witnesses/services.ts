@@ -53,9 +53,9 @@ function absencesOf(history: History, host: string): Span[] {
     for (const span of served) {
       if (span.end <= back || left <= 0) continue;
       const from = Math.max(back, span.begin);
-      back = Math.min(span.end, from + left);
-      left -= back - from;
+      const used = Math.min(span.end - from, left);
+      [back, left] = [from + used, left - used];
     }
-    return { begin, end: back };
+    return { begin, end: left > 0 ? Infinity : back };
   });
 }
