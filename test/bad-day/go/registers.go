@@ -25,7 +25,7 @@ func useRegisters(endpoint, host, member string) {
 	type pair struct{ key, value string }
 	var lastRead atomic.Pointer[pair]
 	go func() {
-		for ; ; time.Sleep(pace + rand.N(2*pace)) {
+		for ; ; time.Sleep(2*pace + rand.N(2*pace)) {
 			key := anyRegister()
 			read := fields{"member": member, "key": key, "call": now()}
 			got, err := call(func(ctx context.Context) (*clientv3.GetResponse, error) {
@@ -47,7 +47,7 @@ func useRegisters(endpoint, host, member string) {
 		} else {
 			record("write", write, put(client, key, value, write))
 		}
-		time.Sleep(pace + rand.N(2*pace))
+		time.Sleep(2*pace + rand.N(2*pace))
 	}
 }
 

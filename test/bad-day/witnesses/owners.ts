@@ -12,7 +12,7 @@ import { runClient, script, type Witness } from "./witness.ts";
 /** A dead owner's lease has to end, and a new leader of the store grants it its whole TTL again. */
 const vacancyMaxMillis = (2 * ttlSeconds + 15) * 1_000;
 
-export const lock = owners("lock", 1);
+export const lock = owners("lock", 2);
 export const election = owners("elect", 8);
 
 function owners(verb: "lock" | "elect", turnSeconds: number): Witness {
