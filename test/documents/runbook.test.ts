@@ -230,9 +230,13 @@ test("the database is at its quota", async () => {
 });
 
 test("the disk is full", { skip: tmpfsMissing }, async () => {
-  const { blocks: all, bfree, bsize } = statfsSync(three.dataDirectory);
-  disk?.resize((all - bfree) * bsize);
-  await client.put("busy", "x".repeat(2 ** 20));
+  // The member may delete a segment of its log just then, which makes room again.
+  for (let round = 0; round < 3 && three.isRunning; round += 1) {
+    const { blocks: all, bfree, bsize } = statfsSync(three.dataDirectory);
+    disk?.resize((all - bfree) * bsize);
+    await client.put("busy", "x".repeat(2 ** 20));
+    await Promise.race([three.ended(), pause(10_000, undefined, { ref: false })]);
+  }
   assert.equal((await three.ended()).code, 1);
   assert.match(three.log.join("\n"), /ENOSPC|no space/i);
   const { lines, host } = linesOf("The disk is full 2");

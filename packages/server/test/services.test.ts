@@ -24,7 +24,7 @@ import {
 } from "@quorate/api";
 import { StatusCode, type RpcMethod } from "@quorate/grpc";
 import { DiskFullError } from "@quorate/mvcc";
-import { noopLogger } from "@quorate/platform";
+import { deferred, noopLogger } from "@quorate/platform";
 import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
 import { toRangeResponse } from "@quorate/state-machine";
 import { fc } from "../../../test/support/property.ts";
@@ -360,6 +360,20 @@ test("an idle watch gets a progress notification after each period, including th
     await setting.cluster.advance(1.1 * setting.context.options.watchProgressMillis);
     assert.equal(stream.messages.length, 1 + periods);
   }
+});
+
+test("a Defragment waits until a compaction has removed its versions", async () => {
+  const setting = await ServiceSetting.start();
+  const { cluster, member } = setting;
+  const { store } = member.state;
+  const compacted = deferred();
+  store.compactionFinished = () => compacted.promise;
+  const call = setting.call(maintenance.defragment, new Uint8Array(0));
+  await cluster.advance(1_000);
+  assert.equal(call.status, undefined);
+  compacted.resolve();
+  await cluster.advance(1_000);
+  assert.equal(call.status, "ok");
 });
 
 test("a Defragment without disk space fails as if the database were out of space", async () => {

@@ -34,16 +34,20 @@ export function maintenanceMethods(context: ServiceContext): readonly RpcMethod[
     }),
     unary(context, defragment, (_request, reply) => {
       context.logger.info("starting defragment", { sizeBytes: store.backend.sizeBytes });
-      store.backend.defragment().then(
-        () => {
-          context.logger.info("finished defragment", { sizeBytes: store.backend.sizeBytes });
-          reply.ok({});
-        },
-        (error: unknown) => {
-          context.logger.warn("defragment failed", { error: String(error) });
-          reply.fail(error);
-        },
-      );
+      // `compact --physical` waits for one member only. Here the versions may still take up space.
+      const compacted = store.compactionFinished();
+      compacted
+        .then(() => store.backend.defragment())
+        .then(
+          () => {
+            context.logger.info("finished defragment", { sizeBytes: store.backend.sizeBytes });
+            reply.ok({});
+          },
+          (error: unknown) => {
+            context.logger.warn("defragment failed", { error: String(error) });
+            reply.fail(error);
+          },
+        );
     }),
     unary(
       context,
