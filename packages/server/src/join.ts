@@ -80,10 +80,10 @@ export class RemovedMemberError extends JoinError {
  */
 const responseTimeoutMillis = 8_000;
 /**
- * How much longer to wait once a majority has responded or failed. A running member responds within
- * milliseconds.
+ * How much longer to wait at least, once a majority has responded or failed. A running member
+ * responds within three round trips; where those take longer, so does the election timeout.
  */
-const graceMillis = 1_000;
+const minGraceMillis = 2_000;
 const retryMillis = 500;
 /** A peer that lags behind may learn of this member a little later, so try again. */
 const maxAttempts = 10;
@@ -114,7 +114,7 @@ export async function identify(
     .map(([, urls]) => urls);
   if (cluster.initialClusterState === "new") {
     const bootstrap = bootstrapOf({ cluster, member });
-    return isNew ? checkNotSeen(bootstrap, member, others, dependencies) : bootstrap;
+    return isNew ? checkNotSeen(bootstrap, { cluster, member }, others, dependencies) : bootstrap;
   }
   return isNew ? join({ cluster, member }, others, dependencies) : identityInLog;
 }
@@ -190,12 +190,13 @@ export async function checkMajorityIsLost(
  */
 async function checkNotSeen(
   bootstrap: Bootstrap,
-  { advertisePeerUrls }: MemberOptions,
+  { cluster, member: { advertisePeerUrls } }: ServerOptions,
   others: readonly (readonly string[])[],
   dependencies: JoinDependencies,
 ): Promise<Bootstrap> {
   const { memberId, clusterId } = bootstrap;
-  const found = await requestDescriptions(others, false, dependencies);
+  const graceMillis = Math.max(minGraceMillis, cluster.electionTimeoutMillis);
+  const found = await requestDescriptions(others, false, dependencies, graceMillis);
   const id = memberId.toString(16);
   for (const description of found.filter((each) => each.clusterId === clusterId)) {
     if (description.removedIds.includes(memberId)) {
@@ -262,12 +263,13 @@ function startedBefore({ id, name }: DescribedMember): JoinError {
 /**
  * Requests the description of the cluster from all other members. Resolves when all have responded
  * or failed. Resolves earlier if waiting would not help: with the first response that a quorum
- * confirmed, if one is wanted, and otherwise one second after a majority, this member included.
+ * confirmed, if one is wanted, and otherwise `graceMillis` after a majority, this member included.
  */
 function requestDescriptions(
   others: readonly (readonly string[])[],
   isFreshWanted: boolean,
   dependencies: JoinDependencies,
+  graceMillis = minGraceMillis,
 ): Promise<readonly ClusterDescription[]> {
   const majority = Math.floor((others.length + 1) / 2) + 1;
   const descriptions: ClusterDescription[] = [];
