@@ -37,18 +37,16 @@ export class SnapshotFileReceiver {
     this.#pending += 1;
     this.#tail = this.#tail
       .then(() => this.#process(kind, payload))
-      .then(
-        () => {
-          this.#pending -= 1;
-          if (this.#pending === 0) this.#socket.resume();
-        },
-        (error: unknown) => {
-          // Ignore frames that have already arrived after the one that failed.
-          this.#hasFailed = true;
-          this.#logger.warn("snapshot stream failed", { error: String(error) });
-          this.#refuse(error);
-        },
-      );
+      .catch((error: unknown) => {
+        // The frames after the one that failed are ignored.
+        this.#hasFailed = true;
+        this.#logger.warn("snapshot stream failed", { error: String(error) });
+        this.#refuse(error);
+      })
+      .then(() => {
+        this.#pending -= 1;
+        if (this.#pending === 0) this.#socket.resume();
+      });
   }
 
   /** Removes an unfinished snapshot after the connection was closed. */
@@ -68,7 +66,9 @@ export class SnapshotFileReceiver {
     for (const chunk of encodeFrame(FrameKind.refusal, [encodeRefusal(refusal)])) {
       this.#socket.write(chunk);
     }
-    this.#socket.destroySoon();
+    // Closing with unread bytes would reset the connection, and the sender would not get the reason.
+    this.#socket.end();
+    this.abort();
   }
 
   async #process(kind: number, payload: Uint8Array): Promise<void> {
