@@ -87,9 +87,11 @@ async function restore(from: string, to: string, ...flags: readonly string[]): P
   return await ChildProgram.run("node_modules/.bin/quoratectl", args, { timeoutMillis: 120_000 });
 }
 
-test("a member saves backups by itself, and keeps the last of them", async () => {
+test("a member saves backups by itself, copies them, and keeps the last of them", async () => {
   const folder = join(scratch, "backups");
   const flags = [`--backup-dir=${folder}`, "--backup-interval=1s", "--backup-count=2"];
+  const copy = join(scratch, "copy.db");
+  flags.push(`--backup-command=cp "$1" ${copy}.part && mv ${copy}.part ${copy}`);
   const store = await startStore("quorate", 1, { flags });
   const client = connect({ endpoints: store.endpoints });
   await client.put("a", "1");
@@ -100,6 +102,7 @@ test("a member saves backups by itself, and keeps the last of them", async () =>
     return names.size > 3 && found.length === 2 ? found : undefined;
   });
   assert.deepEqual(kept.sort(), [...names].sort().slice(-2));
+  await until(120_000, "a copy", () => readFile(copy).catch(() => undefined));
   client.close();
   // It would go on replacing them.
   await store.close();

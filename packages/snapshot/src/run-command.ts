@@ -19,6 +19,8 @@ export interface CommandLimits {
 const maxOutputBytes = 4096;
 /** Time between SIGTERM and SIGKILL, and for the output to end after the shell has. */
 const graceMillis = 2_000;
+/** Without NOTIFY_SOCKET, what the command starts cannot report to systemd as the member. */
+const preamble = 'export BACKUP_FILE="$1"; unset NOTIFY_SOCKET; ';
 /** A command that only names a program. */
 const programPattern = /^[\w./+-]+$/;
 
@@ -47,11 +49,8 @@ function run(
 ): Promise<CommandFailure | undefined> {
   return new Promise((resolve, reject) => {
     const script = programPattern.test(command) ? `${command} "$1"` : command;
-    // Without NOTIFY_SOCKET, what the command starts cannot report to systemd as the member.
-    const env = { ...process.env, NOTIFY_SOCKET: undefined, BACKUP_FILE: path };
     // A process group of its own, so that one signal reaches a whole pipeline.
-    const child = spawn("/bin/sh", ["-c", script, "backup-command", path], {
-      env,
+    const child = spawn("/bin/sh", ["-c", preamble + script, "backup-command", path], {
       detached: true,
       stdio: ["ignore", "pipe", "pipe"],
     });

@@ -55,7 +55,7 @@ export const gigabytesQuestion: Question = {
       samples.push(await besideCaller(workbench, peer, `${name}-compaction`, compact));
       return samples;
     } finally {
-      await client.close();
+      client.close();
     }
   },
 };
@@ -68,7 +68,10 @@ async function besideCaller(
   work: () => Promise<void>,
 ): Promise<Sample> {
   const spec = {
-    ...{ kind: "open", endpoints: await peer.endpoints(), connections: 1, rate: canaryRate },
+    kind: "open",
+    endpoints: await peer.endpoints(),
+    connections: 1,
+    rate: canaryRate,
     operation: { kind: "put", keyPrefix: "canary/", keyCount: 1, valueBytes },
   } as const;
   // Compiles what the caller needs, while the store finishes what came before.
@@ -113,7 +116,7 @@ async function addMember({ scale }: Workbench, peer: Peer, client: Client): Prom
       }
     });
   } finally {
-    await asking.close();
+    asking.close();
     await client.cluster.memberRemove({ id: member?.id ?? 0n }, call);
   }
 }
