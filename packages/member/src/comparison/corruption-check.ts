@@ -142,7 +142,12 @@ export class CorruptionCheck implements MemberPart {
 
   #isMarkerDue(nowMillis: number): boolean {
     const { state, timing, leadingTerm } = this.#context;
-    if (!this.#member.hasJoined || state.members.members.length < 2) return false;
+    if (!this.#member.hasJoined) return false;
+    if (state.members.members.length < 2) {
+      // A member that is added later proposes a marker itself, once it has the data to compare.
+      if (!this.#isQuarantined) this.#dueMillis = Infinity;
+      return false;
+    }
     if (nowMillis >= this.#dueMillis) return true;
     const isRunning = this.#hashing !== undefined || this.#isAwaitingReports;
     if (this.#hashing === undefined && this.#hasMissedDispute()) return true;
