@@ -4,7 +4,7 @@ import { ClusterProcesses, quorateCommand } from "../../support/cluster-processe
 import { within } from "../../support/deadline.ts";
 import { etcdBinary } from "../../support/etcd-process.ts";
 import { commonFlags, type Peer } from "../peer.ts";
-import { memoryOf } from "../process-usage.ts";
+import { cpuSeconds, memoryOf } from "../process-usage.ts";
 import { scaleRepetitionsMax, type Question, type Sample, type Workbench } from "../question.ts";
 import { valueBytes } from "./put.ts";
 
@@ -100,7 +100,11 @@ async function addMember({ scale }: Workbench, peer: Peer, client: Client): Prom
   const { member } = await client.cluster.memberAdd({ peerUrls, isLearner: true }, call);
   const { raftAppliedIndex } = await client.maintenance.status({}, call);
   const asking = connect({ endpoints: learner.endpoint });
+  const details: Record<string, number> = {};
+  const cpuBefore = await cpuSeconds(peer.pids);
   const hasCaughtUp = async (): Promise<boolean> => {
+    if (leader.log.some((line) => line.includes('"sent snapshot"')))
+      details["CPU s until sent"] ??= (await cpuSeconds(peer.pids)) - cpuBefore;
     if (peer.kind === "quorate") return leader.log.some((line) => line.includes("the same data"));
     const status = await asking.maintenance.status({}).catch(() => undefined);
     return status !== undefined && status.raftAppliedIndex >= raftAppliedIndex;
@@ -108,13 +112,14 @@ async function addMember({ scale }: Workbench, peer: Peer, client: Client): Prom
   const cluster = `${leader.name}=${urlOf(leader)},new=${urlOf(learner)}`;
   const flags = ["--name=new", `--initial-cluster=${cluster}`, "--initial-cluster-state=existing"];
   try {
-    return await measured(scale.manyKeys, peer, `${name}-new-member`, async () => {
+    const sample = await measured(scale.manyKeys, peer, `${name}-new-member`, async () => {
       learner.launch({ flags });
       for (const end = performance.now() + call.deadlineMillis; !(await hasCaughtUp());) {
         if (performance.now() > end) throw new Error("the new member does not catch up");
         await sleep(pollMillis);
       }
     });
+    return { ...sample, details };
   } finally {
     asking.close();
     await client.cluster.memberRemove({ id: member?.id ?? 0n }, call);
