@@ -121,6 +121,14 @@ test("with --join, a member returns by itself", async (t) => {
     await expectReplaced(first, id);
   });
 
+  await t.test("but not under another name and address", async () => {
+    await first.stop();
+    first.launch({ flags: ["--name=copy", "--initial-advertise-peer-urls=http://127.0.0.2:2380"] });
+    await first.logged(/holds the data of member .*m0/);
+    await first.ended();
+    await first.start();
+  });
+
   await t.test("but not after an operator has removed it", async () => {
     const remove = ["member", "remove", "m2", "--endpoints", first.endpoint];
     await until(waitMillis, "the removal", async () => {

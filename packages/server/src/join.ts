@@ -75,6 +75,27 @@ export class RemovedMemberError extends JoinError {
 }
 
 /**
+ * Refuses a copy of another member's directory, which would take over that member's id. With
+ * `--join`, a member may change its name or its address, but not both in one start.
+ *
+ * @throws {@link JoinError}
+ */
+export function checkNotCopied(
+  { memberId, state }: Pick<OpenedStorage, "memberId" | "state">,
+  { join: joining, name, advertisePeerUrls, dataDirectory, isNewClusterForced }: MemberOptions,
+): void {
+  const own = state.members.get(memberId);
+  if (joining === undefined || isNewClusterForced === true || own === undefined) return;
+  const isRenamed = own.name !== "" && own.name !== name;
+  if (!isRenamed || own.peerUrls.some((url) => advertisePeerUrls.includes(url))) return;
+  throw new JoinError(
+    `Cannot start as "${name}": "${dataDirectory}" holds the data of member "${own.name}" at ` +
+      `${own.peerUrls.join(", ")}; start a new member with an empty data directory, or keep the ` +
+      `name "${own.name}" if that member has moved`,
+  );
+}
+
+/**
  * A quorum gets 2 s to confirm the response, and resolving a host name takes 5 s if the first of
  * two name servers is down.
  */

@@ -29,7 +29,13 @@ import { historyOf, warnOfGrowingHistory } from "./node/history-warning.ts";
 import { collectMember, countLostLines, createNodeMetrics } from "./node/node-metrics.ts";
 import { maxConnectionsOf } from "./node/open-files.ts";
 import type { NodeRuntime } from "./node/node-runtime.ts";
-import { checkMajorityIsLost, identify, knownClusterOf, RemovedMemberError } from "./join.ts";
+import {
+  checkMajorityIsLost,
+  checkNotCopied,
+  identify,
+  knownClusterOf,
+  RemovedMemberError,
+} from "./join.ts";
 import { tryToListen } from "./listen-address.ts";
 import { createAsk, createResponder } from "./peer/join-frames.ts";
 import { findOwnAddress } from "./peer/own-address.ts";
@@ -98,6 +104,7 @@ export async function startServer(
   try {
     storage = await openOwnStorage(options, runtime, events);
     checkNotRemoved(storage, options.member.dataDirectory);
+    checkNotCopied(storage, options.member);
     const { isNewClusterForced } = options.member;
     const own = isNewClusterForced === true ? await removeOtherMembers(storage, runtime) : storage;
     return await startOn(own, options, runtime, events);
