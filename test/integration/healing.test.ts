@@ -82,6 +82,17 @@ test("with --join, a member returns by itself", async (t) => {
     await expectReplaced(first, id);
   });
 
+  await t.test("while a newcomer that never started has a place", async () => {
+    const id = await idOf(third);
+    const peerUrls = ["http://127.0.0.1:1"];
+    const { member } = await use(first, ({ cluster }) => cluster.memberAdd({ peerUrls }));
+    await third.kill();
+    await rm(third.dataDirectory, { recursive: true });
+    await third.start();
+    await use(first, ({ cluster }) => cluster.memberRemove({ id: member?.id ?? 0n }));
+    await expectReplaced(third, id);
+  });
+
   await t.test("from quarantine, and keeps its old data", async () => {
     const id = await idOf(second);
     await second.stop();

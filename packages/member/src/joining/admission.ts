@@ -113,7 +113,7 @@ export class Admission {
       predecessors.map((each) => this.#whyItStays(each, request)).find(Boolean);
     if (problem !== undefined) return problem;
     for (const old of predecessors) {
-      const refusal = await this.#change({ kind: "remove", id: old.id });
+      const refusal = await this.#change({ kind: "remove", id: old.id, isAdmission: true });
       if (refusal !== undefined) return refusal;
       this.#disarm();
       logger.warn("removed a member, because a new one replaces it", {
@@ -121,7 +121,7 @@ export class Admission {
         "member-id": old.id.toString(16),
       });
     }
-    const refusal = await this.#change({ kind: "add", id, peerUrls, isLearner });
+    const refusal = await this.#change({ kind: "add", id, peerUrls, isLearner, isAdmission: true });
     if (refusal === undefined)
       logger.info("admitted a member", { name, "member-id": id.toString(16) });
     return refusal;

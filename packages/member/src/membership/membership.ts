@@ -49,7 +49,12 @@ import type { MemberPart } from "../member-part.ts";
 import type { ProposalFailure } from "../proposals/proposal-queue.ts";
 import { ListenedRead } from "../reads/read-queue.ts";
 
-/** A change that a caller asks for. Its URLs are trimmed, checked and sorted here. */
+/**
+ * A change that a caller asks for. Its URLs are trimmed, checked and sorted here.
+ *
+ * `isAdmission` marks one that the leader makes for a newcomer. Its check of the quorum leaves out
+ * voters that await promotion: one that never starts must not keep the cluster from healing.
+ */
 export type WantedMemberChange =
   | {
       readonly kind: "add";
@@ -57,8 +62,9 @@ export type WantedMemberChange =
       readonly isLearner: boolean;
       /** @default computed from the URLs and the time, as etcd does */
       readonly id?: bigint;
+      readonly isAdmission?: boolean;
     }
-  | { readonly kind: "remove"; readonly id: bigint }
+  | { readonly kind: "remove"; readonly id: bigint; readonly isAdmission?: boolean }
   /** Makes a learner a voter. */
   | { readonly kind: "promote"; readonly id: bigint }
   /** Replaces the peer URLs. */
@@ -94,6 +100,7 @@ const healthyMillis = 5_000;
 interface Pending {
   readonly requestId: RequestId;
   readonly change: RequestedMemberChange;
+  readonly isAdmission: boolean;
   readonly endMillis: number;
   readonly settle: (end: MemberChangeEnd) => void;
   /** The leader of this term may have the change in its log; undefined: it is in no log. */
@@ -134,6 +141,7 @@ export class Membership implements MemberPart {
     const pending: Pending = {
       requestId: { member: this.#dependencies.memberId, sequence: this.#nextSequence++ },
       change,
+      isAdmission: "isAdmission" in wanted && wanted.isAdmission,
       endMillis: clock.monotonicMillis() + timing.requestTimeoutMillis,
       settle,
       term: undefined,
@@ -232,7 +240,11 @@ export class Membership implements MemberPart {
     if (leader === this.#dependencies.memberId) {
       this.#whenConfirmed((isConfirmed) => {
         if (isStale()) return;
-        this.#handleDecision(pending, isConfirmed ? this.#decide(request) : later, term);
+        this.#handleDecision(
+          pending,
+          isConfirmed ? this.#decide(request, pending.isAdmission) : later,
+          term,
+        );
       });
       return;
     }
@@ -272,13 +284,13 @@ export class Membership implements MemberPart {
   }
 
   /** Checks and proposes, on the leader. */
-  #decide({ term, requestId, change }: MemberRequest): MemberResponse {
+  #decide({ term, requestId, change }: MemberRequest, isAdmission = false): MemberResponse {
     const { raft, state, meter, schedule } = this.#dependencies;
     const status = raft.status();
     // The state's members must be those of the configuration in force.
     if (status.term !== term || state.appliedIndex < status.configurationIndex) return later;
     try {
-      this.#check(change, status);
+      this.#check(change, status, isAdmission);
     } catch (error) {
       if (error instanceof MemberChangeError) {
         if (change.kind === "promote") meter.countRefusedPromotion?.(error.code);
@@ -298,7 +310,11 @@ export class Membership implements MemberPart {
   }
 
   /** Checks in etcd's order, so that callers get the same errors. @throws MemberChangeError */
-  #check(change: RequestedMemberChange, { leadership, log }: RaftStatus): void {
+  #check(
+    change: RequestedMemberChange,
+    { leadership, log }: RaftStatus,
+    isAdmission: boolean,
+  ): void {
     const { members } = this.#dependencies.state;
     const { isStrictReconfigCheck: isStrict = true, learnersMax = 1 } = this.#dependencies.timing;
     if (change.kind === "promote" && members.get(change.id)?.isLearner === true) {
@@ -306,18 +322,21 @@ export class Membership implements MemberPart {
       checkLearnerReady(change.id, learner?.matchIndex ?? 0, log.persistedIndex);
     }
     if (isStrict) {
-      checkQuorumAfter(members, change, {
-        connectedVoters: this.#connectedVoters(),
+      const counted = members.members.filter(
+        ({ id }) => !isAdmission || !members.awaitedVoters.has(toMemberId(id)),
+      );
+      checkQuorumAfter({ members: counted, isRemoved: (id) => members.isRemoved(id) }, change, {
+        connectedVoters: this.#connectedVoters(counted),
         isTargetConnected: this.#isConnected(subjectOf(change)),
       });
     }
     checkMemberChange(members, change, { maxLearners: learnersMax });
   }
 
-  #connectedVoters(): number {
-    const { state, transport, clock } = this.#dependencies;
+  #connectedVoters(members: readonly MemberRecord[]): number {
+    const { transport, clock } = this.#dependencies;
     const latest = clock.monotonicMillis() - healthyMillis;
-    return state.members.members.filter(({ id, isLearner }) => {
+    return members.filter(({ id, isLearner }) => {
       if (isLearner) return false;
       if (id === this.#dependencies.memberId) return true;
       return (transport.connectedSince(toMemberId(id)) ?? Infinity) <= latest;
