@@ -148,3 +148,12 @@ test("doctor names dead members, also for a user without rights who cannot sign 
   const all = await doctor(cluster, ann, "--command-timeout=100ms");
   assert.deepEqual([all.codes, all.code], [["store-unreachable"], 2]);
 });
+
+test("doctor and status notice endpoints of different clusters", async () => {
+  await using one = await startTestCluster();
+  await using other = await startTestCluster();
+  const both = `--endpoints=${[...one.endpoints, ...other.endpoints].join()}`;
+  const run = (command: string) => quoratectl([command, both, "--command-timeout=1m"]);
+  assert.match((await run("doctor")).stdout, /The endpoints lead to different clusters/);
+  assert.match((await run("status")).stdout, /The endpoints lead to different clusters/);
+});

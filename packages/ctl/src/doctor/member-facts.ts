@@ -44,6 +44,8 @@ export interface ClusterFacts {
   readonly listError?: string;
   /** Endpoints of the client whose metrics could not be read. */
   readonly silentEndpoints: readonly { readonly url: string; readonly error: string }[];
+  /** Endpoints whose members know none of the listed ones. @default none */
+  readonly foreignEndpoints?: readonly string[];
 }
 
 type Listed = Pick<MemberFacts, "id" | "name" | "clientUrls" | "peerUrls" | "isLearner">;
@@ -82,7 +84,14 @@ export async function readMemberFacts(
   const scrapes = await Promise.all(urls.map((url) => scrape(url, reach)));
   reach.signal?.throwIfAborted();
   const listed = list.error === undefined ? list.members : membersKnownTo(scrapes);
+  const isListed = (id: string): boolean => listed.some((member) => member.id === id);
+  const foreignEndpoints = scrapes.flatMap(({ url, metrics }) =>
+    metrics && endpoints.includes(url) && ![metrics.id, ...metrics.knownMemberIds].some(isListed)
+      ? redactUrl(url)
+      : [],
+  );
   return {
+    ...(foreignEndpoints.length > 0 && { foreignEndpoints }),
     members: listed
       .map((member) => toFacts(member, listed, scrapes, list.senderId))
       .sort((one, other) => one.name.localeCompare(other.name) || one.id.localeCompare(other.id)),

@@ -47,7 +47,8 @@ export async function status(
   context: Context,
   flags: { readonly exitCode: boolean; readonly "metrics-url": readonly string[] },
 ): Promise<void> {
-  const { listed, listProblem } = await knownMembers(context);
+  const asked = Promise.all(context.globals.endpoints.map((each) => askStatus(context, each)));
+  const { listed, listProblem } = await knownMembers(context, asked);
   const reports = await askMembers(context, listed);
   const heard = await askMetrics(context, reports, flags["metrics-url"]);
   const statuses = reports.flatMap((report) => report?.status ?? []);
@@ -77,6 +78,7 @@ export async function status(
   const tolerance = listProblem === undefined ? toleranceOf(standings) : unknownTolerance;
   const leader = members.find(({ state }) => state === "leader");
   const problems = [
+    ...differentClusters(await asked),
     ...(listProblem === undefined ? [] : [listProblem]),
     ...(leader === undefined && listProblem === undefined ? [noLeader(standings)] : []),
     ...listed.flatMap((member, index) =>
@@ -94,6 +96,15 @@ export async function status(
     return `${formatTable(heading, members.map(rowOf))}\n${lines.join("\n")}\n`;
   });
   if (flags.exitCode && problems.length > 0) throw new Failure("error", "The cluster has problems");
+}
+
+function differentClusters(reports: readonly Report[]): readonly string[] {
+  const ids = reports.flatMap(({ endpoint, status: own }) =>
+    own?.header === undefined ? [] : { endpoint, id: own.header.clusterId.toString(16) },
+  );
+  if (ids.every(({ id }) => id === ids[0]?.id)) return [];
+  const which = ids.map(({ endpoint, id }) => `${endpoint} to ${id}`).join(", ");
+  return [`The endpoints lead to different clusters, and only one is shown: ${which}.`];
 }
 
 /** etcd's API tells neither Quorate's version, nor who is quarantined or awaited. The metrics do. */
@@ -146,8 +157,8 @@ function remedyOf(alarm: string, id: string, members: readonly Standing[]): stri
 /** Learners and quarantined members report their status, but not the member list. */
 async function knownMembers(
   context: Context,
+  asked: Promise<readonly Report[]>,
 ): Promise<{ readonly listed: readonly Member[]; readonly listProblem?: string }> {
-  const asked = Promise.all(context.globals.endpoints.map((each) => askStatus(context, each)));
   const listing = listMembers(context);
   // The client would ask a learner until its deadline.
   const unlessLearners = asked.then((reports) => {

@@ -10,12 +10,14 @@ import { nameOf } from "../wording.ts";
 
 /** Findings about members and their quorum. */
 export function judgeMembers(facts: Facts): readonly Finding[] {
-  const { members, silentEndpoints, listError } = facts.cluster;
+  const { members, silentEndpoints, listError, foreignEndpoints = [] } = facts.cluster;
   const errors = silentEndpoints.map(({ error }) => error);
   if (members.length === 0)
     return [
       facts.hasQuorum === false ? unreachable(errors) : refused([listError ?? "", ...errors]),
     ];
+  // Any advice on a member that seems to be down could then cost the wrong cluster its data.
+  if (foreignEndpoints.length > 0) return [twoClusters(foreignEndpoints, members)];
   // Without any metrics, nothing is known of the members that were not asked for the list.
   if (!members.some(({ isReachable }) => isReachable))
     return facts.hasQuorum === false ? [noLeader([])] : [];
@@ -38,6 +40,22 @@ function unreachable(details: readonly string[]): Finding {
     steps: [
       step("Name all members with --endpoints; for TLS, give --cacert, --cert and --key."),
       start("Start the members."),
+    ],
+  };
+}
+
+function twoClusters(foreign: readonly string[], members: readonly MemberFacts[]): Finding {
+  const running = members.filter(({ isReachable }) => isReachable).map(nameOf);
+  return {
+    code: "different-clusters",
+    severity: "critical",
+    summary: "The endpoints lead to different clusters, so clients see different data.",
+    details: [`One has ${running.join(", ")}`, `Another responds at ${foreign.join(", ")}`],
+    steps: [
+      step(
+        "Correct the endpoints. If only some members were restored from a backup, decide which data " +
+          "are right, stop the other cluster's members, and move their data directories aside.",
+      ),
     ],
   };
 }
