@@ -268,7 +268,7 @@ const serviceFlags = [
 ];
 
 async function backupsOf(prefix = ""): Promise<readonly string[]> {
-  const names = await readdir(backupDirectory);
+  const names = (await readdir(backupDirectory)).filter((name) => !name.startsWith("."));
   return names.filter((name) => name.startsWith(prefix) && name.endsWith(".db")).sort();
 }
 

@@ -12,6 +12,7 @@ export {
 export type { LogField, Logger, LogLevel } from "./logger.ts";
 export { decodeSecret, decodeText, encodingOf, type DecodedText } from "./decode-text.ts";
 export { parseDuration } from "./duration.ts";
+export { readText, replaceFile } from "./small-files.ts";
 export { escapeControls } from "./escape-controls.ts";
 export { keyBytes, keyText } from "./key-text.ts";
 export { redactUrl, redactUrls } from "./redact.ts";

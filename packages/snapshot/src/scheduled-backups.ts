@@ -10,20 +10,25 @@
  * They are files as `etcdctl snapshot save` writes them. A restart does not begin the interval anew:
  * the time in the last name counts. Files dated in the future are neither counted nor deleted,
  * because either they or the clock may be wrong.
+ *
+ * `.one.last` has the cluster and the revision of the last backup. If the member's data are not their
+ * continuation, as after all disks were lost, the earlier backups are moved aside and never deleted.
  */
 import { stat } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import type { Member } from "@quorate/member";
 import { maxReserveBytes, requireFreeSpace } from "@quorate/mvcc";
-import type {
-  Clock,
-  Counter,
-  FileHandle,
-  FileSystem,
-  Gauge,
-  Logger,
-  Timer,
-  Timers,
+import {
+  type Clock,
+  type Counter,
+  type FileHandle,
+  type FileSystem,
+  type Gauge,
+  type Logger,
+  readText,
+  replaceFile,
+  type Timer,
+  type Timers,
 } from "@quorate/platform";
 import {
   BackupCommand,
@@ -63,7 +68,9 @@ export interface BackupRuntime {
   readonly meter: BackupMeter;
 }
 
-type BackupSource = SnapshotSource & Pick<Member, "hasJoined" | "isQuarantined" | "readIndex">;
+type BackupSource = SnapshotSource &
+  Pick<Member, "hasJoined" | "isQuarantined" | "readIndex"> &
+  Partial<Pick<Member, "clusterId">>;
 
 interface BackupFile {
   readonly path: string;
@@ -144,7 +151,8 @@ export class ScheduledBackups {
       logger.warn("a backup is dated in the future; check the clock, or delete the file", { path });
     await this.#save(join(directory, `${this.#name}-${nameOfTime(now)}.db`));
     meter.lastSuccessSeconds.set(Math.floor(now / 1000));
-    const surplus = earlier.slice(0, Math.max(0, earlier.length + 1 - count));
+    const own = (await this.#keepForeign(earlier, now)) ? [] : earlier;
+    const surplus = own.slice(0, Math.max(0, own.length + 1 - count));
     for (const { path } of surplus) {
       // One that the command is reading is deleted after a later backup.
       if (this.#command?.release(path) === false) continue;
@@ -152,6 +160,31 @@ export class ScheduledBackups {
       await fileSystem.remove(path + pendingSuffix);
     }
     return intervalMillis;
+  }
+
+  /** Moves earlier backups aside if they are of other data. @returns Whether it did. */
+  async #keepForeign(earlier: readonly BackupFile[], nowMillis: number): Promise<boolean> {
+    const { fileSystem, logger } = this.#runtime;
+    const { directory } = this.#options;
+    const marker = join(directory, `.${this.#name}.last`);
+    const [lastCluster, lastRevision] = (await readText(fileSystem, marker))?.split(" ") ?? [];
+    const cluster = (this.#member.clusterId ?? 0n).toString(16);
+    const revision = this.#member.state.store.currentRevision;
+    const isOther = (lastCluster ?? cluster) !== cluster || revision < Number(lastRevision);
+    if (isOther && earlier.length > 0) {
+      const aside = join(directory, `before-${nameOfTime(nowMillis)}`);
+      await fileSystem.makeDirectory(aside);
+      for (const { path } of earlier) {
+        this.#command?.release(path);
+        await fileSystem.rename(path, join(aside, basename(path)));
+      }
+      await fileSystem.syncDirectory(aside);
+      logger.warn("earlier backups are of another cluster or of newer data; moved them aside", {
+        path: aside,
+      });
+    }
+    await replaceFile(fileSystem, marker, `${cluster} ${revision}`);
+    return isOther;
   }
 
   /** Deletes what a failure has left, and resumes the command. @returns The backups, oldest first. */

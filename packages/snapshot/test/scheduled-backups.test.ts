@@ -15,6 +15,8 @@ const hour = 3_600_000;
 const start = Date.parse("2030-01-01T00:00:00Z");
 const nameAt = (hours: number): string => `one-2030-01-01T0${hours}-00-00Z.db`;
 
+const listed = (files: SimFileSystem) => files.names("/backups").filter((name) => name[0] !== ".");
+
 /** A member that saves a backup every hour and keeps two, in a directory with these files. */
 async function startBackups(names: readonly string[], command?: string) {
   const scheduler = new SimScheduler();
@@ -76,7 +78,7 @@ test("backups go on beside a file from the future, and unfinished ones are delet
     "one-2029-01-01T00-00-00Z.db.part",
   ]);
   await pass(2.5 * hour);
-  assert.deepEqual(fileSystem.names("/backups"), [nameAt(1), nameAt(2), ...others]);
+  assert.deepEqual(listed(fileSystem), [nameAt(1), nameAt(2), ...others]);
   assert.deepEqual(seen, {
     intervalSeconds: 3_600,
     lastSuccess: start + 2 * hour,
@@ -85,10 +87,20 @@ test("backups go on beside a file from the future, and unfinished ones are delet
   });
 });
 
+test("the backups of a new cluster do not displace those of the lost one", async () => {
+  const { fileSystem, member, pass } = await startBackups([]);
+  await pass(1.5 * hour);
+  Object.assign(member, { clusterId: 7n });
+  await pass(3 * hour);
+  const aside = "before-2030-01-01T02-00-00Z";
+  assert.deepEqual(listed(fileSystem), [aside, nameAt(3), nameAt(4)]);
+  assert.deepEqual(fileSystem.names(`/backups/${aside}`), [nameAt(0), nameAt(1)]);
+});
+
 test("after a restart the last backup counts", async () => {
   const { fileSystem, seen, pass } = await startBackups(["one-2029-12-31T23-30-00Z.db"]);
   await pass(0.25 * hour);
-  assert.deepEqual([seen.lastSuccess, fileSystem.names("/backups").length], [start - hour / 2, 1]);
+  assert.deepEqual([seen.lastSuccess, listed(fileSystem).length], [start - hour / 2, 1]);
 });
 
 test("a backup has a storage version and survives a power cut", async () => {
@@ -108,7 +120,7 @@ test("a failure is counted, deletes nothing, and is tried again after a minute",
   );
   await pass(0.5 * hour + 90_000);
   assert.deepEqual([seen.failures, seen.lastSuccess], [2, start + hour]);
-  assert.deepEqual(fileSystem.names("/backups"), [nameAt(0), nameAt(1)]);
+  assert.deepEqual(listed(fileSystem), [nameAt(0), nameAt(1)]);
   fileSystem.setFaultPolicy(() => undefined);
   await pass(60_000);
   assert.deepEqual([seen.failures, seen.lastSuccess], [2, start + 2 * hour + 120_000]);
@@ -118,14 +130,14 @@ test("a quarantined member saves no backup", async () => {
   const { fileSystem, member, seen, pass } = await startBackups([]);
   member.isQuarantined = true;
   await pass(1);
-  assert.deepEqual([seen.failures, fileSystem.names("/backups")], [1, []]);
+  assert.deepEqual([seen.failures, listed(fileSystem)], [1, []]);
 });
 
 test("a member that is cut off counts failures, and keeps its old backups", async () => {
   const { fileSystem, member, seen, pass } = await startBackups([nameAt(0)]);
   member.readIndex = (listener) => listener("no-leader");
   await pass(3 * hour);
-  assert.deepEqual(fileSystem.names("/backups"), [nameAt(0)]);
+  assert.deepEqual(listed(fileSystem), [nameAt(0)]);
   assert.ok(seen.failures > 0);
 });
 
@@ -134,7 +146,7 @@ test("a backup that would fill its disk is not begun", async () => {
   fileSystem.freeBytes = () => Promise.resolve(10_000);
   await pass(1);
   assert.match(JSON.stringify(runs.errors), /has 10000 free bytes, wanted \d+/);
-  assert.deepEqual(fileSystem.names("/backups"), []);
+  assert.deepEqual(listed(fileSystem), []);
 });
 
 function eventually(what: string, holds: () => boolean): Promise<unknown> {
@@ -151,10 +163,10 @@ test("a failed command is logged with its output, counted, and run again", async
   const path = `/backups/${nameAt(0)}`;
   const logged = { path, problem: "it exited with status 7", output: `no route for ${path}` };
   assert.deepEqual(runs, { failures: 1, failing: 1, errors: [logged] });
-  assert.deepEqual(fileSystem.names("/backups"), [nameAt(0), `${nameAt(0)}.pending`]);
+  assert.deepEqual(listed(fileSystem), [nameAt(0), `${nameAt(0)}.pending`]);
   writeFileSync(join(directory, "up"), "");
   await pass(61_000);
-  await eventually("the success", () => fileSystem.names("/backups").length === 1);
+  await eventually("the success", () => listed(fileSystem).length === 1);
   assert.deepEqual([runs.failures, runs.failing], [1, 0]);
 });
 
@@ -167,17 +179,17 @@ test("a command goes on after a restart, holds up no backup, and keeps its file"
   await pass(3.5 * hour);
   const kept = [0, 2, 3].map(nameAt);
   assert.deepEqual(
-    fileSystem.names("/backups"),
+    listed(fileSystem),
     kept.flatMap((name) => [name, `${name}.pending`]),
   );
   writeFileSync(join(directory, "go"), "");
-  await eventually("all runs", () => fileSystem.names("/backups").length === kept.length);
+  await eventually("all runs", () => listed(fileSystem).length === kept.length);
   const ran = readFileSync(join(directory, "runs"), "utf8").trim().split("\n");
   assert.deepEqual(ran, [0, 3, 2].map(nameAt));
   await pass(hour);
   await backups.close();
   assert.deepEqual(
-    fileSystem.names("/backups").filter((name) => name.endsWith(".db")),
+    listed(fileSystem).filter((name) => name.endsWith(".db")),
     [3, 4].map(nameAt),
   );
 });

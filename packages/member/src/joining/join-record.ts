@@ -4,7 +4,7 @@
  * takes part in consensus: an id that has voted must never return without its log.
  */
 import { dirname } from "node:path";
-import { type FileSystem, parseFields, toFields } from "@quorate/platform";
+import { type FileSystem, parseFields, replaceFile, toFields } from "@quorate/platform";
 import type { InitialCluster } from "@quorate/state-machine";
 
 /** An id, or the whole identity once the cluster is known. */
@@ -45,15 +45,7 @@ export class JoinRecord {
     const text = JSON.stringify(state, (_, value: unknown) =>
       typeof value === "bigint" ? `0x${value.toString(16)}` : value,
     );
-    const file = await this.#files.open(`${this.#path}.tmp`, "create-or-truncate");
-    try {
-      file.writeSync([Buffer.from(text)], 0);
-      await file.datasync();
-    } finally {
-      await file.close();
-    }
-    await this.#files.rename(`${this.#path}.tmp`, this.#path);
-    await this.#files.syncDirectory(dirname(this.#path));
+    await replaceFile(this.#files, this.#path, text);
   }
 
   /** Removes the file durably, if there is one. */
