@@ -18,6 +18,10 @@ export const agentCatalogue = {
     type: "gauge",
     help: "Rows of the catalog that are skipped because they cannot be read.",
   },
+  quorate_agent_unsynced_registrations: {
+    type: "gauge",
+    help: "Registrations in --data-dir that the catalog does not show as they are.",
+  },
   quorate_agent_service_files_applied: {
     type: "gauge",
     help: "Whether the files of --config-dir are in effect as they are: 1 or 0.",

@@ -13,7 +13,7 @@ import {
   route,
 } from "@quorate/http";
 import { decodeSecret, type Logger, messageOf } from "@quorate/platform";
-import { Catalog, type CheckDefinition, LocalNode } from "@quorate/registry";
+import { Catalog, type CheckDefinition, LocalNode, type NodeDirectory } from "@quorate/registry";
 import {
   collectProcessMetrics,
   createMetricsHandler,
@@ -26,6 +26,14 @@ import { CheckScheduler } from "./check-scheduler.ts";
 import { FileRegistrations } from "./file-registrations.ts";
 import type { AgentOptions } from "./options.ts";
 import { serveScrapeTargets, stateOf } from "./scrape-targets.ts";
+
+/** What an agent gets from the program that runs it. */
+export interface AgentHost {
+  /** From `openDataDirectory`; needed if the options name one. The agent closes it. */
+  readonly directory?: NodeDirectory | undefined;
+  /** Called when the node has left the catalog on request; the agent should be closed then. */
+  readonly onLeft?: () => void;
+}
 
 /** One node's checks, and the whole catalog over HTTP and DNS. */
 export class Agent {
@@ -46,7 +54,10 @@ export class Agent {
   #problem: string | undefined = "This agent has not read the catalog yet.";
 
   /** @param client - The agent does not close it. @throws For files that cannot be read. */
-  constructor(options: AgentOptions, client: Client, logger: Logger) {
+  constructor(options: AgentOptions, client: Client, logger: Logger, host: AgentHost = {}) {
+    const { directory, onLeft = () => undefined } = host;
+    if (options.dataDir !== undefined && directory === undefined)
+      throw new TypeError("Cannot use dataDir: expected the result of openDataDirectory as well");
     const { node, datacenter, prefix, allowedTargets, configDir, defaultTokenFile } = options;
     const refusalOf = ({ probe }: CheckDefinition): string | undefined =>
       allowedTargets.refusalOf(probe);
@@ -63,6 +74,7 @@ export class Agent {
       meta: options.nodeMeta,
       ttlSeconds: Math.ceil(options.nodeTtlMillis / 1_000),
       removeDeadAfterMillis: options.removeDeadAfterMillis,
+      directory,
     });
     this.#scheduler = new CheckScheduler(this.#local, async (probe, deadline) => {
       const result = await runProbe(probe, allowedTargets, deadline);
@@ -82,6 +94,8 @@ export class Agent {
       defaultToken,
       refusalOf,
       reload: () => this.#files?.reload(),
+      onLeft,
+      mayHaveUsers: !directory || options.user !== undefined || options.certFile !== undefined,
     });
     const router = createRouter([this.#api.table, { routes: this.#ownRoutes() }], {
       guard: guardOf(options),
@@ -99,23 +113,35 @@ export class Agent {
    * Listens at once, and resolves when it has read the catalog, however long the store is away.
    *
    * @returns The addresses in use.
-   * @throws For an invalid service file, and for an address that is taken.
+   * @throws For an invalid service file, an address that is taken, and a name that another host has.
    */
   async start(): Promise<{ readonly httpPort: number; readonly dnsPort: number }> {
     const { httpAddress, dnsAddress } = this.#options;
     await this.#files?.read();
     const { port: httpPort } = await this.#http.listen(httpAddress.host, httpAddress.port);
     const { port: dnsPort } = await this.#dns.listen(dnsAddress.host, dnsAddress.port);
+    const { isOwner } = this.#local;
+    if (isOwner) void this.#files?.follow(this.#closed.signal);
     await this.#catalog.start();
     await this.#local.start();
     await this.#api.start();
     this.#problem = undefined;
-    void this.#files?.follow(this.#closed.signal);
+    // A new directory has adopted the catalog's rows by now, and some may be of deleted files.
+    if (isOwner) await this.#files?.reload().catch(() => undefined);
+    else void this.#files?.follow(this.#closed.signal);
     return { httpPort, dnsPort };
   }
 
-  /** Stops. The node's instances stay in the catalog, for an agent that starts in time. */
+  /** Stops. Unless it is to leave, its instances stay in the catalog, for an agent that starts in time. */
   async close(): Promise<void> {
+    if (
+      this.#options.leaveOnTerminate === true &&
+      this.#problem === undefined &&
+      !this.#local.isClosed
+    )
+      await this.#local.leave().catch((error: unknown) => {
+        this.#logger.warn("cannot leave the catalog", { error: messageOf(error) });
+      });
     this.#closed.abort();
     this.#api.close();
     await Promise.all([this.#http.close(), this.#dns.close(), this.#local.close()]);
@@ -157,7 +183,7 @@ export class Agent {
           serveScrapeTargets(this.#catalog, call, caller);
         },
       }),
-      ...healthRoutes(() => this.#problem),
+      ...healthRoutes(() => this.#problem ?? this.#local.problem),
     ];
   }
 
@@ -180,6 +206,7 @@ export class Agent {
     this.#instruments.quorate_agent_service_files_applied.set(
       this.#files?.problem === undefined ? 1 : 0,
     );
+    this.#instruments.quorate_agent_unsynced_registrations.set(this.#local.unsyncedCount);
     this.#instruments.quorate_agent_blocking_queries.set(this.#api.waitingQueries);
   }
 }

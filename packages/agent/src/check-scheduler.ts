@@ -9,7 +9,7 @@ export type Prober = (probe: ActiveProbe, deadline: AbortSignal) => Promise<Prob
 /** A new check gets its first result within this time; the others are spread over their intervals. */
 const firstProbeMillis = 500;
 
-/** Runs the probes of a node's checks, as the catalog has them. Make it before the catalog starts. */
+/** Runs the probes of a node's checks, as they come and go. Make it before the catalog starts. */
 export class CheckScheduler {
   readonly #local: LocalNode;
   readonly #probe: Prober;
@@ -21,18 +21,7 @@ export class CheckScheduler {
   constructor(local: LocalNode, probe: Prober) {
     this.#local = local;
     this.#probe = probe;
-    let nodeChecks: readonly Check[] = [];
-    local.catalog.listen({
-      onNode: ({ name, checks }) => {
-        if (name !== local.name) return;
-        this.#update([...nodeChecks, ...checks]);
-        nodeChecks = checks;
-      },
-      onInstance: (previous, next) => {
-        if ((next ?? previous)?.node.name === local.name)
-          this.#update([...(previous?.checks ?? []), ...(next?.checks ?? [])]);
-      },
-    });
+    local.own.onChecks((ids) => this.#update(ids));
   }
 
   /** Ends all probes. Close the catalog first. */
@@ -40,8 +29,8 @@ export class CheckScheduler {
     for (const { stop } of this.#running.values()) stop.abort();
   }
 
-  #update(checks: readonly Check[]): void {
-    for (const { id } of checks) {
+  #update(ids: readonly string[]): void {
+    for (const id of ids) {
       const definition = this.#find(id)?.definition;
       const running = this.#running.get(id);
       if (isDeepStrictEqual(definition, running?.definition)) continue;
@@ -85,6 +74,6 @@ export class CheckScheduler {
   }
 
   #find(id: string): Check | undefined {
-    return this.#local.catalog.check(this.#local.name, id)?.check;
+    return this.#local.own.check(id)?.check;
   }
 }

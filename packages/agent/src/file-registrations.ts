@@ -97,16 +97,16 @@ export class FileRegistrations {
   /** Leaves what is unchanged alone, so that a restart neither writes nor ends a maintenance. */
   async #apply({ services, checks }: Declared): Promise<void> {
     const local = this.#local;
-    const { catalog, name: by } = local;
+    const { catalog, own, name: by } = local;
     const present = (): readonly CheckDefinition[] => [
-      ...(catalog.node(by)?.definition.checks ?? []),
-      ...[...catalog.instancesOf(by).values()].flatMap(({ definition }) => definition.checks),
+      ...(own.node()?.definition.checks ?? []),
+      ...own.instances().flatMap(({ definition }) => definition.checks),
     ];
     const isStored = (check: CheckDefinition): boolean =>
-      isSame(catalog.check(by, check.id)?.check.definition, check);
+      isSame(own.check(check.id)?.check.definition, check);
     const ids = new Set(services.map(({ definition }) => definition.id));
-    for (const [id, { definition }] of new Map(catalog.instancesOf(by)))
-      if (definition.isFromFile === true && !ids.has(id)) await local.deregister(id);
+    for (const { id, isFromFile } of own.instances().map(({ definition }) => definition))
+      if (isFromFile === true && !ids.has(id)) await local.deregister(id);
     const checkIds = new Set(
       [
         ...services.flatMap(({ definition }) => definition.checks),
@@ -114,16 +114,18 @@ export class FileRegistrations {
       ].map(({ id }) => id),
     );
     for (const { id, isFromFile } of present())
-      if (isFromFile === true && !checkIds.has(id)) await local.writer.removeCheck(by, id);
+      if (isFromFile === true && !checkIds.has(id)) await local.removeCheck(id);
     for (const { definition: given, statuses } of services) {
       const definition = {
         ...given,
         checks: given.checks.map((check) => ({ ...check, isFromFile: true })),
         isFromFile: true,
       };
-      const [stored, wanted] = [catalog.instancesOf(by).get(given.id)?.definition, definition].map(
-        (each) => ({ ...each, checks: [], maintenance: undefined }),
-      );
+      const [stored, wanted] = [own.instance(given.id)?.definition, definition].map((each) => ({
+        ...each,
+        checks: [],
+        maintenance: undefined,
+      }));
       if (!isSame(stored, wanted) || !definition.checks.every(isStored))
         await local.register(definition, { by, statuses });
     }

@@ -1,2 +1,3 @@
-export { Agent } from "./agent.ts";
+export { Agent, type AgentHost } from "./agent.ts";
+export { openDataDirectory } from "./data-directory.ts";
 export { type AgentOptions, commandLine } from "./options.ts";

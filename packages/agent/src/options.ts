@@ -29,6 +29,8 @@ export interface AgentOptions extends StoreConnection, GuardSettings {
   readonly nodeMeta: Readonly<Record<string, string>>;
   readonly advertiseAddress: string;
   readonly datacenter: string;
+  readonly dataDir?: string | undefined;
+  readonly leaveOnTerminate?: boolean | undefined;
   readonly httpAddress: Address;
   readonly listenTls?: ListenTls;
   readonly defaultTokenFile: string | undefined;
@@ -62,15 +64,20 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
   /readyz    whether it has read the catalog`,
   examples: [
     [
-      "--node host-1 --advertise-address 10.0.0.7 --config-dir /etc/quorate/services",
+      "--node host-1 --data-dir /var/lib/quorate-agent --config-dir /etc/quorate/services",
       "beside the services of a host",
     ],
   ],
   settings: {
     node: parsed(matching(/^[\w.-]{1,128}$/), "a name of letters, digits, dots, _ and -", {
       placeholder: "NAME",
-      help: "name of the node; agents with the same name are interchangeable (default: the host name)",
+      help: "name of the node; without --data-dir, agents with the same name are interchangeable (default: the host name)",
     }),
+    dataDir: text({
+      placeholder: "DIRECTORY",
+      help: "where the node's id and its registrations are kept (default: only in the store)",
+    }),
+    leaveOnTerminate: toggle({ help: "remove the node from the catalog when the agent stops" }),
     nodeMeta: list({ help: "metadata of the node, as NAME=VALUE" }),
     advertiseAddress: parsed(
       (typed) => (isIP(typed) !== 0 && !/^[0.:]+$/.test(typed) ? typed : undefined),

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { connect } from "@quorate/client";
 import { startTestCluster } from "@quorate/server/testing";
+import { freePorts } from "../../server/src/testing/free-ports.ts";
 import {
   type AgentProcess,
   agentProgram,
@@ -62,6 +63,33 @@ test("services follow their files, and keep their state when the agent restarts"
   await using agent = await startAgent(cluster.endpoints, `--config-dir=${directory}`);
   await untilText(agent, "/v1/catalog/services", /^{"web":\["blue"\]}$/);
   await untilText(agent, "/sd?health=any", /"__meta_quorate_health":"maintenance"/);
+});
+
+test("an agent with a directory serves its host without the store, until it leaves", async (context) => {
+  const flags = [`--data-dir=${directoryWith(context, "node-id", "")}`];
+  const put = ({ url }: { url: string }, path: string, body = "") =>
+    fetch(`${url}/v1/agent/${path}`, { method: "PUT", body });
+  const [port] = await freePorts(1);
+  const alone = [agentProgram, "--endpoints=127.0.0.1:1", "--advertise-address=127.0.0.1"];
+  const addresses = [`--http-address=127.0.0.1:${port}`, "--dns-address=127.0.0.1:0"];
+  {
+    await using child = new ChildProgram(process.execPath, [...alone, ...addresses, ...flags]);
+    const url = `http://127.0.0.1:${port}`;
+    const registered = await until(120_000, "the agent", () =>
+      put({ url }, "service/register", '{"Name":"web"}').catch(() => undefined),
+    );
+    assert.equal(registered.status, 200);
+    child.signal("SIGKILL");
+    await child.end();
+  }
+  await using cluster = await startTestCluster();
+  await using client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 60_000 });
+  await using agent = await startAgent(cluster.endpoints, ...flags);
+  await untilText(agent, "/v1/health/service/web?passing", /"web"/);
+
+  assert.equal((await put(agent, "leave")).status, 200);
+  assert.equal((await agent.child.end()).code, 0);
+  assert.equal((await client.range({ prefix: "/quorate/" })).count, 0);
 });
 
 test("a reload puts back a service of a file, or says why it cannot", async (context) => {

@@ -1,5 +1,6 @@
 import { EtcdError } from "@quorate/client";
 import { type Access, HttpError, respondWithText, type RouteTable } from "@quorate/http";
+import { FileSystemError } from "@quorate/platform";
 import { CatalogError, type CheckDefinition, type LocalNode } from "@quorate/registry";
 import { defaultKvRoot, KvRows } from "./kv/kv-rows.ts";
 import { KvTransactions } from "./kv/kv-transaction.ts";
@@ -24,6 +25,10 @@ export interface ConsulApiOptions {
   readonly refusalOf?: (check: CheckDefinition) => string | undefined;
   /** Applies the service files, for `consul reload`. @default there are none */
   readonly reload?: () => Promise<void> | undefined;
+  /** Called when the node has left the catalog, for `consul leave`. @default nothing happens */
+  readonly onLeft?: () => void;
+  /** False for an agent without credentials, whose store cannot have users. @default true */
+  readonly mayHaveUsers?: boolean;
 }
 
 /** What to say of a path that is not served. */
@@ -41,7 +46,7 @@ export class ConsulApi {
   constructor(local: LocalNode, options: ConsulApiOptions = {}) {
     const { datacenter = "dc1", root = defaultKvRoot, refusalOf = () => undefined } = options;
     const { catalog } = local;
-    const tokens = new Tokens(catalog.client, options.defaultToken);
+    const tokens = new Tokens(catalog.client, options.defaultToken, options.mayHaveUsers);
     const queries = new Queries(tokens, catalog.client.runtime);
     const rows = new KvRows(catalog.client, root);
     rows.subscribe(({ isReload }) => isReload && queries.clear());
@@ -61,6 +66,7 @@ export class ConsulApi {
       transactions,
       refusalOf,
       reload: options.reload ?? (() => undefined),
+      leave: () => local.leave().finally(() => local.isClosed && options.onLeft?.()),
       isReady,
     };
     this.#context = context;
@@ -113,7 +119,14 @@ function describe(error: unknown): HttpError | undefined {
       { "not-found": 404, conflict: 400, outdated: 503 }[error.code],
       error.message,
     );
+  if (error instanceof FileSystemError)
+    return new HttpError(503, `${error.message}; the change is lost if the agent restarts now`);
   if (!(error instanceof EtcdError)) return undefined;
+  if (error.code === "no-space")
+    return new HttpError(
+      503,
+      'The store is over its quota and takes only deletions; "quoratectl doctor" says how to free space',
+    );
   if (["too-many-operations", "request-too-large"].includes(error.code))
     return new HttpError(
       413,

@@ -22,9 +22,9 @@ export class Shapes {
   }
 
   node(node: Node): Shape {
-    const { address, taggedAddresses, meta } = node.definition;
+    const { id, address, taggedAddresses, meta } = node.definition;
     const shape = this.#nodes.get(node) ?? {
-      ID: idOf(node.name),
+      ID: id ?? idOf(node.name),
       Node: node.name,
       Address: address,
       Datacenter: this.#datacenter,
@@ -140,7 +140,7 @@ function taggedOf({ taggedAddresses }: ServiceDefinition): Shape {
   );
 }
 
-/** Clients expect a UUID. A node is identified by its name, so this follows from that. */
+/** The UUID of a node that has none of its own; clients expect one. */
 export function idOf(node: string): string {
   const hex = createHash("sha256").update(node).digest("hex");
   return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5");

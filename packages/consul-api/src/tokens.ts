@@ -46,8 +46,12 @@ export class Tokens {
   #revision: number | undefined = 0;
   #lastIdentity = 1;
 
-  /** @param defaultToken - For callers without one. */
-  constructor(client: Client, defaultToken: string = "") {
+  /**
+   * @param defaultToken - For callers without one.
+   * @param mayHaveUsers - What to assume until the store has said.
+   */
+  constructor(client: Client, defaultToken: string = "", mayHaveUsers: boolean = true) {
+    if (!mayHaveUsers) this.#revision = undefined;
     this.#client = client;
     this.#defaultToken = defaultToken;
     this.access = {

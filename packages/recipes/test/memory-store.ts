@@ -189,7 +189,9 @@ export class MemoryStore {
       case lease.leaseTimeToLive.path: {
         const { id } = lease.leaseTimeToLive.decodeRequest(request);
         const grantedTtl = this.#leases.get(id) ?? 0;
-        return lease.leaseTimeToLive.encodeResponse({ header, id, grantedTtl, ttl: grantedTtl });
+        const leftMillis = (this.#deadlines.get(id) ?? 0) - this.#scheduler.nowMillis;
+        const ttl = grantedTtl === 0 ? -1 : Math.floor(leftMillis / 1_000);
+        return lease.leaseTimeToLive.encodeResponse({ header, id, grantedTtl, ttl });
       }
       default:
         return new CallError(12, `unknown method ${path}`);

@@ -15,9 +15,9 @@ import type {
   NodeDefinition,
   ServiceDefinition,
 } from "./definitions.ts";
-import { CatalogError } from "./errors.ts";
+import { CatalogError, isNoSpace } from "./errors.ts";
 import { RegistrationGroups, type Registration } from "./registration-groups.ts";
-import { findProblem, maxChecks, type Writes } from "./rows.ts";
+import { findProblem, type Writes } from "./rows.ts";
 
 /** A state with the lease of its row; 0n for none. */
 export interface LeasedState {
@@ -29,6 +29,8 @@ export interface LeasedState {
 export interface RegisterOptions {
   /** Whether checks that are not named any more go, and maintenance ends. @default they stay */
   readonly isReplacingChecks?: boolean;
+  /** Whether the row is stored as given, with its maintenance, by the agent that owns it. */
+  readonly isWhole?: boolean;
   /** The first states of checks, by id. A check that exists keeps its state. */
   readonly states?: ReadonlyMap<string, LeasedState>;
 }
@@ -37,6 +39,14 @@ export interface RegisterOptions {
 export interface Plan {
   readonly conditions: readonly Comparison[];
   readonly operations: readonly Operation<unknown>[];
+  /** Deletions that do as much in a store that is over its quota. @default the change fails */
+  readonly withoutSpace?: readonly Operation<unknown>[] | undefined;
+}
+
+/** Options of a {@link CatalogWriter}. */
+export interface CatalogWriterOptions {
+  /** Whether an agent with a data directory is asked to adopt changes of its node. @default true */
+  readonly isRequesting?: boolean;
 }
 
 /** What instances and nodes have in common. */
@@ -45,15 +55,23 @@ type Owner = Pick<ServiceDefinition, "checks" | "maintenance">;
 const maxAttempts = 20;
 /** How long a write waits for the catalog in memory; it is safe in the store by then. */
 const visibleMillis = 5_000;
+/** Instances of a node that are removed at the same time. */
+const parallelRemovals = 32;
 
-/** See the head of the file. All methods throw {@link CatalogError} and errors of the store. */
+/** Writes the catalog's rows. All methods throw {@link CatalogError} and errors of the store. */
 export class CatalogWriter {
   readonly #catalog: Catalog;
   readonly #prepare: (() => Promise<void> | undefined) | undefined;
+  readonly #isRequesting: boolean;
   readonly #registrations: RegistrationGroups<RegisterOptions>;
 
   /** @param prepare - Called before each plan, which waits for the promise if it returns one. */
-  constructor(catalog: Catalog, prepare?: () => Promise<void> | undefined) {
+  constructor(
+    catalog: Catalog,
+    prepare?: () => Promise<void> | undefined,
+    { isRequesting = true }: CatalogWriterOptions = {},
+  ) {
+    this.#isRequesting = isRequesting;
     this.#prepare = prepare;
     this.#catalog = catalog;
     this.#registrations = new RegistrationGroups(catalog.client.runtime.timers, (node, group) =>
@@ -97,9 +115,30 @@ export class CatalogWriter {
     });
   }
 
-  /** Removes a node with all its instances, one after the other. */
+  /** Stores a node as given, with its checks and its maintenance, for the agent that owns it. */
+  async replaceNode(
+    node: string,
+    definition: NodeDefinition,
+    states: RegisterOptions["states"],
+  ): Promise<void> {
+    const key = this.#catalog.keys.node(node);
+    await this.commit(() =>
+      this.#counted(node, [this.#planRow(node, "", key, definition, { states, isWhole: true })]),
+    );
+  }
+
+  /** Removes a node with all its instances. An agent with a data directory puts them back. */
   async deregisterNode(node: string): Promise<void> {
-    for (const id of this.#catalog.instancesOf(node).keys()) await this.deregister(node, id);
+    const instances = [...this.#catalog.instancesOf(node)];
+    const remove = ([id, { key }]: (typeof instances)[number]): Promise<void> =>
+      this.commit(() => {
+        const { key: present = key } = this.#look(node, id) ?? {};
+        return this.#counted(node, [
+          this.#planRow(node, id, present, undefined, { isWhole: true }),
+        ]);
+      });
+    while (instances.length > 0)
+      await Promise.all(instances.splice(0, parallelRemovals).map(remove));
     await this.commit(() => this.planNodeRemoval(node));
   }
 
@@ -107,7 +146,8 @@ export class CatalogWriter {
   planNodeRemoval(node: string): Plan {
     const { keys } = this.#catalog;
     const { conditions } = this.#replace(node, "", keys.node(node), undefined);
-    const gone = [keys.node(node), keys.writes(node), { prefix: keys.state(node, "") }];
+    const prefixes = [keys.state(node, ""), keys.request(node, "")].map((prefix) => ({ prefix }));
+    const gone = [keys.node(node), keys.writes(node), ...prefixes];
     return { conditions, operations: gone.map((range) => op.delete(range)) };
   }
 
@@ -157,16 +197,19 @@ export class CatalogWriter {
     await this.commit(() => {
       const { instance } = this.#findCheck(node, checkId);
       const owner = this.#find(node, instance?.definition.id ?? "");
+      const key = keys.state(node, checkId);
       return {
         conditions: [compare.modRevision(owner.key, "==", owner.modRevision)],
-        operations: [op.put(keys.state(node, checkId), JSON.stringify(state), { lease })],
+        operations: [op.put(key, JSON.stringify(state), { lease })],
+        // A check without a state is critical.
+        withoutSpace: state.status === "critical" ? [op.delete(key)] : undefined,
       };
     });
   }
 
   /** Commits what `plan` returns, and asks it again whenever the catalog in memory was behind. */
   async commit(plan: () => Plan): Promise<void> {
-    const { client } = this.#catalog;
+    const { client, keys } = this.#catalog;
     for (let attempt = 1; attempt <= maxAttempts; attempt++) {
       if (attempt > 1) await this.#catalog.sync(visibleMillis);
       const preparing = this.#prepare?.();
@@ -179,12 +222,21 @@ export class CatalogWriter {
         if (error instanceof CatalogError && attempt === 1) continue;
         throw error;
       }
-      const { conditions, operations } = planned;
-      const { succeeded, revision } = await client
-        .txn()
-        .if(...conditions)
-        .then(...operations)
-        .commit();
+      const { conditions, operations, withoutSpace } = planned;
+      const send = (
+        steps: Plan["operations"],
+      ): Promise<{ readonly succeeded: boolean; readonly revision: number }> =>
+        client
+          .txn()
+          .if(...conditions)
+          .then(...steps)
+          .commit();
+      // A member answers compares alone from its own data, even without a quorum; a read needs one.
+      const steps = operations.length > 0 ? operations : [op.get(keys.root)];
+      const { succeeded, revision } = await send(steps).catch((error: unknown) => {
+        if (withoutSpace === undefined || !isNoSpace(error)) throw error;
+        return send(withoutSpace);
+      });
       if (!succeeded) continue;
       if (operations.length > 0) await this.#catalog.waitFor(revision, visibleMillis);
       return;
@@ -213,8 +265,9 @@ export class CatalogWriter {
     const present = this.#catalog.instancesOf(node).get(given.id);
     const kept = options.isReplacingChecks === true ? undefined : present?.definition;
     const checks = mergeChecks(kept?.checks ?? [], given.checks);
-    const definition = { ...given, checks, maintenance: kept?.maintenance };
-    const plan = this.#planRow(node, given.id, key, definition, options.states);
+    const definition =
+      options.isWhole === true ? given : { ...given, checks, maintenance: kept?.maintenance };
+    const plan = this.#planRow(node, given.id, key, definition, options);
     if (present === undefined || present.key === key) return plan;
     return { ...plan, operations: [...plan.operations, op.delete(present.key)] };
   }
@@ -226,7 +279,7 @@ export class CatalogWriter {
     next: Owner | undefined,
     states?: RegisterOptions["states"],
   ): Plan {
-    return this.#counted(node, [this.#planRow(node, id, key, next, states)]);
+    return this.#counted(node, [this.#planRow(node, id, key, next, { states })]);
   }
 
   /** Joins plans for different rows of a node, and raises its write count if they write. */
@@ -239,7 +292,8 @@ export class CatalogWriter {
     ];
     const operations = plans.flatMap((plan) => plan.operations);
     if (operations.length > 0) operations.push(op.put(keys.writes(node), writes?.text ?? "0"));
-    return { conditions, operations };
+    const withoutSpace = plans.length === 1 ? plans[0]?.withoutSpace : undefined;
+    return { conditions, operations, withoutSpace };
   }
 
   /** Plans to write or delete the row of an instance or node, with the states of its checks. */
@@ -248,7 +302,10 @@ export class CatalogWriter {
     id: string,
     key: string,
     next: Owner | undefined,
-    states: RegisterOptions["states"] = new Map(),
+    {
+      states,
+      isWhole,
+    }: { readonly states?: RegisterOptions["states"]; readonly isWhole?: boolean },
   ): Plan {
     const { keys } = this.#catalog;
     const present = this.#look(node, id);
@@ -265,19 +322,23 @@ export class CatalogWriter {
       if (!after?.has(checkId)) operations.push(op.delete(keys.state(node, checkId)));
     for (const checkId of after ?? []) {
       if (before?.has(checkId)) continue;
-      if (this.#catalog.check(node, checkId) !== undefined)
+      // The owner has seen to that, and the check may be on its way from another of its rows.
+      if (isWhole !== true && this.#catalog.check(node, checkId) !== undefined)
         throw new CatalogError(
           "conflict",
           `Cannot register check "${checkId}": another service on node "${node}" has this id`,
         );
-      const [first, stateKey] = [states.get(checkId), keys.state(node, checkId)];
+      const [first, stateKey] = [states?.get(checkId), keys.state(node, checkId)];
       operations.push(
         first
           ? op.put(stateKey, JSON.stringify(first.state), { lease: first.lease })
           : op.delete(stateKey),
       );
     }
-    return { conditions, operations };
+    const { id: nodeId, isExternal } = this.#catalog.node(node)?.definition ?? {};
+    if (this.#isRequesting && isWhole !== true && nodeId !== undefined && isExternal === false)
+      return { conditions, operations: [...operations, op.put(keys.request(node, id), "")] };
+    return { conditions, operations, withoutSpace: next === undefined ? operations : undefined };
   }
 
   #look(
@@ -318,15 +379,13 @@ function notGoneBack(key: string, writes: Writes | undefined): readonly Comparis
 
 /** Refuses what would be stored, but skipped by every reader. */
 function checkRow(kind: "instance" | "node", name: string, owner: Owner): void {
-  const problem =
-    owner.checks.length > maxChecks
-      ? `it has more than ${maxChecks} checks`
-      : findProblem(kind, owner);
+  const problem = findProblem(kind, owner);
   if (problem !== undefined)
     throw new CatalogError("conflict", `Cannot register "${name}": ${problem}`);
 }
 
-function mergeChecks(
+/** The present checks with the given ones added, or in their places. */
+export function mergeChecks(
   present: readonly CheckDefinition[],
   given: readonly CheckDefinition[],
 ): readonly CheckDefinition[] {

@@ -8,6 +8,7 @@ import {
   type ForeignSource,
 } from "./foreign-rows.ts";
 import { NodeRows, type OwnedCheck } from "./node-rows.ts";
+import { type Change, RestoreGrace } from "./restore-grace.ts";
 import { CatalogKeys, parseRow, type Row, type Writes } from "./rows.ts";
 import { ServiceGroup } from "./service-group.ts";
 import { Topics } from "./topics.ts";
@@ -44,8 +45,6 @@ export function serviceTopic(name: string): Topic {
   return `service:${name.toLowerCase()}`;
 }
 
-type Change = readonly [previous: Instance | undefined, next: Instance | undefined];
-
 const noService: Service = { instances: [], available: [], protected: new Set() };
 
 /**
@@ -77,6 +76,7 @@ export class Catalog implements Disposable {
   readonly #services = new Map<string, ServiceGroup>();
   readonly #topics = new Topics();
   readonly #listeners = new Set<CatalogListener>();
+  readonly #grace: RestoreGrace;
 
   constructor(client: Client, options: CatalogOptions = {}) {
     const { registryRoot = foreignFormats.registry, sources = [] } = options;
@@ -85,6 +85,11 @@ export class Catalog implements Disposable {
     this.keys = keys;
     this.registryRoot = registryRoot;
     this.#threshold = options.protectionThreshold ?? 0;
+    this.#grace = new RestoreGrace(client.runtime.timers, (changes) => {
+      const topics = new Set<Topic>();
+      this.#group(changes, topics);
+      this.#publish(topics, this.#own.revision);
+    });
     this.#own = new Mirror(client, { prefix: keys.root }, { parse: (kv) => parseRow(keys, kv) });
     this.#foreignPrefixes = [registryRoot, ...sources.map(({ prefix }) => prefix)];
     this.#foreign = [{ format: "registry", prefix: registryRoot } as const, ...sources].map(
@@ -158,6 +163,11 @@ export class Catalog implements Disposable {
     return this.#foreign[0]?.rows.get(key);
   }
 
+  /** One of its own rows. @internal */
+  rowOf(key: string): Row | undefined {
+    return this.#own.rows.get(key);
+  }
+
   /** When one of its own rows was last written; 0 if there is none. @internal */
   revisionOf(key: string): number {
     return this.#own.rows.get(key)?.modRevision ?? 0;
@@ -211,6 +221,7 @@ export class Catalog implements Disposable {
   /** Stops following. Idempotent. */
   close(): void {
     for (const mirror of [this.#own, ...this.#foreign]) mirror.close();
+    this.#grace.close();
   }
 
   /** As {@link Catalog.close}. */
@@ -227,7 +238,7 @@ export class Catalog implements Disposable {
       if (name === undefined || (update.isReload && isDeepStrictEqual(row, previous))) continue;
       if (row?.kind === "writes") this.#writes.set(name, row);
       else if (kind === "writes") this.#writes.delete(name);
-      if (kind === "writes" || kind === "reaped") continue;
+      if (kind === "writes" || kind === "reaped" || kind === "request") continue;
       const rows = this.#nodes.get(name) ?? new NodeRows(name);
       this.#nodes.set(name, rows);
       touched.add(rows);
@@ -247,7 +258,10 @@ export class Catalog implements Disposable {
       if (rows.isEmpty) this.#nodes.delete(rows.name);
       return changed;
     });
-    this.#group(changes, topics);
+    const shown = this.#grace.filter(update, changes);
+    this.#group(shown, topics);
+    // The views of nodes hold nothing back.
+    if (shown !== changes) for (const { name } of touched) topics.add("checks").add(`node:${name}`);
     for (const { onRows, onNode, onInstance } of this.#listeners) {
       onRows?.(update);
       for (const node of nodes) onNode?.(node);

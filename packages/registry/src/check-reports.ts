@@ -10,10 +10,11 @@
  * Only a change of status is written. The last result is remembered until its own time is over: if
  * the store loses the row or cannot be reached, it is written again.
  */
+import type { EtcdError } from "@quorate/client";
 import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter, LeasedState } from "./catalog-writer.ts";
 import type { CheckDefinition, ServiceDefinition, Status } from "./definitions.ts";
-import { CatalogError } from "./errors.ts";
+import { CatalogError, isNoSpace } from "./errors.ts";
 import type { LeaseRenewer } from "./lease-renewer.ts";
 import type { Check } from "./views.ts";
 
@@ -28,8 +29,10 @@ interface Report {
   result: CheckResult;
   /** Monotonic. */
   untilMillis: number;
-  /** The last write; each waits for the one before. */
+  /** The last write; it waits for the one before. */
   writing: Promise<void> | undefined;
+  /** Whether that write has not begun, and so will take whichever result is the last by then. */
+  isQueued: boolean;
 }
 
 interface SharedLease {
@@ -43,13 +46,20 @@ const graceSeconds = 4;
 const maxOutputLength = 4_096;
 /** Of checks that are written again after the store has lost them. */
 const parallelWrites = 32;
+/** A shorter lease ends soon enough by itself. */
+const minRevokedSeconds = 20;
+/** Time for a copy to move off a lease that its check has left. */
+const leftMillis = 2_000;
+/** Time for the first row under a new lease to be written. */
+const grantedMillis = 30_000;
 
-/** See the head of the file. */
+/** The last results of one node's checks, and the leases of their rows. */
 export class CheckReports {
   readonly #catalog: Catalog;
   readonly #writer: CatalogWriter;
   readonly #renewer: LeaseRenewer;
   readonly #node: string;
+  readonly #isSole: boolean;
   readonly #reports = new Map<string, Report>();
   /** Checks whose last result the store may lack. */
   readonly #unsaved = new Set<string>();
@@ -57,19 +67,35 @@ export class CheckReports {
   readonly #probeLeases = new Map<bigint, Set<string>>();
   /** The lease for further probed checks, by its TTL. */
   readonly #shared = new Map<number, SharedLease>();
+  /** Leases that may have no row, with the check that they were for, and when to look; monotonic. */
+  readonly #spare = new Map<bigint, { readonly checkId: string; readonly dueMillis: number }>();
 
+  /** @param own - `isSole`: no other agent reports for this node, so any other status is wrong. */
   constructor(
-    node: string,
+    own: { readonly name: string; readonly isSole: boolean },
     parts: {
       readonly catalog: Catalog;
       readonly writer: CatalogWriter;
       readonly renewer: LeaseRenewer;
     },
   ) {
-    this.#node = node;
+    this.#node = own.name;
+    this.#isSole = own.isSole;
     this.#catalog = parts.catalog;
     this.#writer = parts.writer;
     this.#renewer = parts.renewer;
+    let nodeChecks: readonly Check[] = [];
+    parts.catalog.listen({
+      onNode: ({ name, checks }) => {
+        if (name !== own.name) return;
+        this.#handleChange(nodeChecks, checks);
+        nodeChecks = checks;
+      },
+      onInstance: (previous, next) => {
+        if ((next ?? previous)?.node.name === own.name)
+          this.#handleChange(previous?.checks ?? [], next?.checks ?? []);
+      },
+    });
   }
 
   /**
@@ -88,9 +114,28 @@ export class CheckReports {
     const report = this.#reports.get(check.id);
     if (report?.writing !== undefined || !this.#isStored(check, definition, given)) return false;
     this.#remember(report, definition, given);
-    if (check.lease !== 0n && definition.probe.kind === "ttl")
-      this.#renewer.renew(check.lease, check.ttlSeconds);
+    this.#renewOwnLease(check, definition);
     return true;
+  }
+
+  /** Remembers a result, to be written by {@link CheckReports.save} or with the next repairs. */
+  keep(definition: CheckDefinition, result: CheckResult, forMillis: number = Infinity): void {
+    const report = this.#remember(this.#reports.get(definition.id), definition, result);
+    report.untilMillis = Math.min(report.untilMillis, this.#now() + forMillis);
+    this.#unsaved.add(definition.id);
+  }
+
+  /** Writes the last result of a check, or renews its lease if the store has it. */
+  async save(checkId: string): Promise<void> {
+    const report = this.#reports.get(checkId);
+    this.#unsaved.delete(checkId);
+    if (report !== undefined && this.lastOf(checkId) !== undefined)
+      await this.#save(checkId, report).catch(ignoreRemoved);
+  }
+
+  /** Whether this process has had a result of a check, however old. */
+  has(checkId: string): boolean {
+    return this.#reports.has(checkId);
   }
 
   /** The last result of a check that this process has had, unless its time is over. */
@@ -121,31 +166,16 @@ export class CheckReports {
     };
     if (ttlSeconds === 0) return { state, lease: 0n };
     if (definition.probe.kind !== "ttl")
-      return { state, lease: await this.#sharedLease(ttlSeconds) };
+      return { state, lease: await this.#sharedLease(definition.id, ttlSeconds) };
     if (present?.ttlSeconds !== ttlSeconds || this.#probeLeases.has(present.lease))
-      return { state, lease: await this.#grant(ttlSeconds) };
+      return { state, lease: await this.#grant(definition.id, ttlSeconds) };
     this.#renewer.renew(present.lease, ttlSeconds);
     return { state, lease: present.lease };
   }
 
-  /** Must be called with the checks of an instance or the node, before and after each change. */
-  handleChange(before: readonly Check[], after: readonly Check[]): void {
-    for (const { id, lease } of before) {
-      const checks = this.#probeLeases.get(lease);
-      if (checks?.delete(id) === true && checks.size === 0) this.#probeLeases.delete(lease);
-    }
-    for (const { id, lease, definition, by } of after) {
-      if (lease !== 0n && definition !== undefined && definition.probe.kind !== "ttl")
-        this.#probeLeases.set(lease, (this.#probeLeases.get(lease) ?? new Set()).add(id));
-      // The store has no result.
-      if (by === "" && this.lastOf(id) !== undefined) this.#unsaved.add(id);
-    }
-  }
-
-  /** Forgets the results of checks that were removed. */
-  forget(checks: readonly Check[]): void {
-    for (const { id } of checks)
-      if (this.#catalog.check(this.#node, id) === undefined) this.#reports.delete(id);
+  /** Forgets the result of a check that was removed. */
+  forget(checkId: string): void {
+    this.#reports.delete(checkId);
   }
 
   /** The store has gone back in time: every row may be outdated. */
@@ -158,22 +188,72 @@ export class CheckReports {
     for (const lease of this.#probeLeases.keys()) this.#renewer.renew(lease, graceSeconds);
     // At a distant store, the first row under a lease may take longer than its TTL to come back.
     const sinceMillis = this.#now() - 4 * this.#catalog.client.responseMillis;
-    for (const { id, untilMillis } of this.#shared.values())
-      if (id !== 0n && untilMillis > sinceMillis) this.#renewer.renew(id, graceSeconds);
+    for (const [ttlSeconds, { id, untilMillis }] of this.#shared)
+      if (untilMillis > sinceMillis) {
+        if (id !== 0n) this.#renewer.renew(id, graceSeconds);
+      } else if (!this.#probeLeases.has(id)) this.#shared.delete(ttlSeconds);
   }
 
   /** Writes the results that the store lacks. @throws The first error of the store. */
   async saveLost(): Promise<void> {
-    while (this.#unsaved.size > 0) {
-      const writes: Promise<void>[] = [];
-      for (const id of this.#unsaved) {
-        this.#unsaved.delete(id);
-        const report = this.#reports.get(id);
-        if (report === undefined || this.lastOf(id) === undefined) continue;
-        if (writes.push(this.#save(id, report).catch(ignoreRemoved)) === parallelWrites) break;
+    const ids = [...this.#unsaved];
+    let refusal: EtcdError | undefined;
+    // A full store refuses healthy results, which must not hold up the critical ones.
+    const save = (id: string): Promise<void> =>
+      this.save(id).catch((error: unknown) => {
+        if (!isNoSpace(error)) throw error;
+        refusal = error;
+      });
+    while (ids.length > 0) await Promise.all(ids.splice(0, parallelWrites).map(save));
+    if (refusal !== undefined) throw refusal;
+  }
+
+  /** Revokes leases that no check stands under any more. @throws Errors of the store. */
+  async revokeUnused(): Promise<void> {
+    const isDue = ([, { dueMillis }]: [bigint, { dueMillis: number }]): boolean =>
+      dueMillis <= this.#now();
+    const due = [...this.#spare].filter(isDue);
+    if (due.length === 0) return;
+    await this.#catalog.sync(5_000);
+    const revoke = async ([lease, entry]: (typeof due)[number]): Promise<void> => {
+      if (this.#spare.get(lease) !== entry) return;
+      if (!this.#isInUse(lease, entry.checkId)) {
+        for (const [ttl, { id }] of this.#shared) if (id === lease) this.#shared.delete(ttl);
+        await this.#catalog.client.lease.revoke(lease);
       }
-      await Promise.all(writes);
+      this.#spare.delete(lease);
+    };
+    while (due.length > 0) await Promise.all(due.splice(0, parallelWrites).map(revoke));
+  }
+
+  #renewOwnLease({ lease, ttlSeconds }: Check, { probe }: CheckDefinition): void {
+    if (lease !== 0n && probe.kind === "ttl") this.#renewer.renew(lease, ttlSeconds);
+  }
+
+  #isInUse(lease: bigint, checkId: string): boolean {
+    return (
+      this.#probeLeases.has(lease) ||
+      this.#catalog.check(this.#node, checkId)?.check.lease === lease
+    );
+  }
+
+  #handleChange(before: readonly Check[], after: readonly Check[]): void {
+    for (const { id, lease } of before) {
+      const checks = this.#probeLeases.get(lease);
+      if (checks?.delete(id) === true && checks.size === 0) this.#probeLeases.delete(lease);
     }
+    for (const { id, lease, definition, by, status } of after) {
+      if (lease !== 0n && definition !== undefined && definition.probe.kind !== "ttl")
+        this.#probeLeases.set(lease, (this.#probeLeases.get(lease) ?? new Set()).add(id));
+      this.#spare.delete(lease);
+      const last = this.lastOf(id);
+      // An empty `by` says that the store has no result.
+      if (last !== undefined && (by === "" || (this.#isSole && status !== last.status)))
+        this.#unsaved.add(id);
+    }
+    for (const { id, lease, ttlSeconds } of before)
+      if (lease !== 0n && ttlSeconds >= minRevokedSeconds && !this.#isInUse(lease, id))
+        this.#spare.set(lease, { checkId: id, dueMillis: this.#now() + leftMillis });
   }
 
   #remember(known: Report | undefined, definition: CheckDefinition, given: CheckResult): Report {
@@ -182,7 +262,7 @@ export class CheckReports {
     const lifeMillis =
       definition.probe.kind === "ttl" ? definition.intervalMillis : 1_000 * ttlOf(definition);
     const untilMillis = this.#now() + lifeMillis;
-    const report = known ?? { result, untilMillis, writing: undefined };
+    const report = known ?? { result, untilMillis, writing: undefined, isQueued: false };
     if (known === undefined) this.#reports.set(definition.id, report);
     // A result that is kept outlives collections of young garbage, which have to copy it.
     if (!isSameResult(report.result, result)) report.result = result;
@@ -200,11 +280,15 @@ export class CheckReports {
   }
 
   #save(id: string, report: Report): Promise<void> {
+    if (report.isQueued && report.writing !== undefined) return report.writing;
+    report.isQueued = true;
     const write = async (): Promise<void> => {
+      report.isQueued = false;
       const { check } = this.#catalog.check(this.#node, id) ?? {};
       if (check?.definition === undefined)
         throw new CatalogError("not-found", `Unknown check ID "${id}"`);
-      if (this.#isStored(check, check.definition, report.result)) return;
+      if (this.#isStored(check, check.definition, report.result))
+        return this.#renewOwnLease(check, check.definition);
       const state = await this.toState(check.definition, report.result, check);
       await this.#writer.setState(this.#node, id, state);
     };
@@ -212,7 +296,8 @@ export class CheckReports {
       () => end(),
       (error: unknown) => {
         end();
-        this.#unsaved.add(id);
+        // A check that the catalog lacks is looked at again when it appears.
+        if (!(error instanceof CatalogError && error.code === "not-found")) this.#unsaved.add(id);
         throw error;
       },
     );
@@ -224,18 +309,21 @@ export class CheckReports {
   }
 
   /** A lease that no row stands under is soon no longer handed out, and then no longer renewed. */
-  #sharedLease(ttlSeconds: number): Promise<bigint> {
+  #sharedLease(checkId: string, ttlSeconds: number): Promise<bigint> {
     const known = this.#shared.get(ttlSeconds);
     if (known !== undefined && (known.untilMillis > this.#now() || this.#probeLeases.has(known.id)))
       return known.lease;
-    const granting = this.#grant(ttlSeconds).then((id) => (shared.id = id));
+    const granting = this.#grant(checkId, ttlSeconds).then((id) => (shared.id = id));
     const shared: SharedLease = { id: 0n, lease: granting, untilMillis: this.#now() + 2_000 };
     this.#shared.set(ttlSeconds, shared);
     return granting;
   }
 
-  async #grant(ttlSeconds: number): Promise<bigint> {
-    return (await this.#catalog.client.lease.grant(ttlSeconds)).id;
+  async #grant(checkId: string, ttlSeconds: number): Promise<bigint> {
+    const { id } = await this.#catalog.client.lease.grant(ttlSeconds);
+    if (ttlSeconds > grantedMillis / 1_000)
+      this.#spare.set(id, { checkId, dueMillis: this.#now() + grantedMillis });
+    return id;
   }
 
   #now(): number {

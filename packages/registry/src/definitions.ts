@@ -28,6 +28,8 @@ export interface ServiceDefinition {
 
 /** A host. Its checks and its maintenance apply to all its instances. */
 export interface NodeDefinition {
+  /** A UUID. A node with an agent has one if that agent has a data directory. */
+  readonly id?: string | undefined;
   readonly address: string;
   readonly taggedAddresses: Readonly<Record<string, string>>;
   readonly meta: Readonly<Record<string, string>>;

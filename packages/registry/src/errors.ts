@@ -1,3 +1,5 @@
+import { EtcdError } from "@quorate/client";
+
 /** A request to the catalog that is refused. Nothing was changed. */
 export class CatalogError extends Error {
   override readonly name = "CatalogError";
@@ -7,4 +9,9 @@ export class CatalogError extends Error {
     super(message);
     this.code = code;
   }
+}
+
+/** Whether the store is over its quota. It then takes no puts and grants no leases, but deletes. */
+export function isNoSpace(error: unknown): error is EtcdError {
+  return error instanceof EtcdError && error.code === "no-space";
 }

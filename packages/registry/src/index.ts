@@ -21,7 +21,9 @@ export {
 export { CatalogError } from "./errors.ts";
 export { foreignFormats, type ForeignSource } from "./foreign-rows.ts";
 export { parseTargetQuery, scrapeTarget, targetGroups, type TargetQuery } from "./http-sd.ts";
-export { LocalNode, type LocalNodeOptions, type RegistrationOptions } from "./local-node.ts";
+export { LocalNode, type LocalNodeOptions, type LocalView } from "./local-node.ts";
+export { type NodeDirectory, openNodeDirectory } from "./owned/node-directory.ts";
+export type { RegistrationOptions } from "./registrations.ts";
 export { NoInstanceError, Picker, type PickerCatalog, type PickerOptions } from "./picker.ts";
 export { readService, type ReadServiceOptions } from "./read-service.ts";
 export { CatalogKeys, defaultCatalogRoot } from "./rows.ts";

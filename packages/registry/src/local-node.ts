@@ -1,22 +1,22 @@
-/**
- * The node of an agent: keeps it alive in the catalog, and its registrations in the store.
- *
- * The store is the only record, so several agents can serve one node, and an agent needs no disk.
- * What the store loses of the node, its agents write again from memory: see `repairs.ts`.
- */
-import { compare, op } from "@quorate/client";
+/** The node of an agent: keeps it alive in the catalog, and its registrations in the store. */
 import { sleep } from "@quorate/platform";
 import type { Catalog } from "./catalog.ts";
-import { CatalogWriter, type LeasedState } from "./catalog-writer.ts";
+import { CatalogWriter } from "./catalog-writer.ts";
 import { CheckReports, type CheckResult } from "./check-reports.ts";
-import type { CheckDefinition, NodeDefinition, ServiceDefinition, Status } from "./definitions.ts";
-import { CatalogError } from "./errors.ts";
+import type { CheckDefinition, Maintenance, ServiceDefinition } from "./definitions.ts";
+import { CatalogError, isNoSpace } from "./errors.ts";
 import { Expiries } from "./expiries.ts";
 import { LeaseRenewer } from "./lease-renewer.ts";
+import { NodeClaim } from "./node-claim.ts";
+import { DesiredState } from "./owned/desired-state.ts";
+import type { NodeDirectory } from "./owned/node-directory.ts";
+import { OwnedRegistrations } from "./owned/owned-registrations.ts";
 import { Reaper } from "./reaper.ts";
+import type { RegistrationOptions, Registrations } from "./registrations.ts";
 import { RegistryCopies } from "./registry-copies.ts";
 import { Repairs } from "./repairs.ts";
-import { agentCheckId, type Check, type Instance, type Node } from "./views.ts";
+import { StoredRegistrations } from "./stored-registrations.ts";
+import type { Check } from "./views.ts";
 
 /** Options of a {@link LocalNode}. */
 export interface LocalNodeOptions {
@@ -29,121 +29,167 @@ export interface LocalNodeOptions {
   readonly ttlSeconds?: number;
   /** A node that has been dead for this long is removed. @default 72 hours */
   readonly removeDeadAfterMillis?: number;
+  /** Where it keeps its id and its registrations; it closes it. @default only the store has them */
+  readonly directory?: NodeDirectory | undefined;
 }
 
-/** Who makes a registration, and how its new checks begin. */
-export interface RegistrationOptions {
-  readonly by: string;
-  /** By check id. @default critical */
-  readonly statuses?: ReadonlyMap<string, Status>;
-  /** Whether checks that are not named any more go, and maintenance ends. @default they stay */
-  readonly isReplacingChecks?: boolean;
-}
+/** What is registered with an agent, as that agent sees it. */
+export type LocalView = Pick<
+  Registrations,
+  "node" | "instance" | "instances" | "check" | "sync" | "onChecks"
+>;
 
 const tickMillis = 1_000;
 
-/** See the head of the file. Make it before the catalog is started. */
+/** An agent's own node. Make it before the catalog is started. */
 export class LocalNode {
   readonly name: string;
   readonly catalog: Catalog;
+  /** Changes the catalog directly. Agents with a data directory undo that for their nodes. */
   readonly writer: CatalogWriter;
-  readonly #definition: Omit<NodeDefinition, "checks">;
-  readonly #ttlSeconds: number;
+  /** With a data directory it is ahead of the catalog, and works while the store is away. */
+  readonly own: LocalView;
+  readonly #directory: NodeDirectory | undefined;
   readonly #closed = new AbortController();
   readonly #renewer: LeaseRenewer;
   readonly #reports: CheckReports;
+  readonly #claim: NodeClaim;
+  readonly #registrations: Registrations;
   readonly #reaper: Reaper;
-  readonly #repairs: Repairs;
   readonly #expiries: Expiries;
-  #node: Node | undefined;
+  #loops: readonly Promise<void>[] = [];
 
   constructor(catalog: Catalog, options: LocalNodeOptions) {
-    const {
-      name,
-      address,
-      meta = {},
-      ttlSeconds = 15,
-      removeDeadAfterMillis = 72 * 3_600_000,
-    } = options;
+    const { name, address, meta = {}, ttlSeconds = 15, directory } = options;
+    const { removeDeadAfterMillis = 72 * 3_600_000 } = options;
+    const taggedAddresses = { lan: address, wan: address };
+    const definition = { id: directory?.id, address, meta, taggedAddresses, isExternal: false };
+    let repairs: Repairs | undefined;
     // Repairs come first: they would undo a later change.
-    const writer = new CatalogWriter(catalog, () => this.#repairs.write());
+    const writer = new CatalogWriter(catalog, () => repairs?.write(), { isRequesting: false });
+    const renewer = new LeaseRenewer(catalog.client, this.#closed.signal);
+    const reports = new CheckReports({ name, isSole: !!directory }, { catalog, writer, renewer });
+    const claim = new NodeClaim(catalog, { name, address, ttlSeconds, directory });
+    const parts = { catalog, writer, reports };
+    if (directory !== undefined) {
+      const desired = new DesiredState({ name, definition }, directory, catalog.keys);
+      if (desired.skippedLines > 0)
+        catalog.client.runtime.logger?.error(
+          "the file of registrations is damaged; taking what it lacks from the catalog",
+          { path: directory.journal.path, lines: desired.skippedLines },
+        );
+      this.#registrations = new OwnedRegistrations(name, { ...parts, desired, claim });
+    } else {
+      repairs = new Repairs(catalog, name, reports);
+      this.#registrations = new StoredRegistrations({ name, definition }, { ...parts, repairs });
+    }
     this.name = name;
     this.catalog = catalog;
     this.writer = writer;
-    this.#definition = {
-      address,
-      meta,
-      taggedAddresses: { lan: address, wan: address },
-      isExternal: false,
-    };
-    this.#ttlSeconds = ttlSeconds;
-    this.#renewer = new LeaseRenewer(catalog.client, this.#closed.signal);
-    this.#reports = new CheckReports(name, { catalog, writer, renewer: this.#renewer });
-    this.#repairs = new Repairs(catalog, name, this.#reports);
+    this.own = this.#registrations;
+    this.#directory = directory;
+    this.#renewer = renewer;
+    this.#reports = reports;
+    this.#claim = claim;
     catalog.listen(new RegistryCopies(catalog, { name, ttlSeconds }, this.#closed.signal).listener);
-    this.#reaper = new Reaper(
-      { name, removeDeadAfterMillis },
-      { catalog, writer, reports: this.#reports },
-    );
+    const deregister = directory && ((id: string) => this.#registrations.deregister(id));
+    this.#reaper = new Reaper({ name, removeDeadAfterMillis, deregister }, parts);
     this.#expiries = new Expiries(name, catalog, writer);
-    catalog.listen({
-      onRows: (update) => this.#repairs.handleUpdate(update),
-      onNode: (node) => this.#handleNode(node),
-      onInstance: (previous, next) => this.#handleInstance(previous, next),
-    });
   }
 
-  /** Registers the node. Resolves when it is alive, however long the store is away. */
+  /** Whether it has a data directory, and so takes registrations without the store. */
+  get isOwner(): boolean {
+    return this.#directory !== undefined;
+  }
+
+  /** Whether it has been closed, or has left. */
+  get isClosed(): boolean {
+    return this.#closed.signal.aborted;
+  }
+
+  /** Why this agent cannot speak for its node: another host has it. Undefined if it can. */
+  get problem(): string | undefined {
+    return this.#loops.length > 0 ? this.#claim.problem : undefined;
+  }
+
+  /** How many of its registrations the catalog does not show as they are on disk. */
+  get unsyncedCount(): number {
+    return this.#registrations instanceof OwnedRegistrations
+      ? this.#registrations.unsyncedCount
+      : 0;
+  }
+
+  /**
+   * Registers the node. Resolves when it is alive, however long the store is away, or when the store
+   * turns out to be full.
+   *
+   * @throws CatalogError if a living host has the node's name or id.
+   */
   async start(): Promise<void> {
+    let refusal: CatalogError | undefined;
     await this.#repeat(async () => {
-      await this.writer.registerNode(this.name, this.#definition);
-      await this.#stayAlive();
-      return true;
+      refusal = await this.#claim.waitForRival(this.#closed.signal);
+      if (refusal !== undefined || this.#closed.signal.aborted) return true;
+      try {
+        await this.#repair();
+        return this.#claim.isHeld && this.catalog.node(this.name) !== undefined;
+      } catch (error) {
+        // Then it can still serve the catalog, and take services out of it.
+        if (isNoSpace(error) || this.#claim.isHeld) return true;
+        throw error;
+      }
     });
+    if (refusal !== undefined) throw refusal;
     // Each has a loop of its own: a write that waits for the store must not hold up the renewals.
-    void this.#repeat(() => this.#renew());
-    void this.#repeat(() => this.#repair());
-    void this.#repeat(() => this.#reaper.reap());
-    void this.#repeat(() => this.#expiries.record());
+    this.#loops = [
+      this.#repeat(() => this.#renew()),
+      this.#repeat(() => this.#repair()),
+      this.#repeat(() => this.#unlessDisplaced(() => this.#reports.saveLost())),
+      this.#repeat(() => this.#unlessDisplaced(() => this.#reports.revokeUnused())),
+      this.#repeat(() => this.#unlessDisplaced(() => this.#reaper.reap())),
+      this.#repeat(() => this.#expiries.record()),
+    ];
   }
 
   /** Registers an instance. The TTLs of its checks begin anew. */
   async register(definition: ServiceDefinition, options: RegistrationOptions): Promise<void> {
-    const states = await this.#firstStates(definition.checks, options);
-    const { isReplacingChecks = false } = options;
-    await this.writer.register(this.name, definition, { states, isReplacingChecks });
-    await this.#confirm(definition.checks, options.by);
+    await this.#entitled().register(definition, options);
   }
 
   /** Removes an instance and its checks. */
   async deregister(id: string): Promise<void> {
-    await this.writer.deregister(this.name, id);
+    await this.#entitled().deregister(id);
   }
 
   /** Adds or replaces a check. @param id - Of its instance; empty for a check of the node. */
   async addCheck(id: string, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
-    await this.writer.addCheck(this.name, id, check, await this.#firstStates([check], options));
-    await this.#confirm([check], options.by);
+    await this.#entitled().addCheck(id, check, options);
+  }
+
+  async removeCheck(checkId: string): Promise<void> {
+    await this.#entitled().removeCheck(checkId);
+  }
+
+  /** Begins or ends maintenance. @param id - Of an instance; empty for the whole node. */
+  async setMaintenance(id: string, maintenance: Maintenance | undefined): Promise<void> {
+    await this.#entitled().setMaintenance(id, maintenance);
   }
 
   /**
    * Takes a heartbeat, or the result of a probe.
    *
    * @returns Undefined if nothing has changed; else it resolves when the change is stored.
-   * @throws CatalogError for a check that the catalog in memory does not have.
+   * @throws CatalogError for a check that is not registered.
    */
   report(checkId: string, result: CheckResult): Promise<void> | undefined {
-    const check = this.catalog.check(this.name, checkId)?.check;
-    if (check?.definition === undefined)
-      throw new CatalogError("not-found", `Unknown check ID "${checkId}"`);
-    return this.#reports.report(check, check.definition, result);
+    const { problem } = this;
+    if (problem !== undefined) return Promise.reject(new CatalogError("outdated", problem));
+    return this.#registrations.report(checkId, result);
   }
 
   /** Takes a heartbeat only if its TTL check has this status in the store. @returns Whether it did. */
   confirm(checkId: string, result: CheckResult): boolean {
-    const check = this.catalog.check(this.name, checkId)?.check;
-    if (check?.definition?.probe.kind !== "ttl") return false;
-    return this.#reports.confirm(check, check.definition, result);
+    return this.#claim.problem === undefined && this.#registrations.confirm(checkId, result);
   }
 
   /** The newest output of a check. The catalog has that of its last change of status. */
@@ -152,13 +198,36 @@ export class LocalNode {
     return last?.status === status ? last.output : output;
   }
 
+  /**
+   * Stops, and removes the node and its instances from the catalog. A data directory keeps them, and
+   * they return when an agent starts on it.
+   *
+   * @throws Errors of the store. If it is away, nothing has changed and the node goes on.
+   */
+  async leave(): Promise<void> {
+    await this.catalog.sync(5_000);
+    this.#entitled();
+    this.#closed.abort();
+    await Promise.all(this.#loops);
+    await this.#claim.release(this.name);
+    if (this.catalog.node(this.name) !== undefined) await this.writer.deregisterNode(this.name);
+  }
+
   /** Stops. The node and its checks stay as they are until their leases end. */
   async close(): Promise<void> {
-    if (this.#closed.signal.aborted) return;
-    // A restart gets all the time that the leases allow.
-    this.#renew();
-    this.#closed.abort();
-    await this.#renewer.flush().catch(() => undefined);
+    if (!this.#closed.signal.aborted) {
+      // A restart gets all the time that the leases allow.
+      this.#renew();
+      this.#closed.abort();
+      await this.#renewer.flush().catch(() => undefined);
+    }
+    await this.#directory?.close();
+  }
+
+  #entitled(): Registrations {
+    const problem = this.#closed.signal.aborted ? "This agent is stopping" : this.problem;
+    if (problem !== undefined) throw new CatalogError("outdated", problem);
+    return this.#registrations;
   }
 
   /** Runs a task every second, until it returns true or this is closed. */
@@ -178,66 +247,23 @@ export class LocalNode {
     } while ((await sleep(timers, tickMillis, signal)) && !this.catalog.client.closed.aborted);
   }
 
+  #unlessDisplaced(task: () => Promise<void>): Promise<void> | void {
+    if (this.#claim.problem === undefined) return task();
+  }
+
   #renew(): void {
+    if (this.#claim.problem !== undefined) return;
     this.#reports.renew();
-    const lease = this.#node?.checks.find(({ id }) => id === agentCheckId)?.lease ?? 0n;
+    const { lease } = this.#claim;
     if (lease !== 0n) this.#renewer.renew(lease, 1);
   }
 
   async #repair(): Promise<void> {
-    await this.#stayAlive();
-    await this.#repairs.write();
-    const isMissing = this.catalog.node(this.name)?.definition.isExternal !== false;
-    if (isMissing) await this.writer.registerNode(this.name, this.#definition);
-    await this.#reports.saveLost();
-  }
-
-  async #stayAlive(): Promise<void> {
-    const { client, keys } = this.catalog;
-    if (this.#node?.checks.some(({ id, lease }) => id === agentCheckId && lease !== 0n) === true)
-      return;
-    const key = keys.alive(this.name);
-    const { id: lease } = await client.lease.grant(this.#ttlSeconds);
-    const { revision } = await client
-      .txn()
-      .if(compare.missing(key))
-      .then(op.put(key, "", { lease }), op.delete(keys.state(this.name, agentCheckId)))
-      .commit();
-    await this.catalog.waitFor(revision, 5_000);
-  }
-
-  async #firstStates(
-    checks: readonly CheckDefinition[],
-    { statuses, by }: RegistrationOptions,
-  ): Promise<ReadonlyMap<string, LeasedState>> {
-    const states = new Map<string, LeasedState>();
-    for (const check of checks) {
-      const status = statuses?.get(check.id) ?? "critical";
-      if (status === "critical" || this.catalog.check(this.name, check.id) !== undefined) continue;
-      states.set(check.id, await this.#reports.toState(check, { status, output: "", by }));
-    }
-    return states;
-  }
-
-  async #confirm(checks: readonly CheckDefinition[], by: string): Promise<void> {
-    for (const { id } of checks) {
-      const { status = "critical", output = "" } = this.catalog.check(this.name, id)?.check ?? {};
-      if (status !== "critical") await this.report(id, { status, output, by });
-    }
-  }
-
-  #handleNode(node: Node): void {
-    if (node.name !== this.name) return;
-    const before = this.#node?.checks ?? [];
-    this.#node = node;
-    this.#reports.handleChange(before, node.checks);
-    if (!this.#repairs.has(this.catalog.keys.node(this.name))) this.#reports.forget(before);
-  }
-
-  #handleInstance(previous: Instance | undefined, next: Instance | undefined): void {
-    if ((next ?? previous)?.node.name !== this.name) return;
-    this.#reports.handleChange(previous?.checks ?? [], next?.checks ?? []);
-    if (previous !== undefined && !this.#repairs.has(previous.key))
-      this.#reports.forget(previous.checks);
+    // A full store refuses the claim, but still takes removals.
+    const refusal: unknown = await this.#claim.renew().catch((error: unknown) => error);
+    if (refusal instanceof Error && !isNoSpace(refusal)) throw refusal;
+    this.#entitled();
+    if (this.#claim.problem === undefined) await this.#registrations.repair();
+    if (refusal instanceof Error) throw refusal;
   }
 }

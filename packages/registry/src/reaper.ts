@@ -12,7 +12,8 @@ const noPlan = { conditions: [], operations: [] };
 
 /**
  * Removes instances whose checks have been critical for longer than they allow, and nodes that have
- * been dead for long. An agent does so for its own node and for dead ones.
+ * been dead for long. An agent judges only the instances of its own node: to others, a healthy service
+ * whose agent is away looks like a dead one.
  *
  * Times count on this process's own clock, from when it saw the failure.
  */
@@ -22,6 +23,7 @@ export class Reaper {
   readonly #reports: CheckReports;
   readonly #name: string;
   readonly #removeDeadAfterMillis: number;
+  readonly #deregister: ((id: string) => Promise<void>) | undefined;
   /** By the key of the instance. */
   readonly #failing = new Map<
     string,
@@ -32,7 +34,12 @@ export class Reaper {
   #noteLease: { readonly id: bigint; readonly untilMillis: number } | undefined;
 
   constructor(
-    own: { readonly name: string; readonly removeDeadAfterMillis: number },
+    own: {
+      readonly name: string;
+      readonly removeDeadAfterMillis: number;
+      /** Removes an instance from the agent's data directory, if it has one. */
+      readonly deregister: ((id: string) => Promise<void>) | undefined;
+    },
     parts: {
       readonly catalog: Catalog;
       readonly writer: CatalogWriter;
@@ -45,6 +52,7 @@ export class Reaper {
     this.#writer = writer;
     this.#name = own.name;
     this.#removeDeadAfterMillis = own.removeDeadAfterMillis;
+    this.#deregister = own.deregister;
     catalog.listen({
       onRows: ({ isReload }) => {
         // A restore may have lost it.
@@ -66,13 +74,18 @@ export class Reaper {
     if (this.#catalog.ageMillis > 5_000 + client.responseMillis) return;
     for (const { instance, dueMillis } of this.#failing.values()) {
       const { node, definition } = instance;
-      const isOwn = node.name === this.#name;
-      if (dueMillis > this.#now() || (isOwn ? this.#reports.isLiving(definition) : node.isAlive))
-        continue;
+      if (dueMillis > this.#now() || this.#reports.isLiving(definition)) continue;
       const unchanged = fatalChecks(instance)
         .map(({ id }) => keys.state(node.name, id))
         .map((key) => compare.modRevision(key, "<", this.#catalog.revisionOf(key) + 1));
-      await this.#remove(instance, unchanged);
+      if (this.#deregister === undefined) await this.#remove(instance, unchanged);
+      else await this.#deregister(definition.id);
+      if (!this.#catalog.instancesOf(node.name).has(definition.id))
+        client.runtime.logger?.info("removed an instance that stayed critical", {
+          node: node.name,
+          service: definition.service,
+          id: definition.id,
+        });
     }
     for (const [node, dueMillis] of this.#dead) {
       if (dueMillis > this.#now()) continue;
@@ -90,8 +103,8 @@ export class Reaper {
 
   /** Removes an instance unless it has changed, or its node has come back to life. */
   async #remove(instance: Instance, further: readonly Comparison[]): Promise<void> {
-    const { client, keys } = this.#catalog;
-    const [node, { service, id }] = [instance.node.name, instance.definition];
+    const { keys } = this.#catalog;
+    const [node, { id }] = [instance.node.name, instance.definition];
     const stillDead = node === this.#name ? [] : [compare.missing(keys.alive(node))];
     const lease = await this.#leaseForNotes();
     await this.#writer.commit(() => {
@@ -102,12 +115,6 @@ export class Reaper {
         operations: [...operations, op.put(keys.reaped(node, id), this.#name, { lease })],
       };
     });
-    if (!this.#catalog.instancesOf(node).has(id))
-      client.runtime.logger?.info("removed an instance that stayed critical", {
-        node,
-        service,
-        id,
-      });
   }
 
   async #leaseForNotes(): Promise<bigint> {
@@ -119,6 +126,7 @@ export class Reaper {
   }
 
   #handleInstance(previous: Instance | undefined, next: Instance | undefined): void {
+    if ((next ?? previous)?.node.name !== this.#name) return;
     const before = previous && this.#failing.get(previous.key);
     if (previous !== undefined) this.#failing.delete(previous.key);
     const delays = next

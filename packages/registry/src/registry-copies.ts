@@ -11,6 +11,7 @@ import { createHash } from "node:crypto";
 import { isServiceName, op, type Operation } from "@quorate/client";
 import { sleep } from "@quorate/platform";
 import type { Catalog, CatalogListener } from "./catalog.ts";
+import { isNoSpace } from "./errors.ts";
 import { agentCheckId, hostPortOf, type Instance } from "./views.ts";
 
 /** Changes within this time are written together. */
@@ -75,13 +76,14 @@ export class RegistryCopies {
       // Before both the catalog and the registry are read, every copy would seem wrong.
       if (this.#catalog.ageMillis === Infinity) continue;
       const taken = new Map<string, { readonly node: string; readonly id: string }>();
-      const operations = this.#plan(taken);
+      const deletions: Operation<unknown>[] = [];
+      const operations = this.#plan(taken, deletions);
       try {
-        if (operations.length > 0)
-          await client
-            .txn()
-            .then(...operations)
-            .commit({ signal: this.#signal });
+        await this.#commit(operations).catch(async (error: unknown) => {
+          // A dead instance must go, even if there is no room for a living one.
+          if (isNoSpace(error)) await this.#commit(deletions);
+          throw error;
+        });
         delayMillis = operations.length < copiesPerTransaction ? gatherMillis : 0;
       } catch (error) {
         if (client.closed.aborted) return;
@@ -94,11 +96,22 @@ export class RegistryCopies {
     this.#isWriting = false;
   }
 
-  #plan(taken: Map<string, { readonly node: string; readonly id: string }>): Operation<unknown>[] {
-    const operations: Operation<unknown>[] = [];
+  async #commit(operations: readonly Operation<unknown>[]): Promise<void> {
+    if (operations.length === 0) return;
+    const transaction = this.#catalog.client.txn().then(...operations);
+    await transaction.commit({ signal: this.#signal });
+  }
+
+  /** @param deletions - Gets those of the operations that delete. */
+  #plan(
+    taken: Map<string, { readonly node: string; readonly id: string }>,
+    deletions: Operation<unknown>[],
+  ): Operation<unknown>[] {
+    const puts: Operation<unknown>[] = [];
     let bytes = 0;
     for (const [key, owner] of this.#doubtful) {
-      if (operations.length === copiesPerTransaction || bytes > bytesPerTransaction) break;
+      if (puts.length + deletions.length === copiesPerTransaction || bytes > bytesPerTransaction)
+        break;
       this.#doubtful.delete(key);
       taken.set(key, owner);
       const present = this.#catalog.registryRow(key);
@@ -110,7 +123,7 @@ export class RegistryCopies {
         instance.status === "critical" ||
         this.#keyOf(instance) !== key
       ) {
-        if (present !== undefined) operations.push(op.delete(key));
+        if (present !== undefined) deletions.push(op.delete(key));
         continue;
       }
       const { meta: metadata, tags } = instance.definition;
@@ -122,10 +135,10 @@ export class RegistryCopies {
       });
       const lease = this.#leaseOf(instance);
       if (present?.value === value && present.lease === lease) continue;
-      operations.push(op.put(key, value, { lease }));
+      puts.push(op.put(key, value, { lease }));
       bytes += value.length;
     }
-    return operations;
+    return [...deletions, ...puts];
   }
 
   #leaseOf({ node, checks }: Instance): bigint {

@@ -3,9 +3,10 @@
  *
  * ```text
  * <root>nodes/<node>                       NodeDefinition
- * <root>alive/<node>                       empty, under the lease that the node's agents renew
+ * <root>alive/<node>                       its holder, under the lease that the node's agents renew
  * <root>writes/<node>                      a number; with the row's version, the node's write count
  * <root>reaped/<node>/<id>                 the node whose agent removed it, under a lease of a day
+ * <root>requests/<node>/<id>               empty: the node's agent is to adopt this change
  * <root>services/<service>/<node>/<id>     ServiceDefinition
  * <root>states/<node>/<check id>           CheckState, under a lease unless it is critical
  * ```
@@ -46,6 +47,11 @@ export class CatalogKeys {
 
   reaped(node: string, id: string): string {
     return this.#key("reaped", node, id);
+  }
+
+  /** @param id - Of an instance; empty for the node's own row. */
+  request(node: string, id: string): string {
+    return this.#key("requests", node, id);
   }
 
   /** The prefix of a service's rows: a permission for it is one for the service. */
@@ -93,7 +99,8 @@ export interface Writes extends Stamp {
 /** A row as it was read. */
 export type Row = Stamp & { readonly node: string } & (
     | { readonly kind: "node"; readonly definition: NodeDefinition }
-    | { readonly kind: "alive"; readonly lease: bigint }
+    | { readonly kind: "alive"; readonly lease: bigint; readonly holder: string }
+    | { readonly kind: "request"; readonly id: string }
     | ({ readonly kind: "writes" } & Writes)
     | { readonly kind: "reaped"; readonly id: string; readonly by: string }
     | { readonly kind: "instance"; readonly definition: ServiceDefinition }
@@ -116,7 +123,10 @@ export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
   const name = kind === "services" ? second : first;
   const stamp = { createRevision, modRevision, node: name };
   try {
-    if (kind === "alive" && key === keys.alive(first)) return { ...stamp, kind: "alive", lease };
+    if (kind === "alive" && key === keys.alive(first))
+      return { ...stamp, kind: "alive", lease, holder: kv.text() };
+    if (kind === "requests" && key === keys.request(first, second))
+      return { ...stamp, kind: "request", id: second };
     if (kind === "writes" && key === keys.writes(first)) {
       const offset = /^\d{1,15}$/.test(kv.text()) ? Number(kv.text()) : 0;
       return { ...stamp, kind: "writes", version, offset, text: kv.text() };
@@ -147,9 +157,23 @@ export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
 }
 
 /** Why the row of an instance or a node would be skipped by its readers; undefined if it is not. */
-export function findProblem(kind: "instance" | "node", definition: unknown): string | undefined {
+export function findProblem(
+  kind: "instance" | "node",
+  definition: { readonly checks: readonly unknown[] },
+): string | undefined {
+  if (definition.checks.length > maxChecks) return `it has more than ${maxChecks} checks`;
   const { error } = (kind === "node" ? node : service).safeParse(definition);
   return error && problemOf(error);
+}
+
+/** An instance as readers get it, with its fields in their order. @throws ZodError */
+export function toServiceRow(value: unknown): ServiceDefinition {
+  return service.parse(value);
+}
+
+/** A node as readers get it, with its fields in their order. @throws ZodError */
+export function toNodeRow(value: unknown): NodeDefinition {
+  return node.parse(value);
 }
 
 /** Says in a few words why a value could not be read. */
@@ -212,6 +236,7 @@ const service: z.ZodType<ServiceDefinition> = z.compile(
 );
 
 const node: z.ZodType<NodeDefinition> = z.object({
+  id: text.optional(),
   address: text,
   taggedAddresses: texts,
   meta: texts,

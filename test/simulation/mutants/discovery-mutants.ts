@@ -31,9 +31,8 @@ export const discoveryMutants: readonly Mutant[] = [
     row: "H3",
     fault: "revokes the lease of its node when an agent stops",
     file: "packages/registry/src/local-node.ts",
-    find: "    this.#closed.abort();\n",
-    replace:
-      "    this.#closed.abort();\n    await this.catalog.client.lease.revoke(this.#node.checks[0].lease);\n",
+    find: "      await this.#renewer.flush().catch(() => undefined);\n",
+    replace: "      await this.#claim.release(this.name);\n",
   },
   {
     name: "write-overtakes-repair",
@@ -50,5 +49,13 @@ export const discoveryMutants: readonly Mutant[] = [
     file: "packages/registry/src/repairs.ts",
     find: "  return countOf(writes) < countOf(known);",
     replace: "  return false;",
+  },
+  {
+    name: "registration-not-synced",
+    row: "H6",
+    fault: "acknowledges a registration before it is on disk",
+    file: "packages/registry/src/owned/journal.ts",
+    find: "    this.#sizeBytes += bytes.length;\n    await file.datasync();\n",
+    replace: "    this.#sizeBytes += bytes.length;\n",
   },
 ];

@@ -1,5 +1,5 @@
 import { plainPlan } from "../plan/plan.ts";
-import { Fleet, removalMillis, ttlMillis, type Agent } from "./fleet.ts";
+import { Fleet, removalMillis, ttlMillis, type Agent, type Service } from "./fleet.ts";
 import type { Schedule } from "./schedule.ts";
 import type { Stage } from "./stage.ts";
 
@@ -14,13 +14,13 @@ export const discoverySchedules: readonly Schedule[] = [
     rows: ["H3"],
     plan,
     script: async (stage) => {
-      const { fleet, first } = await startFleet(stage);
-      let agent = first;
+      const { fleet, first, second } = await startFleet(stage);
+      let [agent, owner] = [first, second];
       await fleet.steadily(async () => {
         for (const how of ["kill", "close"] as const) {
-          await fleet.stop(agent, how);
+          await Promise.all([fleet.stop(agent, how), fleet.stop(owner, how)]);
           await stage.wait(stage.random.between(0, 3_000));
-          agent = await fleet.startAgent("a");
+          [agent, owner] = await Promise.all([fleet.startAgent("a"), fleet.startAgent("b")]);
           await stage.wait(stage.random.between(3_000, 8_000));
         }
         const twin = await fleet.startAgent("a");
@@ -43,6 +43,7 @@ export const discoverySchedules: readonly Schedule[] = [
         for (const service of host === "b" ? own : checked) service.state = "dead";
         if (host === "b") await fleet.stop(second, "kill");
         await fleet.expectTruth("H2");
+        if (host === "b") await stage.wait(ttlMillis);
         await fleet.expectRemoved(checked);
       }
     },
@@ -72,12 +73,13 @@ export const discoverySchedules: readonly Schedule[] = [
     },
   },
   {
-    name: "an agent is cut off, and later paused, until others have removed its instances",
+    name: "an agent is cut off, and later paused, until others have removed its node",
     rows: ["H1", "H4"],
     plan,
     script: async (stage) => {
-      const { fleet, first } = await startFleet(stage);
-      const checked = fleet.services.filter(({ host, kind }) => host === "a" && kind !== "none");
+      const { fleet, ...agents } = await startFleet(stage);
+      const first = stage.random.pick([agents.first, agents.second]);
+      const checked = fleet.services.filter(({ host }) => host === first.node.name);
       const reconnect = fleet.cutOff(first);
       await expectLastKnown(stage, first, ttlMillis + removalMillis / 2);
       await fleet.expectRemoved(checked);
@@ -89,6 +91,30 @@ export const discoverySchedules: readonly Schedule[] = [
       await fleet.expectRemoved(checked);
       first.machine.timers.goOn();
       await fleet.expectTruth("H1");
+    },
+  },
+  {
+    name: "a host with a data directory registers while the store is away, and loses power",
+    rows: ["H6"],
+    plan,
+    script: async (stage) => {
+      const { fleet, second } = await startFleet(stage);
+      const { present } = stage.world;
+      let owner = second;
+      let leaving: readonly Service[] = fleet.services.filter(({ host }) => host === "b");
+      for (const machine of present) stage.kill(machine);
+      for (let round = 0; round < 3; round += 1) {
+        await fleet.deregister(owner, leaving.slice(1));
+        leaving = await fleet.addServices(owner);
+        await fleet.stop(owner, "kill");
+        if (round === 1) stage.up(...present);
+        await stage.wait(stage.random.between(0, 2_000));
+        owner = await fleet.startAgent("b");
+      }
+      await stage.leader();
+      await fleet.expectTruth("H6");
+      await stage.anyone.delete({ prefix: `${owner.node.catalog.keys.service("web")}b/` });
+      await fleet.expectTruth("H6");
     },
   },
   {
@@ -125,10 +151,10 @@ export const discoverySchedules: readonly Schedule[] = [
   },
 ];
 
-/** Two hosts, `a` and `b`, on which all is well. */
+/** Two hosts on which all is well: `a`, and `b` with a data directory. */
 async function startFleet(stage: Stage): Promise<{ fleet: Fleet; first: Agent; second: Agent }> {
   const fleet = new Fleet(stage);
-  const [first, second] = [await fleet.addHost("a"), await fleet.addHost("b")];
+  const [first, second] = [await fleet.addHost("a", false), await fleet.addHost("b", true)];
   await fleet.expectTruth("H1");
   return { fleet, first, second };
 }

@@ -1,7 +1,8 @@
 /** Hosts with agents and services, and the truth about which of those live. */
 import { EtcdError } from "@quorate/client";
+import { SimFileSystem } from "@quorate/platform/sim";
 import { Registry } from "@quorate/recipes";
-import { Catalog, CatalogError, hostPortOf, LocalNode } from "@quorate/registry";
+import { Catalog, CatalogError, hostPortOf, LocalNode, openNodeDirectory } from "@quorate/registry";
 import { checkOf, serviceOf } from "../../../packages/registry/test/definitions.ts";
 import { CheckFailure } from "../checkers/check-failure.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
@@ -9,7 +10,7 @@ import type { Stage } from "./stage.ts";
 
 /** Of TTL checks and of nodes. */
 export const ttlMillis = 8_000;
-/** After which a critical instance is removed. */
+/** After which a critical instance is removed, and a dead node. */
 export const removalMillis = 10_000;
 /** What every promise allows beside one TTL. */
 const slackMillis = 5_000;
@@ -33,7 +34,7 @@ export interface Service {
   state: "living" | "dead" | "deregistered";
 }
 
-/** See the head of the file. */
+/** The hosts of one schedule. */
 export class Fleet {
   readonly services: Service[] = [];
   /** Those that run. */
@@ -43,6 +44,8 @@ export class Fleet {
   readonly #witness: Catalog;
   readonly #registry: Registry;
   readonly #cutOff = new Set<Agent>();
+  /** Of the hosts whose agents have a data directory. */
+  readonly #disks = new Map<string, SimFileSystem>();
   #isSteady = false;
 
   constructor(stage: Stage) {
@@ -62,19 +65,30 @@ export class Fleet {
   }
 
   /** Starts an agent, and a service with each kind of check. */
-  async addHost(host: string): Promise<Agent> {
+  async addHost(host: string, hasDisk: boolean): Promise<Agent> {
+    const random = this.#stage.random.split(`disk ${host}`);
+    if (hasDisk) this.#disks.set(host, new SimFileSystem({ random }));
     const agent = await this.startAgent(host);
     await this.addServices(agent);
     return agent;
   }
 
-  /** Starts a process that knows nothing but the name of its node. */
+  /** Starts a process that knows nothing but the name of its node, and what is on its disk. */
   async startAgent(host: string): Promise<Agent> {
     const machine = this.#stage.client(...this.#stage.world.present);
     const catalog = new Catalog(machine.client);
-    const node = new LocalNode(catalog, { name: host, address: host, ttlSeconds: ttlMillis / 1e3 });
-    await catalog.start();
-    await node.start();
+    const files = this.#disks.get(host);
+    const { random } = machine.client.runtime;
+    const findPlace = (): Promise<string> => Promise.resolve(host);
+    const node = new LocalNode(catalog, {
+      ...{ name: host, address: host, ttlSeconds: ttlMillis / 1e3 },
+      removeDeadAfterMillis: removalMillis,
+      directory: files && (await openNodeDirectory("/agent", { files, random, findPlace })),
+    });
+    const started = catalog.start().then(() => node.start());
+    // With a disk it serves its host at once.
+    if (files === undefined) await started;
+    else started.catch((error: unknown) => this.#stage.world.fail(error));
     const agent = { machine, node };
     const probe = (): void => {
       for (const { id, kind, state, ...service } of this.services)
@@ -115,11 +129,12 @@ export class Fleet {
     }
   }
 
-  /** Ends an agent, as SIGTERM or SIGKILL does. */
+  /** Ends an agent, as SIGTERM does, or a power failure. */
   async stop(agent: Agent, how: "close" | "kill"): Promise<void> {
     this.agents.delete(agent);
     if (how === "close") await agent.node.close();
     agent.machine.kill();
+    this.#disks.get(agent.node.name)?.crash();
   }
 
   /** Cuts an agent off from the store; its services still reach it. @returns Ends that. */
@@ -201,7 +216,7 @@ export class Fleet {
 }
 
 function report({ node }: Agent, id: string, isHealthy: boolean): void {
-  if (node.catalog.check(node.name, id) === undefined) return;
+  if (node.own.check(id) === undefined) return;
   const result = { status: isHealthy ? "passing" : "critical", output: "", by: "check" } as const;
   void node.report(id, result)?.catch((error: unknown) => {
     if (!isRefusal(error)) throw error;

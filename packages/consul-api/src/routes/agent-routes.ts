@@ -7,6 +7,7 @@ import {
   respondWithText,
   type Route,
 } from "@quorate/http";
+import { within } from "@quorate/platform";
 import {
   CatalogError,
   isInMaintenance,
@@ -51,7 +52,7 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
       const changing = change(call);
       // Hot: a heartbeat that changes nothing has nothing to wait for.
       if (changing === undefined) return done.send(call.response);
-      return changing.then(() => context.sessions.sweep()).then(() => done.send(call.response));
+      return changing.then(() => endSessions(context)).then(() => done.send(call.response));
     };
     const shortcut = confirm && ((target: ApiTarget) => (confirm(target) ? done : undefined));
     return api(context, "PUT", path, handle, { isPrepared: true, shortcut });
@@ -66,11 +67,7 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
       by: authorOf(context, call.caller),
     };
     await permit(context, call, id);
-    await local.writer.setMaintenance(
-      local.name,
-      id,
-      isSet(call.query, "enable") ? maintenance : undefined,
-    );
+    await local.setMaintenance(id, isSet(call.query, "enable") ? maintenance : undefined);
   };
   const heartbeats = Object.entries({
     pass: "passing",
@@ -100,7 +97,7 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
         parseJson(await readBody(call.request, bodyLimits.maxBytes)),
       );
       requirePermission(call.caller, "write", keyOf(context, local, { definition }));
-      const replaced = catalog.instancesOf(local.name).get(definition.id);
+      const replaced = local.own.instance(definition.id);
       if (replaced !== undefined)
         requirePermission(call.caller, "write", keyOf(context, local, replaced));
       checkAllowed(context, definition.checks);
@@ -133,13 +130,22 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
       });
     }),
     put("/agent/check/deregister/*", async (call) => {
-      if (catalog.check(local.name, call.rest) === undefined) await catalog.sync(5_000);
-      await permit(
-        context,
-        call,
-        catalog.check(local.name, call.rest)?.instance?.definition.id ?? "",
-      );
-      await local.writer.removeCheck(local.name, call.rest);
+      if (local.own.check(call.rest) === undefined) await local.own.sync();
+      await permit(context, call, local.own.check(call.rest)?.instance?.definition.id ?? "");
+      await local.removeCheck(call.rest);
+    }),
+    put("/agent/leave", async (call) => {
+      await permit(context, call, "");
+      await context.leave();
+    }),
+    put("/agent/force-leave/*", async ({ caller, rest: name }) => {
+      requirePermission(caller, "write", keyOf(context, { name }));
+      await catalog.sync(5_000);
+      const node = catalog.node(name);
+      if (node === undefined)
+        throw new HttpError(500, `agent: No node found with name '${name}'`, { isFailure: false });
+      // As in Consul, where a living agent rejoins at once.
+      if (!node.isAlive) await local.writer.deregisterNode(name);
     }),
   ];
 }
@@ -183,15 +189,13 @@ export function agentReadRoutes(context: Context): readonly Route[] {
       ),
     ),
     get("/agent/service/*", (call) => {
-      const instance = catalog.instancesOf(local.name).get(call.rest);
+      const instance = local.own.instance(call.rest);
       if (instance === undefined) throw new HttpError(404, `unknown service ID: ${call.rest}`);
       requirePermission(call.caller, "read", keyOf(context, local, instance));
       return { ...shapes.service(instance), ContentHash: String(instance.modRevision) };
     }),
     get("/agent/checks", (call) => {
-      const node = call.caller.may("read", keyOf(context, local))
-        ? catalog.node(local.name)
-        : undefined;
+      const node = call.caller.may("read", keyOf(context, local)) ? local.own.node() : undefined;
       // The first check of a node is the life of its agent, which an agent does not list.
       const own = node?.checks.slice(1).map((check) => localCheck(context, check, node)) ?? [];
       const others = readable(context, call).flatMap((each) =>
@@ -208,7 +212,7 @@ export function agentReadRoutes(context: Context): readonly Route[] {
     get("/agent/self", ({ caller }) => {
       // Prometheus needs the datacenter, whatever its token may read of the node.
       const isReadable = caller.may("read", keyOf(context, local));
-      const node = (isReadable ? catalog.node(local.name) : undefined) ?? {
+      const node = (isReadable ? local.own.node() : undefined) ?? {
         ...example.node,
         name: local.name,
         isAlive: true,
@@ -217,7 +221,7 @@ export function agentReadRoutes(context: Context): readonly Route[] {
         Datacenter: context.datacenter,
         PrimaryDatacenter: context.datacenter,
         NodeName: local.name,
-        NodeID: idOf(local.name),
+        NodeID: local.own.node()?.definition.id ?? idOf(local.name),
         Server: false,
         Revision: "quorate",
         Version: consulVersion,
@@ -242,6 +246,17 @@ export function agentReadRoutes(context: Context): readonly Route[] {
   ];
 }
 
+/** Ends the sessions that depended on what has changed. The change stands even if that fails. */
+async function endSessions({ sessions, catalog }: Context): Promise<void> {
+  const { runtime, responseMillis } = catalog.client;
+  if (catalog.ageMillis > 5_000 + responseMillis) return;
+  await within(
+    runtime.timers,
+    1_000 + 4 * responseMillis,
+    sessions.sweep().catch(() => undefined),
+  );
+}
+
 /** Takes a heartbeat. Another agent of this node may have registered its check a moment ago. */
 function beat(
   context: Context,
@@ -250,10 +265,10 @@ function beat(
   output: string,
   isSynced = false,
 ): Promise<void> | undefined {
-  const { local, catalog } = context;
-  const found = catalog.check(local.name, call.rest);
+  const { local } = context;
+  const found = local.own.check(call.rest);
   if (found === undefined && !isSynced)
-    return catalog.sync(5_000).then(() => beat(context, call, status, output, true));
+    return local.own.sync().then(() => beat(context, call, status, output, true));
   if (found === undefined)
     throw new CatalogError(
       "not-found",
@@ -268,9 +283,9 @@ function beat(
 
 /** Requires the permission to change an instance, or the node if the id is empty. */
 async function permit(context: Context, { caller }: ApiCall, id: string): Promise<void> {
-  const { local, catalog } = context;
-  if (id !== "" && !catalog.instancesOf(local.name).has(id)) await catalog.sync(5_000);
-  const instance = catalog.instancesOf(local.name).get(id);
+  const { local } = context;
+  if (id !== "" && local.own.instance(id) === undefined) await local.own.sync();
+  const instance = local.own.instance(id);
   if (id !== "" && instance === undefined)
     throw new CatalogError("not-found", `Unknown service ID "${id}" on node "${local.name}"`);
   requirePermission(caller, "write", keyOf(context, local, instance));
@@ -287,10 +302,8 @@ function serviceIdOf({ rest }: ApiCall): string {
 }
 
 function readable(context: Context, { caller }: ApiCall): readonly Instance[] {
-  const { local, catalog } = context;
-  return [...catalog.instancesOf(local.name).values()].filter((each) =>
-    caller.may("read", keyOf(context, local, each)),
-  );
+  const { local } = context;
+  return local.own.instances().filter((each) => caller.may("read", keyOf(context, local, each)));
 }
 
 function localCheck(
@@ -332,7 +345,7 @@ function memberOf({ datacenter }: Context, { name, definition, isAlive }: Node):
   const Tags = {
     role: "node",
     dc: datacenter,
-    id: idOf(name),
+    id: definition.id ?? idOf(name),
     build: `${consulVersion}:quorate`,
     vsn: "2",
   };

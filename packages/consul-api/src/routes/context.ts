@@ -30,6 +30,8 @@ export interface Context {
   readonly refusalOf: (check: CheckDefinition) => string | undefined;
   /** Applies the service files. */
   readonly reload: () => Promise<void> | undefined;
+  /** Removes the node from the catalog, and stops the agent. */
+  readonly leave: () => Promise<void>;
   /** Whether the store has been read once. */
   readonly isReady: () => boolean;
 }
@@ -58,8 +60,11 @@ export function api(
   { isPrepared = false, shortcut }: ApiOptions = {},
 ): Route {
   const restBegin = path.endsWith("*") ? "/v1".length + path.length - 1 : Infinity;
+  // With a data directory, an agent knows its own registrations without the store.
+  const isLocal =
+    context.local.isOwner && /^\/agent\/(service|check|health|self|maint|reload)/.test(path);
   const checkedRest = (target: Target): string => {
-    if (!context.isReady())
+    if (!isLocal && !context.isReady())
       throw new HttpError(503, "No cluster leader: this agent has not reached the store yet");
     if (target.query.size > 0) checkParameters(target.query, context.datacenter);
     return decode(target.path.slice(restBegin));

@@ -1,0 +1,140 @@
+/**
+ * The row that says a node lives, and which agents may speak for it.
+ *
+ * The row's value is its _holder_: the place of an agent's data directory, or empty for agents
+ * without one, which share it. A row of another holder is a rival's. It may be left from before a
+ * reboot, and then its lease ends; or the lease is still renewed, and then this host is a clone.
+ */
+import { compare, op } from "@quorate/client";
+import { sleep } from "@quorate/platform";
+import type { Catalog } from "./catalog.ts";
+import { CatalogError } from "./errors.ts";
+import type { NodeDirectory } from "./owned/node-directory.ts";
+import type { Row } from "./rows.ts";
+import { agentCheckId } from "./views.ts";
+
+type AliveRow = Extract<Row, { readonly kind: "alive" }>;
+
+/** Who claims a node. */
+export interface Claimant {
+  readonly name: string;
+  readonly address: string;
+  readonly ttlSeconds: number;
+  readonly directory: Pick<NodeDirectory, "id" | "place" | "path"> | undefined;
+}
+
+/** A lease that nobody renews has lost at least a whole second after this time. */
+const lookMillis = 2_000;
+/** A new leader also extends a lease, so one renewal proves nothing. */
+const renewalsOfLiving = 3;
+
+/** One agent's claim on its node. */
+export class NodeClaim {
+  readonly #catalog: Catalog;
+  readonly #own: Claimant;
+  readonly #holder: string;
+  /** Other nodes with the id of this agent's directory: its former names, or the original of a clone. */
+  readonly namesakes: Set<string> = new Set();
+  #rival: AliveRow | undefined;
+
+  constructor(catalog: Catalog, own: Claimant) {
+    this.#catalog = catalog;
+    this.#own = own;
+    this.#holder = own.directory?.place ?? "";
+    catalog.listen({
+      onNode: ({ name, definition: { id, isExternal } }) => {
+        const wasNamesake = this.namesakes.delete(name);
+        if (id !== undefined && id === own.directory?.id && name !== own.name && !isExternal)
+          this.namesakes.add(name);
+        if (wasNamesake || name === own.name || this.namesakes.has(name))
+          this.#rival = this.#findRival();
+      },
+    });
+  }
+
+  /** Whether the node lives by this agent's row, as far as the catalog in memory knows. */
+  get isHeld(): boolean {
+    return this.#aliveOf(this.#own.name)?.holder === this.#holder;
+  }
+
+  /** The lease to renew; 0n unless the claim is held. */
+  get lease(): bigint {
+    const row = this.#aliveOf(this.#own.name);
+    return row?.holder === this.#holder ? row.lease : 0n;
+  }
+
+  /** Says who else has the node, and what to do; undefined if nobody has. */
+  get problem(): string | undefined {
+    if (this.#rival === undefined) return undefined;
+    const { name, directory } = this.#own;
+    const { node } = this.#rival;
+    const { address = "", id } = this.#catalog.node(node)?.definition ?? {};
+    const where = address === "" ? "" : ` at ${address}`;
+    const copy = `if this host is a clone, delete "${directory?.path ?? ""}/node-id"`;
+    if (node !== name)
+      return `Cannot serve node "${name}": the living node "${node}"${where} has the same id; ${copy}`;
+    const remedy = "give this host another name with --node, or stop the other agent";
+    const isCopy = id !== undefined && id === directory?.id;
+    return `Cannot serve node "${name}": a living host${where} has that name; ${remedy}${isCopy ? `; ${copy}` : ""}`;
+  }
+
+  /**
+   * Waits until there is no rival, or the signal aborts.
+   *
+   * @returns The refusal if a rival lives. @throws Errors of the store.
+   */
+  async waitForRival(signal: AbortSignal): Promise<CatalogError | undefined> {
+    const { lease, runtime } = this.#catalog.client;
+    let [renewals, before] = [0, Infinity];
+    if (this.#rival !== undefined)
+      runtime.logger?.info("waiting to see whether another agent of this node still runs", {
+        node: this.#rival.node,
+      });
+    while (this.#rival !== undefined) {
+      if (renewals === renewalsOfLiving) return new CatalogError("conflict", this.problem ?? "");
+      const { ttlSeconds } = await lease.timeToLive(this.#rival.lease, { signal });
+      if (ttlSeconds >= before && ttlSeconds > 0) renewals += 1;
+      before = ttlSeconds;
+      if (!(await sleep(runtime.timers, lookMillis, signal))) break;
+    }
+    return undefined;
+  }
+
+  /** Writes the row unless it is held, or is a rival's. @throws Errors of the store. */
+  async renew(): Promise<void> {
+    const { client, keys } = this.#catalog;
+    const { name, ttlSeconds } = this.#own;
+    if (this.isHeld || this.#rival !== undefined) return;
+    const key = keys.alive(name);
+    const present = this.#catalog.revisionOf(key);
+    const { id: lease } = await client.lease.grant(ttlSeconds);
+    const { revision } = await client
+      .txn()
+      .if(compare.modRevision(key, "==", present))
+      .then(op.put(key, this.#holder, { lease }), op.delete(keys.state(name, agentCheckId)))
+      .commit();
+    await this.#catalog.waitFor(revision, 5_000);
+  }
+
+  /** Lets a node die at once: this one, or one of its former names. @throws Errors of the store. */
+  async release(name: string): Promise<void> {
+    const row = this.#aliveOf(name);
+    if (row?.holder === this.#holder) await this.#catalog.client.lease.revoke(row.lease);
+  }
+
+  #findRival(): AliveRow | undefined {
+    const { name, address } = this.#own;
+    // An agent that gets a data directory follows one without as those follow each other.
+    const isPredecessor = ({ node, holder }: AliveRow): boolean =>
+      holder === "" && (this.#catalog.node(node)?.definition.address ?? address) === address;
+    return [name, ...this.namesakes]
+      .map((each) => this.#aliveOf(each))
+      .find((row) => row !== undefined && row.holder !== this.#holder && !isPredecessor(row));
+  }
+
+  /** A row without a lease is no agent's, and would never end. */
+  #aliveOf(name: string): AliveRow | undefined {
+    const row = this.#catalog.rowOf(this.#catalog.keys.alive(name));
+    return row?.kind === "alive" && row.lease !== 0n ? row : undefined;
+  }
+}

@@ -1,0 +1,390 @@
+/**
+ * The registrations of an agent with a data directory, which is their record.
+ *
+ * A change is acknowledged when it is on disk. While the store responds, it also waits until the
+ * catalog shows it. The directory overrules the catalog, with three exceptions:
+ *
+ * - A new or damaged directory first adopts what the catalog has of this host.
+ * - A row with a _request_ was changed on purpose, as by `quoratectl`, and is adopted.
+ * - Tags are adopted if the instance has `enableTagOverride`.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { compare, op } from "@quorate/client";
+import { within } from "@quorate/platform";
+import type { Catalog } from "../catalog.ts";
+import { type CatalogWriter, mergeChecks } from "../catalog-writer.ts";
+import type { CheckReports, CheckResult } from "../check-reports.ts";
+import {
+  type CheckDefinition,
+  type Maintenance,
+  type NodeDefinition,
+  type ServiceDefinition,
+  worstOf,
+} from "../definitions.ts";
+import { CatalogError, isNoSpace } from "../errors.ts";
+import type { NodeClaim } from "../node-claim.ts";
+import type { OwnedCheck } from "../node-rows.ts";
+import type { RegistrationOptions, Registrations } from "../registrations.ts";
+import type { Check, Instance, Node } from "../views.ts";
+import type { DesiredState } from "./desired-state.ts";
+import { Reconciler, type ReconcilerParts } from "./reconciler.ts";
+
+type Owner = NodeDefinition | ServiceDefinition;
+
+/** How long a change waits for the catalog. */
+const patienceMillis = 2_000;
+/** A quorum confirms the catalog every two seconds; after this time the store counts as away. */
+const awayMillis = 4_000;
+
+/** A node's registrations on disk, and their way into the catalog. */
+export class OwnedRegistrations implements Registrations {
+  readonly #name: string;
+  readonly #catalog: Catalog;
+  readonly #writer: CatalogWriter;
+  readonly #reports: CheckReports;
+  readonly #desired: DesiredState;
+  readonly #claim: NodeClaim;
+  readonly #reconciler: Reconciler;
+  readonly #listeners: ((checkIds: readonly string[]) => void)[] = [];
+  /** Rows with a change from this host that the catalog has not shown yet. It beats a request. */
+  readonly #changed = new Set<string>();
+  /** The ids of rows that have a request, and whether it has been obeyed. */
+  readonly #requests = new Map<string, boolean>();
+  /** Until the first repair, the node may be a rival's. */
+  #hasBegun = false;
+
+  constructor(name: string, parts: ReconcilerParts & { readonly claim: NodeClaim }) {
+    const { catalog, desired, reports } = parts;
+    this.#name = name;
+    this.#catalog = catalog;
+    this.#writer = parts.writer;
+    this.#reports = reports;
+    this.#desired = desired;
+    this.#claim = parts.claim;
+    this.#reconciler = new Reconciler(name, parts);
+    for (const id of ["", ...desired.instances.keys()]) this.#reconciler.doubtful.add(id);
+    for (const [id, { untilMillis, ...result }] of desired.results) {
+      const definition = desired.check(id)?.check.definition;
+      const leftMillis = untilMillis - catalog.client.runtime.clock.wallMillis();
+      if (definition !== undefined && leftMillis > 0) reports.keep(definition, result, leftMillis);
+    }
+    catalog.listen({
+      onRows: ({ changes }) => {
+        for (const { row, previous } of changes) {
+          if (previous?.kind === "request" && previous.node === name && row === undefined)
+            this.#requests.delete(previous.id);
+          if (row?.kind !== "request" || row.node !== name) continue;
+          // A reload lists it again.
+          if (row.modRevision !== previous?.modRevision) this.#requests.set(row.id, false);
+          if (this.#mayWrite()) this.#obey(row.id);
+        }
+      },
+      onNode: (node) => void (node.name === name && this.#reconciler.doubtful.add("")),
+      onInstance: (previous, next) => {
+        const { node, definition } = next ?? previous ?? {};
+        if (node?.name === name && definition && previous?.definition !== next?.definition)
+          this.#reconciler.doubtful.add(definition.id);
+      },
+    });
+  }
+
+  /** How many rows the catalog does not have as this agent wants them. */
+  get unsyncedCount(): number {
+    return [...this.#reconciler.doubtful].filter((id) => !this.#reconciler.isEqual(id)).length;
+  }
+
+  node(): Node | undefined {
+    const { node } = this.#desired;
+    return node && { ...node, checks: node.checks.map((check) => this.#withState(check)) };
+  }
+
+  instance(id: string): Instance | undefined {
+    const [instance, node] = [this.#desired.instances.get(id), this.node()];
+    if (instance === undefined || node === undefined) return undefined;
+    const checks = instance.checks.map((check) => this.#withState(check));
+    const { createRevision, modRevision } =
+      this.#catalog.instancesOf(this.#name).get(id) ?? instance;
+    const status = worstOf([...node.checks, ...checks]);
+    return { ...instance, node, checks, status, createRevision, modRevision };
+  }
+
+  instances(): readonly Instance[] {
+    return [...this.#desired.instances.keys()].flatMap((id) => this.instance(id) ?? []);
+  }
+
+  check(checkId: string): OwnedCheck | undefined {
+    const found = this.#desired.check(checkId);
+    if (found === undefined) return undefined;
+    const instance = found.instance && this.instance(found.instance.definition.id);
+    return { check: this.#withState(found.check), instance };
+  }
+
+  sync(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  onChecks(listener: (checkIds: readonly string[]) => void): void {
+    this.#listeners.push(listener);
+    const owners = [this.#desired.nodeDefinition, ...this.#desired.instances.values()];
+    listener(owners.flatMap(({ checks }) => checks.map(({ id }) => id)));
+  }
+
+  async register(given: ServiceDefinition, options: RegistrationOptions): Promise<void> {
+    const kept = options.isReplacingChecks === true ? undefined : this.#rowOf(given.id);
+    const checks = mergeChecks(kept?.checks ?? [], given.checks);
+    const row = { ...given, checks, maintenance: kept?.maintenance };
+    await this.#change(given.id, row, { ...options, checks: given.checks });
+  }
+
+  async deregister(id: string): Promise<void> {
+    this.#find(id);
+    await this.#change(id, undefined);
+  }
+
+  async addCheck(id: string, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
+    const row = this.#find(id);
+    const checks = mergeChecks(row.checks, [check]);
+    await this.#change(id, { ...row, checks }, { ...options, checks: [check] });
+  }
+
+  async removeCheck(checkId: string): Promise<void> {
+    this.#definitionOf(checkId);
+    const id = this.#desired.check(checkId)?.instance?.definition.id ?? "";
+    const row = this.#find(id);
+    await this.#change(id, { ...row, checks: row.checks.filter((each) => each.id !== checkId) });
+  }
+
+  async setMaintenance(id: string, wanted: Maintenance | undefined): Promise<void> {
+    const row = this.#find(id);
+    const error = await this.#change(id, {
+      ...row,
+      maintenance: wanted && (row.maintenance ?? wanted),
+    });
+    // The others go on sending traffic, which the caller must not be left to find out.
+    if (isNoSpace(error)) throw error;
+  }
+
+  report(checkId: string, result: CheckResult): Promise<void> | undefined {
+    const definition = this.#definitionOf(checkId);
+    if (this.#confirm(definition, result)) return undefined;
+    this.#reports.keep(definition, result);
+    return this.#saveResult(definition);
+  }
+
+  confirm(checkId: string, result: CheckResult): boolean {
+    const definition = this.#desired.check(checkId)?.check.definition;
+    return definition?.probe.kind === "ttl" && this.#confirm(definition, result);
+  }
+
+  async repair(): Promise<void> {
+    if (!this.#hasBegun) this.#begin();
+    if (!this.#mayWrite()) return;
+    for (const id of this.#requests.keys()) this.#obey(id);
+    for (const id of this.#reconciler.doubtful) this.#adoptTags(id);
+    try {
+      await this.#reconciler.writeAll();
+    } finally {
+      for (const id of this.#changed)
+        if (!this.#reconciler.doubtful.has(id)) this.#changed.delete(id);
+      for (const id of this.#desired.results.keys())
+        if (this.#isResultStored(id)) this.#desired.setResult(id, undefined);
+    }
+    await this.#removeFormerNames();
+    await this.#deleteRequests();
+  }
+
+  #begin(): void {
+    this.#hasBegun = true;
+    for (const former of this.#claim.namesakes) this.#inheritResults(former);
+    if (this.#desired.isComplete) return;
+    const stored = this.#catalog.node(this.#name)?.definition;
+    const { id, address } = this.#desired.nodeDefinition;
+    // Another id at another address was another host, whose services do not run here.
+    if (stored?.isExternal === false && ((stored.id ?? id) === id || stored.address === address)) {
+      for (const each of ["", ...this.#catalog.instancesOf(this.#name).keys()]) {
+        const [own, found] = [this.#rowOf(each), this.#reconciler.storedRow(each)];
+        if (found === undefined || (own === undefined && this.#changed.has(each))) continue;
+        const checks = mergeChecks(found.checks, own?.checks ?? []);
+        const maintenance = own?.maintenance ?? found.maintenance;
+        this.#adopt(each, { ...(own ?? found), checks, maintenance });
+      }
+    }
+    this.#desired.markComplete();
+  }
+
+  /** A renamed host's checks keep their statuses until their next results. */
+  #inheritResults(former: string): void {
+    const owners = [this.#catalog.node(former), ...this.#catalog.instancesOf(former).values()];
+    for (const { id, status, output, by } of owners.flatMap((each) => each?.checks ?? [])) {
+      const definition = this.#desired.check(id)?.check.definition;
+      if (definition !== undefined && by !== "" && this.#reports.lastOf(id) === undefined)
+        this.#reports.keep(definition, { status, output, by });
+    }
+  }
+
+  async #removeFormerNames(): Promise<void> {
+    for (const former of this.#claim.namesakes) {
+      if (!this.#claim.isHeld || this.#catalog.node(former) === undefined) continue;
+      await this.#claim.release(former);
+      await this.#writer.deregisterNode(former);
+      this.#catalog.client.runtime.logger?.info("this host was renamed; removed its former node", {
+        former,
+      });
+    }
+  }
+
+  #obey(id: string): void {
+    const [own, stored] = [this.#rowOf(id), this.#reconciler.storedRow(id)];
+    if (this.#requests.get(id) === true) return;
+    this.#requests.set(id, true);
+    if (id === "" && stored === undefined) return;
+    if (!this.#changed.has(id)) this.#adopt(id, stored);
+    else if (own && stored) this.#adopt(id, { ...own, maintenance: stored.maintenance });
+  }
+
+  /** Deletes the requests that have been obeyed, once that is on disk. */
+  async #deleteRequests(): Promise<void> {
+    const { client, keys } = this.#catalog;
+    const obeyed = [...this.#requests]
+      .flatMap(([id, isObeyed]) => (isObeyed ? keys.request(this.#name, id) : []))
+      .map((key) => [key, this.#catalog.revisionOf(key)] as const);
+    await this.#desired.journal.flush();
+    for (const [key, revision] of obeyed)
+      await client
+        .txn()
+        .if(compare.modRevision(key, "==", revision))
+        .then(op.delete(key))
+        .commit();
+  }
+
+  #adoptTags(id: string): void {
+    const own = this.#desired.instances.get(id)?.definition;
+    const { tags } = this.#catalog.instancesOf(this.#name).get(id)?.definition ?? {};
+    if (own?.enableTagOverride !== true || tags === undefined || this.#changed.has(id)) return;
+    if (!isDeepStrictEqual(tags, own.tags)) this.#adopt(id, { ...own, tags });
+  }
+
+  #adopt(id: string, row: Owner | undefined): void {
+    try {
+      this.#set(id, row);
+    } catch (error) {
+      if (!(error instanceof CatalogError)) throw error;
+      const fields = { id, error: error.message };
+      this.#catalog.client.runtime.logger?.warn("cannot adopt a row of the catalog", fields);
+    }
+  }
+
+  #set(id: string, row: Owner | undefined): void {
+    const before = this.#rowOf(id)?.checks ?? [];
+    if (row === undefined) this.#desired.deleteInstance(id);
+    else if ("service" in row) this.#desired.setInstance(row);
+    else this.#desired.setNode(row);
+    this.#reconciler.doubtful.add(id);
+    for (const check of before)
+      if (this.#desired.check(check.id) === undefined) this.#reports.forget(check.id);
+    const ids = [...before, ...(row?.checks ?? [])].map((check) => check.id);
+    for (const listener of this.#listeners) listener(ids);
+  }
+
+  /** @returns The store's error, if it has refused the row. */
+  async #change(
+    id: string,
+    row: Owner | undefined,
+    named?: RegistrationOptions & { readonly checks: readonly CheckDefinition[] },
+  ): Promise<unknown> {
+    const { checks = [], statuses, by = "" } = named ?? {};
+    const results = checks.flatMap((check) => {
+      // A check that exists keeps its status, and its TTL begins anew.
+      const known = this.#desired.check(check.id)?.check;
+      const { status = statuses?.get(check.id), output = "" } =
+        (known && this.#withState(known)) ?? {};
+      return status === undefined || status === "critical"
+        ? []
+        : [[check, { status, output, by }] as const];
+    });
+    this.#set(id, row);
+    this.#changed.add(id);
+    for (const [check, result] of results) this.#reports.keep(check, result);
+    const saved = this.#desired.journal.flush();
+    saved.catch(() => undefined);
+    const error = await this.#awaitStore(async () => {
+      await this.#reconciler.write(id);
+      if (!this.#reconciler.doubtful.has(id)) this.#changed.delete(id);
+      for (const [check] of results) await this.#reports.save(check.id);
+    });
+    for (const [check] of results) this.#noteResult(check);
+    await Promise.all([saved, this.#desired.journal.flush()]);
+    return error;
+  }
+
+  // Hot: once for every heartbeat.
+  #confirm(definition: CheckDefinition, result: CheckResult): boolean {
+    if (!this.#hasBegun || this.#desired.results.has(definition.id)) return false;
+    const stored = this.#catalog.check(this.#name, definition.id)?.check;
+    return stored !== undefined && this.#reports.confirm(stored, definition, result);
+  }
+
+  async #saveResult(definition: CheckDefinition): Promise<void> {
+    await this.#awaitStore(() => this.#reports.save(definition.id));
+    if (this.#noteResult(definition)) await this.#desired.journal.flush();
+  }
+
+  /** Keeps a heartbeat in the journal while the store lacks it. @returns Whether that is changed. */
+  #noteResult({ id, probe, intervalMillis }: CheckDefinition): boolean {
+    const last =
+      probe.kind !== "ttl" || this.#isResultStored(id) ? undefined : this.#reports.lastOf(id);
+    if (last?.status === this.#desired.results.get(id)?.status) return false;
+    const untilMillis = this.#catalog.client.runtime.clock.wallMillis() + intervalMillis;
+    this.#desired.setResult(id, last && { ...last, untilMillis });
+    return true;
+  }
+
+  #isResultStored(checkId: string): boolean {
+    const { status } = this.#reports.lastOf(checkId) ?? {};
+    return (
+      status === undefined || status === this.#catalog.check(this.#name, checkId)?.check.status
+    );
+  }
+
+  /** Runs a write unless the store is away, and waits briefly. @returns Its error; repairs follow. */
+  async #awaitStore(write: () => Promise<void>): Promise<unknown> {
+    const { runtime, responseMillis } = this.#catalog.client;
+    if (!this.#mayWrite()) return undefined;
+    const ended = write().catch((error: unknown) => error);
+    return await within(runtime.timers, patienceMillis + 4 * responseMillis, ended);
+  }
+
+  #mayWrite(): boolean {
+    const isAway = this.#catalog.ageMillis > awayMillis + 2 * this.#catalog.client.responseMillis;
+    return this.#hasBegun && !isAway && this.#claim.problem === undefined;
+  }
+
+  /** This agent's last result, or else what the catalog has from before its start. */
+  #withState(check: Check): Check {
+    const { id, name, notes, definition } = check;
+    if (definition === undefined) return check;
+    const stored = this.#catalog.check(this.#name, id)?.check;
+    const known = { ...(stored ?? check), name, notes, definition };
+    const last = this.#reports.lastOf(id);
+    if (last !== undefined) return last.status === known.status ? known : { ...known, ...last };
+    const isOver =
+      definition.probe.kind === "ttl" && known.status !== "critical" && this.#reports.has(id);
+    return isOver ? { ...known, status: "critical", output: "TTL expired", by: "" } : known;
+  }
+
+  #rowOf(id: string): Owner | undefined {
+    return id === "" ? this.#desired.nodeDefinition : this.#desired.instances.get(id)?.definition;
+  }
+
+  #find(id: string): Owner {
+    const row = this.#rowOf(id);
+    if (row !== undefined) return row;
+    throw new CatalogError("not-found", `Unknown service ID "${id}" on node "${this.#name}"`);
+  }
+
+  #definitionOf(checkId: string): CheckDefinition {
+    const definition = this.#desired.check(checkId)?.check.definition;
+    if (definition !== undefined) return definition;
+    throw new CatalogError("not-found", `Unknown check ID "${checkId}"`);
+  }
+}

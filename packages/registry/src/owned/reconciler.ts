@@ -1,0 +1,105 @@
+/**
+ * Makes the catalog's rows of a node equal to its desired state; Consul calls this anti-entropy.
+ *
+ * A row is _doubtful_ from any change on either side until both are seen to be equal. So whatever is
+ * lost or changed in the store is written again, without a periodic scan. Rows go by the id of their
+ * instance, and the empty id is the node's own.
+ */
+import { EtcdError } from "@quorate/client";
+import { messageOf } from "@quorate/platform";
+import type { Catalog } from "../catalog.ts";
+import type { CatalogWriter, LeasedState } from "../catalog-writer.ts";
+import type { CheckReports } from "../check-reports.ts";
+import type { CheckDefinition, NodeDefinition, ServiceDefinition } from "../definitions.ts";
+import type { DesiredState } from "./desired-state.ts";
+
+/** Two transactions' worth of registrations. */
+const parallelWrites = 100;
+
+/** What a {@link Reconciler} works with. */
+export interface ReconcilerParts {
+  readonly catalog: Catalog;
+  readonly writer: CatalogWriter;
+  readonly reports: CheckReports;
+  readonly desired: DesiredState;
+}
+
+/** Writes the rows of one node that differ from what its agent wants. */
+export class Reconciler {
+  readonly doubtful: Set<string> = new Set();
+  readonly #name: string;
+  readonly #parts: ReconcilerParts;
+  readonly #writing = new Map<string, Promise<void>>();
+
+  constructor(name: string, parts: ReconcilerParts) {
+    this.#name = name;
+    this.#parts = parts;
+  }
+
+  /** Whether the catalog in memory has a row as it is desired. */
+  isEqual(id: string): boolean {
+    return JSON.stringify(this.#desiredRow(id)) === JSON.stringify(this.storedRow(id));
+  }
+
+  storedRow(id: string): NodeDefinition | ServiceDefinition | undefined {
+    const { catalog } = this.#parts;
+    return (id === "" ? catalog.node(this.#name) : catalog.instancesOf(this.#name).get(id))
+      ?.definition;
+  }
+
+  /** Resolves when the row is as desired. @throws Errors of the store; the row stays doubtful. */
+  async write(id: string): Promise<void> {
+    for (let other = this.#writing.get(id); other !== undefined; other = this.#writing.get(id))
+      await other;
+    if (!this.isEqual(id)) {
+      const writing = this.#writeRow(id).finally(() => this.#writing.delete(id));
+      this.#writing.set(id, writing);
+      await writing;
+    }
+    if (this.isEqual(id)) this.doubtful.delete(id);
+  }
+
+  /** Writes all doubtful rows. One that the store refuses holds up no other. @throws The first error. */
+  async writeAll(): Promise<void> {
+    const ids = [...this.doubtful];
+    const errors: unknown[] = [];
+    const write = (id: string): Promise<void> =>
+      this.write(id).catch((error: unknown) => void errors.push(error));
+    // Without the node's row, instances would show no address.
+    if (this.doubtful.has("")) await write("");
+    for (let at = 0; at < ids.length && !errors.some(isOutage); at += parallelWrites)
+      await Promise.all(ids.slice(at, at + parallelWrites).map(write));
+    const [first] = errors;
+    if (errors.length > 0) throw first instanceof Error ? first : new Error(messageOf(first));
+  }
+
+  #desiredRow(id: string): NodeDefinition | ServiceDefinition | undefined {
+    const { desired } = this.#parts;
+    return id === "" ? desired.nodeDefinition : desired.instances.get(id)?.definition;
+  }
+
+  async #writeRow(id: string): Promise<void> {
+    const { writer } = this.#parts;
+    const row = this.#desiredRow(id);
+    if (row === undefined) return await writer.deregister(this.#name, id);
+    const states = await this.#firstStates(row.checks);
+    if ("service" in row) await writer.register(this.#name, row, { states, isWhole: true });
+    else await writer.replaceNode(this.#name, row, states);
+  }
+
+  /** With these in the same transaction, a healthy instance is never seen as critical. */
+  async #firstStates(checks: readonly CheckDefinition[]): Promise<Map<string, LeasedState>> {
+    const { catalog, reports } = this.#parts;
+    const states = new Map<string, LeasedState>();
+    for (const check of checks) {
+      const result = reports.lastOf(check.id);
+      if (result !== undefined && catalog.check(this.#name, check.id) === undefined)
+        states.set(check.id, await reports.toState(check, result));
+    }
+    return states;
+  }
+}
+
+function isOutage(error: unknown): boolean {
+  return error instanceof EtcdError && (error.isTransient || error.isOutcomeUnknown);
+}

@@ -1,0 +1,78 @@
+/**
+ * Keeps instances available while their agents repair a restored store.
+ *
+ * A backup lacks what was registered or became healthy after it. Each agent writes that again within
+ * seconds, and until then readers would get a short or an empty list. So an available instance that
+ * the restore takes away is served as it was, until it is back or the grace period is over.
+ */
+import type { MirrorUpdate } from "@quorate/client";
+import type { Timer, Timers } from "@quorate/platform";
+import type { Row } from "./rows.ts";
+import type { Instance } from "./views.ts";
+
+/** An instance before and after a change. */
+export type Change = readonly [previous: Instance | undefined, next: Instance | undefined];
+
+const graceMillis = 10_000;
+
+/** Stands between the changes of a catalog's rows and the views of its services. */
+export class RestoreGrace {
+  readonly #timers: Timers;
+  readonly #onEnd: (changes: readonly Change[]) => void;
+  /** By key: what is shown, and what the store has. */
+  readonly #held = new Map<string, Change>();
+  #timer: Timer | undefined;
+  #revision = 0;
+
+  /** @param onEnd - Gets the changes that were held back to the end. */
+  constructor(timers: Timers, onEnd: (changes: readonly Change[]) => void) {
+    this.#timers = timers;
+    this.#onEnd = onEnd;
+  }
+
+  /** @returns The changes to show now. */
+  filter(update: MirrorUpdate<Row>, changes: readonly Change[]): readonly Change[] {
+    const isRestore = update.isReload && this.#revision > 0 && hasGoneBack(update, this.#revision);
+    this.#revision = update.revision;
+    if (isRestore) {
+      this.#timer?.cancel();
+      this.#timer = this.#timers.setTimer(graceMillis, () => this.#end());
+    } else if (this.#held.size === 0) return changes;
+    return changes.flatMap(([previous, next]): Change[] => {
+      const key = (previous ?? next)?.key ?? "";
+      const [held] = this.#held.get(key) ?? [];
+      const shown = held ?? previous;
+      this.#held.delete(key);
+      const isLost = isAvailable(shown) && !isAvailable(next);
+      if (!isLost || (held === undefined && !isRestore)) return [[shown, next]];
+      this.#held.set(key, [shown, next]);
+      return [];
+    });
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #end(): void {
+    const changes = [...this.#held.values()];
+    this.#held.clear();
+    this.#onEnd(changes);
+  }
+}
+
+function isAvailable(instance: Instance | undefined): boolean {
+  return instance !== undefined && instance.status !== "critical";
+}
+
+/** A restore may raise the store's revision, but not those of its rows. */
+function hasGoneBack({ revision, changes }: MirrorUpdate<Row>, lastRevision: number): boolean {
+  return (
+    revision < lastRevision ||
+    changes.some(
+      ({ row, previous }) => row && previous && row.modRevision < previous.modRevision,
+    ) ||
+    // No backup of an empty catalog has an older row to show.
+    changes.every(({ row }) => row === undefined)
+  );
+}

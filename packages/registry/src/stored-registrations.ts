@@ -1,0 +1,163 @@
+import type { Catalog } from "./catalog.ts";
+import type { CatalogWriter, LeasedState } from "./catalog-writer.ts";
+import type { CheckReports, CheckResult } from "./check-reports.ts";
+import type {
+  CheckDefinition,
+  Maintenance,
+  NodeDefinition,
+  ServiceDefinition,
+} from "./definitions.ts";
+import { CatalogError } from "./errors.ts";
+import type { OwnedCheck } from "./node-rows.ts";
+import type { RegistrationOptions, Registrations } from "./registrations.ts";
+import type { Repairs } from "./repairs.ts";
+import type { Check, Instance, Node } from "./views.ts";
+
+/**
+ * The registrations of an agent without a data directory. The store is their only record, so several
+ * agents can serve one node. What the store loses, they write again from memory: see `repairs.ts`.
+ */
+export class StoredRegistrations implements Registrations {
+  readonly #name: string;
+  readonly #definition: Omit<NodeDefinition, "checks">;
+  readonly #catalog: Catalog;
+  readonly #writer: CatalogWriter;
+  readonly #reports: CheckReports;
+  readonly #repairs: Repairs;
+  readonly #listeners: ((checkIds: readonly string[]) => void)[] = [];
+  #hasRegistered = false;
+
+  constructor(
+    { name, definition }: { name: string; definition: Omit<NodeDefinition, "checks"> },
+    parts: {
+      readonly catalog: Catalog;
+      readonly writer: CatalogWriter;
+      readonly reports: CheckReports;
+      readonly repairs: Repairs;
+    },
+  ) {
+    const { catalog, repairs } = parts;
+    this.#name = name;
+    this.#definition = definition;
+    this.#catalog = catalog;
+    this.#writer = parts.writer;
+    this.#reports = parts.reports;
+    this.#repairs = repairs;
+    let nodeChecks: readonly Check[] = [];
+    catalog.listen({
+      onRows: (update) => repairs.handleUpdate(update),
+      onNode: (node) => {
+        if (node.name !== name) return;
+        this.#handleChange(catalog.keys.node(name), nodeChecks, node.checks);
+        nodeChecks = node.checks;
+      },
+      onInstance: (previous, next) => {
+        const { key = "", node } = previous ?? next ?? {};
+        if (node?.name === name)
+          this.#handleChange(key, previous?.checks ?? [], next?.checks ?? []);
+      },
+    });
+  }
+
+  node(): Node | undefined {
+    return this.#catalog.node(this.#name);
+  }
+
+  instance(id: string): Instance | undefined {
+    return this.#catalog.instancesOf(this.#name).get(id);
+  }
+
+  instances(): readonly Instance[] {
+    return [...this.#catalog.instancesOf(this.#name).values()];
+  }
+
+  check(checkId: string): OwnedCheck | undefined {
+    return this.#catalog.check(this.#name, checkId);
+  }
+
+  sync(): Promise<void> {
+    return this.#catalog.sync(5_000);
+  }
+
+  onChecks(listener: (checkIds: readonly string[]) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  async register(definition: ServiceDefinition, options: RegistrationOptions): Promise<void> {
+    const states = await this.#firstStates(definition.checks, options);
+    const { isReplacingChecks = false } = options;
+    await this.#writer.register(this.#name, definition, { states, isReplacingChecks });
+    await this.#restartTtls(definition.checks, options.by);
+  }
+
+  deregister(id: string): Promise<void> {
+    return this.#writer.deregister(this.#name, id);
+  }
+
+  async addCheck(id: string, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
+    await this.#writer.addCheck(this.#name, id, check, await this.#firstStates([check], options));
+    await this.#restartTtls([check], options.by);
+  }
+
+  removeCheck(checkId: string): Promise<void> {
+    return this.#writer.removeCheck(this.#name, checkId);
+  }
+
+  setMaintenance(id: string, maintenance: Maintenance | undefined): Promise<void> {
+    return this.#writer.setMaintenance(this.#name, id, maintenance);
+  }
+
+  report(checkId: string, result: CheckResult): Promise<void> | undefined {
+    const check = this.check(checkId)?.check;
+    if (check?.definition === undefined)
+      throw new CatalogError("not-found", `Unknown check ID "${checkId}"`);
+    return this.#reports.report(check, check.definition, result);
+  }
+
+  confirm(checkId: string, result: CheckResult): boolean {
+    const check = this.check(checkId)?.check;
+    if (check?.definition?.probe.kind !== "ttl") return false;
+    return this.#reports.confirm(check, check.definition, result);
+  }
+
+  async repair(): Promise<void> {
+    await this.#repairs.write();
+    if (this.#hasRegistered && this.node()?.definition.isExternal === false) return;
+    const { address, isExternal } = this.node()?.definition ?? {};
+    if (this.node()?.isAlive === true && !isExternal && address !== this.#definition.address)
+      this.#catalog.client.runtime.logger?.warn(
+        "this node has had another address; if two hosts have its name, give one another --node, and both a --data-dir",
+        { node: this.#name, "other-address": address },
+      );
+    await this.#writer.registerNode(this.#name, this.#definition);
+    this.#hasRegistered = true;
+  }
+
+  async #firstStates(
+    checks: readonly CheckDefinition[],
+    { statuses, by }: RegistrationOptions,
+  ): Promise<ReadonlyMap<string, LeasedState>> {
+    const states = new Map<string, LeasedState>();
+    for (const check of checks) {
+      const status = statuses?.get(check.id) ?? "critical";
+      if (status === "critical" || this.check(check.id) !== undefined) continue;
+      states.set(check.id, await this.#reports.toState(check, { status, output: "", by }));
+    }
+    return states;
+  }
+
+  async #restartTtls(checks: readonly CheckDefinition[], by: string): Promise<void> {
+    for (const { id } of checks) {
+      const { status = "critical", output = "" } = this.check(id)?.check ?? {};
+      if (status !== "critical") await this.report(id, { status, output, by });
+    }
+  }
+
+  /** @param key - Of the row that has these checks. */
+  #handleChange(key: string, before: readonly Check[], after: readonly Check[]): void {
+    if (!this.#repairs.has(key))
+      for (const { id } of before) if (this.check(id) === undefined) this.#reports.forget(id);
+    const ids = [...before, ...after].map(({ id }) => id);
+    for (const listener of this.#listeners) listener(ids);
+  }
+}
