@@ -97,6 +97,7 @@ test("errors say what would be right", async () => {
   for (const [code, line, message] of [
     [1, "show apj", /did you mean "api"/],
     [1, "deregister twice", /give --node, such as "a", "b"/],
+    [1, "deregister --node a", /Cannot remove node "a": it has instances/],
     [1, "deregister twice --node c", /Cannot find instance "twice" on node "c"/],
     [1, "maintenance on own --reason x", /its own process keeps it registered/],
     [1, "maintenance off --node z", /Unknown node "z"/],

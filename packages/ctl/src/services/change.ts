@@ -87,8 +87,9 @@ function checksOf(
 export async function deregister(
   context: Context,
   flags: TargetFlags,
-  [id = ""]: readonly string[],
+  [id]: readonly string[],
 ): Promise<void> {
+  if (id === undefined) return await deregisterNode(context, flags);
   using catalog = await catalogOf(context, flags.prefix);
   const { node, definition } = findInstance(catalog, id, flags.node);
   const writer = new CatalogWriter(catalog);
@@ -120,6 +121,30 @@ export async function deregister(
     context.output.note(
       "It comes from a service file: delete that, or the agent registers it again when it reloads.",
     );
+}
+
+async function deregisterNode(
+  context: Context,
+  { node: name, prefix }: TargetFlags,
+): Promise<void> {
+  if (name === undefined) throw new CommandLineError(["ID is missing: expected it, or --node"]);
+  using catalog = await catalogOf(context, prefix);
+  const node = catalog.node(name);
+  if (node === undefined) throw new Failure("error", `Cannot find ${describe(name, undefined)}`);
+  // An external node always lives, and an id that is missing by mistake must not empty it.
+  if (node.isAlive && (!node.definition.isExternal || catalog.instancesOf(name).size > 0))
+    throw new Failure(
+      "error",
+      node.definition.isExternal
+        ? `Cannot remove ${describe(name, undefined)}: it has instances; deregister each by its ID`
+        : `Cannot remove ${describe(name, undefined)}: its agent runs; stop that, or let it leave with "consul leave"`,
+    );
+  const instances = catalog.instancesOf(name).size;
+  await new CatalogWriter(catalog).deregisterNode(name);
+  await context.output.print(
+    { node: name, instances },
+    () => `Removed ${describe(name, undefined)}. Instances removed with it: ${instances}.\n`,
+  );
 }
 
 /** Takes an instance or a node out of service. */

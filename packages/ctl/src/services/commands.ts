@@ -64,10 +64,13 @@ export const servicesCommands: Group<Context> = {
     }),
     command({
       name: "deregister",
-      summary: "remove an instance and its checks",
-      operands: "ID",
+      summary: "remove an instance and its checks, or a host that is gone",
+      operands: "[ID]",
       details: "An external node goes with its last instance, unless it has checks or metadata.",
-      examples: [["services deregister db:10.0.0.5:5432", "by the id that show lists"]],
+      examples: [
+        ["services deregister db:10.0.0.5:5432", "by the id that show lists"],
+        ["services deregister --node host-1", "a node whose agent has stopped, with its instances"],
+      ],
       flags: { node, prefix },
       load: async () => (await import("./change.ts")).deregister,
     }),
