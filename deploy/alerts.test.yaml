@@ -213,6 +213,10 @@ tests:
         values: "2x20"
       - series: 'quorate_agent_protected_instances{instance="stale", service="web"}'
         values: "0x20"
+      - series: 'quorate_agent_unsynced_registrations{instance="fresh"}'
+        values: "1x20"
+      - series: 'quorate_agent_unsynced_registrations{instance="stale"}'
+        values: "1x20"
       - series: 'quorate_agent_service_files_applied{instance="fresh"}'
         values: "0x20"
       - series: 'quorate_agent_service_files_applied{instance="stale"}'
@@ -233,6 +237,7 @@ tests:
               labels: '{alertname="QuorateAgentServiceFilesNotApplied", instance="fresh"}',
               value: 1,
             }
+          - { labels: '{alertname="QuorateAgentNotInSync", instance="fresh"}', value: 1 }
           - { labels: '{alertname="QuorateCatalogInvalidRows"}', value: 1 }
 
   - name: a warning, maintenance, and a new instance before its first check are no failure

@@ -198,7 +198,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has not heard from the store for {{ $value | humanizeDuration }}"
-          description: It serves the last catalog that it knew, and cannot register anything. Check its connection and the store's quorum.
+          description: It serves the last catalog that it knew, and nobody learns of its changes. Check its connection and the store's quorum.
+      - alert: QuorateAgentNotInSync
+        expr: quorate_agent_unsynced_registrations > 0 unless on (job, instance) quorate_agent_catalog_age_seconds > 30
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The catalog lacks {{ $value }} changes of {{ $labels.instance }}"
+          description: The store is full or refuses them, or another host has taken the node's name. The agent's log says which.
       - alert: QuorateAgentServiceFilesNotApplied
         expr: quorate_agent_service_files_applied == 0
         for: 5m

@@ -41,6 +41,10 @@ export function agentCommand(day: Day, host: string): string[] {
     `${day.releaseOf(host)}/quorate-agent`,
     `--node=${host}`,
     `--advertise-address=${addressOf(host)}`,
+    // The release before the upgrade has no such flag, and the last host does without.
+    ...(day.releaseOf(host) === currentRelease && host !== day.hosts.clients.at(-1)
+      ? [`--data-dir=${day.diskOf(host).path}/agent`]
+      : []),
     `--endpoints=${day.endpoints.join()}`,
     ...day.credentials.flagsOf("agent"),
     ...["--user=agent", `--password-file=${day.credentials.file("password")}`],

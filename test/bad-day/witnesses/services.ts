@@ -1,7 +1,7 @@
 /**
  * On each host a service registers once with the agent, and then keeps asking it by Consul's API who
- * is healthy. Nobody is missing because of the store's trouble or an agent's restart (H3), and who
- * was cut off or restored comes back without registering again (H1, H5).
+ * is healthy. Nobody is missing because of the store's trouble, a restore or an agent's restart (H3, H5),
+ * and who was cut off comes back without registering again (H1).
  */
 import { type History, silences, type Span } from "../history.ts";
 import { goProgram } from "../prepare.ts";
@@ -42,13 +42,13 @@ export const services: Witness = {
   },
 };
 
-/** When a host may look dead: from its absence or a restore until it has had time to return. */
+/** When a host may look dead: from its absence until it has had time to return. */
 function absencesOf(history: History, host: string): Span[] {
   const served = history.served([host]);
   const absences = history
     .spans((state) => state(host).length > 0)
     .filter(({ begin, end }) => end - begin > unnoticedMillis);
-  return [...absences, ...history.restores].map(({ begin, end }) => {
+  return absences.map(({ begin, end }) => {
     let [back, left] = [end, returnMaxMillis];
     for (const span of served) {
       if (span.end <= back || left <= 0) continue;
