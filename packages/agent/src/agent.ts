@@ -72,6 +72,7 @@ export class Agent {
       name: node,
       address: options.advertiseAddress,
       meta: options.nodeMeta,
+      locality: options.zone === undefined ? undefined : { region: "", zone: options.zone },
       ttlSeconds: Math.ceil(options.nodeTtlMillis / 1_000),
       removeDeadAfterMillis: options.removeDeadAfterMillis,
       directory,

@@ -29,6 +29,7 @@ export interface AgentOptions extends StoreConnection, GuardSettings {
   readonly nodeMeta: Readonly<Record<string, string>>;
   readonly advertiseAddress: string;
   readonly datacenter: string;
+  readonly zone?: string | undefined;
   readonly dataDir?: string | undefined;
   readonly leaveOnTerminate?: boolean | undefined;
   readonly httpAddress: Address;
@@ -78,6 +79,7 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
       help: "where the node's id and its registrations are kept (default: only in the store)",
     }),
     leaveOnTerminate: toggle({ help: "remove the node from the catalog when the agent stops" }),
+    zone: text({ placeholder: "NAME", help: "zone of the node, and of instances that name none" }),
     nodeMeta: list({ help: "metadata of the node, as NAME=VALUE" }),
     advertiseAddress: parsed(
       (typed) => (isIP(typed) !== 0 && !/^[0.:]+$/.test(typed) ? typed : undefined),

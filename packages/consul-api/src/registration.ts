@@ -1,6 +1,13 @@
 /** Services and checks as Consul's clients and files describe them. */
 import { HttpError } from "@quorate/http";
-import type { CheckDefinition, Probe, ServiceDefinition, Status } from "@quorate/registry";
+import type {
+  CheckDefinition,
+  Locality,
+  NamedPort,
+  Probe,
+  ServiceDefinition,
+  Status,
+} from "@quorate/registry";
 import { z } from "zod";
 import { duration, fields, flag, parseWith, text } from "./consul-json.ts";
 
@@ -39,6 +46,11 @@ export const meta: z.ZodType<Record<string, string>> = z
   )
   .refine((pairs) => Object.keys(pairs).length <= 64, "expected at most 64 pairs")
   .default({});
+
+/** Where a service or a node runs; undefined if nothing is said. */
+export const locality: z.ZodType<Locality | undefined> = fields({ region: name, zone: name })
+  .optional()
+  .transform((given) => (given?.region || given?.zone ? given : undefined));
 
 const checkBody = fields({
   id: name,
@@ -94,6 +106,8 @@ const serviceBody = fields({
   ),
   port,
   ports: z.array(fields({ name, port, default: flag })).default([]),
+  socketpath: name,
+  locality,
   tags: texts,
   meta,
   weights: fields({ passing: port, warning: port }).optional(),
@@ -133,6 +147,9 @@ export function parseService(value: unknown): ServiceRegistration {
     weights: body.weights?.passing ? body.weights : { passing: 1, warning: 1 },
     taggedAddresses: { ...Object.fromEntries(named), ...body.taggedaddresses },
     enableTagOverride: body.enabletagoverride,
+    ...(body.ports.length > 0 && { ports: toPorts(body) }),
+    ...(body.socketpath !== "" && { socketPath: body.socketpath }),
+    ...(body.locality && { locality: body.locality }),
     checks,
   };
   const statuses = checks.map((check, at) => [check.id, given[at]?.status || "critical"] as const);
@@ -161,6 +178,15 @@ export function parseCheck(value: unknown, isExternal: boolean = false): CheckRe
     status: body.status || "critical",
     output: body.output,
   };
+}
+
+function toPorts({ ports }: z.output<typeof serviceBody>): readonly NamedPort[] {
+  const names = new Set(ports.map((each) => each.name.toLowerCase()));
+  if (names.has("") || names.size < ports.length || ports.some((each) => each.port === 0))
+    throw new HttpError(400, "Invalid Ports: expected a port and a name of its own for each");
+  if (ports.filter((each) => each.default).length !== 1)
+    throw new HttpError(400, "Invalid Ports: expected exactly one with Default");
+  return ports.map((each) => ({ name: each.name, port: each.port, isDefault: each.default }));
 }
 
 function isBlank(check: CheckBody): boolean {

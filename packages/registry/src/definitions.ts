@@ -20,10 +20,28 @@ export interface ServiceDefinition {
     Record<string, { readonly address: string; readonly port: number }>
   >;
   readonly enableTagOverride: boolean;
+  /** Named ports; `port` is the default one's. */
+  readonly ports?: readonly NamedPort[] | undefined;
+  /** Of a Unix socket, in place of an address and a port. */
+  readonly socketPath?: string | undefined;
+  readonly locality?: Locality | undefined;
   readonly checks: readonly CheckDefinition[];
   readonly maintenance?: Maintenance | undefined;
   /** Whether it comes from a file of the agent, and goes with that file. */
   readonly isFromFile?: boolean | undefined;
+}
+
+/** One of several ports of an instance. */
+export interface NamedPort {
+  readonly name: string;
+  readonly port: number;
+  readonly isDefault: boolean;
+}
+
+/** Where an instance or a node runs; either part may be empty. */
+export interface Locality {
+  readonly region: string;
+  readonly zone: string;
 }
 
 /** A host. Its checks and its maintenance apply to all its instances. */
@@ -33,6 +51,7 @@ export interface NodeDefinition {
   readonly address: string;
   readonly taggedAddresses: Readonly<Record<string, string>>;
   readonly meta: Readonly<Record<string, string>>;
+  readonly locality?: Locality | undefined;
   /** It has no agent: nobody runs its checks, and it never counts as dead. */
   readonly isExternal: boolean;
   readonly checks: readonly CheckDefinition[];
@@ -68,8 +87,8 @@ export interface CheckDefinition {
 export type Probe =
   /** The service sends heartbeats. */
   | { readonly kind: "ttl" }
-  /** Whoever registered it sets its status. */
-  | { readonly kind: "external" }
+  /** Whoever registered it sets its status. `details` are for that program, as it gave them. */
+  | { readonly kind: "external"; readonly details?: Readonly<Record<string, unknown>> | undefined }
   | {
       readonly kind: "http";
       readonly url: string;

@@ -10,7 +10,9 @@ export type { CheckResult } from "./check-reports.ts";
 export {
   type CheckDefinition,
   type CheckState,
+  type Locality,
   type Maintenance,
+  type NamedPort,
   type NodeDefinition,
   type Probe,
   type ProbeTls,
@@ -37,4 +39,5 @@ export {
   type Node,
   type Service,
   weightOf,
+  zoneOf,
 } from "./views.ts";

@@ -3,7 +3,7 @@ import { sleep } from "@quorate/platform";
 import type { Catalog } from "./catalog.ts";
 import { CatalogWriter } from "./catalog-writer.ts";
 import { CheckReports, type CheckResult } from "./check-reports.ts";
-import type { CheckDefinition, Maintenance, ServiceDefinition } from "./definitions.ts";
+import type { CheckDefinition, Locality, Maintenance, ServiceDefinition } from "./definitions.ts";
 import { CatalogError, isNoSpace } from "./errors.ts";
 import { Expiries } from "./expiries.ts";
 import { LeaseRenewer } from "./lease-renewer.ts";
@@ -25,6 +25,8 @@ export interface LocalNodeOptions {
   readonly address: string;
   /** @default none */
   readonly meta?: Readonly<Record<string, string>>;
+  /** @default unknown */
+  readonly locality?: Locality | undefined;
   /** How long after its last agent has stopped the node counts as dead. @default 15 */
   readonly ttlSeconds?: number;
   /** A node that has been dead for this long is removed. @default 72 hours */
@@ -60,10 +62,19 @@ export class LocalNode {
   #loops: readonly Promise<void>[] = [];
 
   constructor(catalog: Catalog, options: LocalNodeOptions) {
-    const { name, address, meta = {}, ttlSeconds = 15, directory } = options;
+    const { name, address, meta = {}, locality, ttlSeconds = 15, directory } = options;
     const { removeDeadAfterMillis = 72 * 3_600_000 } = options;
-    const taggedAddresses = { lan: address, wan: address };
-    const definition = { id: directory?.id, address, meta, taggedAddresses, isExternal: false };
+    const family = address.includes(":") ? "ipv6" : "ipv4";
+    const purposes = ["lan", `lan_${family}`, "wan", `wan_${family}`];
+    const taggedAddresses = Object.fromEntries(purposes.map((purpose) => [purpose, address]));
+    const definition = {
+      id: directory?.id,
+      address,
+      meta,
+      taggedAddresses,
+      locality,
+      isExternal: false,
+    };
     let repairs: Repairs | undefined;
     // Repairs come first: they would undo a later change.
     const writer = new CatalogWriter(catalog, () => repairs?.write(), { isRequesting: false });

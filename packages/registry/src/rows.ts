@@ -189,6 +189,7 @@ const count = z.number().min(0);
 const port = z.int().min(0).max(65_535);
 const texts = z.record(text, text);
 const tls = z.object({ serverName: text, skipVerify: z.boolean() });
+const locality = z.object({ region: text, zone: text }).optional();
 const maintenance = z.object({ reason: text, sinceMillis: count, by: text }).optional();
 
 const check = z.object({
@@ -197,7 +198,7 @@ const check = z.object({
   notes: text,
   probe: z.discriminatedUnion("kind", [
     z.object({ kind: z.literal("ttl") }),
-    z.object({ kind: z.literal("external") }),
+    z.object({ kind: z.literal("external"), details: z.record(text, z.unknown()).optional() }),
     z.object({
       kind: z.literal("http"),
       url: text,
@@ -229,6 +230,9 @@ const service: z.ZodType<ServiceDefinition> = z.compile(
     weights: z.object({ passing: port, warning: port }),
     taggedAddresses: z.record(text, z.object({ address: text, port })),
     enableTagOverride: z.boolean(),
+    ports: z.array(z.object({ name: text, port, isDefault: z.boolean() })).optional(),
+    socketPath: text.optional(),
+    locality,
     checks,
     maintenance,
     isFromFile: z.boolean().optional(),
@@ -240,6 +244,7 @@ const node: z.ZodType<NodeDefinition> = z.object({
   address: text,
   taggedAddresses: texts,
   meta: texts,
+  locality,
   isExternal: z.boolean(),
   checks,
   maintenance,

@@ -71,6 +71,12 @@ export function hasTags({ definition }: Instance, tags: readonly string[]): bool
   );
 }
 
+/** The zone of an instance: by its locality or its metadata `zone`, or else by its node's. Empty if unknown. */
+export function zoneOf({ definition, node }: Instance): string {
+  const [own, host] = [definition, node.definition];
+  return own.locality?.zone || own.meta["zone"] || host.locality?.zone || host.meta["zone"] || "";
+}
+
 /** An instance's weight in its present state. A protected one counts as a warning. */
 export function weightOf({ definition, status }: Instance): number {
   return definition.weights[status === "passing" ? "passing" : "warning"];
