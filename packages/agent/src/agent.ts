@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import type { Client } from "@quorate/client";
-import { ConsulApi, notServed } from "@quorate/consul-api";
+import { ConsulApi, findsOn, notServed } from "@quorate/consul-api";
 import { DnsServer } from "@quorate/dns";
 import {
   anyone,
@@ -160,6 +160,10 @@ export class Agent {
       isOnlyPassing: dnsOnlyPassing,
       problem: () => this.#problem,
       mayRead: (key) => this.#api.anonymous.may("read", key),
+      nodeFilter: () => {
+        const { anonymous } = this.#api;
+        return { id: anonymous.identity, has: (name) => findsOn(anonymous, name) };
+      },
       onResponse: (rcode) =>
         this.#instruments.quorate_agent_dns_responses_total.with({ rcode }).add(),
       logger: this.#logger,

@@ -1,4 +1,4 @@
-import type { Caller } from "@quorate/consul-api";
+import { type Caller, finds } from "@quorate/consul-api";
 import { type Call, HttpError, respondWithText } from "@quorate/http";
 import {
   type Catalog,
@@ -29,7 +29,7 @@ export function serveScrapeTargets(
     throw new HttpError(400, "health: expected available or any");
   const { services: names, tags } = parsed.query;
   // Prometheus drops its targets for an empty list, but keeps them after an error.
-  const denied = names.find((name) => !caller.may("read", catalog.keys.service(name)));
+  const denied = names.find((name) => !caller.can("read", "service", name));
   if (denied !== undefined || (caller.user === "" && !caller.may("read", catalog.keys.root)))
     throw new HttpError(
       403,
@@ -39,7 +39,7 @@ export function serveScrapeTargets(
     names.length === 0 ? catalog.services() : new Set(names.map((name) => catalog.service(name)));
   const records = [...services]
     .flatMap((service) => (health === "any" ? service.instances : service.available))
-    .filter(({ definition }) => caller.may("read", catalog.keys.service(definition.service)))
+    .filter((instance) => finds(caller, instance))
     .map((instance) => {
       const { service, id, tags: own, meta } = instance.definition;
       const labels = {

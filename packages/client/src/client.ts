@@ -2,6 +2,7 @@ import { services } from "@quorate/api";
 import { NodeClock, NodeRandom, NodeTimers } from "@quorate/platform";
 
 import { concatBytes, toBytes, type Bytes } from "./bytes.ts";
+import type { AuthOptions } from "./credentials.ts";
 import { createGrpcJsChannel } from "./grpc-js-channel.ts";
 import { keepEndpointsInSync, syncEndpoints } from "./endpoint-sync.ts";
 import { ServerError } from "./errors.ts";
@@ -407,6 +408,12 @@ export class Client implements AsyncDisposable {
       namespace: this.#namespace,
       ...(token !== undefined && { token }),
     });
+  }
+
+  /** As {@link Client.withToken}, but it signs in as another user, and again when it has to. */
+  withUser(auth: AuthOptions): Client {
+    const { token: _token, endpointSyncMillis: _sync, ...kept } = this.#core.options;
+    return new Client({ ...kept, endpoints: this.endpoints, namespace: this.#namespace, auth });
   }
 
   /** Replaces the endpoints with those that the members advertise, and returns them. */

@@ -46,7 +46,12 @@ export class ConsulApi {
   constructor(local: LocalNode, options: ConsulApiOptions = {}) {
     const { datacenter = "dc1", root = defaultKvRoot, refusalOf = () => undefined } = options;
     const { catalog } = local;
-    const tokens = new Tokens(catalog.client, options.defaultToken, options.mayHaveUsers);
+    const tokens = new Tokens(
+      catalog.client,
+      { catalog: catalog.keys, root },
+      options.defaultToken,
+      options.mayHaveUsers,
+    );
     const queries = new Queries(tokens, catalog.client.runtime);
     const rows = new KvRows(catalog.client, root);
     rows.subscribe(({ isReload }) => isReload && queries.clear());

@@ -6,4 +6,4 @@ export {
   parseService,
   type ServiceRegistration,
 } from "./registration.ts";
-export type { Caller } from "./tokens.ts";
+export { type Caller, finds, findsOn } from "./acl/caller.ts";

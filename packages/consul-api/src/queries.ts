@@ -7,6 +7,7 @@
 import type { ServerResponse } from "node:http";
 import { type Call, HttpError, PreparedResponse } from "@quorate/http";
 import { parseDuration, type Random, type Timer, type Timers } from "@quorate/platform";
+import { filteredHeader, noteFiltering } from "./acl/caller.ts";
 import type { Caller, Tokens } from "./tokens.ts";
 
 /** What a request reads. */
@@ -187,11 +188,16 @@ export class Queries {
     const index = query.index();
     const cached = this.#results.get(name);
     if (cached?.index === index) return cached;
-    const value = query.evaluate(caller);
+    const { value, isFiltered } = noteFiltering(caller, (each) => query.evaluate(each));
     const isJson = typeof value === "string";
     const body = isJson ? Buffer.from(value) : (value ?? new Uint8Array(0));
     const type = isJson ? "application/json" : "text/plain";
-    const result = toResult({ index, status: value === undefined ? 404 : 200 }, type, body);
+    const result = toResult(
+      { index, status: value === undefined ? 404 : 200 },
+      type,
+      body,
+      isFiltered,
+    );
     this.#forget(name);
     this.#results.set(name, result);
     this.#cachedBytes += sizeOf(name, result);
@@ -219,8 +225,13 @@ function toResult(
   { index, status }: Pick<Result, "index" | "status">,
   type: string,
   body: Uint8Array,
+  isFiltered = false,
 ): Result {
-  const headers = { "Content-Type": type, "X-Consul-Index": String(index) };
+  const headers = {
+    "Content-Type": type,
+    "X-Consul-Index": String(index),
+    ...(isFiltered && { [filteredHeader]: "true" }),
+  };
   return { index, status, body, prepared: new PreparedResponse(status, headers, body) };
 }
 

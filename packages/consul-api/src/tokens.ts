@@ -10,35 +10,24 @@ import type { IncomingMessage } from "node:http";
 import { EtcdError, type Client } from "@quorate/client";
 import { type Access, HttpError, targetOf } from "@quorate/http";
 import { sleep } from "@quorate/platform";
+import type { Caller } from "./acl/caller.ts";
+import { allGrants, checksOfGrants, type Layout, readGrants } from "./acl/store-user.ts";
 
-/** Who makes a request. */
-export interface Caller {
-  /** Empty if the caller is anonymous, or the store has no users. */
-  readonly user: string;
-  /** The same only for callers with the same permissions. */
-  readonly identity: number;
-  readonly token: string;
-  /** @param end - With it, all keys from `key` up to it are meant. */
-  may(access: "read" | "write", key: string, end?: Uint8Array): boolean;
-}
-
-interface Permission {
-  readonly permType: number;
-  readonly key: Uint8Array;
-  readonly rangeEnd: Uint8Array;
-}
+export type { Caller };
 
 const pollMillis = 2_000;
 const maxCallers = 10_000;
-const everybody: Caller = { user: "", identity: 0, token: "", may: () => true };
-const nobody: Caller = { user: "", identity: 1, token: "", may: () => false };
 
-/** See the head of the file. */
+/** Finds the caller of each request. */
 export class Tokens {
   /** The rule of access of routes that check the caller's permissions themselves. */
   readonly access: Access<Caller>;
   /** A caller without a token, as last known: DNS cannot wait for the store. */
-  anonymous: Caller = nobody;
+  anonymous: Caller;
+  readonly #everybody: Caller;
+  readonly #nobody: Caller;
+  readonly #layout: Layout;
+  readonly #stores = new Map<string, Client>();
   readonly #client: Client;
   readonly #defaultToken: string;
   readonly #callers = new Map<string, Promise<Caller>>();
@@ -50,7 +39,28 @@ export class Tokens {
    * @param defaultToken - For callers without one.
    * @param mayHaveUsers - What to assume until the store has said.
    */
-  constructor(client: Client, defaultToken: string = "", mayHaveUsers: boolean = true) {
+  constructor(
+    client: Client,
+    layout: Layout,
+    defaultToken: string = "",
+    mayHaveUsers: boolean = true,
+  ) {
+    const unnamed = { user: "", token: "", store: client };
+    this.#everybody = {
+      ...unnamed,
+      ...checksOfGrants(allGrants, layout),
+      kind: "open",
+      identity: 0,
+      can: () => true,
+    };
+    this.#nobody = {
+      ...unnamed,
+      ...checksOfGrants({ read: [], write: [] }, layout),
+      kind: "user",
+      identity: 1,
+    };
+    this.anonymous = this.#nobody;
+    this.#layout = layout;
     if (!mayHaveUsers) this.#revision = undefined;
     this.#client = client;
     this.#defaultToken = defaultToken;
@@ -59,9 +69,9 @@ export class Tokens {
       // Hot: without users nothing is looked at.
       admit: (request, serve) =>
         this.#revision === undefined
-          ? serve(everybody)
+          ? serve(this.#everybody)
           : this.callerOf(tokenOf(request)).then(serve),
-      everybody: () => (this.#revision === undefined ? everybody : undefined),
+      everybody: () => (this.#revision === undefined ? this.#everybody : undefined),
     };
   }
 
@@ -71,6 +81,7 @@ export class Tokens {
     while (!(await this.#poll(signal)) && (await sleep(timers, pollMillis / 4, signal)));
     void (async () => {
       while (await sleep(timers, pollMillis, signal)) await this.#poll(signal);
+      for (const store of this.#stores.values()) store.close();
     })();
   }
 
@@ -78,7 +89,7 @@ export class Tokens {
   callerOf(given: string): Promise<Caller> {
     const token = given || this.#defaultToken;
     if (this.#revision === undefined || token === "")
-      return Promise.resolve(this.#revision === undefined ? everybody : nobody);
+      return Promise.resolve(this.#revision === undefined ? this.#everybody : this.#nobody);
     let caller = this.#callers.get(token);
     if (caller === undefined) {
       if (this.#callers.size >= maxCallers) this.#callers.clear();
@@ -99,7 +110,7 @@ export class Tokens {
       this.#client.runtime.logger?.error(
         "the default token is not NAME:PASSWORD of a user of the store",
       );
-      return nobody;
+      return this.#nobody;
     });
     return true;
   }
@@ -137,43 +148,23 @@ export class Tokens {
           : error;
       });
     await using own = this.#client.withToken(signedIn.token);
-    const { roles } = await own.auth.userGet({ name: user });
-    const known = { user, token, identity: ++this.#lastIdentity };
-    if (roles.includes("root")) return { ...known, may: () => true };
-    const granted = await Promise.all(roles.map((role) => own.auth.roleGet({ role })));
-    const permissions = granted.flatMap(({ perm }) => perm);
+    const checks = checksOfGrants(await readGrants(own, user), this.#layout);
+    const storeOf = (): Client => {
+      const store = this.#stores.get(token) ?? this.#client.withUser({ user, password });
+      this.#stores.set(token, store);
+      return store;
+    };
     return {
-      ...known,
-      may: (access, key, end) =>
-        permissions.some((each) => covers(each, access, Buffer.from(key), end)),
+      ...checks,
+      kind: "user",
+      user,
+      token,
+      identity: ++this.#lastIdentity,
+      get store() {
+        return storeOf();
+      },
     };
   }
-}
-
-/** @throws HttpError 403 unless the caller has the permission. */
-export function requirePermission(
-  caller: Caller,
-  access: "read" | "write",
-  key: string,
-  end?: Uint8Array,
-): void {
-  if (caller.may(access, key, end)) return;
-  const who = caller.user === "" ? "an anonymous caller" : `user "${caller.user}"`;
-  throw new HttpError(403, `Permission denied: ${who} may not ${access} "${key}" in the store`);
-}
-
-function covers(
-  { permType, key: begin, rangeEnd }: Permission,
-  access: "read" | "write",
-  key: Buffer,
-  end?: Uint8Array,
-): boolean {
-  // etcd's types: 0 reads, 1 writes, 2 does both.
-  if (permType === (access === "read" ? 1 : 0)) return false;
-  if (rangeEnd.length === 0) return end === undefined && key.equals(begin);
-  if (key.compare(begin) < 0) return false;
-  if (rangeEnd.length === 1 && rangeEnd[0] === 0) return true;
-  return end === undefined ? key.compare(rangeEnd) < 0 : Buffer.compare(end, rangeEnd) <= 0;
 }
 
 function tokenOf(request: IncomingMessage): string {

@@ -2,8 +2,10 @@ import assert from "node:assert/strict";
 import type { IncomingMessage } from "node:http";
 import { test } from "node:test";
 import { connect, ServerError } from "@quorate/client";
+import { CatalogKeys } from "@quorate/registry";
 import { Tokens } from "../src/tokens.ts";
 
+const layout = { catalog: new CatalogKeys(), root: "/quorate/consul/" };
 const failure = { grpcCode: 3, method: "", endpoint: "", isOutcomeUnknown: false };
 
 for (const code of ["permission-denied", "user-empty"] as const) {
@@ -14,7 +16,10 @@ for (const code of ["permission-denied", "user-empty"] as const) {
       authStatus: () => Promise.reject(new ServerError(code, code, failure)),
       authenticate: () => Promise.reject(new ServerError("authentication-failed", "", failure)),
     };
-    const tokens = new Tokens({ auth, runtime: client.runtime } as unknown as typeof client);
+    const tokens = new Tokens(
+      { auth, runtime: client.runtime } as unknown as typeof client,
+      layout,
+    );
     try {
       await tokens.start(closed.signal);
       await assert.rejects(tokens.callerOf("made:up"), { status: 403 });
@@ -28,7 +33,7 @@ for (const code of ["permission-denied", "user-empty"] as const) {
 
 test("a token in a header may be UTF-8 or Latin-1", async () => {
   await using client = connect({ endpoints: "127.0.0.1:1" });
-  const tokens = new Tokens(client);
+  const tokens = new Tokens(client, layout);
   const seen: string[] = [];
   tokens.callerOf = (token) => {
     seen.push(token);

@@ -15,6 +15,13 @@ import {
 /** The record types that a name below the zone can have. */
 export type OwnType = "A" | "AAAA" | "CNAME" | "SRV" | "TXT" | "PTR" | "NS" | "SOA";
 
+/** A set of nodes. */
+export interface NodeFilter {
+  /** Changes whenever the set does. */
+  readonly id: number;
+  has(node: string): boolean;
+}
+
 /** A name that exists. Its record sets are made when they are first asked for. */
 export class Owner {
   readonly #make: (type: OwnType) => readonly WireRecord[];
@@ -73,6 +80,7 @@ export class CatalogRecords {
   ofService(
     service: Service,
     mayRead: (name: string) => boolean,
+    nodes?: NodeFilter,
   ): ReadonlyMap<string, Owner> | undefined {
     const { spellings, owners } = cached(this.#services, service, () => ({
       spellings: [...new Set(service.instances.map(({ definition }) => definition.service))],
@@ -80,10 +88,11 @@ export class CatalogRecords {
     }));
     const readable = spellings.filter(mayRead);
     if (readable.length === 0) return undefined;
-    return cached(owners, readable.join("/"), () => {
+    return cached(owners, `${nodes?.id}/${readable.join("/")}`, () => {
       const instances = service.available.filter(
         (each) =>
           readable.includes(each.definition.service) &&
+          nodes?.has(each.node.name) !== false &&
           (!this.#isOnlyPassing || each.status === "passing" || service.protected.has(each)),
       );
       return this.#groupByTag(instances);

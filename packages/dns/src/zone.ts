@@ -1,6 +1,12 @@
 /** Which names exist, and which of their records answer a question (RFC 1034 §4.3.2). */
 import { CatalogIndex, type CatalogReader } from "./catalog-index.ts";
-import { CatalogRecords, emptyOwner, Owner, type OwnType } from "./catalog-records.ts";
+import {
+  type NodeFilter,
+  CatalogRecords,
+  emptyOwner,
+  Owner,
+  type OwnType,
+} from "./catalog-records.ts";
 import { types } from "./query.ts";
 import {
   addressOfHex,
@@ -31,6 +37,8 @@ export interface ZoneOptions {
   readonly problem?: (() => string | undefined) | undefined;
   /** Whether clients may read the key of a service or a node; REFUSED if not. @default always */
   readonly mayRead?: ((key: string) => boolean) | undefined;
+  /** The nodes whose instances clients find just now. @default all */
+  readonly nodeFilter?: (() => NodeFilter) | undefined;
 }
 
 type Lookup = Owner | "NXDOMAIN" | "REFUSED";
@@ -160,7 +168,11 @@ export class Zone {
     const service = this.#catalog.service(name);
     if (service.instances.length === 0)
       return this.#mayRead("service", name) ? "NXDOMAIN" : "REFUSED";
-    const owners = this.#records.ofService(service, (each) => this.#mayRead("service", each));
+    const owners = this.#records.ofService(
+      service,
+      (each) => this.#mayRead("service", each),
+      this.#options.nodeFilter?.(),
+    );
     return owners === undefined ? "REFUSED" : (owners.get(tag) ?? "NXDOMAIN");
   }
 

@@ -19,20 +19,12 @@ import {
   type Status,
 } from "@quorate/registry";
 import { z } from "zod";
+import { requireAccess, requireWrite } from "../acl/caller.ts";
 import { bodyLimits, fields, parseJson, readFields, text } from "../consul-json.ts";
 import { compileFilter } from "../filter.ts";
 import { parseCheck, parseService } from "../registration.ts";
 import { exampleInstance as example, idOf, type Shape } from "../shapes.ts";
-import { requirePermission } from "../tokens.ts";
-import {
-  api,
-  authorOf,
-  isSet,
-  keyOf,
-  type ApiCall,
-  type ApiTarget,
-  type Context,
-} from "./context.ts";
+import { api, authorOf, isSet, type ApiCall, type ApiTarget, type Context } from "./context.ts";
 
 /** The version of Consul whose clients are served; some of them look at it. */
 const consulVersion = "1.22.0";
@@ -96,10 +88,9 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
       const { definition, statuses } = parseService(
         parseJson(await readBody(call.request, bodyLimits.maxBytes)),
       );
-      requirePermission(call.caller, "write", keyOf(context, local, { definition }));
+      requireWrite(call.caller, local.name, { definition });
       const replaced = local.own.instance(definition.id);
-      if (replaced !== undefined)
-        requirePermission(call.caller, "write", keyOf(context, local, replaced));
+      if (replaced !== undefined) requireWrite(call.caller, local.name, replaced);
       checkAllowed(context, definition.checks);
       const isReplacingChecks = isSet(call.query, "replace-existing-checks");
       await local.register(definition, {
@@ -115,7 +106,7 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
     put("/agent/service/maintenance/*", (call) => maintain(call, serviceIdOf(call))),
     put("/agent/maintenance", (call) => maintain(call, "")),
     put("/agent/reload", async (call) => {
-      await permit(context, call, "");
+      requireAccess(call.caller, "write", "agent", local.name);
       await context.reload();
     }),
     put("/agent/check/register", async (call) => {
@@ -135,11 +126,11 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
       await local.removeCheck(call.rest);
     }),
     put("/agent/leave", async (call) => {
-      await permit(context, call, "");
+      requireAccess(call.caller, "write", "agent", local.name);
       await context.leave();
     }),
     put("/agent/force-leave/*", async ({ caller, rest: name }) => {
-      requirePermission(caller, "write", keyOf(context, { name }));
+      requireAccess(caller, "write", "operator", name);
       await catalog.sync(5_000);
       const node = catalog.node(name);
       if (node === undefined)
@@ -191,11 +182,11 @@ export function agentReadRoutes(context: Context): readonly Route[] {
     get("/agent/service/*", (call) => {
       const instance = local.own.instance(call.rest);
       if (instance === undefined) throw new HttpError(404, `unknown service ID: ${call.rest}`);
-      requirePermission(call.caller, "read", keyOf(context, local, instance));
+      requireAccess(call.caller, "read", "service", instance.definition.service);
       return { ...shapes.service(instance), ContentHash: String(instance.modRevision) };
     }),
     get("/agent/checks", (call) => {
-      const node = call.caller.may("read", keyOf(context, local)) ? local.own.node() : undefined;
+      const node = call.caller.can("read", "node", local.name) ? local.own.node() : undefined;
       // The first check of a node is the life of its agent, which an agent does not list.
       const own = node?.checks.slice(1).map((check) => localCheck(context, check, node)) ?? [];
       const others = readable(context, call).flatMap((each) =>
@@ -210,8 +201,8 @@ export function agentReadRoutes(context: Context): readonly Route[] {
       true,
     ),
     get("/agent/self", ({ caller }) => {
-      // Prometheus needs the datacenter, whatever its token may read of the node.
-      const isReadable = caller.may("read", keyOf(context, local));
+      requireAccess(caller, "read", "agent", local.name);
+      const isReadable = caller.kind === "token" || caller.can("read", "node", local.name);
       const node = (isReadable ? local.own.node() : undefined) ?? {
         ...example.node,
         name: local.name,
@@ -237,7 +228,7 @@ export function agentReadRoutes(context: Context): readonly Route[] {
     get("/agent/members", ({ caller }) =>
       catalog
         .nodes()
-        .filter((node) => !node.definition.isExternal && caller.may("read", keyOf(context, node)))
+        .filter((node) => !node.definition.isExternal && caller.can("read", "node", node.name))
         .map((node) => memberOf(context, node)),
     ),
     // Clients only ask whether there is one.
@@ -274,8 +265,7 @@ function beat(
       "not-found",
       `Unknown check ID "${call.rest}"; register its service again`,
     );
-  if (call.caller.identity !== 0)
-    requirePermission(call.caller, "write", keyOf(context, local, found.instance));
+  if (call.caller.identity !== 0) requireWrite(call.caller, local.name, found.instance);
   if (found.check.definition?.probe.kind !== "ttl")
     throw new HttpError(400, `CheckID "${call.rest}" does not have associated TTL`);
   return local.report(found.check.id, { status, output, by: authorOf(context, call.caller) });
@@ -288,7 +278,7 @@ async function permit(context: Context, { caller }: ApiCall, id: string): Promis
   const instance = local.own.instance(id);
   if (id !== "" && instance === undefined)
     throw new CatalogError("not-found", `Unknown service ID "${id}" on node "${local.name}"`);
-  requirePermission(caller, "write", keyOf(context, local, instance));
+  requireWrite(caller, local.name, instance);
 }
 
 function checkAllowed({ refusalOf }: Context, checks: readonly CheckDefinition[]): void {
@@ -303,7 +293,9 @@ function serviceIdOf({ rest }: ApiCall): string {
 
 function readable(context: Context, { caller }: ApiCall): readonly Instance[] {
   const { local } = context;
-  return local.own.instances().filter((each) => caller.may("read", keyOf(context, local, each)));
+  return local.own
+    .instances()
+    .filter((each) => caller.can("read", "service", each.definition.service));
 }
 
 function localCheck(

@@ -1,13 +1,14 @@
 /** `/v1/health` and `/v1/catalog`: the whole catalog. What a caller may not read is left out. */
+import { isDeepStrictEqual } from "node:util";
 import { HttpError, respondWithJson, type Route } from "@quorate/http";
 import { CatalogError, hasTags, serviceTopic, type Instance, type Node } from "@quorate/registry";
 import { z } from "zod";
+import { type Caller, finds, requireAccess, requireWrite } from "../acl/caller.ts";
 import { fields, flag, readFields, text } from "../consul-json.ts";
 import { compileFilter } from "../filter.ts";
 import { meta, parseCheck, parseService } from "../registration.ts";
 import { exampleInstance as example, type Shape } from "../shapes.ts";
-import { requirePermission, type Caller } from "../tokens.ts";
-import { api, authorOf, isSet, keyOf, readCatalog, type ApiCall, type Context } from "./context.ts";
+import { api, authorOf, isSet, readCatalog, type ApiCall, type Context } from "./context.ts";
 
 /** The routes. */
 export function catalogRoutes(context: Context): readonly Route[] {
@@ -17,16 +18,16 @@ export function catalogRoutes(context: Context): readonly Route[] {
   const ofService = (path: string, toShapes: (instance: Instance) => readonly Shape[]): Route =>
     get(path, (call) =>
       readCatalog(context, call, serviceTopic(nameOf(call)), (caller) => {
-        const instances = select(context, call, caller, catalog.service(call.rest).instances);
+        const instances = select(call, caller, catalog.service(call.rest).instances);
         return filtered(call, instances.flatMap(toShapes), toShapes(example)[0]);
       }),
     );
   const checksOf = (caller: Caller, node: Node): readonly Shape[] => [
-    ...(caller.may("read", keyOf(context, node))
+    ...(caller.can("read", "node", node.name)
       ? node.checks.map((check) => shapes.check(check, node))
       : []),
     ...[...catalog.instancesOf(node.name).values()].flatMap((each) =>
-      caller.may("read", keyOf(context, node, each)) ? shapes.checks(each) : [],
+      finds(caller, each) ? shapes.checks(each) : [],
     ),
   ];
   const [exampleCheck] = shapes.checks(example);
@@ -64,7 +65,7 @@ export function catalogRoutes(context: Context): readonly Route[] {
       readCatalog(context, call, "nodes", (caller) => {
         const nodes = catalog
           .nodes()
-          .filter((node) => caller.may("read", keyOf(context, node)) && hasNodeMeta(call, node));
+          .filter((node) => hasNodeMeta(call, node) && caller.can("read", "node", node.name));
         return filtered(
           call,
           nodes.map((node) => shapes.node(node)),
@@ -88,7 +89,7 @@ function healthOf(context: Context, call: ApiCall, caller: Caller): string {
   const { shapes } = context;
   const service = context.catalog.service(call.rest);
   const isProtected = (instance: Instance): boolean => service.protected.has(instance);
-  let instances = select(context, call, caller, service.instances);
+  let instances = select(call, caller, service.instances);
   if (isSet(call.query, "passing"))
     instances = instances.filter((each) => each.status === "passing" || isProtected(each));
   const expression = call.query.get("filter");
@@ -112,7 +113,7 @@ function servicesOf(context: Context, call: ApiCall, caller: Caller): string {
       : all;
     const tags = tagsOfView.get(instances) ?? tagsOf(instances);
     tagsOfView.set(instances, tags);
-    return [...tags].filter(([name]) => caller.may("read", catalog.keys.service(name)));
+    return [...tags].filter(([name]) => caller.can("read", "service", name));
   });
   return JSON.stringify(Object.fromEntries(named.sort(([a], [b]) => (a < b ? -1 : 1))));
 }
@@ -135,27 +136,23 @@ function readNode(
   const { catalog, shapes } = context;
   return readCatalog(context, call, `node:${nameOf(call)}`, (caller) => {
     const node = catalog.node(call.rest);
-    if (node === undefined || !caller.may("read", keyOf(context, node))) return "null";
-    const services = select(context, call, caller, [
-      ...catalog.instancesOf(node.name).values(),
-    ]).map((each) => shapes.service(each));
+    if (node === undefined || !caller.can("read", "node", node.name)) return "null";
+    const services = select(call, caller, [...catalog.instancesOf(node.name).values()]).map(
+      (each) => shapes.service(each),
+    );
     const filter = compileFilter(call.query.get("filter") ?? "", shapes.service(example));
     return JSON.stringify({ Node: shapes.node(node), Services: arrange(services.filter(filter)) });
   });
 }
 
 function select(
-  context: Context,
   call: ApiCall,
   caller: Caller,
   instances: readonly Instance[],
 ): readonly Instance[] {
   const tags = call.query.getAll("tag");
   return instances.filter(
-    (each) =>
-      hasTags(each, tags) &&
-      hasNodeMeta(call, each.node) &&
-      caller.may("read", keyOf(context, each.node, each)),
+    (each) => hasTags(each, tags) && hasNodeMeta(call, each.node) && finds(caller, each),
   );
 }
 
@@ -197,17 +194,26 @@ async function register(context: Context, { request, response, caller }: ApiCall
   const checks = [...(body.check === undefined ? [] : [body.check]), ...body.checks].map((each) =>
     parseCheck(each, true),
   );
-  requirePermission(caller, "write", catalog.keys.node(node));
   await catalog.sync(5_000);
+  const present = catalog.node(node)?.definition;
+  // A node with an agent describes itself.
+  const isDescribing = present === undefined || (present.isExternal && !body.skipnodeupdate);
+  const isNodeChanged =
+    checks.some(({ serviceId }) => serviceId === "") ||
+    (isDescribing &&
+      !isDeepStrictEqual(
+        [address, body.taggedaddresses, body.nodemeta],
+        [present?.address, present?.taggedAddresses, present?.meta],
+      ));
+  // As in Consul, a token needs only a service's permission to add it to a node that is there.
+  if (caller.kind !== "token" || isNodeChanged) requireAccess(caller, "write", "node", node);
   const instances = catalog.instancesOf(node);
   const touched = [service?.id ?? "", ...checks.map(({ serviceId }) => serviceId)].flatMap(
     (id) => instances.get(id)?.definition ?? [],
   );
   for (const each of [...touched, ...(service ? [service] : [])])
-    requirePermission(caller, "write", catalog.keys.service(each.service));
-  const present = catalog.node(node)?.definition;
-  // A node with an agent describes itself.
-  if (present === undefined || (present.isExternal && !body.skipnodeupdate)) {
+    requireAccess(caller, "write", "service", each.service);
+  if (isDescribing) {
     if (address === "")
       throw new HttpError(400, "Must provide address if SkipNodeUpdate is not set");
     await local.writer.registerNode(node, {
@@ -249,7 +255,7 @@ async function deregister(context: Context, { request, response, caller }: ApiCa
     serviceid === ""
       ? catalog.check(node, checkid)?.instance
       : catalog.instancesOf(node).get(serviceid);
-  requirePermission(caller, "write", keyOf(context, { name: node }, instance));
+  if (!caller.can("write", "node", node)) requireWrite(caller, node, instance);
   try {
     if (serviceid !== "") await local.writer.deregister(node, serviceid);
     else if (checkid !== "") await local.writer.removeCheck(node, checkid);

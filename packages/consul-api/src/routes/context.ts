@@ -7,7 +7,7 @@ import {
   route,
   type Target,
 } from "@quorate/http";
-import type { Catalog, CheckDefinition, Instance, LocalNode, Node, Topic } from "@quorate/registry";
+import type { Catalog, CheckDefinition, LocalNode, Topic } from "@quorate/registry";
 import type { KvRows } from "../kv/kv-rows.ts";
 import type { KvTransactions } from "../kv/kv-transaction.ts";
 import type { Sessions } from "../kv/sessions.ts";
@@ -110,17 +110,6 @@ export function readCatalog(
       isSignal: topic === "services",
     });
   return call.query.has("consistent") ? catalog.sync(5_000).then(serve) : serve();
-}
-
-/** The key whose permission counts for an instance, or else for the node. */
-export function keyOf(
-  { catalog }: Context,
-  node: Pick<Node, "name">,
-  instance?: Pick<Instance, "definition">,
-): string {
-  return instance
-    ? catalog.keys.service(instance.definition.service)
-    : catalog.keys.node(node.name);
 }
 
 /** Who changes a state: the agent's node, with the user if there is one. */

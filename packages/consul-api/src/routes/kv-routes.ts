@@ -1,15 +1,14 @@
 /** `/v1/kv`, `/v1/txn` and `/v1/session`. Reads ask a quorum first, unless the client says `stale`. */
-import { prefixEnd, toBytes } from "@quorate/client";
 import { HttpError, readBody, respondWithJson, respondWithText, type Route } from "@quorate/http";
 import { parseDuration } from "@quorate/platform";
 import { agentCheckId } from "@quorate/registry";
 import { z } from "zod";
+import { type Caller, requireAccess, requireTree } from "../acl/caller.ts";
 import { fields, readFields, text } from "../consul-json.ts";
 import type { StoredEntry } from "../kv/kv-rows.ts";
 import { verbs, type KvOperation } from "../kv/kv-transaction.ts";
 import type { Query } from "../queries.ts";
 import type { Shape } from "../shapes.ts";
-import { requirePermission, type Caller } from "../tokens.ts";
 import { api, type ApiCall, type Context } from "./context.ts";
 
 const maxValueBytes = 512 * 1024;
@@ -50,14 +49,16 @@ export function sessionRoutes(context: Context): readonly Route[] {
   const all = rows.keyOf("sessions", "");
   const put = (path: string, change: (call: ApiCall) => Promise<unknown>): Route =>
     api(context, "PUT", path, async (call) => {
-      requirePermission(call.caller, "write", all);
+      if (call.rest !== "") await permitSession(context, call);
       respondWithJson(call.response, 200, await change(call));
     });
   const get = (path: string, idsOf: (rest: string) => readonly string[]): Route =>
     api(context, "GET", path, (call) =>
       serve(context, call, all, true, (caller) =>
         JSON.stringify(
-          caller.may("read", all) ? idsOf(call.rest).flatMap((id) => sessionOf(context, id)) : [],
+          idsOf(call.rest)
+            .flatMap((id) => sessionOf(context, id))
+            .filter((session) => caller.can("read", "session", String(session["Node"]))),
         ),
       ),
     );
@@ -74,6 +75,16 @@ export function sessionRoutes(context: Context): readonly Route[] {
       rows.names("sessions", "").filter((id) => sessions.get(id)?.node === node),
     ),
   ];
+}
+
+/** Requires the permission for the node of a session, or for this node if the session has ended. */
+async function permitSession(
+  { rows, sessions, local }: Context,
+  { caller, rest: id }: ApiCall,
+): Promise<void> {
+  if (caller.kind === "open") return;
+  if (sessions.get(id) === undefined) await rows.sync();
+  requireAccess(caller, "write", "session", sessions.get(id)?.node ?? local.name);
 }
 
 async function serve(
@@ -113,9 +124,9 @@ function readKeys(context: Context, call: ApiCall): Promise<void> {
   const isPrefix = query.has("recurse") || query.has("keys");
   if (key === "" && !isPrefix) throw new HttpError(400, "Missing key name");
   return serve(context, call, rows.keyOf("kv", key), isPrefix, (caller) => {
-    if (!isPrefix) requirePermission(caller, "read", rows.keyOf("kv", key));
+    requireAccess(caller, isPrefix ? "list" : "read", "key", key);
     const names = isPrefix
-      ? rows.names("kv", key).filter((name) => caller.may("read", rows.keyOf("kv", name)))
+      ? rows.names("kv", key).filter((name) => caller.can("read", "key", name))
       : [key];
     if (query.has("keys")) {
       const separator = query.get("separator") ?? "";
@@ -149,7 +160,7 @@ async function writeKey(
     flags: toUint64(query.get("flags") ?? "0"),
     index: Number(toUint64(query.get("cas") ?? "0")),
   };
-  permit(context, caller, operation);
+  permit(caller, operation);
   const [error] = (await context.transactions.run([operation])).errors;
   if (error?.What.startsWith("invalid session") === true)
     throw new HttpError(500, error.What, { isFailure: false });
@@ -187,7 +198,7 @@ async function transact(context: Context, { request, response, caller }: ApiCall
       index: Number(toUint64(kv.index)),
     };
   });
-  for (const operation of operations) permit(context, caller, operation);
+  for (const operation of operations) permit(caller, operation);
   const { results, errors } = await context.transactions.run(operations);
   const json =
     errors.length > 0
@@ -196,17 +207,13 @@ async function transact(context: Context, { request, response, caller }: ApiCall
   respondWithText(response, errors.length > 0 ? 409 : 200, json, "application/json");
 }
 
-function permit({ rows }: Context, caller: Caller, { verb, key }: KvOperation): void {
+function permit(caller: Caller, { verb, key }: KvOperation): void {
   const isTree = verb.endsWith("-tree");
   if (key === "" && !isTree) throw new HttpError(400, "Missing key name");
   if (/\p{Cs}/u.test(key)) throw new HttpError(400, "The key is not valid Unicode");
-  const row = rows.keyOf("kv", key);
-  requirePermission(
-    caller,
-    /^(get|check)/.test(verb) ? "read" : "write",
-    row,
-    isTree ? prefixEnd(toBytes(row)) : undefined,
-  );
+  const action = /^(get|check)/.test(verb) ? "read" : "write";
+  if (isTree) requireTree(caller, action, key);
+  else requireAccess(caller, action, "key", key);
 }
 
 /** By hand, as `Flags` has 64 bits. */
@@ -254,8 +261,12 @@ const sessionBody = fields({
     .default([]),
 });
 
-async function createSession({ local, sessions }: Context, { request }: ApiCall): Promise<string> {
+async function createSession(
+  { local, sessions }: Context,
+  { request, caller }: ApiCall,
+): Promise<string> {
   const { name, ttl, lockdelay, ...body } = await readFields(request, sessionBody);
+  requireAccess(caller, "write", "session", body.node || local.name);
   const ttlMillis = parseDuration(ttl || "0") ?? -1;
   // Patroni knows this error by its status and first words.
   if (ttlMillis !== 0 && (ttlMillis < 10_000 || ttlMillis > 86_400_000))
