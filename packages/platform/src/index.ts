@@ -24,6 +24,7 @@ export { Deadline } from "./waiting/deadline.ts";
 export { type Deferred, deferred } from "./waiting/deferred.ts";
 export { LinkedSignal } from "./waiting/linked-signal.ts";
 export { onAbort } from "./waiting/on-abort.ts";
+export { randomMillis } from "./waiting/random-millis.ts";
 export { nextTurn, sleep } from "./waiting/sleep.ts";
 export { within } from "./waiting/within.ts";
 export { NodeClock, NodeTimers } from "./node/node-time.ts";

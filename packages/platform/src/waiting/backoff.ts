@@ -1,4 +1,5 @@
 import type { Random } from "../random.ts";
+import { randomMillis } from "./random-millis.ts";
 
 /** Bounds of the delays between attempts, in milliseconds. */
 export interface BackoffBounds {
@@ -22,7 +23,7 @@ export function backoffMillis(
   const ceiling = Math.min(firstMillis * 2 ** Math.min(attempt, 30), lastMillis);
   if (random === undefined) return ceiling;
   const half = Math.max(1, Math.floor(ceiling / 2));
-  return half + random.nextInt(half + 1);
+  return half + randomMillis(random, half + 1);
 }
 
 /** Counts attempts for {@link backoffMillis}. */
