@@ -1,4 +1,5 @@
 export { readBody, readJson, type Schema } from "./body.ts";
+export type { ConnectionLimits } from "./connection-limits.ts";
 export { type Credentials, credentialsOf } from "./credentials.ts";
 export {
   admitRequest,

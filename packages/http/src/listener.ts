@@ -1,9 +1,10 @@
 import { once } from "node:events";
 import { createServer, type RequestListener, type Server } from "node:http";
-import type { AddressInfo, Server as NetServer } from "node:net";
+import type { AddressInfo, Server as NetServer, Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import { canUseInternals, type Logger, NodeClock, noopLogger } from "@quorate/platform";
 import { Certificates, RefusalLog, TlsAcceptor } from "@quorate/platform/tls";
+import { BoundedConnections, type ConnectionLimits } from "./connection-limits.ts";
 import type { Router } from "./router.ts";
 import { addShortcut } from "./shortcut.ts";
 
@@ -14,6 +15,8 @@ export interface ListenTls {
   /** Clients must have a certificate of one of these CAs. @default clients need none */
   readonly clientCaFile?: string | undefined;
 }
+
+const refusal = "Too many connections wait for a response; try again later\n";
 
 /** The HTTP port of a program. */
 export class HttpListener {
@@ -59,6 +62,19 @@ export class HttpListener {
   /** For calls to other instances that have the same settings: this certificate, and these CAs. */
   get peerTls(): ConnectionOptions | undefined {
     return this.#certificates?.client;
+  }
+
+  /** Bounds its connections; call it before it listens. @returns How many are open, at any time. */
+  limitConnections(limits: ConnectionLimits): { readonly count: number } {
+    const connections = new BoundedConnections(limits);
+    this.#port.on("connection", (socket: Socket) => {
+      if (connections.admit(socket)) return;
+      const head = `HTTP/1.1 429 Too Many Requests\r\nContent-Length: ${refusal.length}`;
+      if (this.scheme === "http") socket.write(`${head}\r\nConnection: close\r\n\r\n${refusal}`);
+      socket.destroy();
+    });
+    this.#http.on("request", ({ socket }, response) => connections.handleRequest(socket, response));
+    return connections;
   }
 
   /**
