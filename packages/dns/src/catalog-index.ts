@@ -4,7 +4,7 @@
  */
 import { isIP } from "node:net";
 import type { Catalog, Node } from "@quorate/registry";
-import { cached, parentsOf } from "./catalog-records.ts";
+import { addressTags, cached, parentsOf } from "./catalog-records.ts";
 import { toHost, unmapped } from "./records.ts";
 
 /** What DNS reads of a `Catalog`. */
@@ -16,7 +16,7 @@ export type CatalogReader = Pick<
 /** The names of the nodes and services that have an address. */
 export type Holders = Readonly<Record<"node" | "service", Set<string>>>;
 
-/** See the head of the file. Names are given in lower case. */
+/** The tables of one catalog. Names are given in lower case. */
 export class CatalogIndex {
   readonly #catalog: CatalogReader;
   readonly #nodes: () => { byName: Map<string, Node>; parents: Set<string> };
@@ -59,10 +59,19 @@ function findHolders(catalog: CatalogReader): Map<string, Holders> {
   const holders = new Map<string, Holders>();
   const at = (address: string): Holders =>
     cached(holders, canonical(address), () => ({ node: new Set(), service: new Set() }));
-  for (const { name, definition } of catalog.nodes()) at(definition.address).node.add(name);
+  const tags = Object.keys(addressTags);
+  for (const { name, definition } of catalog.nodes())
+    for (const address of [
+      definition.address,
+      ...tags.map((tag) => definition.taggedAddresses[tag]),
+    ])
+      if (address) at(address).node.add(name);
   for (const { instances } of catalog.services())
-    for (const { address, definition } of instances)
-      if (definition.address !== "") at(address).service.add(definition.service);
+    for (const { address: main, definition } of instances) {
+      const tagged = tags.map((tag) => definition.taggedAddresses[tag]?.address);
+      for (const address of [definition.address && main, ...tagged])
+        if (address) at(address).service.add(definition.service);
+    }
   return holders;
 }
 

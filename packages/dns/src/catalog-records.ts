@@ -1,5 +1,5 @@
 /** The records of services and nodes, encoded once for each immutable view of the catalog. */
-import { weightOf, type Instance, type Node, type Service } from "@quorate/registry";
+import { weightOf, zoneOf, type Instance, type Node, type Service } from "@quorate/registry";
 import {
   encodeRecord,
   isHostName,
@@ -40,33 +40,46 @@ export class Owner {
 export const emptyOwner: Owner = new Owner(() => []);
 
 interface InstanceRecords {
-  readonly host: Host;
-  readonly target: Target;
+  readonly hosts: readonly Host[];
+  /** Undefined if its main address cannot be put into a record. */
+  readonly target: Target | undefined;
+  /** With the default port. */
   srv?: WireRecord;
 }
 
 interface ServiceRecords {
   /** The service's name as its instances have it, which can differ in case. */
   readonly spellings: readonly string[];
-  /** By the spellings that may be read, then by tag; the empty tag has all instances. */
+  /** The names of its instances' ports, in lower case. */
+  readonly ports: ReadonlySet<string>;
+  /** By what may be read and by port, then by tag; the empty tag has all instances. */
   readonly owners: Map<string, ReadonlyMap<string, Owner>>;
 }
 
 /** Metadata beyond this would not fit into a message, with its question and its length bytes. */
 const textMaxBytes = 64_000;
 const stringMaxBytes = 255;
+/** The tagged addresses that DNS serves, with their record types. */
+export const addressTags = { lan_ipv4: "A", lan_ipv6: "AAAA" } as const;
 
-/** See the head of the file. */
+/** The owners of the names of services and nodes. */
 export class CatalogRecords {
   /** The datacenter and the zone. */
   readonly #domain: string;
   readonly #ttl: number;
   readonly #isOnlyPassing: boolean;
+  readonly #preferredZone: string | undefined;
   readonly #services = new WeakMap<Service, ServiceRecords>();
-  readonly #instances = new WeakMap<Instance, InstanceRecords | undefined>();
+  readonly #instances = new WeakMap<Instance, InstanceRecords>();
   readonly #nodes = new WeakMap<Node, Owner>();
 
-  constructor(options: { domain: string; ttlSeconds: number; isOnlyPassing: boolean }) {
+  constructor(options: {
+    domain: string;
+    ttlSeconds: number;
+    isOnlyPassing: boolean;
+    preferredZone: string | undefined;
+  }) {
+    this.#preferredZone = options.preferredZone;
     this.#domain = options.domain;
     this.#ttl = options.ttlSeconds;
     this.#isOnlyPassing = options.isOnlyPassing;
@@ -75,37 +88,43 @@ export class CatalogRecords {
   /**
    * The names of a service, by tag in lower case; none if no instance is available.
    *
+   * @param only - `port`: the name of a port, in lower case, that instances must have and SRV gives.
    * @returns Undefined if none of its instances may be read.
    */
   ofService(
     service: Service,
     mayRead: (name: string) => boolean,
-    nodes?: NodeFilter,
+    only: { readonly nodes: NodeFilter | undefined; readonly port: string | undefined },
   ): ReadonlyMap<string, Owner> | undefined {
-    const { spellings, owners } = cached(this.#services, service, () => ({
-      spellings: [...new Set(service.instances.map(({ definition }) => definition.service))],
-      owners: new Map(),
-    }));
+    const { nodes, port } = only;
+    const { spellings, ports, owners } = this.#ofService(service);
     const readable = spellings.filter(mayRead);
     if (readable.length === 0) return undefined;
-    return cached(owners, `${nodes?.id}/${readable.join("/")}`, () => {
+    if (port !== undefined && !ports.has(port)) return new Map();
+    return cached(owners, `${nodes?.id}/${port ?? ""}/${readable.join("/")}`, () => {
       const instances = service.available.filter(
         (each) =>
           readable.includes(each.definition.service) &&
+          portOf(each, port) !== undefined &&
           nodes?.has(each.node.name) !== false &&
           (!this.#isOnlyPassing || each.status === "passing" || service.protected.has(each)),
       );
-      return this.#groupByTag(instances);
+      return this.#groupByTag(instances, port);
     });
+  }
+
+  /** The names of a service's ports, in lower case. */
+  portsOf(service: Service): ReadonlySet<string> {
+    return this.#ofService(service).ports;
   }
 
   ofNode(node: Node): Owner {
     return cached(this.#nodes, node, () => {
-      const { address, meta } = node.definition;
-      const host = toHost(address, this.#ttl);
+      const { address, taggedAddresses, meta } = node.definition;
+      const hosts = this.#hostsOf(address, (tag) => taggedAddresses[tag]);
       return new Owner((type) => {
         if (type === "TXT") return Object.entries(meta).flatMap((entry) => this.#text(...entry));
-        return host?.type === type ? [host.record] : [];
+        return recordsOfType(hosts, type);
       });
     });
   }
@@ -123,7 +142,19 @@ export class CatalogRecords {
     return toTarget(name ?? `${host.hex}.addr.${this.#domain}`, host.record);
   }
 
-  #groupByTag(instances: readonly Instance[]): ReadonlyMap<string, Owner> {
+  #ofService(service: Service): ServiceRecords {
+    return cached(this.#services, service, () => {
+      const definitions = service.instances.map(({ definition }) => definition);
+      const ports = definitions.flatMap((each) => each.ports ?? []);
+      return {
+        spellings: [...new Set(definitions.map((each) => each.service))],
+        ports: new Set(ports.map(({ name }) => name.toLowerCase())),
+        owners: new Map(),
+      };
+    });
+  }
+
+  #groupByTag(instances: readonly Instance[], port?: string): ReadonlyMap<string, Owner> {
     const groups = new Map<string, Instance[]>();
     for (const instance of instances)
       for (const tag of ["", ...instance.definition.tags])
@@ -131,39 +162,67 @@ export class CatalogRecords {
     const owners = new Map<string, Owner>();
     for (const [tag, group] of groups) {
       for (const parent of parentsOf(tag)) if (!groups.has(parent)) owners.set(parent, emptyOwner);
-      owners.set(tag, new Owner((type) => this.#recordsOf(group, type)));
+      const make = (type: OwnType): readonly WireRecord[] =>
+        type === "SRV"
+          ? this.#srvRecordsOf(this.#nearest(group), port)
+          : this.#nearest(group).flatMap((each) => recordsOfType(this.#encoded(each).hosts, type));
+      owners.set(tag, new Owner(make));
     }
     return owners;
   }
 
-  #recordsOf(instances: readonly Instance[], type: OwnType): readonly WireRecord[] {
+  /** Those of the preferred zone if there are any, else all. */
+  #nearest(instances: readonly Instance[]): readonly Instance[] {
+    const zone = this.#preferredZone;
+    const near = zone ? instances.filter((each) => zoneOf(each) === zone) : [];
+    return near.length > 0 ? near : instances;
+  }
+
+  #srvRecordsOf(instances: readonly Instance[], portName?: string): readonly WireRecord[] {
     /** Instances on one host share an object, by which a response sends their address once. */
     const targets = new Map<string, Target>();
     const endpoints = new Set<string>();
     const heaviestFirst = (a: Instance, b: Instance): number => weightOf(b) - weightOf(a);
-    return (type === "SRV" ? instances.toSorted(heaviestFirst) : instances).flatMap((instance) => {
-      const records = cached(this.#instances, instance, () => this.#encode(instance));
-      if (records === undefined) return [];
-      const { host, target } = records;
-      if (type !== "SRV") return host.type === type ? [host.record] : [];
-      const { port } = instance.definition;
+    return instances.toSorted(heaviestFirst).flatMap((instance) => {
+      const records = this.#encoded(instance);
+      const { target } = records;
+      const port = portOf(instance, portName) ?? 0;
       // What is registered twice would get the traffic of both.
-      if (endpoints.has(`${target.name}:${port}`)) return [];
+      if (target === undefined || endpoints.has(`${target.name}:${port}`)) return [];
       endpoints.add(`${target.name}:${port}`);
       const data = { priority: 1, weight: weightOf(instance), port, target: target.name };
-      records.srv ??= encodeRecord({ name: ".", type, ttl: this.#ttl, data });
-      return [{ bytes: records.srv.bytes, target: cached(targets, target.name, () => target) }];
+      const encode = (): WireRecord =>
+        encodeRecord({ name: ".", type: "SRV", ttl: this.#ttl, data });
+      const { bytes } = portName === undefined ? (records.srv ??= encode()) : encode();
+      return [{ bytes, target: cached(targets, target.name, () => target) }];
     });
   }
 
-  #encode({ address, definition, node }: Instance): InstanceRecords | undefined {
-    const host = toHost(address, this.#ttl);
-    return (
-      host && {
-        host,
-        target: this.targetOf(host, definition.address === "" ? node.name : undefined),
-      }
-    );
+  #encoded(instance: Instance): InstanceRecords {
+    return cached(this.#instances, instance, () => {
+      const { address, definition, node } = instance;
+      const isNodes = definition.address === "";
+      const ofNode = isNodes ? node.definition.taggedAddresses : {};
+      const hosts = this.#hostsOf(
+        address,
+        (tag) => definition.taggedAddresses[tag]?.address || ofNode[tag],
+      );
+      // The address that comes with a target must be one that a query for its name would get.
+      const [host] = isNodes ? this.#hostsOf(address, (tag) => ofNode[tag]) : hosts;
+      return { hosts, target: host && this.targetOf(host, isNodes ? node.name : undefined) };
+    });
+  }
+
+  /** The main address first. As in Consul, `lan_ipv4` and `lan_ipv6` beat it for their families. */
+  #hostsOf(address: string, tagged: (tag: string) => string | undefined): readonly Host[] {
+    const main = toHost(address, this.#ttl);
+    const others = Object.entries(addressTags).flatMap(([tag, type]) => {
+      const given = tagged(tag);
+      const host = given ? toHost(given, this.#ttl) : undefined;
+      return host?.type === type ? [host] : [];
+    });
+    const first = others.find(({ type }) => type === main?.type) ?? main;
+    return first === undefined ? others : [first, ...others.filter((each) => each !== first)];
   }
 
   /** `key=value`; as in Consul, a key that begins with `rfc1035-` gives its value alone. */
@@ -175,6 +234,16 @@ export class CatalogRecords {
     );
     return [encodeRecord({ name: ".", type: "TXT", ttl: this.#ttl, data })];
   }
+}
+
+function recordsOfType(hosts: readonly Host[], type: OwnType): readonly WireRecord[] {
+  return hosts.filter((host) => host.type === type).map(({ record }) => record);
+}
+
+/** The port of this name, if the instance has one. Without a name, its default port. */
+function portOf({ definition }: Instance, name: string | undefined): number | undefined {
+  if (name === undefined) return definition.port;
+  return definition.ports?.find((each) => each.name.toLowerCase() === name)?.port;
 }
 
 /** `b.c` and `c` for `a.b.c`; none for what is too long to be part of a name. */

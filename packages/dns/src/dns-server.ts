@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { createServer, isIPv6, type Server } from "node:net";
 import type { Logger } from "@quorate/platform";
 import type { Catalog } from "@quorate/registry";
+import { Recursors } from "./recursors.ts";
 import { createResponder, type DnsOptions, type Responder } from "./responder.ts";
 import { TcpConnections } from "./tcp-connections.ts";
 
@@ -30,16 +31,20 @@ const receiveBufferBytes = 2 ** 20;
  */
 export class DnsServer {
   readonly #respond: Responder;
+  readonly #recursors: Recursors | undefined;
   readonly #connections: TcpConnections;
   readonly #logger: Logger | undefined;
   readonly #listeners: (Server | Socket)[] = [];
   /** Settles when all calls of `listen` and `close` so far have. */
   #settled: Promise<unknown> = Promise.resolve();
 
-  /** @throws RangeError for a zone, datacenter or TTL that DNS cannot express. */
+  /** @throws RangeError for a zone, datacenter, TTL or recursor that DNS cannot express. */
   constructor(catalog: Catalog, options: DnsOptions) {
-    this.#respond = createResponder(catalog, options);
-    this.#connections = new TcpConnections(this.#respond, catalog.client.runtime.timers);
+    const { recursors: addresses = [], maxForwardedQueries: pendingMax = 512 } = options;
+    const { runtime } = catalog.client;
+    if (addresses.length > 0) this.#recursors = new Recursors({ addresses, pendingMax }, runtime);
+    this.#respond = createResponder(catalog, options, this.#recursors);
+    this.#connections = new TcpConnections(this.#respond, runtime.timers, options.maxConnections);
     this.#logger = options.logger;
   }
 
@@ -66,6 +71,7 @@ export class DnsServer {
   close(): Promise<void> {
     return this.#inTurn(() => {
       this.#connections.close();
+      this.#recursors?.cancel();
       return closeAll(this.#listeners.splice(0));
     });
   }
@@ -111,7 +117,9 @@ export class DnsServer {
   #answer(udp: Socket, packet: Buffer, { address, port }: RemoteInfo): void {
     // Port 0 is a legal source, and `send` throws for it.
     if (port === 0 || udp.getSendQueueCount() >= sendQueueMax) return;
-    const response = this.#respond(packet, "udp");
+    const response = this.#respond(packet, "udp", (later) => {
+      void later.then((bytes) => this.#listeners.includes(udp) && udp.send(bytes, port, address));
+    });
     if (response !== undefined) udp.send(response, port, address);
   }
 }

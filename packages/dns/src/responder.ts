@@ -1,26 +1,71 @@
 import type { Logger } from "@quorate/platform";
 import type { CatalogReader } from "./catalog-index.ts";
-import { readQuery, types, type Query } from "./query.ts";
-import { ResponseWriter, type Rcode, type Result, type Transport } from "./response.ts";
+import { addOutsideRecords } from "./outside-records.ts";
+import { readQuery, types, type Query, type Question } from "./query.ts";
+import type { Recursor, Recursors } from "./recursors.ts";
+import { rcodeOf, ResponseWriter, type Rcode, type Result, type Transport } from "./response.ts";
 import { Zone, type ZoneOptions } from "./zone.ts";
 
 /** Options of a `DnsServer`. */
 export interface DnsOptions extends ZoneOptions {
+  /** Servers that get the queries for other zones, in this order. @default none; those are refused */
+  readonly recursors?: readonly Recursor[] | undefined;
+  /** Queries that may wait for recursors; further ones get SERVFAIL. @default 512 */
+  readonly maxForwardedQueries?: number | undefined;
+  /** One more TCP connection closes the idlest. @default 1,024 */
+  readonly maxConnections?: number | undefined;
+  /** With it, A and AAAA get a random sample of at most this size, never with TC. @default all */
+  readonly maxAddresses?: number | undefined;
   /** Called for each response, as for a counter. It must not throw. */
   readonly onResponse?: ((rcode: Rcode) => void) | undefined;
   readonly logger?: Logger | undefined;
 }
 
-/** From a query to its response, or to undefined if it gets none. It never throws. */
-export type Responder = (packet: Buffer, transport: Transport) => Buffer | undefined;
+/**
+ * From a query to its response, or to undefined if it gets none now. It never throws.
+ *
+ * @param defer - Is called at once if the response has to wait for a recursor. Without it, none is asked.
+ */
+export type Responder = (
+  packet: Buffer,
+  transport: Transport,
+  defer?: (response: Promise<Buffer>) => void,
+) => Buffer | undefined;
 
 const classes = { internet: 1, any: 255 } as const;
 
 /** All of DNS but the sockets. @throws RangeError for options that DNS cannot express. */
-export function createResponder(catalog: CatalogReader, options: DnsOptions): Responder {
+export function createResponder(
+  catalog: CatalogReader,
+  options: DnsOptions,
+  recursors?: Pick<Recursors, "ask">,
+): Responder {
+  const { maxAddresses } = options;
+  if (maxAddresses !== undefined && !(maxAddresses >= 1))
+    throw new RangeError(`Cannot use maxAddresses ${maxAddresses}: expected at least 1`);
   const zone = new Zone(catalog, options);
-  const writer = new ResponseWriter();
-  return (packet, transport) => {
+  const writer = new ResponseWriter({ maxAddresses, isRecursive: recursors !== undefined });
+  const write = (query: Query, result: Result, transport: Transport): Buffer => {
+    options.onResponse?.(result.rcode);
+    return writer.write(query, result, transport);
+  };
+  const recurse = async (
+    query: Query & { readonly question: Question },
+    { result, transport }: { readonly result: Result; readonly transport: Transport },
+    others: Pick<Recursors, "ask">,
+  ): Promise<Buffer> => {
+    const { packet, question } = query;
+    const name = result.aliases?.at(-1)?.target?.name;
+    if (name !== undefined) {
+      const whole = addOutsideRecords(result, { name, type: question.type }, others);
+      return write(query, await whole.catch(() => result), transport);
+    }
+    const response = await others.ask(packet, question.end, transport);
+    if (response === undefined) return write(query, { rcode: "SERVFAIL" }, transport);
+    options.onResponse?.(rcodeOf(response));
+    return response;
+  };
+  return (packet, transport, defer) => {
     const query = readQuery(packet);
     if (query === undefined) return undefined;
     let result: Result;
@@ -30,8 +75,11 @@ export function createResponder(catalog: CatalogReader, options: DnsOptions): Re
       options.logger?.error("cannot resolve a DNS query", { error: String(error) });
       result = { rcode: "SERVFAIL" };
     }
-    options.onResponse?.(result.rcode);
-    return writer.write(query, result, transport);
+    const { question } = query;
+    if (result.isOutside !== true || !recursors || !defer || !question)
+      return write(query, result, transport);
+    defer(recurse({ ...query, question }, { result, transport }, recursors));
+    return undefined;
   };
 }
 

@@ -4,7 +4,8 @@
  *     all answers fit     they are sent, with as many additional addresses as fit; no TC
  *     they do not         TC, and a random sample in which every answer has its address
  *
- * So TC means what RFC 2181 §9 says, and a client that ignores it still gets usable records.
+ * So TC means what RFC 2181 §9 says, and a client that ignores it still gets usable records. Only
+ * with `maxAddresses` is a sample of addresses sent without TC.
  */
 import { headerBytes, types, type Query } from "./query.ts";
 import { noRecords, type RecordSet, type Target, type WireRecord } from "./records.ts";
@@ -32,6 +33,14 @@ export interface Result {
   readonly answers?: RecordSet;
   /** A record for the authority section, with its owner name. */
   readonly authority?: Buffer;
+  /** Whether the name, or its last alias, is in another zone, so that a recursor may know more. */
+  readonly isOutside?: boolean;
+}
+
+/** The code of another server's response; one that is not known here counts as SERVFAIL. */
+export function rcodeOf(response: Buffer): Rcode {
+  const names = ["NOERROR", "FORMERR", "SERVFAIL", "NXDOMAIN", "NOTIMP", "REFUSED"] as const;
+  return names[response.readUInt8(3) & 0xf] ?? "SERVFAIL";
 }
 
 const udpMinBytes = 512;
@@ -42,18 +51,30 @@ const tcpMaxBytes = 65_535;
 const advertisedBytes = 1_232;
 const optBytes = 11;
 const pointerMax = 0x3fff;
-const flags = { response: 0x8000, authoritative: 0x400, truncated: 0x200 } as const;
+const flags = {
+  response: 0x8000,
+  authoritative: 0x400,
+  truncated: 0x200,
+  recursive: 0x80,
+} as const;
 /** The opcode, RD and CD. */
 const echoedFlags = 0x7910;
 
-/** See the head of the file. Hot: every query passes here. */
+/** Writes responses, one after the other. Hot: every query passes here. */
 export class ResponseWriter {
+  readonly #maxAddresses: number | undefined;
+  readonly #isRecursive: boolean;
   readonly #buffer = Buffer.alloc(tcpMaxBytes);
   #offset = 0;
   /** Where the next record must end at the latest. */
   #limit = 0;
   #answerCount = 0;
   #additionalCount = 0;
+
+  constructor(options: { maxAddresses: number | undefined; isRecursive: boolean }) {
+    this.#maxAddresses = options.maxAddresses;
+    this.#isRecursive = options.isRecursive;
+  }
 
   /** @returns Bytes that the caller owns. */
   write(query: Query, result: Result, transport: Transport): Buffer {
@@ -66,13 +87,15 @@ export class ResponseWriter {
     this.#offset = packet.copy(buffer, 0, 0, question?.end ?? headerBytes);
     this.#answerCount = 0;
     this.#additionalCount = 0;
-    const hasAnswers = this.#writeAnswers(result);
+    const isAddress = question?.type === types.A || question?.type === types.AAAA;
+    const hasAnswers = this.#writeAnswers(result, isAddress ? this.#maxAddresses : undefined);
     const hasAuthority = hasAnswers && authority !== undefined && this.#fits(authority.length);
     if (hasAuthority) this.#put(authority);
     if (edns !== undefined) this.#writeOpt(rcodes[rcode] >> 4, edns.isDnssecOk);
 
     let bits = flags.response | (packet.readUInt16BE(2) & echoedFlags) | (rcodes[rcode] & 0xf);
     if (rcode === "NOERROR" || rcode === "NXDOMAIN") bits |= flags.authoritative;
+    if (this.#isRecursive) bits |= flags.recursive;
     if (!hasAnswers || (authority !== undefined && !hasAuthority)) bits |= flags.truncated;
     buffer.writeUInt16BE(bits, 2);
     buffer.writeUInt16BE(question === undefined ? 0 : 1, 4);
@@ -82,8 +105,11 @@ export class ResponseWriter {
     return Buffer.from(buffer.subarray(0, this.#offset));
   }
 
-  /** Also writes their additional records. @returns Whether all answers fit. */
-  #writeAnswers({ aliases = [], answers = noRecords }: Result): boolean {
+  /** Also writes their additional records. @returns Whether all answers fit, or the sample that is enough. */
+  #writeAnswers(
+    { aliases = [], answers = noRecords }: Result,
+    sampleSize: number | undefined,
+  ): boolean {
     let owner = headerBytes;
     for (const { bytes, target } of aliases) {
       if (!this.#fits(2 + bytes.length)) return false;
@@ -96,7 +122,8 @@ export class ResponseWriter {
     /** Where the name of each target stands in the response. */
     const targets = new Map<Target, number>();
     let reservedBytes = 0;
-    for (let index = 0; index < records.length; index++) {
+    const count = Math.min(records.length, sampleSize ?? records.length);
+    for (let index = 0; index < count; index++) {
       const { bytes, target } = drawRecord(records, index);
       const nameOffset = this.#offset + 2 + bytes.length - (target?.nameBytes ?? 0);
       const isNew = target?.address !== undefined && !targets.has(target);
@@ -107,7 +134,7 @@ export class ResponseWriter {
       if (isNew) targets.set(target, nameOffset);
     }
     targets.forEach((nameOffset, target) => this.#writeAdditional(target, nameOffset));
-    return isWhole;
+    return isWhole || (sampleSize !== undefined && this.#answerCount > aliases.length);
   }
 
   #writeAdditional(target: Target, nameOffset: number): void {

@@ -9,16 +9,20 @@ export const idleMillis = 10_000;
 const queriesPerTurn = 32;
 
 /**
- * DNS over TCP (RFC 7766). Pipelined queries are answered in order, and a connection is not read
- * while its client does not take the responses.
+ * DNS over TCP (RFC 7766). Pipelined queries are answered in order, except that those for recursors
+ * hold up no other. A connection is not read while its client does not take the responses.
  */
 export class TcpConnections {
   readonly #respond: Responder;
   readonly #timers: Timers;
   /** With their deadlines; the one that has been idle longest comes first. */
   readonly #open = new Map<Duplex, Timer>();
+  /** How many queries of a connection wait for recursors. */
+  readonly #deferred = new WeakMap<Duplex, number>();
+  readonly #max: number;
 
-  constructor(respond: Responder, timers: Timers) {
+  constructor(respond: Responder, timers: Timers, max: number = connectionsMax) {
+    this.#max = max;
     this.#respond = respond;
     this.#timers = timers;
   }
@@ -26,7 +30,7 @@ export class TcpConnections {
   /** @param socket - It must allow half-open connections. */
   accept(socket: Duplex): void {
     const [idlest] = this.#open.keys();
-    if (idlest !== undefined && this.#open.size >= connectionsMax) this.#drop(idlest);
+    if (idlest !== undefined && this.#open.size >= this.#max) this.#drop(idlest);
     this.#renew(socket);
     /** Of the query whose prefix has been read. */
     let length: number | undefined;
@@ -50,7 +54,7 @@ export class TcpConnections {
       }
     };
     socket.on("readable", serve).on("drain", serve);
-    socket.on("end", () => socket.end());
+    socket.on("end", () => this.#endIfDone(socket));
     socket.on("error", () => this.#drop(socket)).on("close", () => this.#drop(socket));
   }
 
@@ -60,10 +64,27 @@ export class TcpConnections {
   }
 
   #answer(socket: Duplex, packet: Buffer): void {
-    const response = this.#respond(packet, "tcp");
-    if (response === undefined) return this.#drop(socket);
+    const before = this.#deferred.get(socket) ?? 0;
+    const response = this.#respond(packet, "tcp", (later) => {
+      this.#deferred.set(socket, before + 1);
+      this.#renew(socket);
+      void later.then((bytes) => {
+        this.#deferred.set(socket, (this.#deferred.get(socket) ?? 1) - 1);
+        if (!socket.destroyed) this.#send(socket, bytes);
+        this.#endIfDone(socket);
+      });
+    });
+    if (response !== undefined) this.#send(socket, response);
+    else if ((this.#deferred.get(socket) ?? 0) === before) this.#drop(socket);
+  }
+
+  #send(socket: Duplex, response: Buffer): void {
     this.#renew(socket);
     socket.write(Buffer.concat([Uint8Array.of(response.length >> 8, response.length), response]));
+  }
+
+  #endIfDone(socket: Duplex): void {
+    if (socket.readableEnded && !this.#deferred.get(socket)) socket.end();
   }
 
   #renew(socket: Duplex): void {

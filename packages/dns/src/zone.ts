@@ -33,6 +33,8 @@ export interface ZoneOptions {
   readonly ttlSeconds?: number | undefined;
   /** Whether instances with a warning are left out. Protected ones stay. @default false */
   readonly isOnlyPassing?: boolean | undefined;
+  /** A name gets only the instances of this availability zone, if it has any there. @default all */
+  readonly preferredZone?: string | undefined;
   /** Why the catalog cannot be used yet, if so: queries then get SERVFAIL. */
   readonly problem?: (() => string | undefined) | undefined;
   /** Whether clients may read the key of a service or a node; REFUSED if not. @default always */
@@ -44,6 +46,7 @@ export interface ZoneOptions {
 type Lookup = Owner | "NXDOMAIN" | "REFUSED";
 
 const kinds = new Set(["service", "node", "addr"]);
+const outside: Result = { rcode: "REFUSED", isOutside: true };
 const aliasesMax = 8;
 const ttlMaxSeconds = 2 ** 31 - 1;
 const ownTypes = ["SOA", "A", "AAAA", "SRV", "TXT", "NS"] as const;
@@ -54,7 +57,7 @@ const typesByCode = new Map<number, readonly OwnType[]>([
 ]);
 const aliasedTypes = new Set<number>([types.A, types.AAAA, types.CNAME, types.ANY]);
 
-/** See the head of the file. */
+/** The names of a catalog. */
 export class Zone {
   readonly #catalog: CatalogReader;
   readonly #options: ZoneOptions;
@@ -82,6 +85,7 @@ export class Zone {
       domain: `${datacenter}.${zone}`,
       ttlSeconds,
       isOnlyPassing,
+      preferredZone: options.preferredZone,
     });
     this.#index = new CatalogIndex(catalog);
     const mname = this.#records.nameOf("node", node) ?? `ns.${zone}`;
@@ -101,7 +105,7 @@ export class Zone {
   resolve(labels: readonly string[], type: number): Result {
     const isInZone = this.#contains(labels);
     const address = isInZone ? undefined : addressOfReverseName(labels);
-    if (!isInZone && address === undefined) return { rcode: "REFUSED" };
+    if (!isInZone && address === undefined) return outside;
     if (this.#options.problem?.() !== undefined) return { rcode: "SERVFAIL" };
     return address === undefined ? this.#follow(labels, type, []) : this.#reverse(address, type);
   }
@@ -119,9 +123,9 @@ export class Zone {
     // A name can have only one CNAME record.
     const alias = drawRecord(hosts, 0);
     const next = alias.target?.name.toLowerCase().split(".") ?? [];
-    if ((type === types.A || type === types.AAAA) && this.#contains(next))
-      return this.#follow(next, type, [...aliases, alias]);
-    return { rcode: "NOERROR", aliases: [...aliases, alias] };
+    const isFollowed = type === types.A || type === types.AAAA;
+    if (isFollowed && this.#contains(next)) return this.#follow(next, type, [...aliases, alias]);
+    return { rcode: "NOERROR", aliases: [...aliases, alias], isOutside: isFollowed };
   }
 
   #contains(labels: readonly string[]): boolean {
@@ -133,46 +137,56 @@ export class Zone {
   #lookUp(labels: string[]): Lookup {
     if (labels.length === 0) return this.#apex();
     if (labels.at(-1) === this.#datacenter) labels.pop();
+    const port = labels.at(-1) === "port" ? labels.splice(-2)[0] : undefined;
     const kind = kinds.has(labels.at(-1) ?? "") ? labels.pop() : undefined;
     if (labels.length === 0) return emptyOwner;
+    if (port !== undefined && (kind === "node" || kind === "addr")) return "NXDOMAIN";
     if (kind === "node") return this.#node(labels.join("."));
     if (kind === "addr") return this.#address(labels.join("."));
     if (labels.length <= 2 && labels.every((label) => label.startsWith("_")))
-      return this.#underscored(labels, kind === "service");
-    return kind === "service" ? this.#service(labels) : "NXDOMAIN";
+      return this.#underscored(labels, kind === "service", port);
+    return kind === "service" ? this.#service(labels, port) : "NXDOMAIN";
   }
 
   /** `_name._tag` as in RFC 2782, or its parent `_tag`. */
-  #underscored(labels: readonly string[], canBeService: boolean): Lookup {
+  #underscored(labels: readonly string[], canBeService: boolean, port?: string): Lookup {
     const whole = labels.join(".");
-    if (canBeService && this.#exists(whole)) return this.#tagged(whole, "");
+    if (canBeService && this.#exists(whole)) return this.#tagged(whole, "", port);
     const [name = "", tag] = labels.map((label) => label.slice(1));
-    return tag === undefined ? emptyOwner : this.#tagged(name, tag === "tcp" ? "" : tag);
+    return tag === undefined ? emptyOwner : this.#tagged(name, tag === "tcp" ? "" : tag, port);
   }
 
   /** Names and tags can both hold dots. The longest name that is registered wins. */
-  #service(labels: readonly string[]): Lookup {
+  #service(labels: readonly string[], port?: string): Lookup {
     let begin = 0;
     while (begin < labels.length - 1 && !this.#exists(labels.slice(begin).join("."))) begin++;
-    const found = this.#tagged(labels.slice(begin).join("."), labels.slice(0, begin).join("."));
+    const [name, before] = [labels.slice(begin).join("."), labels.slice(0, begin)];
+    let found = this.#tagged(name, before.join("."), port);
+    // `<port>.port` may also stand first, unless a tag has that form.
+    if (found === "NXDOMAIN" && port === undefined && before[1] === "port")
+      found = this.#tagged(name, before.slice(2).join("."), before[0]);
+    if (found === "NXDOMAIN" && before[0] === "port" && this.#hasPorts(name)) found = emptyOwner;
     return found === "NXDOMAIN" && this.#index.isParent("service", labels.join("."))
       ? emptyOwner
       : found;
+  }
+
+  #hasPorts(service: string): boolean {
+    return this.#records.portsOf(this.#catalog.service(service)).size > 0;
   }
 
   #exists(service: string): boolean {
     return this.#catalog.service(service).instances.length > 0;
   }
 
-  #tagged(name: string, tag: string): Lookup {
+  #tagged(name: string, tag: string, port?: string): Lookup {
     const service = this.#catalog.service(name);
     if (service.instances.length === 0)
       return this.#mayRead("service", name) ? "NXDOMAIN" : "REFUSED";
-    const owners = this.#records.ofService(
-      service,
-      (each) => this.#mayRead("service", each),
-      this.#options.nodeFilter?.(),
-    );
+    const owners = this.#records.ofService(service, (each) => this.#mayRead("service", each), {
+      nodes: this.#options.nodeFilter?.(),
+      port,
+    });
     return owners === undefined ? "REFUSED" : (owners.get(tag) ?? "NXDOMAIN");
   }
 
@@ -202,7 +216,7 @@ export class Zone {
       );
       return { rcode: "NOERROR", answers: toRecordSet(records) };
     }
-    return { rcode: "REFUSED" };
+    return outside;
   }
 
   #nameServer(fallback: string): WireRecord {
