@@ -32,8 +32,24 @@ export const agentCatalogue = {
   },
   quorate_agent_probes_total: {
     type: "counter",
-    help: "Probes of HTTP, TCP and gRPC checks, by their result.",
-    labels: { kind: ["http", "tcp", "grpc"], status: ["passing", "warning", "critical"] },
+    help: "Probes of checks, by their result.",
+    labels: {
+      kind: ["http", "tcp", "grpc", "udp", "h2ping", "script", "alias"],
+      status: ["passing", "warning", "critical"],
+    },
+  },
+  quorate_agent_skipped_probes_total: {
+    type: "counter",
+    help: "Probes that failed for a reason of the agent, so that their checks kept their statuses.",
+  },
+  quorate_agent_http_connections: {
+    type: "gauge",
+    help: "Open connections of HTTP clients.",
+  },
+  quorate_agent_http_dropped_connections_total: {
+    type: "counter",
+    help: "Connections beyond a limit: idle ones that were closed, and new ones that were refused.",
+    labels: { outcome: ["closed", "refused"] },
   },
   quorate_agent_dns_responses_total: {
     type: "counter",

@@ -21,10 +21,11 @@ import {
   MetricRegistry,
 } from "@quorate/telemetry";
 import { agentCatalogue } from "./agent-catalogue.ts";
-import { runProbe } from "@quorate/registry/probes";
 import { CheckScheduler } from "./check-scheduler.ts";
+import { shareDescriptors } from "./descriptors.ts";
 import { FileRegistrations } from "./file-registrations.ts";
 import type { AgentOptions } from "./options.ts";
+import { Prober } from "./prober.ts";
 import { serveScrapeTargets, stateOf } from "./scrape-targets.ts";
 
 /** What an agent gets from the program that runs it. */
@@ -50,6 +51,7 @@ export class Agent {
   readonly #dns: DnsServer;
   readonly #metrics = new MetricRegistry();
   readonly #instruments: Instruments<typeof agentCatalogue> = this.#metrics.add(agentCatalogue);
+  readonly #descriptors = shareDescriptors();
   readonly #closed = new AbortController();
   #problem: string | undefined = "This agent has not read the catalog yet.";
 
@@ -77,17 +79,9 @@ export class Agent {
       removeDeadAfterMillis: options.removeDeadAfterMillis,
       directory,
     });
-    this.#scheduler = new CheckScheduler(this.#local, async (probe, deadline) => {
-      const result = await runProbe(probe, allowedTargets, deadline);
-      this.#instruments.quorate_agent_probes_total
-        .with({ kind: probe.kind, status: result.status })
-        .add();
-      return result;
-    });
     this.#files =
-      configDir === undefined
-        ? undefined
-        : new FileRegistrations(this.#local, configDir, refusalOf);
+      configDir === undefined ? undefined : new FileRegistrations(this.#local, configDir, options);
+    this.#scheduler = this.#createScheduler();
     const defaultToken = defaultTokenFile && readDefaultToken(defaultTokenFile);
     this.#api = new ConsulApi(this.#local, {
       datacenter,
@@ -105,6 +99,7 @@ export class Agent {
     });
     this.routes = router.routes;
     this.#http = new HttpListener(router, logger, options.listenTls);
+    this.#limitConnections();
     this.#dns = this.#createDns();
     collectProcessMetrics(this.#metrics);
     this.#metrics.onCollect(() => this.#collect());
@@ -133,6 +128,11 @@ export class Agent {
     return { httpPort, dnsPort };
   }
 
+  /** Applies the service files at once, as `consul reload` does. @throws If one is invalid. */
+  async reload(): Promise<void> {
+    if (this.#local.isOwner || this.#problem === undefined) await this.#files?.reload();
+  }
+
   /** Stops. Unless it is to leave, its instances stay in the catalog, for an agent that starts in time. */
   async close(): Promise<void> {
     if (
@@ -150,6 +150,39 @@ export class Agent {
     this.#scheduler.close();
   }
 
+  #createScheduler(): CheckScheduler {
+    const none = { byCheckId: new Map(), isComplete: true };
+    const { allowedTargets } = this.#options;
+    const scripts = () => this.#files?.scripts ?? none;
+    return new CheckScheduler(this.#local, {
+      prober: new Prober(this.#local, allowedTargets, scripts),
+      onProbe: (kind, { status, isOwnTrouble }) => {
+        if (isOwnTrouble === true) this.#instruments.quorate_agent_skipped_probes_total.add();
+        else this.#instruments.quorate_agent_probes_total.with({ kind, status }).add();
+      },
+    });
+  }
+
+  #limitConnections(): void {
+    const { httpMaxConnections: total = this.#descriptors.httpConnections } = this.#options;
+    const { httpMaxConnectionsPerClient: perClient = Math.ceil(0.75 * total) } = this.#options;
+    const { clock } = this.#catalog.client.runtime;
+    let loggedMillis = -Infinity;
+    const connections = this.#http.limitConnections({
+      total,
+      perClient,
+      onDropped: (outcome, client) => {
+        this.#instruments.quorate_agent_http_dropped_connections_total.with({ outcome }).add();
+        if (clock.monotonicMillis() < loggedMillis + 10_000) return;
+        loggedMillis = clock.monotonicMillis();
+        this.#logger.warn("too many HTTP connections", { outcome, client, total, perClient });
+      },
+    });
+    this.#metrics.onCollect(() =>
+      this.#instruments.quorate_agent_http_connections.set(connections.count),
+    );
+  }
+
   #createDns(): DnsServer {
     const { node, datacenter, dnsZone, dnsTtlMillis, dnsOnlyPassing } = this.#options;
     return new DnsServer(this.#catalog, {
@@ -158,6 +191,11 @@ export class Agent {
       zone: dnsZone.replace(/\.?$/, "."),
       ttlSeconds: Math.ceil(dnsTtlMillis / 1_000),
       isOnlyPassing: dnsOnlyPassing,
+      preferredZone: this.#options.dnsOwnZoneFirst === true ? this.#options.zone : undefined,
+      maxAddresses: this.#options.dnsMaxAddresses,
+      recursors: this.#options.recursors,
+      maxConnections: this.#descriptors.dnsConnections,
+      maxForwardedQueries: this.#descriptors.forwardedQueries,
       problem: () => this.#problem,
       mayRead: (key) => this.#api.anonymous.may("read", key),
       nodeFilter: () => {

@@ -1,26 +1,59 @@
 import { isDeepStrictEqual } from "node:util";
-import { Deadline, LinkedSignal, sleep } from "@quorate/platform";
-import type { Check, CheckDefinition, LocalNode } from "@quorate/registry";
-import { type ActiveProbe, type ProbeResult, Thresholds } from "@quorate/registry/probes";
+import { LinkedSignal, messageOf, randomMillis, sleep } from "@quorate/platform";
+import {
+  type Check,
+  type CheckDefinition,
+  type LocalNode,
+  maxCheckMillis,
+  type Status,
+} from "@quorate/registry";
+import { type ProbeResult, Thresholds } from "@quorate/registry/probes";
+import { ProbeDeadline } from "./probe-deadline.ts";
+import { probeOf, type Prober } from "./prober.ts";
 
-/** Runs one probe, and never rejects. */
-export type Prober = (probe: ActiveProbe, deadline: AbortSignal) => Promise<ProbeResult>;
+type RunProbe = NonNullable<ReturnType<typeof probeOf>>;
+
+/** What a {@link CheckScheduler} works with. */
+export interface SchedulerParts {
+  readonly prober: Pick<Prober, "trusted" | "probe">;
+  /** Gets the result of each probe, as for a counter. */
+  readonly onProbe: (kind: RunProbe["kind"], result: ProbeResult) => void;
+}
+
+/** What is known of one check from its probes. */
+interface Run {
+  readonly id: string;
+  readonly probe: RunProbe;
+  readonly thresholds: Thresholds;
+  readonly signal: AbortSignal;
+  last: { readonly status: Status; readonly output: string } | undefined;
+  /** Failures in a row that were put down to a pause of this process. */
+  excusedCount: number;
+}
 
 /** A new check gets its first result within this time; the others are spread over their intervals. */
 const firstProbeMillis = 500;
+/** A probe that could not be made is tried again within this time. */
+const retryMillis = 2_000;
+/** A row may have any interval. */
+const intervalMinMillis = 100;
+/** An agent that pauses all the time must still notice a service that hangs. */
+const excusedMax = 3;
+const logEveryMillis = 10_000;
 
 /** Runs the probes of a node's checks, as they come and go. Make it before the catalog starts. */
 export class CheckScheduler {
   readonly #local: LocalNode;
-  readonly #probe: Prober;
+  readonly #parts: SchedulerParts;
   readonly #running = new Map<
     string,
     { readonly definition: CheckDefinition; readonly stop: AbortController }
   >();
+  #loggedMillis = -Infinity;
 
-  constructor(local: LocalNode, probe: Prober) {
+  constructor(local: LocalNode, parts: SchedulerParts) {
     this.#local = local;
-    this.#probe = probe;
+    this.#parts = parts;
     local.own.onChecks((ids) => this.#update(ids));
   }
 
@@ -36,44 +69,92 @@ export class CheckScheduler {
       if (isDeepStrictEqual(definition, running?.definition)) continue;
       running?.stop.abort();
       this.#running.delete(id);
-      if (
-        definition === undefined ||
-        definition.probe.kind === "ttl" ||
-        definition.probe.kind === "external"
-      )
-        continue;
+      this.#local.setUntested(id, false);
+      const probe = definition && probeOf(definition);
+      if (definition === undefined || probe === undefined) continue;
       const stop = new AbortController();
       this.#running.set(id, { definition, stop });
-      void this.#run(definition, definition.probe, stop.signal);
+      const thresholds = new Thresholds(definition.thresholds);
+      const run = { id, probe, thresholds, signal: stop.signal, last: undefined, excusedCount: 0 };
+      void this.#repeat(definition, run);
     }
   }
 
-  async #run(definition: CheckDefinition, probe: ActiveProbe, signal: AbortSignal): Promise<void> {
-    const { id, intervalMillis, timeoutMillis } = definition;
+  async #repeat(stored: CheckDefinition, run: Run): Promise<void> {
     const { timers, clock, random } = this.#local.catalog.client.runtime;
-    const thresholds = new Thresholds(definition.thresholds);
-    // A check that nobody has reported on has no status of its own yet.
-    const { by = "", status: stored } = this.#find(id) ?? {};
-    let status = by === "" ? undefined : stored;
-    let waitMillis = random.nextInt(
-      status === undefined ? firstProbeMillis : Math.ceil(intervalMillis),
-    );
-    while (await sleep(timers, waitMillis, signal)) {
-      const dueMillis = clock.monotonicMillis() + intervalMillis;
-      using deadline = new Deadline(timers, timeoutMillis);
-      using either = new LinkedSignal(deadline.signal, signal);
-      const result = await this.#probe(probe, either.signal);
-      if (signal.aborted) return;
-      status = thresholds.add(result.status, status);
-      // The node keeps a result that the store did not take, and writes it later.
-      this.#local
-        .report(id, { status, output: result.output, by: this.#local.name })
-        ?.catch(() => undefined);
-      waitMillis = Math.max(0, dueMillis - clock.monotonicMillis());
+    const trusted = (): CheckDefinition => this.#parts.prober.trusted(stored);
+    const hasResult = this.#storedResult(run.id) !== undefined;
+    let waitMillis = randomMillis(random, hasResult ? intervalOf(trusted()) : firstProbeMillis);
+    while (await sleep(timers, waitMillis, run.signal)) {
+      const definition = trusted();
+      const beginMillis = clock.monotonicMillis();
+      let intervalMillis = intervalOf(definition);
+      try {
+        const result = await this.#probe(run, definition.timeoutMillis);
+        if (run.signal.aborted) return;
+        this.#parts.onProbe(run.probe.kind, result);
+        this.#local.setUntested(run.id, result.isOwnTrouble === true);
+        if (result.isOwnTrouble === true) {
+          intervalMillis = Math.min(intervalMillis, retryMillis);
+          this.#keepStatus(run, result.output);
+        } else this.#count(run, result);
+      } catch (error) {
+        this.#warn(run.id, messageOf(error));
+      }
+      waitMillis = Math.max(0, beginMillis + intervalMillis - clock.monotonicMillis());
     }
+  }
+
+  async #probe(run: Run, timeoutMillis: number): Promise<ProbeResult> {
+    using deadline = new ProbeDeadline(this.#local.catalog.client.runtime, timeoutMillis);
+    using either = new LinkedSignal(deadline.signal, run.signal);
+    const result = await this.#parts.prober.probe(run.id, run.probe, either.signal);
+    const isDoubtful = result.status === "critical" && deadline.hasStalled;
+    run.excusedCount = isDoubtful ? run.excusedCount + 1 : 0;
+    if (!isDoubtful || run.excusedCount > excusedMax) return result;
+    return { ...result, output: `the agent stood still: ${result.output}`, isOwnTrouble: true };
+  }
+
+  #count(run: Run, { status: found, output }: ProbeResult): void {
+    const present = (run.last ?? this.#storedResult(run.id))?.status;
+    if (present === undefined && this.#local.catalog.ageMillis === Infinity) {
+      // The store may have any status from before a restart, so the result must overcome its opposite.
+      const opposite = found === "critical" ? "passing" : "critical";
+      if (run.thresholds.add(found, opposite) === found) this.#report(run, found, output);
+    } else this.#report(run, run.thresholds.add(found, present), output);
+  }
+
+  #keepStatus(run: Run, reason: string): void {
+    const last = run.last ?? this.#storedResult(run.id);
+    // A result is written again, if the store loses it, only while it is reported.
+    if (last !== undefined) this.#report(run, last.status, last.output);
+    this.#warn(run.id, reason);
+  }
+
+  #report(run: Run, status: Status, output: string): void {
+    run.last = { status, output };
+    // The node keeps a result that the store did not take, and writes it later.
+    this.#local.report(run.id, { status, output, by: this.#local.name })?.catch(() => undefined);
+  }
+
+  #warn(check: string, error: string): void {
+    const { clock, logger } = this.#local.catalog.client.runtime;
+    if (clock.monotonicMillis() < this.#loggedMillis + logEveryMillis) return;
+    this.#loggedMillis = clock.monotonicMillis();
+    logger?.warn("cannot probe a service; its check keeps its status", { check, error });
+  }
+
+  /** Undefined for a check that nobody has reported on, or whose result has expired. */
+  #storedResult(id: string): Check | undefined {
+    const check = this.#find(id);
+    return check?.by === "" ? undefined : check;
   }
 
   #find(id: string): Check | undefined {
     return this.#local.own.check(id)?.check;
   }
+}
+
+function intervalOf({ intervalMillis }: CheckDefinition): number {
+  return Math.min(Math.max(intervalMillis, intervalMinMillis), maxCheckMillis);
 }

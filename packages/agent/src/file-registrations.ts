@@ -2,52 +2,75 @@ import { isDeepStrictEqual } from "node:util";
 import { HttpError } from "@quorate/http";
 import { messageOf, sleep } from "@quorate/platform";
 import type { CheckDefinition, LocalNode } from "@quorate/registry";
-import { type Declared, parseServiceFiles, readServiceFiles } from "./service-files.ts";
+import type { Scripts } from "./prober.ts";
+import {
+  type Declared,
+  emptyProblem,
+  type FileRules,
+  isEmpty,
+  parseServiceFiles,
+  readServiceFiles,
+} from "./service-files.ts";
 
 /** Polling also notices what `fs.watch` does not: swapped symbolic links, and network file systems. */
 const pollMillis = 1_000;
 
-/** Keeps a node's registrations as the files of a directory have them. */
+/**
+ * Keeps a node's registrations as the files of a directory have them.
+ *
+ * A file that is empty, or missing at just one poll, counts with its last text. If it has been empty
+ * since the start, any registration from before the start may be its own, and so all of those stay.
+ */
 export class FileRegistrations {
   /** Why the files are not in effect; undefined if they are. */
   problem: string | undefined;
+  /** The commands that the files allow the agent to run. */
+  scripts: Scripts = { byCheckId: new Map(), isComplete: false };
   readonly #local: LocalNode;
   readonly #directory: string;
-  readonly #refusalOf: (check: CheckDefinition) => string | undefined;
+  readonly #rules: FileRules;
+  /** The texts that count, by their paths. */
   #files: ReadonlyMap<string, string> | undefined;
+  /** The paths that the last read found, and the first of them that was empty. */
+  #found: { readonly paths: ReadonlySet<string>; readonly empty?: string | undefined } = {
+    paths: new Set(),
+  };
   /** What has been read, but is not yet in the store. */
   #pending: Declared | undefined;
+  #applied: Declared | undefined;
   /** Settles when the last update has ended. */
   #lastUpdate: Promise<unknown> = Promise.resolve();
 
-  constructor(
-    local: LocalNode,
-    directory: string,
-    refusalOf: (check: CheckDefinition) => string | undefined,
-  ) {
+  constructor(local: LocalNode, directory: string, rules: FileRules) {
     this.#local = local;
     this.#directory = directory;
-    this.#refusalOf = refusalOf;
+    this.#rules = rules;
   }
 
-  /** Reads the files if they have changed. @throws If one is invalid; then none of them counts. */
-  async read(): Promise<void> {
-    const files = await readServiceFiles(this.#directory);
-    if (isDeepStrictEqual(files, this.#files)) return;
-    const ignored: string[] = [];
-    const declared = parseServiceFiles(files, (path, key) => ignored.push(`${path}: ${key}`));
-    const checks = [
-      ...declared.services.flatMap(({ definition }) => definition.checks),
-      ...declared.checks.map(({ definition }) => definition),
-    ];
-    for (const check of checks) {
-      const refusal = this.#refusalOf(check);
-      if (refusal !== undefined) throw new Error(`check "${check.id}": ${refusal}`);
+  /**
+   * Reads the files, and takes them if they have changed or this is a reload.
+   *
+   * @throws If one is invalid; then none of them counts.
+   */
+  async read({ isReload = false }: { readonly isReload?: boolean } = {}): Promise<void> {
+    const found = await readServiceFiles(this.#directory);
+    const files = new Map(found);
+    for (const [path, last] of this.#files ?? []) {
+      const text = found.get(path);
+      const isJustGone = text === undefined && this.#found.paths.has(path) && !isReload;
+      if (isJustGone || (text !== undefined && isEmpty(text))) files.set(path, last);
     }
-    if (ignored.length > 0)
+    const [empty] = [...found].find(([, text]) => isEmpty(text)) ?? [];
+    this.#found = { paths: new Set(found.keys()), empty };
+    if (!isReload && isDeepStrictEqual(files, this.#files)) return;
+    const declared = parseServiceFiles(files, this.#rules);
+    if (declared.ignored.length > 0)
       this.#local.catalog.client.runtime.logger?.warn("keys of service files are ignored", {
-        keys: ignored,
+        keys: declared.ignored,
       });
+    // A file that is new, and still empty, has never declared anything.
+    const isComplete = this.scripts.isComplete || ![...files.values()].some(isEmpty);
+    this.scripts = { byCheckId: declared.scripts, isComplete };
     this.#files = files;
     this.#pending = declared;
   }
@@ -58,6 +81,7 @@ export class FileRegistrations {
     do {
       try {
         await this.#update(() => this.read());
+        if (this.#found.empty !== undefined) throw new Error(emptyProblem(this.#found.empty));
         this.problem = undefined;
       } catch (error) {
         const problem = messageOf(error);
@@ -73,15 +97,14 @@ export class FileRegistrations {
   /**
    * Applies the files even if they have not changed, which puts back what has been deregistered.
    *
-   * @throws HttpError 400 if one is invalid.
+   * @throws HttpError 400 if one is invalid, or, after the others are applied, if one is empty.
    */
-  reload(): Promise<void> {
-    return this.#update(async () => {
-      this.#files = undefined;
-      await this.read().catch((error: unknown) => {
-        throw new HttpError(400, `Cannot apply the service files: ${messageOf(error)}`);
-      });
-    });
+  async reload(): Promise<void> {
+    const refuse = (problem: unknown): never => {
+      throw new HttpError(400, `Cannot apply the service files: ${messageOf(problem)}`);
+    };
+    await this.#update(() => this.read({ isReload: true }).catch(refuse));
+    if (this.#found.empty !== undefined) refuse(emptyProblem(this.#found.empty));
   }
 
   /** One at a time, so that older files never overwrite newer ones. */
@@ -95,26 +118,13 @@ export class FileRegistrations {
   }
 
   /** Leaves what is unchanged alone, so that a restart neither writes nor ends a maintenance. */
-  async #apply({ services, checks }: Declared): Promise<void> {
+  async #apply(declared: Declared): Promise<void> {
+    const { services, checks } = declared;
     const local = this.#local;
     const { catalog, own, name: by } = local;
-    const present = (): readonly CheckDefinition[] => [
-      ...(own.node()?.definition.checks ?? []),
-      ...own.instances().flatMap(({ definition }) => definition.checks),
-    ];
     const isStored = (check: CheckDefinition): boolean =>
       isSame(own.check(check.id)?.check.definition, check);
-    const ids = new Set(services.map(({ definition }) => definition.id));
-    for (const { id, isFromFile } of own.instances().map(({ definition }) => definition))
-      if (isFromFile === true && !ids.has(id)) await local.deregister(id);
-    const checkIds = new Set(
-      [
-        ...services.flatMap(({ definition }) => definition.checks),
-        ...checks.map(({ definition }) => definition),
-      ].map(({ id }) => id),
-    );
-    for (const { id, isFromFile } of present())
-      if (isFromFile === true && !checkIds.has(id)) await local.removeCheck(id);
+    await this.#removeOthers(declared);
     for (const { definition: given, statuses } of services) {
       const definition = {
         ...given,
@@ -135,10 +145,30 @@ export class FileRegistrations {
         await local.addCheck(serviceId, check, { by, statuses: new Map([[check.id, status]]) });
     }
     this.#pending = undefined;
+    this.#applied = declared;
     catalog.client.runtime.logger?.info("applied the service files", {
       services: services.length,
       checks: checks.length,
     });
+  }
+
+  /** Removes what came from a file, and is no longer declared. */
+  async #removeOthers(declared: Declared): Promise<void> {
+    const local = this.#local;
+    const { own } = local;
+    const { isComplete } = this.scripts;
+    const [ids, formerIds] = [declared, this.#applied].map(
+      (each) => new Set(each?.services.map(({ definition }) => definition.id)),
+    );
+    for (const { id, isFromFile } of own.instances().map(({ definition }) => definition))
+      if (isFromFile === true && !ids?.has(id) && (isComplete || formerIds?.has(id)))
+        await local.deregister(id);
+    const owners = [own.node() ?? [], own.instances()].flat();
+    for (const { id, isFromFile } of owners.flatMap(({ definition }) => definition.checks)) {
+      const isKnown = isComplete || this.#applied?.allChecks.has(id);
+      if (isFromFile === true && !declared.allChecks.has(id) && isKnown)
+        await local.removeCheck(id);
+    }
   }
 }
 

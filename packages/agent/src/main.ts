@@ -1,12 +1,17 @@
 /** The command `quorate-agent`. */
 import { connectToStore, createHttp2Channel } from "@quorate/client";
-import { tuneV8 } from "@quorate/platform";
-import { runService } from "@quorate/program/service";
+import { type Logger, messageOf, tuneV8 } from "@quorate/platform";
+import { runService, type Service } from "@quorate/program/service";
 import { Agent } from "./agent.ts";
 import { openDataDirectory } from "./data-directory.ts";
-import { commandLine } from "./options.ts";
+import { type AgentOptions, commandLine } from "./options.ts";
+import { validate } from "./validate.ts";
 
-await runService(commandLine, process, (options, logger) => {
+const [command, ...words] = process.argv.slice(2);
+if (command === "validate") process.exitCode = await validate(words, process.env);
+else await runService(commandLine, process, createService);
+
+function createService(options: AgentOptions, logger: Logger): Service {
   const client = connectToStore(options, {
     logger,
     runtime: { createChannel: createHttp2Channel },
@@ -14,6 +19,11 @@ await runService(commandLine, process, (options, logger) => {
   tuneV8(48 * 1024 * 1024);
   let agent: Agent | undefined;
   const { node, advertiseAddress, endpoints } = options;
+  process.on("SIGHUP", () => {
+    agent?.reload().catch((error: unknown) => {
+      logger.error("cannot reload", { error: messageOf(error) });
+    });
+  });
   return {
     waitsFor: "the catalog in the store",
     start: async () => {
@@ -28,4 +38,4 @@ await runService(commandLine, process, (options, logger) => {
       client.close();
     },
   };
-});
+}

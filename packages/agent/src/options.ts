@@ -1,11 +1,13 @@
 import { isIP } from "node:net";
 import { hostname } from "node:os";
 import type { StoreConnection } from "@quorate/client";
+import type { Recursor } from "@quorate/dns";
 import type { GuardSettings } from "@quorate/http";
 import { type LogLevel, messageOf } from "@quorate/platform";
 import {
   type Address,
   address,
+  count,
   duration,
   guardSettings,
   keyPrefix,
@@ -13,6 +15,7 @@ import {
   type ListenTls,
   listenTlsSettings,
   logLevel,
+  parseAddress,
   parsed,
   storeSettings,
   text,
@@ -33,13 +36,19 @@ export interface AgentOptions extends StoreConnection, GuardSettings {
   readonly dataDir?: string | undefined;
   readonly leaveOnTerminate?: boolean | undefined;
   readonly httpAddress: Address;
+  readonly httpMaxConnections?: number | undefined;
+  readonly httpMaxConnectionsPerClient?: number | undefined;
   readonly listenTls?: ListenTls;
   readonly defaultTokenFile: string | undefined;
   readonly dnsAddress: Address;
   readonly dnsZone: string;
   readonly dnsTtlMillis: number;
   readonly dnsOnlyPassing: boolean;
+  readonly dnsMaxAddresses?: number | undefined;
+  readonly dnsOwnZoneFirst?: boolean | undefined;
+  readonly recursors?: readonly Recursor[] | undefined;
   readonly configDir: string | undefined;
+  readonly enableLocalScriptChecks?: boolean | undefined;
   readonly allowedTargets: AllowedTargets;
   readonly protectionThreshold: number;
   readonly nodeTtlMillis: number;
@@ -62,7 +71,10 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
   /sd        scrape targets for http_sd; ?service= ?tag= ?health=any
   /metrics   instances by state, and the agent itself
   /livez     whether this process runs
-  /readyz    whether it has read the catalog`,
+  /readyz    whether it has read the catalog
+
+"quorate-agent validate [PATH...] [FLAGS]" checks service files and settings, and starts nothing.
+SIGHUP applies the service files at once.`,
   examples: [
     [
       "--node host-1 --data-dir /var/lib/quorate-agent --config-dir /etc/quorate/services",
@@ -98,6 +110,12 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
       default: "127.0.0.1:8500",
       help: "where HTTP is served; port 0 takes a free one",
     }),
+    httpMaxConnections: count({
+      help: "one more closes the idlest (default: the limit of open files, less a reserve for checks and the store)",
+    }),
+    httpMaxConnectionsPerClient: count({
+      help: "the same for one IP address (default: three quarters of all)",
+    }),
     defaultTokenFile: text({
       placeholder: "FILE",
       help: "file with NAME:PASSWORD of the user whose permissions DNS and anonymous users have",
@@ -115,10 +133,18 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
       help: "how long DNS responses may be cached",
     }),
     dnsOnlyPassing: toggle({ help: "leave instances with a warning out of DNS" }),
+    dnsMaxAddresses: count({
+      help: "respond to A and AAAA with a random sample of at most this size, never truncated (default: all)",
+    }),
+    dnsOwnZoneFirst: toggle({
+      help: "respond with the instances in the node's --zone, if any is available there",
+    }),
+    recursors: list({ help: "DNS servers for names outside --dns-zone, as IP or IP:PORT" }),
     configDir: text({
       placeholder: "DIRECTORY",
       help: "JSON files of services and checks; they are read again when they change",
     }),
+    enableLocalScriptChecks: toggle({ help: "run the script checks of --config-dir" }),
     checkAllowedNetworks: list({
       help: "addresses and CIDR ranges that checks may call (default: all but link-local and metadata addresses)",
     }),
@@ -167,8 +193,11 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
         return fallback;
       }
     };
+    if (values.dnsOwnZoneFirst && values.zone === undefined)
+      problems.push("--dns-own-zone-first needs --zone");
     return {
       ...withListenTls(values),
+      recursors: convert("recursors", [], () => values.recursors.map(toRecursor)),
       listenHost: values.httpAddress.host,
       node: node ?? hostname(),
       advertiseAddress: advertiseAddress ?? firstAddress(),
@@ -187,6 +216,14 @@ function toPair(typed: string): readonly [string, string] {
   const [, name, value = ""] = /^([\w-]{1,128})[=:](.{0,512})$/.exec(typed) ?? [];
   if (name === undefined) throw new RangeError(`expected NAME=VALUE, not "${typed}"`);
   return [name, value];
+}
+
+function toRecursor(typed: string): Recursor {
+  const bare = typed.replace(/^\[(.*)\]$/, "$1");
+  const recursor = isIP(bare) === 0 ? parseAddress(typed) : { host: bare, port: 53 };
+  if (recursor === undefined || isIP(recursor.host) === 0 || recursor.port === 0)
+    throw new RangeError(`expected an address such as 10.0.0.2 or [fd00::2]:53, not "${typed}"`);
+  return recursor;
 }
 
 function toSource(typed: string): ForeignSource {

@@ -9,11 +9,27 @@ import {
   type ServiceRegistration,
 } from "@quorate/consul-api";
 import { decodeText, messageOf } from "@quorate/platform";
+import type { CheckDefinition } from "@quorate/registry";
+import type { AllowedTargets } from "@quorate/registry/probes";
+import type { Script } from "./prober.ts";
+import { refuseMisspeltDeclaration, refuseUnknownKeys } from "./service-file-keys.ts";
 
 /** What the files of a directory declare. */
 export interface Declared {
   readonly services: readonly ServiceRegistration[];
   readonly checks: readonly CheckRegistration[];
+  /** Those of the services and the others, by their ids. */
+  readonly allChecks: ReadonlyMap<string, CheckDefinition>;
+  /** By the id of the check. */
+  readonly scripts: ReadonlyMap<string, Script>;
+  /** Keys that declare nothing, such as the settings of a Consul agent, each with its file. */
+  readonly ignored: readonly string[];
+}
+
+/** The settings of an agent that decide what its files may declare. */
+export interface FileRules {
+  readonly allowedTargets: AllowedTargets;
+  readonly enableLocalScriptChecks?: boolean | undefined;
 }
 
 /** The text of each file that counts, by its path. @throws For one that cannot be read. */
@@ -24,50 +40,84 @@ export async function readServiceFiles(directory: string): Promise<ReadonlyMap<s
     .filter((each) => /^[^.#].*\.(json|hcl)$/i.test(each))
     .sort()) {
     const path = join(directory, name);
-    if (/hcl$/i.test(name))
-      throw new Error(`${path}: HCL is not supported; write the file in JSON`);
-    const decoded = decodeText(await readFile(path));
-    if ("wrongLine" in decoded) throw new Error(`${path}: line ${decoded.wrongLine} is not UTF-8`);
-    files.set(path, decoded.text);
+    files.set(path, await readServiceFile(path));
   }
   return files;
+}
+
+/** The text of one file. @throws If it cannot be read. */
+export async function readServiceFile(path: string): Promise<string> {
+  if (/\.hcl$/i.test(path))
+    throw new Error(`${path}: HCL is not supported; write the file in JSON`);
+  const decoded = decodeText(await readFile(path));
+  if ("wrongLine" in decoded) throw new Error(`${path}: line ${decoded.wrongLine} is not UTF-8`);
+  return decoded.text;
+}
+
+/** Whether a file has nothing in it, as while it is being written, or after that has failed. */
+export function isEmpty(text: string): boolean {
+  return ["", "null"].includes(text.trim());
+}
+
+/** What is wrong with an empty file. */
+export function emptyProblem(path: string): string {
+  return `${path}: the file is empty; to declare nothing, delete it or write {}`;
 }
 
 /**
  * Reads `service`, `services`, `check` and `checks` of each file.
  *
- * @param onIgnored - Gets the other keys, such as the settings of a Consul agent.
  * @throws An error that names the file.
  */
-export function parseServiceFiles(
-  files: ReadonlyMap<string, string>,
-  onIgnored: (path: string, key: string) => void,
-): Declared {
+export function parseServiceFiles(files: ReadonlyMap<string, string>, rules: FileRules): Declared {
   const services = new Map<string, ServiceRegistration>();
-  const checks = new Map<string, CheckRegistration>();
+  const checks: CheckRegistration[] = [];
+  const allChecks = new Map<string, CheckDefinition>();
+  const scripts = new Map<string, Script>();
+  const ignored: string[] = [];
+  const onScript = (definition: CheckDefinition, args: readonly string[]): void => {
+    if (rules.enableLocalScriptChecks !== true)
+      throw new Error(`check "${definition.id}": a script needs --enable-local-script-checks`);
+    scripts.set(definition.id, { definition, args });
+  };
+  const addCheck = (check: CheckDefinition): void => {
+    const refusal = rules.allowedTargets.refusalOf(check.probe);
+    if (refusal !== undefined) throw new Error(`check "${check.id}": ${refusal}`);
+    add(allChecks, check.id, check);
+  };
+  const declare = (path: string, key: string, value: unknown): void => {
+    const items: unknown[] = [value ?? []].flat();
+    if (/^services?$/i.test(key)) {
+      refuseUnknownKeys("service", value, key);
+      for (const service of items.map((item) => parseService(item, { onScript }))) {
+        add(services, service.definition.id, service);
+        service.definition.checks.forEach(addCheck);
+      }
+    } else if (/^checks?$/i.test(key)) {
+      refuseUnknownKeys("check", value, key);
+      for (const check of items.map((item) => parseCheck(item, false, { onScript }))) {
+        checks.push(check);
+        addCheck(check.definition);
+      }
+    } else {
+      refuseMisspeltDeclaration(key);
+      ignored.push(`${path}: ${key}`);
+    }
+  };
   for (const [path, text] of files) {
     try {
       const content = parseJson(Buffer.from(text));
       if (typeof content !== "object" || content === null || Array.isArray(content))
         throw new Error("expected an object with service or services");
-      for (const [key, value] of Object.entries(content)) {
-        const items: unknown[] = [value ?? []].flat();
-        if (/^services?$/i.test(key)) for (const item of items) add(services, parseService(item));
-        else if (/^checks?$/i.test(key)) for (const item of items) add(checks, parseCheck(item));
-        else onIgnored(path, key);
-      }
+      for (const [key, value] of Object.entries(content)) declare(path, key, value);
     } catch (error) {
       throw new Error(`${path}: ${messageOf(error)}`, { cause: error });
     }
   }
-  return { services: [...services.values()], checks: [...checks.values()] };
+  return { services: [...services.values()], checks, allChecks, scripts, ignored };
 }
 
-function add<Item extends ServiceRegistration | CheckRegistration>(
-  items: Map<string, Item>,
-  item: Item,
-): void {
-  const { id } = item.definition;
+function add<Item>(items: Map<string, Item>, id: string, item: Item): void {
   if (items.has(id)) throw new Error(`the id "${id}" is used twice; give each its own id`);
   items.set(id, item);
 }

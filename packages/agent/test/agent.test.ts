@@ -116,7 +116,7 @@ test("an agent does not start with a service file that it cannot use", async (co
     [
       "a.json",
       '{"check":{"name":"a","args":["true"],"interval":"1s"}}',
-      /a\.json: .*script checks are not supported/,
+      /a\.json: .*a script needs --enable-local-script-checks/,
     ],
   ] as const;
   await using cluster = await startTestCluster();

@@ -1,12 +1,14 @@
 /** Services and checks as Consul's clients and files describe them. */
 import { HttpError } from "@quorate/http";
-import type {
-  CheckDefinition,
-  Locality,
-  NamedPort,
-  Probe,
-  ServiceDefinition,
-  Status,
+import {
+  type AgentProbe,
+  type CheckDefinition,
+  type Locality,
+  type NamedPort,
+  type Probe,
+  type ServiceDefinition,
+  type Status,
+  maxCheckMillis,
 } from "@quorate/registry";
 import { z } from "zod";
 import { duration, fields, flag, parseWith, text } from "./consul-json.ts";
@@ -24,6 +26,12 @@ export interface CheckRegistration {
   readonly serviceId: string;
   readonly status: Status;
   readonly output: string;
+}
+
+/** Only the reader of the agent's own files passes these. */
+export interface FileOptions {
+  /** Gets each script check with its command, which is not part of the definition. */
+  readonly onScript?: (check: CheckDefinition, args: readonly string[]) => void;
 }
 
 const name = z
@@ -87,6 +95,7 @@ const checkBody = fields({
   dockercontainerid: text,
   udp: text,
   h2ping: text,
+  h2pingusetls: z.boolean().optional(),
   osservice: text,
   aliasservice: text,
   aliasnode: text,
@@ -120,7 +129,7 @@ const serviceBody = fields({
 type CheckBody = z.output<typeof checkBody>;
 
 /** Reads a service. @throws HttpError 400 */
-export function parseService(value: unknown): ServiceRegistration {
+export function parseService(value: unknown, options: FileOptions = {}): ServiceRegistration {
   const body = parseWith(serviceBody, value);
   const service = body.name || body.service;
   if (service === "") throw new HttpError(400, "Missing service name");
@@ -131,7 +140,7 @@ export function parseService(value: unknown): ServiceRegistration {
   const checks = given.map((check, at) => {
     const checkId =
       check.checkid || check.id || (given.length > 1 ? `service:${id}:${at + 1}` : `service:${id}`);
-    return toDefinition(check, checkId, check.name || `Service '${service}' check`, toProbe(check));
+    return toRunCheck(check, checkId, check.name || `Service '${service}' check`, options);
   });
   const named = body.ports.map(
     (each) => [each.name, { address: body.address, port: each.port }] as const,
@@ -162,16 +171,17 @@ export function parseService(value: unknown): ServiceRegistration {
  * @param isExternal - Whether nobody runs it, so that only its status counts.
  * @throws HttpError 400
  */
-export function parseCheck(value: unknown, isExternal: boolean = false): CheckRegistration {
+export function parseCheck(
+  value: unknown,
+  isExternal: boolean = false,
+  options: FileOptions = {},
+): CheckRegistration {
   const body = parseWith(checkBody, value);
   const id = body.checkid || body.id || body.name;
   if (id === "") throw new HttpError(400, "Missing check name");
-  const definition = toDefinition(
-    body,
-    id,
-    body.name || id,
-    isExternal ? { kind: "external" } : toProbe(body),
-  );
+  const definition = isExternal
+    ? toDefinition(body, id, body.name || id, { kind: "external" })
+    : toRunCheck(body, id, body.name || id, options);
   return {
     definition,
     serviceId: body.serviceid,
@@ -193,6 +203,28 @@ function isBlank(check: CheckBody): boolean {
   return Object.values(check).every(
     (value) => !value || (typeof value === "object" && Object.keys(value).length === 0),
   );
+}
+
+/** A check that an agent runs, or takes heartbeats for. */
+function toRunCheck(
+  check: CheckBody,
+  id: string,
+  checkName: string,
+  { onScript }: FileOptions,
+): CheckDefinition {
+  const args = check.args.length > 0 ? check.args : check.scriptargs;
+  if (check.dockercontainerid || check.osservice)
+    throw invalid("Docker and OSService checks are not supported");
+  if ((args.length > 0 || check.script) && onScript === undefined)
+    throw invalid("script checks are not supported in the API, only in the agent's service files");
+  if (check.script) throw invalid("expected the command as a list in args, not in script");
+  if (args[0] === "" || args.some((each) => each.includes("\0")))
+    throw invalid("expected a program and its arguments in args");
+  const definition = toDefinition(check, id, checkName, toProbe(check, args.length > 0));
+  if (args.length === 0) return definition;
+  const script = { ...definition, timeoutMillis: check.timeout || 30_000 };
+  onScript?.(script, args);
+  return script;
 }
 
 function toDefinition(
@@ -221,17 +253,19 @@ function toDefinition(
   };
 }
 
-function toProbe(check: CheckBody): Probe {
-  if (check.args.length + check.scriptargs.length > 0 || check.script || check.dockercontainerid)
-    throw invalid("script checks are not supported; let the script send heartbeats to a TTL check");
-  if (check.udp || check.h2ping || check.osservice || check.aliasservice || check.aliasnode)
-    throw invalid("only TTL, HTTP, TCP and GRPC checks are supported");
-  const kinds = [check.ttl, check.http, check.tcp, check.grpc].filter(Boolean).length;
-  if (kinds !== 1) throw invalid("expected exactly one of TTL, HTTP, TCP and GRPC");
-  if (Math.max(check.ttl, check.interval, check.timeout) > 365 * 86_400_000)
+function toProbe(check: CheckBody, isScript: boolean): Probe {
+  const { aliasnode: node, aliasservice: serviceId } = check;
+  const target = [check.tcp, check.grpc, check.udp, check.h2ping].filter(Boolean);
+  const kinds = [check.ttl, check.http, isScript, node || serviceId, ...target].filter(Boolean);
+  if (kinds.length !== 1)
+    throw invalid("expected exactly one of TTL, HTTP, TCP, UDP, GRPC, H2PING, an alias and Args");
+  if (Math.max(check.ttl, check.interval, check.timeout) > maxCheckMillis)
     throw invalid("expected durations of at most a year");
   if (check.ttl > 0) return { kind: "ttl" };
-  if (check.interval === 0) throw invalid("Interval must be > 0 for HTTP, TCP and GRPC checks");
+  if (node || serviceId) return runs({ kind: "alias", node, serviceId });
+  if (check.interval === 0)
+    throw invalid("Interval must be > 0 for Script, HTTP, H2PING, TCP, UDP and GRPC checks");
+  if (isScript) return runs({ kind: "script" });
   const tls = { serverName: check.tlsservername, skipVerify: check.tlsskipverify };
   if (check.http) {
     const { http: url, header: headers, body } = check;
@@ -248,11 +282,18 @@ function toProbe(check: CheckBody): Probe {
       tls,
     };
   }
-  const [, address, service = ""] =
-    /^([^/]*:\d{1,5})(?:\/(.*))?$/.exec(check.tcp || check.grpc) ?? [];
-  if (address === undefined) throw invalid(`expected host:port, not "${check.tcp || check.grpc}"`);
+  const [given = ""] = target;
+  const [, address, service = ""] = /^([^/]*:\d{1,5})(?:\/(.*))?$/.exec(given) ?? [];
+  if (address === undefined) throw invalid(`expected host:port, not "${given}"`);
+  if (check.udp) return runs({ kind: "udp", address });
+  if (check.h2ping)
+    return runs({ kind: "h2ping", address, ...(check.h2pingusetls !== false && { tls }) });
   if (check.tcp) return { kind: "tcp", address, ...(check.tcpusetls && { tls }) };
   return { kind: "grpc", address, service, ...(check.grpcusetls && { tls }) };
+}
+
+function runs(probe: AgentProbe): Probe {
+  return { kind: "external", runs: probe };
 }
 
 function invalid(problem: string): HttpError {

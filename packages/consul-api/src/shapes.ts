@@ -64,7 +64,9 @@ export class Shapes {
 
   /** @param instance - Undefined for a check of the node. */
   check(check: Check, node: Node, instance?: Instance): Shape {
-    const kind = check.definition?.probe.kind ?? (check.id === agentCheckId ? "" : "maintenance");
+    const { probe } = check.definition ?? {};
+    const run = probe?.kind === "external" ? probe.runs : undefined;
+    const kind = (run ?? probe)?.kind ?? (check.id === agentCheckId ? "" : "maintenance");
     return {
       Node: node.name,
       CheckID: check.id,

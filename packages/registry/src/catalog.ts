@@ -263,11 +263,21 @@ export class Catalog implements Disposable {
     // The views of nodes hold nothing back.
     if (shown !== changes) for (const { name } of touched) topics.add("checks").add(`node:${name}`);
     for (const { onRows, onNode, onInstance } of this.#listeners) {
-      onRows?.(update);
-      for (const node of nodes) onNode?.(node);
-      for (const [previous, next] of changes) onInstance?.(previous, next);
+      this.#tell(() => onRows?.(update));
+      if (onNode) for (const node of nodes) this.#tell(() => onNode(node));
+      if (onInstance) for (const change of changes) this.#tell(() => onInstance(...change));
     }
     this.#publish(topics, update.revision);
+  }
+
+  /** A row that a listener cannot handle must not end the process, and every restart of it. */
+  #tell(call: () => void): void {
+    try {
+      call();
+    } catch (error) {
+      const { logger } = this.client.runtime;
+      logger?.error("cannot handle a change of the catalog", { error: String(error) });
+    }
   }
 
   #applyForeign({ changes, revision, isReload }: MirrorUpdate<ForeignRow>): void {

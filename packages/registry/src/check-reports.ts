@@ -13,7 +13,12 @@
 import type { EtcdError } from "@quorate/client";
 import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter, LeasedState } from "./catalog-writer.ts";
-import type { CheckDefinition, ServiceDefinition, Status } from "./definitions.ts";
+import {
+  type CheckDefinition,
+  maxCheckMillis,
+  type ServiceDefinition,
+  type Status,
+} from "./definitions.ts";
 import { CatalogError, isNoSpace } from "./errors.ts";
 import type { LeaseRenewer } from "./lease-renewer.ts";
 import type { Check } from "./views.ts";
@@ -63,6 +68,8 @@ export class CheckReports {
   readonly #reports = new Map<string, Report>();
   /** Checks whose last result the store may lack. */
   readonly #unsaved = new Set<string>();
+  /** Checks that the agent could not probe at its last attempt. */
+  readonly #untested = new Set<string>();
   /** The leases of probed checks, each with its checks. */
   readonly #probeLeases = new Map<bigint, Set<string>>();
   /** The lease for further probed checks, by its TTL. */
@@ -144,11 +151,13 @@ export class CheckReports {
     return report !== undefined && report.untilMillis > this.#now() ? report.result : undefined;
   }
 
-  /** Whether all checks that can get an instance removed have a healthy result here. */
+  /** Whether all checks that can get an instance removed have a healthy result here, or are untested. */
   isLiving({ checks }: ServiceDefinition): boolean {
     return checks.every(
       ({ id, deregisterAfterMillis }) =>
-        deregisterAfterMillis === 0 || (this.lastOf(id)?.status ?? "critical") !== "critical",
+        deregisterAfterMillis === 0 ||
+        this.#untested.has(id) ||
+        (this.lastOf(id)?.status ?? "critical") !== "critical",
     );
   }
 
@@ -176,6 +185,13 @@ export class CheckReports {
   /** Forgets the result of a check that was removed. */
   forget(checkId: string): void {
     this.#reports.delete(checkId);
+    this.#untested.delete(checkId);
+  }
+
+  /** Says whether the agent's last attempt to probe a check has failed for a reason of its own. */
+  setUntested(checkId: string, isUntested: boolean): void {
+    if (isUntested) this.#untested.add(checkId);
+    else this.#untested.delete(checkId);
   }
 
   /** The store has gone back in time: every row may be outdated. */
@@ -243,7 +259,12 @@ export class CheckReports {
       if (checks?.delete(id) === true && checks.size === 0) this.#probeLeases.delete(lease);
     }
     for (const { id, lease, definition, by, status } of after) {
-      if (lease !== 0n && definition !== undefined && definition.probe.kind !== "ttl")
+      if (
+        lease !== 0n &&
+        definition !== undefined &&
+        definition.probe.kind !== "ttl" &&
+        ttlOf(definition) > 0
+      )
         this.#probeLeases.set(lease, (this.#probeLeases.get(lease) ?? new Set()).add(id));
       this.#spare.delete(lease);
       const last = this.lastOf(id);
@@ -333,8 +354,9 @@ export class CheckReports {
 
 /** Of the lease of a status that is not critical. */
 function ttlOf({ probe, intervalMillis }: CheckDefinition): number {
-  if (probe.kind === "external") return 0;
-  return Math.ceil(intervalMillis / 1_000) + (probe.kind === "ttl" ? 0 : graceSeconds);
+  if (probe.kind === "external" && probe.runs === undefined) return 0;
+  const seconds = Math.ceil(Math.min(intervalMillis, maxCheckMillis) / 1_000);
+  return seconds + (probe.kind === "ttl" ? 0 : graceSeconds);
 }
 
 function isSameResult(a: CheckResult, b: CheckResult): boolean {

@@ -87,8 +87,15 @@ export interface CheckDefinition {
 export type Probe =
   /** The service sends heartbeats. */
   | { readonly kind: "ttl" }
-  /** Whoever registered it sets its status. `details` are for that program, as it gave them. */
-  | { readonly kind: "external"; readonly details?: Readonly<Record<string, unknown>> | undefined }
+  /**
+   * Whoever registered it sets its status. `details` are for that program, as it gave them. With
+   * `runs`, the node's agent sets it.
+   */
+  | {
+      readonly kind: "external";
+      readonly details?: Readonly<Record<string, unknown>> | undefined;
+      readonly runs?: AgentProbe | undefined;
+    }
   | {
       readonly kind: "http";
       readonly url: string;
@@ -106,6 +113,21 @@ export type Probe =
       readonly service: string;
       readonly tls?: ProbeTls | undefined;
     };
+
+/**
+ * Further probes of an agent. They are stored inside an `external` one, because the first agents
+ * skip a row with a kind that they do not know, but ignore an unknown field.
+ */
+export type AgentProbe =
+  /** Its command is only in the agent's service files. */
+  | { readonly kind: "script" }
+  | { readonly kind: "udp"; readonly address: string }
+  | { readonly kind: "h2ping"; readonly address: string; readonly tls?: ProbeTls | undefined }
+  /** It has the status of an instance, or without one of a node. No node means its own. */
+  | { readonly kind: "alias"; readonly node: string; readonly serviceId: string };
+
+/** The longest TTL, interval or timeout of a check: a year. A longer one in a row counts as this. */
+export const maxCheckMillis: number = 365 * 86_400_000;
 
 /** How a probe verifies its server. */
 export interface ProbeTls {

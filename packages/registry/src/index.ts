@@ -8,10 +8,12 @@ export {
 export { CatalogWriter, type LeasedState, type RegisterOptions } from "./catalog-writer.ts";
 export type { CheckResult } from "./check-reports.ts";
 export {
+  type AgentProbe,
   type CheckDefinition,
   type CheckState,
   type Locality,
   type Maintenance,
+  maxCheckMillis,
   type NamedPort,
   type NodeDefinition,
   type Probe,

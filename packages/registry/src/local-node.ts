@@ -203,6 +203,11 @@ export class LocalNode {
     return this.#claim.problem === undefined && this.#registrations.confirm(checkId, result);
   }
 
+  /** While the agent cannot probe a check, its instance is not removed for being critical. */
+  setUntested(checkId: string, isUntested: boolean): void {
+    this.#reports.setUntested(checkId, isUntested);
+  }
+
   /** The newest output of a check. The catalog has that of its last change of status. */
   outputOf({ id, status, output }: Check): string {
     const last = this.#reports.lastOf(id);

@@ -192,13 +192,28 @@ const tls = z.object({ serverName: text, skipVerify: z.boolean() });
 const locality = z.object({ region: text, zone: text }).optional();
 const maintenance = z.object({ reason: text, sinceMillis: count, by: text }).optional();
 
+/** A kind of a later release leaves the row readable. */
+const runs = z
+  .discriminatedUnion("kind", [
+    z.object({ kind: z.literal("script") }),
+    z.object({ kind: z.literal("udp"), address: text }),
+    z.object({ kind: z.literal("h2ping"), address: text, tls: tls.optional() }),
+    z.object({ kind: z.literal("alias"), node: text, serviceId: text }),
+  ])
+  .optional()
+  .catch(undefined);
+
 const check = z.object({
   id: text,
   name: text,
   notes: text,
   probe: z.discriminatedUnion("kind", [
     z.object({ kind: z.literal("ttl") }),
-    z.object({ kind: z.literal("external"), details: z.record(text, z.unknown()).optional() }),
+    z.object({
+      kind: z.literal("external"),
+      details: z.record(text, z.unknown()).optional(),
+      runs,
+    }),
     z.object({
       kind: z.literal("http"),
       url: text,

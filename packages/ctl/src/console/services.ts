@@ -151,7 +151,8 @@ function probeOf({ definition }: Check): string {
   if (definition === undefined) return "";
   const { probe, intervalMillis } = definition;
   const seconds = `${intervalMillis / 1_000} s`;
-  if (probe.kind === "external") return "set by another program";
+  if (probe.kind === "external")
+    return probe.runs ? `${probe.runs.kind} every ${seconds}` : "set by another program";
   if (probe.kind === "ttl") return `needs a heartbeat every ${seconds}`;
   const target = probe.kind === "http" ? redactUrls(probe.url) : `${probe.kind}://${probe.address}`;
   return `${target} every ${seconds}`;

@@ -1,6 +1,6 @@
-import { lookup } from "node:dns/promises";
 import { BlockList, isIP } from "node:net";
 import type { Probe } from "../definitions.ts";
+import { NameLookups } from "./name-lookups.ts";
 
 /** Where clouds serve credentials; checks reach these only if an operator names them. */
 const reserved = ["169.254.0.0/16", "fe80::/10", "fd00:ec2::254", "100.100.100.200"];
@@ -10,6 +10,8 @@ const reserved = ["169.254.0.0/16", "fe80::/10", "fd00:ec2::254", "100.100.100.2
  * and the probe connects to exactly those.
  */
 export class AllowedTargets {
+  /** The look-ups of all probes that are judged by these networks. */
+  readonly lookups: NameLookups = new NameLookups();
   readonly #networks = new BlockList();
   /** Whether the networks are the forbidden ones. */
   readonly #isInverted: boolean;
@@ -30,8 +32,9 @@ export class AllowedTargets {
   }
 
   /** Why a probe is not accepted, as far as that is known without a look-up. */
-  refusalOf(probe: Probe): string | undefined {
-    if (probe.kind === "ttl" || probe.kind === "external") return undefined;
+  refusalOf(given: Probe): string | undefined {
+    const probe = given.kind === "external" ? given.runs : given;
+    if (probe === undefined || !("url" in probe || "address" in probe)) return undefined;
     const host =
       probe.kind === "http" ? hostOf(new URL(probe.url)) : splitAddress(probe.address).host;
     return isIP(host) === 0 || this.#allows(host) ? undefined : refusal(host);
@@ -39,7 +42,7 @@ export class AllowedTargets {
 
   /** The addresses of a host that may be called. @throws If it has none. */
   async resolve(host: string): Promise<readonly { address: string; family: number }[]> {
-    const all = await lookup(host, { all: true });
+    const all = await this.lookups.resolve(host);
     const allowed = all.filter(({ address }) => this.#allows(address));
     if (allowed.length === 0) throw new Error(refusal(all[0]?.address ?? host));
     return allowed;

@@ -1,0 +1,99 @@
+import { type AgentProbe, type CheckDefinition, type LocalNode, worstOf } from "@quorate/registry";
+import {
+  type ActiveProbe,
+  type AllowedTargets,
+  type ProbeResult,
+  runProbe,
+  runScript,
+} from "@quorate/registry/probes";
+
+/** A script check as a service file declares it. Its command is never stored. */
+export interface Script {
+  readonly definition: CheckDefinition;
+  readonly args: readonly string[];
+}
+
+/** The script checks of the agent's own files. */
+export interface Scripts {
+  readonly byCheckId: ReadonlyMap<string, Script>;
+  /** False while there is a file whose content is not known. */
+  readonly isComplete: boolean;
+}
+
+const runningScriptsMax = 64;
+
+/** What the agent does for a check; undefined if its results come from elsewhere. */
+export function probeOf({ probe }: CheckDefinition): ActiveProbe | AgentProbe | undefined {
+  return probe.kind === "ttl" ? undefined : probe.kind === "external" ? probe.runs : probe;
+}
+
+/** Makes one probe of any kind of check. */
+export class Prober {
+  readonly #local: LocalNode;
+  readonly #targets: AllowedTargets;
+  readonly #scripts: () => Scripts;
+  #runningScripts = 0;
+
+  constructor(local: LocalNode, targets: AllowedTargets, scripts: () => Scripts) {
+    this.#local = local;
+    this.#targets = targets;
+    this.#scripts = scripts;
+  }
+
+  /** The definition to go by. A row in the store does not even decide how often a script runs. */
+  trusted(stored: CheckDefinition): CheckDefinition {
+    if (probeOf(stored)?.kind !== "script") return stored;
+    return this.#scripts().byCheckId.get(stored.id)?.definition ?? stored;
+  }
+
+  /** It never rejects. */
+  async probe(
+    checkId: string,
+    probe: ActiveProbe | AgentProbe,
+    deadline: AbortSignal,
+  ): Promise<ProbeResult> {
+    if (probe.kind === "script") return this.#runScript(checkId, deadline);
+    if (probe.kind === "alias") return this.#followAlias(checkId, probe);
+    return runProbe(probe, this.#targets, deadline);
+  }
+
+  async #runScript(checkId: string, deadline: AbortSignal): Promise<ProbeResult> {
+    const { byCheckId, isComplete } = this.#scripts();
+    const script = byCheckId.get(checkId);
+    if (script === undefined) {
+      const output = "No service file of the agent has this script check";
+      return { status: "critical", output, isOwnTrouble: !isComplete };
+    }
+    if (this.#runningScripts === runningScriptsMax) {
+      const output = `${runningScriptsMax} other scripts are running`;
+      return { status: "critical", output, isOwnTrouble: true };
+    }
+    // The agent's settings may hold its password, and the socket is for its messages to systemd.
+    const env = Object.entries(process.env).filter(
+      ([name]) => !/^(QUORATE_|NOTIFY_SOCKET$)/.test(name),
+    );
+    this.#runningScripts += 1;
+    const result = await runScript(script.args, Object.fromEntries(env), deadline);
+    this.#runningScripts -= 1;
+    return result;
+  }
+
+  /** The output names no check: who may read the alias need not be allowed to read its target. */
+  #followAlias(
+    checkId: string,
+    { node: given, serviceId }: Extract<AgentProbe, { kind: "alias" }>,
+  ): ProbeResult {
+    const { catalog, own, name } = this.#local;
+    if (catalog.ageMillis === Infinity)
+      return { status: "critical", output: "The catalog is not read yet", isOwnTrouble: true };
+    const isOwn = given === "" || given === name;
+    const node = isOwn ? own.node() : catalog.node(given);
+    const instance = isOwn ? own.instance(serviceId) : catalog.instancesOf(given).get(serviceId);
+    const what = `${serviceId && `instance "${serviceId}" of `}node "${given || name}"`;
+    if (node === undefined || (serviceId !== "" && instance === undefined))
+      return { status: "critical", output: `Alias of ${what}: it is not registered` };
+    const checks = [...node.checks, ...(instance?.checks ?? [])];
+    const status = worstOf(checks.filter(({ id }) => !isOwn || id !== checkId));
+    return { status, output: `Alias of ${what}: ${status}` };
+  }
+}

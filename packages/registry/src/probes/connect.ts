@@ -1,0 +1,110 @@
+/** The connections of probes. */
+import { constants } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { connect, isIP, type Socket } from "node:net";
+import {
+  connect as connectTls,
+  createSecureContext,
+  type SecureContext,
+  type TLSSocket,
+} from "node:tls";
+import { codeOf, deferred, onAbort } from "@quorate/platform";
+import type { ProbeTls } from "../definitions.ts";
+import { isOwnTrouble } from "./own-trouble.ts";
+import type { ProbeResult } from "./probe-result.ts";
+
+/** What the connections of one probe share. */
+export interface Attempt {
+  /** The addresses of a host that may be called. */
+  readonly resolve: (host: string) => Promise<readonly { readonly address: string }[]>;
+  /** Aborts when the probe has ended. It closes all connections. */
+  readonly signal: AbortSignal;
+  /** What the probe has found if its time ends now. Without it, that is a failure. */
+  atDeadline?: (() => ProbeResult) | undefined;
+}
+
+/** Where to connect. */
+export interface Endpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** The head start of each address of a host before the next one, as in Go. */
+const headStartMillis = 300;
+/** Where Debian, Red Hat, SUSE, and Alpine and macOS keep the CAs that the host trusts. */
+const systemCaFiles = [
+  "/etc/ssl/certs/ca-certificates.crt",
+  "/etc/pki/tls/certs/ca-bundle.crt",
+  "/etc/ssl/ca-bundle.pem",
+  "/etc/ssl/cert.pem",
+];
+/** Go accepts servers that do not know secure renegotiation. */
+const secureOptions = constants.SSL_OP_LEGACY_SERVER_CONNECT;
+const contexts: { node?: SecureContext; system?: SecureContext | undefined } = {};
+
+/** Opens a TCP connection to the address of a host that accepts one first. */
+export async function openTcp({ host, port }: Endpoint, attempt: Attempt): Promise<Socket> {
+  const addresses = await attempt.resolve(host);
+  const { signal } = attempt;
+  const sockets: Socket[] = [];
+  const tries: Promise<Socket>[] = [];
+  for (const { address } of addresses) {
+    signal.throwIfAborted();
+    const socket = connect({ host: address, port }).on("error", () => undefined);
+    onAbort(signal, () => socket.destroy());
+    sockets.push(socket);
+    const connected = once(socket, "connect", { signal }).then(() => socket);
+    if (tries.push(connected) === addresses.length) break;
+    const turn = deferred<void>();
+    const timer = setTimeout(turn.resolve, headStartMillis);
+    connected.catch(() => turn.resolve());
+    const first = await Promise.race([Promise.any(tries).catch(() => undefined), turn.promise]);
+    clearTimeout(timer);
+    if (first !== undefined) break;
+  }
+  const winner = await Promise.any(tries);
+  for (const socket of sockets) if (socket !== winner) socket.destroy();
+  return winner;
+}
+
+/** Opens a TLS connection. The server's CA may be one of Node's, or one that the host trusts. */
+export async function openTls(
+  endpoint: Endpoint,
+  tls: ProbeTls & { readonly protocol?: "http/1.1" | "h2" },
+  attempt: Attempt,
+): Promise<TLSSocket> {
+  const name = tls.serverName || endpoint.host;
+  const shakeHands = async (secureContext: SecureContext): Promise<TLSSocket> => {
+    const secure = connectTls({
+      socket: await openTcp(endpoint, attempt),
+      host: name,
+      secureContext,
+      rejectUnauthorized: !tls.skipVerify,
+      ...(tls.protocol && { ALPNProtocols: [tls.protocol] }),
+      ...(isIP(name) === 0 && { servername: name }),
+    });
+    secure.on("error", () => undefined);
+    await once(secure, "secureConnect", { signal: attempt.signal });
+    return secure;
+  };
+  try {
+    return await shakeHands((contexts.node ??= createSecureContext({ secureOptions })));
+  } catch (error) {
+    if (!/^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|SELF_SIGNED/.test(String(codeOf(error)))) throw error;
+    const system = (contexts.system ??= readSystemContext());
+    if (system === undefined) throw error;
+    return await shakeHands(system);
+  }
+}
+
+function readSystemContext(): SecureContext | undefined {
+  for (const path of systemCaFiles) {
+    try {
+      return createSecureContext({ secureOptions, ca: readFileSync(path) });
+    } catch (error) {
+      if (isOwnTrouble(error)) throw error;
+    }
+  }
+  return undefined;
+}
