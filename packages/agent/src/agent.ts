@@ -24,6 +24,7 @@ import { agentCatalogue } from "./agent-catalogue.ts";
 import { CheckScheduler } from "./check-scheduler.ts";
 import { shareDescriptors } from "./descriptors.ts";
 import { FileRegistrations } from "./file-registrations.ts";
+import { debugConfigOf, ownInstanceOf, type Ports } from "./self-description.ts";
 import type { AgentOptions } from "./options.ts";
 import { Prober } from "./prober.ts";
 import { serveScrapeTargets, stateOf } from "./scrape-targets.ts";
@@ -53,6 +54,7 @@ export class Agent {
   readonly #instruments: Instruments<typeof agentCatalogue> = this.#metrics.add(agentCatalogue);
   readonly #descriptors = shareDescriptors();
   readonly #closed = new AbortController();
+  #ports: Ports = { httpPort: 0, dnsPort: 0 };
   #problem: string | undefined = "This agent has not read the catalog yet.";
 
   /** @param client - The agent does not close it. @throws For files that cannot be read. */
@@ -90,6 +92,7 @@ export class Agent {
       refusalOf,
       reload: () => this.#files?.reload(),
       onLeft,
+      debugConfig: () => debugConfigOf(options, this.#ports),
       mayHaveUsers: !directory || options.user !== undefined || options.certFile !== undefined,
     });
     const router = createRouter([this.#api.table, { routes: this.#ownRoutes() }], {
@@ -116,10 +119,12 @@ export class Agent {
     await this.#files?.read();
     const { port: httpPort } = await this.#http.listen(httpAddress.host, httpAddress.port);
     const { port: dnsPort } = await this.#dns.listen(dnsAddress.host, dnsAddress.port);
+    this.#ports = { httpPort, dnsPort };
     const { isOwner } = this.#local;
     if (isOwner) void this.#files?.follow(this.#closed.signal);
     await this.#catalog.start();
     await this.#local.start();
+    this.#catalog.standIn(ownInstanceOf(this.#options, this.#ports));
     await this.#api.start();
     this.#problem = undefined;
     // A new directory has adopted the catalog's rows by now, and some may be of deleted files.

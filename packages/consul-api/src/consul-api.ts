@@ -25,6 +25,8 @@ export interface ConsulApiOptions {
   readonly refusalOf?: (check: CheckDefinition) => string | undefined;
   /** Applies the service files, for `consul reload`. @default there are none */
   readonly reload?: () => Promise<void> | undefined;
+  /** Settings for `DebugConfig` of `agent/self`, such as `DNSPort`. @default none */
+  readonly debugConfig?: () => Readonly<Record<string, unknown>>;
   /** Called when the node has left the catalog, for `consul leave`. @default nothing happens */
   readonly onLeft?: () => void;
   /** False for an agent without credentials, whose store cannot have users. @default true */
@@ -71,6 +73,7 @@ export class ConsulApi {
       transactions,
       refusalOf,
       reload: options.reload ?? (() => undefined),
+      debugConfig: options.debugConfig ?? (() => ({})),
       leave: () => local.leave().finally(() => local.isClosed && options.onLeft?.()),
       isReady,
     };

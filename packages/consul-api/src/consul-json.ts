@@ -33,7 +33,7 @@ export const duration: z.ZodType<number> = z
   .transform((value) =>
     typeof value === "number" ? value / 1e6 : (parseDuration(value || "0") ?? -1),
   )
-  .refine((millis) => millis >= 0, "expected a duration such as 10s")
+  .refine((millis) => millis >= 0, "invalid duration: expected one such as 10s")
   .default(0);
 
 /** Checks a value. @throws HttpError 400 that names the fields. */

@@ -11,6 +11,7 @@
 import { HttpError } from "@quorate/http";
 import { messageOf } from "@quorate/platform";
 import { RE2JS } from "re2js";
+import { patternSize } from "./pattern-size.ts";
 import type { Shape } from "./shapes.ts";
 
 /** Whether a value of a response is wanted. */
@@ -21,11 +22,19 @@ interface Token {
   readonly isQuoted: boolean;
 }
 
+interface Selector {
+  readonly path: readonly string[];
+  /** What a field counts as if a response leaves it out. */
+  readonly zero: unknown;
+}
+
 const maxDepth = 32;
 const maxTokens = 2_000;
 const maxPatterns = 8;
 const maxPatternLength = 512;
 const maxProgramSize = 5_000;
+/** About a second at worst. A pattern of 30 instructions gets through 100,000 different names. */
+const maxSteps = 50_000_000;
 /** Fields that are maps, whose keys are the user's. */
 const isMap = (field: string): boolean => /(Meta|TaggedAddresses)$/.test(field);
 
@@ -61,6 +70,10 @@ class Parser {
   readonly #example: Shape;
   #at = 0;
   #patterns = 0;
+  /** Of all its patterns. */
+  #instructions = 0;
+  /** Instructions times characters, of all matches so far. */
+  #steps = 0;
 
   constructor(tokens: readonly Token[], example: Shape) {
     this.#tokens = tokens;
@@ -114,11 +127,8 @@ class Parser {
       return through(path, (field) => contains(field, text) !== isNegated);
     }
     if (this.#take("matches")) {
-      const pattern = this.#pattern(this.#value().text);
-      return through(
-        path,
-        (field) => (typeof field === "string" && pattern.matcher(field).find()) !== isNegated,
-      );
+      const matches = this.#pattern(this.#value().text);
+      return through(path, (field) => (typeof field === "string" && matches(field)) !== isNegated);
     }
     const isEqual = !isNegated && this.#take("==");
     if (!isEqual && (isNegated || !this.#take("!=")))
@@ -127,7 +137,7 @@ class Parser {
     return through(path, (field) => equals(field, text) === isEqual);
   }
 
-  #selector(first: Token): readonly string[] {
+  #selector(first: Token): Selector {
     const path = first.text.split(".");
     while (this.#take("[")) {
       path.push(this.#value().text);
@@ -145,26 +155,34 @@ class Parser {
       if (isMap(name)) break;
     }
     if (path.length > 8) throw invalid("a selector has more than 8 parts");
-    return path;
+    return { path, zero: typeof value === "object" ? undefined : value };
   }
 
-  #pattern(source: string): RE2JS {
+  #pattern(source: string): (text: string) => boolean {
     if (++this.#patterns > maxPatterns)
       throw invalid(`it has more than ${maxPatterns} regular expressions`);
     if (source.length > maxPatternLength)
       throw invalid(`a regular expression has more than ${maxPatternLength} characters`);
-    // Each counted repetition is compiled into that many copies.
-    const copies = [...source.matchAll(/\{(\d*),?(\d*)\}/g)].reduce(
-      (most, [, low, high]) => most + Number(high || low),
-      1,
-    );
-    if (copies * source.length > 10 * maxProgramSize)
-      throw invalid("a regular expression repeats too much");
-    try {
-      return RE2JS.compile(source);
-    } catch (error) {
-      throw invalid(messageOf(error));
-    }
+    const size = patternSize(source);
+    this.#instructions += size;
+    // Not `>`: a count of many digits makes the size no number.
+    if (!(this.#instructions <= maxProgramSize))
+      throw invalid(
+        `its regular expressions repeat too much: expected ${maxProgramSize} instructions at most`,
+      );
+    const pattern = compile(source);
+    const known = new Map<string, boolean>();
+    return (text) => {
+      const isMatch = known.get(text);
+      if (isMatch !== undefined) return isMatch;
+      this.#steps += size * text.length;
+      if (this.#steps > maxSteps)
+        throw invalid(
+          "its regular expressions take too long on this catalog; narrow it with == first",
+        );
+      known.set(text, pattern.matcher(text).find());
+      return known.get(text) === true;
+    };
   }
 
   #value(): Token {
@@ -191,11 +209,19 @@ class Parser {
   }
 }
 
-/** A filter that tests the field at a path. */
-function through(path: readonly string[], test: (field: unknown) => boolean): Filter {
+function compile(source: string): RE2JS {
+  try {
+    return RE2JS.compile(source);
+  } catch (error) {
+    throw invalid(messageOf(error));
+  }
+}
+
+/** A filter that tests the field of a selector. */
+function through({ path, zero }: Selector, test: (field: unknown) => boolean): Filter {
   const visit = (value: unknown, at: number): boolean => {
     const name = path[at];
-    if (name === undefined) return test(value);
+    if (name === undefined) return test(value ?? zero);
     return Array.isArray(value)
       ? value.some((each) => visit(each, at))
       : visit(fieldOf(value, name), at + 1);

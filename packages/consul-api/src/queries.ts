@@ -59,7 +59,6 @@ const incidental = new Set([
   "consistent",
   "cached",
   "dc",
-  "near",
   "pretty",
 ]);
 

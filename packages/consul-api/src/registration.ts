@@ -46,13 +46,19 @@ const element = z.preprocess((value) => value ?? "", z.string());
 const texts = z.preprocess((value) => value ?? [], z.array(element)).default([]);
 
 /** Metadata of a service or a node, within Consul's limits. */
-export const meta: z.ZodType<Record<string, string>> = z
+const meta: z.ZodType<Record<string, string>> = z
   .record(
     z.string().regex(/^(?!consul-)[\w-]{1,128}$/),
     element.pipe(z.string().max(512)),
     "expected names of letters, digits, _ and -, not beginning with consul-",
   )
   .refine((pairs) => Object.keys(pairs).length <= 64, "expected at most 64 pairs")
+  .default({});
+
+/** Metadata as a catalog returns it, where Consul has added its own. */
+export const storedMeta: z.ZodType<Record<string, string>> = z
+  .record(z.string().max(128), element.pipe(z.string().max(512)))
+  .refine((pairs) => Object.keys(pairs).length <= 128, "expected at most 128 pairs")
   .default({});
 
 /** Where a service or a node runs; undefined if nothing is said. */
@@ -101,7 +107,7 @@ const checkBody = fields({
   aliasnode: text,
 });
 
-const serviceBody = fields({
+const serviceFields = {
   id: name,
   name,
   service: name,
@@ -124,13 +130,25 @@ const serviceBody = fields({
   enabletagoverride: flag,
   check: checkBody.optional(),
   checks: z.array(checkBody).default([]),
-});
+};
+const serviceBody = fields(serviceFields);
+const storedServiceBody = fields({ ...serviceFields, meta: storedMeta });
+const externalDetails = fields({ definition: z.record(z.string(), z.unknown()).default({}) });
 
 type CheckBody = z.output<typeof checkBody>;
 
-/** Reads a service. @throws HttpError 400 */
-export function parseService(value: unknown, options: FileOptions = {}): ServiceRegistration {
-  const body = parseWith(serviceBody, value);
+/**
+ * Reads a service.
+ *
+ * @param isExternal - Whether it is written to the catalog directly, perhaps as a Consul returned it.
+ * @throws HttpError 400
+ */
+export function parseService(
+  value: unknown,
+  options: FileOptions = {},
+  isExternal: boolean = false,
+): ServiceRegistration {
+  const body = parseWith(isExternal ? storedServiceBody : serviceBody, value);
   const service = body.name || body.service;
   if (service === "") throw new HttpError(400, "Missing service name");
   const id = body.id || service;
@@ -180,7 +198,7 @@ export function parseCheck(
   const id = body.checkid || body.id || body.name;
   if (id === "") throw new HttpError(400, "Missing check name");
   const definition = isExternal
-    ? toDefinition(body, id, body.name || id, { kind: "external" })
+    ? toDefinition(body, id, body.name || id, toExternalProbe(value))
     : toRunCheck(body, id, body.name || id, options);
   return {
     definition,
@@ -188,6 +206,13 @@ export function parseCheck(
     status: body.status || "critical",
     output: body.output,
   };
+}
+
+/** `Definition` is kept for programs that run such checks, such as consul-esm. */
+function toExternalProbe(value: unknown): Probe {
+  const given = Object.entries(parseWith(externalDetails, value).definition);
+  const set = given.filter(([, each]) => each && each !== "0s");
+  return { kind: "external", ...(set.length > 0 && { details: Object.fromEntries(set) }) };
 }
 
 function toPorts({ ports }: z.output<typeof serviceBody>): readonly NamedPort[] {
@@ -233,7 +258,7 @@ function toDefinition(
   checkName: string,
   probe: Probe,
 ): CheckDefinition {
-  if (/^(serfHealth$|_(service|node)_maintenance)/.test(id))
+  if (probe.kind !== "external" && /^(serfHealth$|_(service|node)_maintenance)/.test(id))
     throw invalid(`the id "${id}" is reserved`);
   const { failuresbeforecritical: critical, deregistercriticalserviceafter: after } = check;
   return {

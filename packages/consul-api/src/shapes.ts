@@ -4,6 +4,8 @@ import {
   agentCheckId,
   type Check,
   type Instance,
+  type Locality,
+  type NamedPort,
   type Node,
   type ServiceDefinition,
 } from "@quorate/registry";
@@ -22,7 +24,7 @@ export class Shapes {
   }
 
   node(node: Node): Shape {
-    const { id, address, taggedAddresses, meta } = node.definition;
+    const { id, address, taggedAddresses, meta, locality } = node.definition;
     const shape = this.#nodes.get(node) ?? {
       ID: id ?? idOf(node.name),
       Node: node.name,
@@ -30,6 +32,8 @@ export class Shapes {
       Datacenter: this.#datacenter,
       TaggedAddresses: taggedAddresses,
       Meta: meta,
+      ...localityOf(locality),
+      ...(node === exampleInstance.node && unusedScopes),
       CreateIndex: node.createRevision,
       ModifyIndex: node.modRevision,
     };
@@ -54,6 +58,10 @@ export class Shapes {
         ...(isProtected && { "quorate-protected": "true" }),
       },
       Port: definition.port,
+      ...(definition.ports && { Ports: definition.ports.map(portOf) }),
+      ...(definition.socketPath !== undefined && { SocketPath: definition.socketPath }),
+      ...localityOf(definition.locality),
+      ...(definition === exampleInstance.definition && unusedServiceFields),
       Weights: { Passing: definition.weights.passing, Warning: definition.weights.warning },
       EnableTagOverride: definition.enableTagOverride,
       Datacenter: this.#datacenter,
@@ -78,6 +86,8 @@ export class Shapes {
       ServiceName: instance?.definition.service ?? "",
       ServiceTags: instance?.definition.tags ?? [],
       Type: kind === "external" ? "" : kind,
+      ...(probe?.kind === "external" && probe.details && { Definition: probe.details }),
+      ...(check === exampleCheck && unusedScopes),
       // Not in Consul: when the status was last changed, and by whom.
       ChangedAt:
         check.sinceMillis === 0 ? "" : new Date(Math.min(check.sinceMillis, 8e15)).toISOString(),
@@ -127,10 +137,19 @@ export class Shapes {
       ServiceKind: "",
       ServiceName,
       ...Object.fromEntries(prefixed),
+      ...(instance === exampleInstance && unusedScopes),
       CreateIndex,
       ModifyIndex,
     };
   }
+}
+
+function localityOf(locality: Locality | undefined): Shape {
+  return locality ? { Locality: { Region: locality.region, Zone: locality.zone } } : {};
+}
+
+function portOf({ name, port, isDefault }: NamedPort): Shape {
+  return { Name: name, Port: port, Default: isDefault };
 }
 
 function taggedOf({ taggedAddresses }: ServiceDefinition): Shape {
@@ -150,7 +169,7 @@ export function idOf(node: string): string {
 
 const stamp = { createRevision: 0, modRevision: 0 };
 const state = { status: "passing", output: "", sinceMillis: 0, by: "", ttlSeconds: 0 } as const;
-const check: Check = {
+const exampleCheck: Check = {
   ...stamp,
   ...state,
   id: "",
@@ -159,7 +178,16 @@ const check: Check = {
   definition: undefined,
   lease: 0n,
 };
-const common = { address: "", taggedAddresses: {}, meta: {}, checks: [] };
+const locality = { region: "", zone: "" };
+const common = { address: "", taggedAddresses: {}, meta: {}, locality, checks: [] };
+/** Fields of Consul that are always empty here. Responses leave them out, but filters may name them. */
+const unusedScopes = { Namespace: "", Partition: "", PeerName: "" };
+const unusedServiceFields = {
+  ...unusedScopes,
+  Kind: "",
+  Connect: { Native: false },
+  Proxy: { DestinationServiceName: "", DestinationServiceID: "" },
+};
 
 /** Has every field, so that a filter's selectors can be checked where there is no instance. */
 export const exampleInstance: Instance = {
@@ -170,6 +198,8 @@ export const exampleInstance: Instance = {
     service: "",
     id: "",
     port: 0,
+    ports: [{ name: "", port: 0, isDefault: false }],
+    socketPath: "",
     tags: [],
     weights: { passing: 1, warning: 1 },
     enableTagOverride: false,
@@ -179,10 +209,10 @@ export const exampleInstance: Instance = {
     name: "",
     definition: { ...common, isExternal: true },
     isAlive: true,
-    checks: [check],
+    checks: [exampleCheck],
   },
   address: "",
-  checks: [check],
+  checks: [exampleCheck],
   status: "passing",
   source: "catalog",
 };

@@ -183,6 +183,56 @@ test("what cannot be served is refused with its cause", async () => {
   }
 });
 
+test("a registration in the catalog is one change, and takes rows as Consul returns them", async () => {
+  const ID = "0f15e3b1-b82e-68ea-4f64-9ebbf60c8974";
+  const row = {
+    ...{ ID, Node: "far", Address: "10.0.0.9", NodeMeta: { "consul-network-segment": "" } },
+    Service: { Service: "db", Kind: "", Proxy: {}, Connect: {}, Locality: { Zone: "a" } },
+  };
+  const Definition = { TCP: "db:5432", Interval: "10s" };
+  const check = { CheckID: "up", ServiceID: "db", Status: "critical", Definition };
+  const seen: unknown[] = [];
+  catalog.listen({ onInstance: (_, next) => next?.node.name === "far" && seen.push(next.status) });
+
+  const mistyped = await put("catalog/register", { ...row, Check: { ...check, ServiceID: "bd" } });
+  assert.deepEqual([mistyped.status, catalog.node("far")], [404, undefined]);
+  const others = [
+    { CheckID: "serfHealth", Status: "passing" },
+    { CheckID: "_service_maintenance:db", ServiceID: "db", Notes: "why" },
+  ];
+  assert.equal((await put("catalog/register", { ...row, Checks: [check, ...others] })).status, 200);
+
+  assert.deepEqual(seen, ["critical"]);
+  const filter =
+    'Service.Kind == "" and Service.Locality.Zone == a and Service.Connect.Native == false';
+  const [{ Node, Checks }] = JSON.parse((await get(`health/service/db?filter=${filter}`)).text);
+  assert.deepEqual([Node.ID, Checks[1].Definition, Checks[2].Notes], [ID, Definition, "why"]);
+  assert.equal((await get("catalog/services?node-meta=rack:1")).text, "{}");
+  await put("catalog/register", { Node: "far", Address: "10.0.0.9", NodeMeta: { rack: "1" } });
+  assert.equal((await get("catalog/services?node-meta=rack:1")).text, '{"db":[]}');
+  assert.equal(JSON.parse((await get("catalog/nodes?near=host")).text)[0].Node, "host");
+  assert.equal(JSON.parse((await get("catalog/nodes?near=far")).text)[0].Node, "far");
+});
+
+test("a query for the hash of an instance waits until that changes", async () => {
+  await put("agent/service/register", { Name: "hashed", Port: 1, Check: { TTL: "1h" } });
+  const hash = (await get("agent/service/hashed")).headers.get("x-consul-contenthash");
+  const waiting = get(`agent/service/hashed?hash=${hash}`);
+  assert.equal(
+    (await put(`agent/check/pass/service:hashed?note=${"x".repeat(20_000)}`)).status,
+    200,
+  );
+  await put("agent/service/register", { Name: "hashed", Port: 2 });
+  assert.equal(JSON.parse((await waiting).text).Port, 2);
+});
+
+test("nested repetitions in a filter count as their product", async () => {
+  const status = async (pattern: string) =>
+    (await get(`catalog/nodes?filter=${encodeURIComponent(`Node matches \`${pattern}\``)}`)).status;
+  assert.equal(await status("(a{10}){10}[{(]{9}"), 200);
+  assert.equal(await status("(((abcdefgh[)]){10}){10}){10}"), 400);
+});
+
 test("without the store, reads go on and say how old they are", async () => {
   await put("agent/service/register", { Name: "last" });
   await cluster[Symbol.asyncDispose]();

@@ -34,7 +34,8 @@ export class HttpListener {
     tls?: ListenTls,
   ) {
     // With Node's five seconds, a client that calls at that interval would often find its connection reset.
-    const http = createServer({ keepAliveTimeout: 600_000 }, handler);
+    // Node's limit for a head, 16 KiB, would refuse a heartbeat with a stack trace as its note.
+    const http = createServer({ keepAliveTimeout: 600_000, maxHeaderSize: 128 * 1024 }, handler);
     this.scheme = tls === undefined ? "http" : "https";
     this.#http = http;
     this.#port = http;

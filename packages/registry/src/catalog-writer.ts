@@ -35,6 +35,14 @@ export interface RegisterOptions {
   readonly states?: ReadonlyMap<string, LeasedState>;
 }
 
+/** Rows of one node as they shall be; its other instances stay. */
+export interface NodeChange {
+  readonly node: NodeDefinition;
+  readonly instances: readonly ServiceDefinition[];
+  /** By check id, for new checks and existing ones. */
+  readonly states: ReadonlyMap<string, LeasedState>;
+}
+
 /** A transaction: nothing happens unless all conditions hold. */
 export interface Plan {
   readonly conditions: readonly Comparison[];
@@ -112,6 +120,27 @@ export class CatalogWriter {
         checks,
         maintenance,
       });
+    });
+  }
+
+  /** Changes a node, instances and states in one step. `plan` is asked again if others come first. */
+  async changeNode(name: string, plan: () => NodeChange): Promise<void> {
+    const { keys } = this.#catalog;
+    await this.commit(() => {
+      const { node, instances, states } = plan();
+      const ids = [node, ...instances].flatMap(({ checks }) => checks.map(({ id }) => id));
+      if (new Set(ids).size < ids.length)
+        throw new CatalogError("conflict", `Cannot change node "${name}": two checks have one id`);
+      const operations = [...states]
+        .filter(([id]) => this.#catalog.check(name, id) !== undefined)
+        .map(([id, { state, lease }]) =>
+          op.put(keys.state(name, id), JSON.stringify(state), { lease }),
+        );
+      const counted = this.#counted(name, [
+        this.#planRow(name, "", keys.node(name), node, { states }),
+        ...instances.map((each) => this.#planInstance(name, each, { states })),
+      ]);
+      return { ...counted, operations: [...counted.operations, ...operations] };
     });
   }
 
@@ -261,13 +290,19 @@ export class CatalogWriter {
   }
 
   #planRegistration({ node, given, options }: Registration<RegisterOptions>): Plan {
-    const key = this.#catalog.keys.instance(node, given);
     const present = this.#catalog.instancesOf(node).get(given.id);
     const kept = options.isReplacingChecks === true ? undefined : present?.definition;
     const checks = mergeChecks(kept?.checks ?? [], given.checks);
     const definition =
       options.isWhole === true ? given : { ...given, checks, maintenance: kept?.maintenance };
-    const plan = this.#planRow(node, given.id, key, definition, options);
+    return this.#planInstance(node, definition, options);
+  }
+
+  /** An instance that moves to another service leaves its old row. */
+  #planInstance(node: string, definition: ServiceDefinition, options: RegisterOptions): Plan {
+    const key = this.#catalog.keys.instance(node, definition);
+    const present = this.#catalog.instancesOf(node).get(definition.id);
+    const plan = this.#planRow(node, definition.id, key, definition, options);
     if (present === undefined || present.key === key) return plan;
     return { ...plan, operations: [...plan.operations, op.delete(present.key)] };
   }

@@ -37,6 +37,16 @@ export interface CatalogListener {
   readonly onCopy?: (key: string, copy: Extract<ForeignRow, { kind: "copy" }>) => void;
 }
 
+/** See {@link Catalog.standIn}. */
+export interface StandIn {
+  readonly node: string;
+  /** In lower case. */
+  readonly service: string;
+  /** Empty: that of the node. */
+  readonly address: string;
+  readonly port: number;
+}
+
 /** What can be waited for: a service by name, a node by name, or a list of the whole catalog. */
 export type Topic = `service:${string}` | `node:${string}` | "services" | "nodes" | "checks";
 
@@ -74,6 +84,7 @@ export class Catalog implements Disposable {
   readonly #nodes = new Map<string, NodeRows>();
   readonly #writes = new Map<string, Writes>();
   readonly #services = new Map<string, ServiceGroup>();
+  readonly #standIns = new Map<string, Service>();
   readonly #topics = new Topics();
   readonly #listeners = new Set<CatalogListener>();
   readonly #grace: RestoreGrace;
@@ -130,7 +141,34 @@ export class Catalog implements Disposable {
 
   /** The instances of a service; none for an unknown name. */
   service(name: string): Service {
-    return this.#services.get(name.toLowerCase())?.view ?? noService;
+    return (
+      this.#services.get(name.toLowerCase())?.view ??
+      this.#standIns.get(name.toLowerCase()) ??
+      noService
+    );
+  }
+
+  /** Gives a service one passing instance while it has none. It is not stored, and is in no list. */
+  standIn({ node: name, service, address, port }: StandIn): void {
+    const found = this.node(name);
+    if (found === undefined) return;
+    const node = { ...found, checks: found.checks.slice(0, 1) };
+    const plain = { tags: [], meta: {}, taggedAddresses: {}, checks: [], enableTagOverride: false };
+    const definition = {
+      ...plain,
+      service,
+      id: service,
+      address,
+      port,
+      weights: { passing: 1, warning: 1 },
+    };
+    const { createRevision, modRevision } = node;
+    const instance: Instance = {
+      ...{ key: this.keys.instance(name, definition), definition, node, checks: [] },
+      ...{ address: address || node.definition.address, status: "passing", source: "catalog" },
+      ...{ createRevision, modRevision },
+    };
+    this.#standIns.set(service, { ...noService, instances: [instance], available: [instance] });
   }
 
   /** All services that have an instance. */
@@ -325,7 +363,9 @@ export class Catalog implements Disposable {
         this.#services.set(name, group);
         group.set(next, nowMillis);
       }
-      if (previous?.definition !== next?.definition) topics.add("services");
+      // The list can be narrowed by the metadata of nodes.
+      const isSameNode = previous?.node.definition === next?.node.definition;
+      if (previous?.definition !== next?.definition || !isSameNode) topics.add("services");
       addTopics(previous);
       addTopics(next);
     }

@@ -3,9 +3,15 @@ export {
   type CatalogListener,
   type CatalogOptions,
   serviceTopic,
+  type StandIn,
   type Topic,
 } from "./catalog.ts";
-export { CatalogWriter, type LeasedState, type RegisterOptions } from "./catalog-writer.ts";
+export {
+  CatalogWriter,
+  type LeasedState,
+  type NodeChange,
+  type RegisterOptions,
+} from "./catalog-writer.ts";
 export type { CheckResult } from "./check-reports.ts";
 export {
   type AgentProbe,

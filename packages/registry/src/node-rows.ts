@@ -180,7 +180,9 @@ export class NodeRows {
     const { definition = unregistered, createRevision = 0, modRevision = 0 } = this.#row ?? {};
     const stamp = { createRevision, modRevision };
     const isAlive = definition.isExternal || this.#alive !== undefined;
-    const checks = this.#toChecks(definition, stamp, "_node_maintenance", "Node Maintenance Mode");
+    const all = this.#toChecks(definition, stamp, "_node_maintenance", "Node Maintenance Mode");
+    // A node that was copied from a Consul has this check as one of its own, until an agent starts.
+    const checks = all.filter(({ id }) => definition.isExternal || id !== agentCheckId);
     if (!definition.isExternal) {
       const { revision } = this.#aliveChange;
       const { sinceMillis = 0 } =

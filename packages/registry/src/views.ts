@@ -71,10 +71,10 @@ export function hasTags({ definition }: Instance, tags: readonly string[]): bool
   );
 }
 
-/** The zone of an instance: by its locality or its metadata `zone`, or else by its node's. Empty if unknown. */
-export function zoneOf({ definition, node }: Instance): string {
-  const [own, host] = [definition, node.definition];
-  return own.locality?.zone || own.meta["zone"] || host.locality?.zone || host.meta["zone"] || "";
+/** The zone by the locality or the metadata `zone`, or else by those of the node. Empty if unknown. */
+export function zoneOf(owner: Instance | Node): string {
+  const { locality, meta } = owner.definition;
+  return locality?.zone || meta["zone"] || ("node" in owner ? zoneOf(owner.node) : "");
 }
 
 /** An instance's weight in its present state. A protected one counts as a warning. */

@@ -25,9 +25,18 @@ import { compileFilter } from "../filter.ts";
 import { parseCheck, parseService } from "../registration.ts";
 import { exampleInstance as example, idOf, type Shape } from "../shapes.ts";
 import { api, authorOf, isSet, type ApiCall, type ApiTarget, type Context } from "./context.ts";
+import { ownServiceRoute } from "./own-service.ts";
 
 /** The version of Consul whose clients are served; some of them look at it. */
 const consulVersion = "1.22.0";
+
+/** Nomad places no task of a mesh on a host that says so. */
+const noMesh = { ConnectEnabled: false, GRPCPort: -1, GRPCTLSPort: -1 };
+/** There is no gossip, but Orbitz's client insists on these fields. */
+const gossipVersions = {
+  ...{ ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2 },
+  ...{ DelegateMin: 2, DelegateMax: 5, DelegateCur: 4 },
+};
 
 const updateBody = fields({ status: z.enum(["passing", "warning", "critical"]), output: text });
 
@@ -179,12 +188,7 @@ export function agentReadRoutes(context: Context): readonly Route[] {
         shapes.service(example),
       ),
     ),
-    get("/agent/service/*", (call) => {
-      const instance = local.own.instance(call.rest);
-      if (instance === undefined) throw new HttpError(404, `unknown service ID: ${call.rest}`);
-      requireAccess(call.caller, "read", "service", instance.definition.service);
-      return { ...shapes.service(instance), ContentHash: String(instance.modRevision) };
-    }),
+    ownServiceRoute(context),
     get("/agent/checks", (call) => {
       const node = call.caller.can("read", "node", local.name) ? local.own.node() : undefined;
       // The first check of a node is the life of its agent, which an agent does not list.
@@ -219,7 +223,7 @@ export function agentReadRoutes(context: Context): readonly Route[] {
       };
       return {
         Config,
-        DebugConfig: {},
+        DebugConfig: { ...Config, ...noMesh, ...(isReadable && context.debugConfig()) },
         Member: memberOf(context, node),
         Stats: {},
         Meta: node.definition.meta,
@@ -339,9 +343,11 @@ function memberOf({ datacenter }: Context, { name, definition, isAlive }: Node):
     dc: datacenter,
     id: definition.id ?? idOf(name),
     build: `${consulVersion}:quorate`,
+    segment: "",
     vsn: "2",
   };
-  return { Name: name, Addr: definition.address, Port: 0, Tags, Status: isAlive ? 1 : 4 };
+  const Status = isAlive ? 1 : 4;
+  return { Name: name, Addr: definition.address, Port: 0, Tags, Status, ...gossipVersions };
 }
 
 function hostsOf({ catalog }: Context): readonly string[] {

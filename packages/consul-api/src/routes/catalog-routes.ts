@@ -1,14 +1,11 @@
 /** `/v1/health` and `/v1/catalog`: the whole catalog. What a caller may not read is left out. */
-import { isDeepStrictEqual } from "node:util";
 import { HttpError, respondWithJson, type Route } from "@quorate/http";
-import { CatalogError, hasTags, serviceTopic, type Instance, type Node } from "@quorate/registry";
-import { z } from "zod";
-import { type Caller, finds, requireAccess, requireWrite } from "../acl/caller.ts";
-import { fields, flag, readFields, text } from "../consul-json.ts";
+import { hasTags, serviceTopic, type Instance, type Node, zoneOf } from "@quorate/registry";
+import { type Caller, finds } from "../acl/caller.ts";
 import { compileFilter } from "../filter.ts";
-import { meta, parseCheck, parseService } from "../registration.ts";
 import { exampleInstance as example, type Shape } from "../shapes.ts";
-import { api, authorOf, isSet, readCatalog, type ApiCall, type Context } from "./context.ts";
+import { catalogChangeRoutes } from "./catalog-changes.ts";
+import { api, isSet, readCatalog, type ApiCall, type Context } from "./context.ts";
 
 /** The routes. */
 export function catalogRoutes(context: Context): readonly Route[] {
@@ -18,7 +15,11 @@ export function catalogRoutes(context: Context): readonly Route[] {
   const ofService = (path: string, toShapes: (instance: Instance) => readonly Shape[]): Route =>
     get(path, (call) =>
       readCatalog(context, call, serviceTopic(nameOf(call)), (caller) => {
-        const instances = select(call, caller, catalog.service(call.rest).instances);
+        const instances = nearFirst(
+          context,
+          call,
+          select(call, caller, catalog.service(call.rest).instances),
+        );
         return filtered(call, instances.flatMap(toShapes), toShapes(example)[0]);
       }),
     );
@@ -41,8 +42,7 @@ export function catalogRoutes(context: Context): readonly Route[] {
     ofService("/catalog/service/*", (instance) => [shapes.row(instance)]),
     get("/health/state/*", (call) =>
       readCatalog(context, call, "checks", (caller) => {
-        const checks = catalog
-          .nodes()
+        const checks = nearFirst(context, call, catalog.nodes())
           .filter((node) => hasNodeMeta(call, node))
           .flatMap((node) => checksOf(caller, node));
         return filtered(
@@ -63,9 +63,9 @@ export function catalogRoutes(context: Context): readonly Route[] {
     ),
     get("/catalog/nodes", (call) =>
       readCatalog(context, call, "nodes", (caller) => {
-        const nodes = catalog
-          .nodes()
-          .filter((node) => hasNodeMeta(call, node) && caller.can("read", "node", node.name));
+        const nodes = nearFirst(context, call, catalog.nodes()).filter(
+          (node) => hasNodeMeta(call, node) && caller.can("read", "node", node.name),
+        );
         return filtered(
           call,
           nodes.map((node) => shapes.node(node)),
@@ -80,8 +80,7 @@ export function catalogRoutes(context: Context): readonly Route[] {
     api(context, "GET", "/catalog/datacenters", ({ response }) =>
       respondWithJson(response, 200, [context.datacenter]),
     ),
-    api(context, "PUT", "/catalog/register", (call) => register(context, call)),
-    api(context, "PUT", "/catalog/deregister", (call) => deregister(context, call)),
+    ...catalogChangeRoutes(context),
   ];
 }
 
@@ -89,7 +88,7 @@ function healthOf(context: Context, call: ApiCall, caller: Caller): string {
   const { shapes } = context;
   const service = context.catalog.service(call.rest);
   const isProtected = (instance: Instance): boolean => service.protected.has(instance);
-  let instances = select(call, caller, service.instances);
+  let instances = nearFirst(context, call, select(call, caller, service.instances));
   if (isSet(call.query, "passing"))
     instances = instances.filter((each) => each.status === "passing" || isProtected(each));
   const expression = call.query.get("filter");
@@ -156,6 +155,23 @@ function select(
   );
 }
 
+/** There are no round-trip times, so `?near` puts that node first, and then its zone. */
+function nearFirst<Each extends Instance | Node>(
+  { catalog, local }: Context,
+  { query }: ApiCall,
+  all: readonly Each[],
+): readonly Each[] {
+  const near = query.get("near");
+  const origin = near ? catalog.node(/^_(agent|ip)$/.test(near) ? local.name : near) : undefined;
+  if (origin === undefined) return all;
+  const zone = zoneOf(origin);
+  const distanceOf = (each: Instance | Node): number => {
+    if (("node" in each ? each.node : each).name === origin.name) return 0;
+    return zone !== "" && zoneOf(each) === zone ? 1 : 2;
+  };
+  return all.toSorted((one, other) => distanceOf(one) - distanceOf(other));
+}
+
 function hasNodeMeta({ query }: ApiCall, { definition: { meta: pairs } }: Node): boolean {
   return query
     .getAll("node-meta")
@@ -169,100 +185,4 @@ function filtered({ query }: ApiCall, shapes: readonly Shape[], exampleShape: Sh
 function nameOf({ rest }: ApiCall): string {
   if (rest === "") throw new HttpError(400, "Missing name at the end of the path");
   return rest;
-}
-
-const nodeName = z.string().min(1).max(512);
-const registerBody = fields({
-  node: nodeName,
-  address: text,
-  taggedaddresses: z.record(z.string(), z.string()).default({}),
-  nodemeta: meta,
-  skipnodeupdate: flag,
-  service: z.unknown().optional(),
-  check: z.unknown().optional(),
-  checks: z.array(z.unknown()).max(50).default([]),
-});
-
-/** For hosts without an agent. Nobody runs these checks: registering one again sets its status. */
-async function register(context: Context, { request, response, caller }: ApiCall): Promise<void> {
-  const { catalog, local } = context;
-  const { node, address, ...body } = await readFields(request, registerBody);
-  const service =
-    body.service === undefined
-      ? undefined
-      : { ...parseService(body.service).definition, checks: [] };
-  const checks = [...(body.check === undefined ? [] : [body.check]), ...body.checks].map((each) =>
-    parseCheck(each, true),
-  );
-  await catalog.sync(5_000);
-  const present = catalog.node(node)?.definition;
-  // A node with an agent describes itself.
-  const isDescribing = present === undefined || (present.isExternal && !body.skipnodeupdate);
-  const isNodeChanged =
-    checks.some(({ serviceId }) => serviceId === "") ||
-    (isDescribing &&
-      !isDeepStrictEqual(
-        [address, body.taggedaddresses, body.nodemeta],
-        [present?.address, present?.taggedAddresses, present?.meta],
-      ));
-  // As in Consul, a token needs only a service's permission to add it to a node that is there.
-  if (caller.kind !== "token" || isNodeChanged) requireAccess(caller, "write", "node", node);
-  const instances = catalog.instancesOf(node);
-  const touched = [service?.id ?? "", ...checks.map(({ serviceId }) => serviceId)].flatMap(
-    (id) => instances.get(id)?.definition ?? [],
-  );
-  for (const each of [...touched, ...(service ? [service] : [])])
-    requireAccess(caller, "write", "service", each.service);
-  if (isDescribing) {
-    if (address === "")
-      throw new HttpError(400, "Must provide address if SkipNodeUpdate is not set");
-    await local.writer.registerNode(node, {
-      address,
-      taggedAddresses: body.taggedaddresses,
-      meta: body.nodemeta,
-      isExternal: true,
-    });
-  }
-  if (service !== undefined) await local.writer.register(node, service);
-  for (const { definition, serviceId, status, output } of checks) {
-    const sinceMillis = catalog.client.runtime.clock.wallMillis();
-    const state = {
-      state: {
-        status,
-        output: output.slice(0, 4_096),
-        sinceMillis,
-        by: authorOf(context, caller),
-        ttlSeconds: 0,
-      },
-      lease: 0n,
-    };
-    await local.writer.addCheck(node, serviceId, definition, new Map([[definition.id, state]]));
-    const now = catalog.check(node, definition.id)?.check;
-    if (now?.status !== status || now.output !== state.state.output)
-      await local.writer.setState(node, definition.id, state);
-  }
-  await context.sessions.sweep();
-  respondWithJson(response, 200, true);
-}
-
-const deregisterBody = fields({ node: nodeName, serviceid: text, checkid: text });
-
-async function deregister(context: Context, { request, response, caller }: ApiCall): Promise<void> {
-  const { catalog, local } = context;
-  const { node, serviceid, checkid } = await readFields(request, deregisterBody);
-  await catalog.sync(5_000);
-  const instance =
-    serviceid === ""
-      ? catalog.check(node, checkid)?.instance
-      : catalog.instancesOf(node).get(serviceid);
-  if (!caller.can("write", "node", node)) requireWrite(caller, node, instance);
-  try {
-    if (serviceid !== "") await local.writer.deregister(node, serviceid);
-    else if (checkid !== "") await local.writer.removeCheck(node, checkid);
-    else await local.writer.deregisterNode(node);
-  } catch (error) {
-    if (!(error instanceof CatalogError && error.code === "not-found")) throw error;
-  }
-  await context.sessions.sweep();
-  respondWithJson(response, 200, true);
 }

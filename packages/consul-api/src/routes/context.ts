@@ -12,7 +12,7 @@ import type { KvRows } from "../kv/kv-rows.ts";
 import type { KvTransactions } from "../kv/kv-transaction.ts";
 import type { Sessions } from "../kv/sessions.ts";
 import type { Queries } from "../queries.ts";
-import type { Shapes } from "../shapes.ts";
+import type { Shape, Shapes } from "../shapes.ts";
 import type { Caller, Tokens } from "../tokens.ts";
 
 /** What all routes work with. */
@@ -30,6 +30,8 @@ export interface Context {
   readonly refusalOf: (check: CheckDefinition) => string | undefined;
   /** Applies the service files. */
   readonly reload: () => Promise<void> | undefined;
+  /** Settings of the agent for `agent/self`, under Consul's names. */
+  readonly debugConfig: () => Shape;
   /** Removes the node from the catalog, and stops the agent. */
   readonly leave: () => Promise<void>;
   /** Whether the store has been read once. */
@@ -125,11 +127,16 @@ export function isSet(query: URLSearchParams, name: string): boolean {
   throw new HttpError(400, `Invalid value for ?${name}: expected true or false`);
 }
 
-function checkParameters(query: URLSearchParams, datacenter: string): void {
-  if ((query.get("dc") || datacenter) !== datacenter)
+/** @throws HttpError 500, as Consul does, if a request names another datacenter. */
+export function checkDatacenter(named: string | null, datacenter: string): void {
+  if ((named || datacenter) !== datacenter)
     throw new HttpError(500, `No path to datacenter: there is only "${datacenter}"`, {
       isFailure: false,
     });
+}
+
+function checkParameters(query: URLSearchParams, datacenter: string): void {
+  checkDatacenter(query.get("dc"), datacenter);
   if (query.has("stale") && query.has("consistent"))
     throw new HttpError(400, "Cannot specify ?stale with ?consistent, conflicting semantics.");
   for (const name of ["ns", "partition", "peer", "sameness-group"])
