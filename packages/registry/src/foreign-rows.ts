@@ -1,7 +1,7 @@
 /**
  * Registrations that other programs write to the store, as instances of the catalog. None of these
- * formats has a health state: to exist is to be healthy. In all of them the last two parts of the
- * key are the service and the instance.
+ * formats has a health state: to exist is to be healthy. The last part of a key is the instance, and
+ * all between the prefix and that is the service.
  */
 import { parseInstance, type KeyValue } from "@quorate/client";
 import { z } from "zod";
@@ -109,17 +109,35 @@ export function parseForeignRow({ format, prefix }: ForeignSource, kv: KeyValue)
     const value = format === "registry" ? kv.text() : "";
     const { data } = value.includes('"catalog"') ? copy.safeParse(JSON.parse(value)) : {};
     if (data !== undefined) return { kind: "copy", ...data.catalog, value, lease: kv.lease };
-    const instances = readers[format](kv, prefix).map((found) => toInstance(found, kv, format));
+    const instances = readers[format](kv, prefix).map((found) =>
+      toInstance(found, kv, { format, prefix }),
+    );
     return { kind: "instances", instances };
   } catch (error) {
     return { kind: "invalid", problem: problemOf(error) };
   }
 }
 
-function toInstance({ endpoints, ...found }: Found, kv: KeyValue, source: string): Instance {
+/**
+ * The service and the instance that a key names. No part of the key is dropped from the service's
+ * name: otherwise, whoever may write `shop/` could add `shop/bank/1` to the service `bank`.
+ */
+function namesOf(key: string, { format, prefix }: ForeignSource): { service: string; id: string } {
+  const below = key.slice(prefix.length).replace(/^\//, "").split("/").length;
+  // The prefix may be that of a single service, and so hold its name.
+  const path = key.split("/").slice(-Math.max(2, below));
+  const id = path.pop() ?? "";
+  if (path.length === 0 || path.includes(""))
+    throw new Error("the key does not end with <service>/<instance>");
+  if (format !== "skydns") return { service: path.join("/"), id };
+  // A SkyDNS key is a domain name in reverse. Unless the prefix names a zone, that is "local".
+  const isLocal = prefix === foreignFormats.skydns && path.length > 1 && path[0] === "local";
+  return { service: path.slice(Number(isLocal)).reverse().join("."), id };
+}
+
+function toInstance({ endpoints, ...found }: Found, kv: KeyValue, source: ForeignSource): Instance {
   const { createRevision, modRevision } = kv;
-  const [id = "", service = ""] = kv.keyText().split("/").reverse();
-  if (service === "") throw new Error("the key does not end with <service>/<instance>");
+  const { service, id } = namesOf(kv.keyText(), source);
   const parsed = endpoints.map(parseEndpoint);
   const { address = "", port = 0 } = parsed[0] ?? {};
   const tagged = parsed.flatMap(({ scheme, ...each }) =>
@@ -155,7 +173,7 @@ function toInstance({ endpoints, ...found }: Found, kv: KeyValue, source: string
     address,
     checks: [],
     status: "passing",
-    source,
+    source: source.format,
     url: defaultPorts.has(parsed[0]?.scheme ?? "") ? endpoints[0] : undefined,
     createRevision,
     modRevision,

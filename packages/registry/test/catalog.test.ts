@@ -354,6 +354,18 @@ for (const [format, key, value, expected] of foreignRows) {
     },
     { sources: [{ format, prefix }] },
   );
+  testHost(
+    `a key of ${format} below one service's prefix adds nothing to another service`,
+    async ({ client, catalog }) => {
+      await client.put(key.replace("/web/", "/shop/web/"), value);
+      await catalog.sync(1_000);
+      assert.deepEqual(
+        catalog.services().map(({ instances }) => instances[0]?.definition.service),
+        [format === "skydns" ? "web.shop" : "shop/web"],
+      );
+    },
+    { sources: [{ format, prefix }] },
+  );
 }
 
 testHost(
