@@ -95,6 +95,16 @@ test("calls follow weights, tags, and instances that come, go and die", async ()
   assert.match(await all.ask(), /service "web": none is registered/);
 });
 
+test("calls stay in their zone while it has an instance", async () => {
+  using near = dial("quorate:///zoned?zone=east");
+  using _a = await serve("zoned", "a", { meta: { zone: "west" } });
+  using _b = await serve("zoned", "b", { meta: { zone: "east" } });
+  await near.reaches("bbbb");
+  await writer.deregister("n", "b");
+  await near.reaches("aaaa");
+  await writer.deregister("n", "a");
+});
+
 for (const policy of ["round_robin", "pick_first"]) {
   test(`a channel keeps its own timeout and ${policy}, and learns that no instance is left`, async () => {
     const config = {

@@ -1,5 +1,5 @@
 import type { Catalog } from "./catalog.ts";
-import { hasTags, weightOf, type Instance, type Service } from "./views.ts";
+import { hasTags, weightOf, zoneOf, type Instance, type Service } from "./views.ts";
 import { WeightedRoundRobin } from "./weighted-round-robin.ts";
 
 /** What a picker reads of a `Catalog`. */
@@ -9,6 +9,8 @@ export type PickerCatalog = Pick<Catalog, "service" | "ageMillis">;
 export interface PickerOptions {
   /** Only instances with all of these tags are picked. @default none */
   readonly tags?: readonly string[];
+  /** The caller's zone. Other zones are picked only while it has no healthy instance. @default none */
+  readonly zone?: string | undefined;
 }
 
 /** No instance of a service can take a request. The message says why. */
@@ -35,6 +37,7 @@ export class Picker {
   readonly #catalog: PickerCatalog;
   readonly #service: string;
   readonly #tags: readonly string[];
+  readonly #zone: string;
   readonly #rotation = new WeightedRoundRobin<Instance>();
   #view: Service | undefined;
 
@@ -42,6 +45,7 @@ export class Picker {
     this.#catalog = catalog;
     this.#service = service;
     this.#tags = options.tags ?? [];
+    this.#zone = options.zone ?? "";
   }
 
   /** The instance for the next request. O(instances). @throws {@link NoInstanceError} */
@@ -53,13 +57,26 @@ export class Picker {
       // One row of another program can hold several instances.
       const keyOf = ({ key, definition }: Instance): string => `${key}\0${definition.id}`;
       this.#rotation.update(
-        matching.map((value) => ({ key: keyOf(value), weight: weightOf(value), value })),
+        preferZone(matching, this.#zone).map((value) => ({
+          key: keyOf(value),
+          weight: weightOf(value),
+          value,
+        })),
       );
     }
     const instance = this.#rotation.pick();
     if (instance === undefined) throw new NoInstanceError(this.#catalog, this.#service, this.#tags);
     return instance;
   }
+}
+
+/**
+ * The instances of one zone if it has one that can take requests, and otherwise all. Instances that
+ * are only protected or have no weight do not keep requests in the zone. An empty zone prefers none.
+ */
+export function preferZone(instances: readonly Instance[], zone: string): readonly Instance[] {
+  const near = zone === "" ? [] : instances.filter((each) => zoneOf(each) === zone);
+  return near.some((each) => each.status !== "critical" && weightOf(each) > 0) ? near : instances;
 }
 
 function reasonOf(catalog: PickerCatalog, service: string, tags: readonly string[]): string {

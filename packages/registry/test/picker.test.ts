@@ -7,7 +7,8 @@ function start() {
   const group = new ServiceGroup(0);
   const catalog = { ageMillis: 0, service: () => group.view };
   const set = (id: string, passing: number, status: Status = "passing", tags: string[] = []) => {
-    const definition = { id, tags, weights: { passing, warning: 1 } };
+    const meta = { zone: id === id.toUpperCase() ? "upper" : "lower" };
+    const definition = { id, tags, meta, weights: { passing, warning: 1 } };
     const instance: unknown = { key: id, definition, status, node: { name: "n", definition: {} } };
     group.set(instance as Instance, 0);
   };
@@ -65,4 +66,17 @@ test("Picker requires all tags, and says why it has no instance", () => {
   assert.throws(() => picker.pick(), /1 registered, all critical/);
   catalog.ageMillis = Infinity;
   assert.throws(() => picker.pick(), /not been read/);
+});
+
+test("Picker stays in its zone while that has a healthy instance with a weight and the tags", () => {
+  const { catalog, set } = start();
+  const picker = new Picker(catalog, "web", { zone: "upper", tags: ["v2"] });
+  for (const id of "Aab") set(id, 1, "passing", ["v2"]);
+  set("B", 0, "passing", ["v2"]);
+  set("C", 1);
+  assert.equal(picks(picker, 2), "AA");
+  set("A", 1, "critical", ["v2"]);
+  assert.equal(sorted(picks(picker, 4)), "aabb");
+  set("A", 1, "warning", ["v2"]);
+  assert.equal(picks(picker, 2), "AA");
 });

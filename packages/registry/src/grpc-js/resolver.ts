@@ -1,8 +1,8 @@
 import * as ownGrpc from "@grpc/grpc-js";
 import type { ChannelOptions, experimental, ServiceConfig } from "@grpc/grpc-js";
 import { serviceTopic, type Catalog } from "../catalog.ts";
-import { NoInstanceError } from "../picker.ts";
-import { hasTags, weightOf } from "../views.ts";
+import { NoInstanceError, preferZone } from "../picker.ts";
+import { hasTags, type Instance, weightOf } from "../views.ts";
 import {
   policyName,
   registerBalancer,
@@ -21,10 +21,12 @@ export interface ResolverOptions {
 interface Target {
   readonly service: string;
   readonly tags: readonly string[];
+  /** Empty: none is preferred. */
+  readonly zone: string;
 }
 
 /**
- * Lets gRPC clients that are created from now on dial `quorate:///web` or `quorate:///web?tag=v2`.
+ * Lets gRPC clients that are created from now on dial `quorate:///web` or `quorate:///web?tag=v2&zone=a`.
  * Their constructor throws a TypeError for a malformed target.
  *
  * @param catalog - The caller starts and closes it.
@@ -110,17 +112,23 @@ class CatalogResolver implements experimental.Resolver {
 }
 
 /** Instances with the same address make one endpoint, with the sum of their weights. */
-function endpointsOf(catalog: Catalog, { service, tags }: Target): WeightedEndpoint[] {
+function endpointsOf(catalog: Catalog, { service, tags, zone }: Target): WeightedEndpoint[] {
   const endpoints = new Map<string, WeightedEndpoint>();
-  for (const instance of catalog.service(service).available) {
-    const { address, port } = instance.definition.taggedAddresses["grpc"] ?? instance.definition;
-    if (port === 0 || !hasTags(instance, tags)) continue;
+  const usable = catalog
+    .service(service)
+    .available.filter((instance) => addressOf(instance).port !== 0 && hasTags(instance, tags));
+  for (const instance of preferZone(usable, zone)) {
+    const { address, port } = addressOf(instance);
     const host = address || instance.address;
     const key = `${host}:${port}`;
     const weight = weightOf(instance) + (endpoints.get(key)?.weight ?? 0);
     endpoints.set(key, { addresses: [{ host, port }], weight });
   }
   return [...endpoints.values()];
+}
+
+function addressOf({ definition }: Instance): { readonly address: string; readonly port: number } {
+  return definition.taggedAddresses["grpc"] ?? definition;
 }
 
 function parseTarget(uri: experimental.GrpcUri): Target {
@@ -131,18 +139,18 @@ function parseTarget(uri: experimental.GrpcUri): Target {
     !uri.authority &&
     name !== "" &&
     !name.startsWith("/") &&
-    tags.length === query.size &&
+    tags.length + Number(query.has("zone")) === query.size &&
     !tags.includes("")
   ) {
     try {
-      return { service: decodeURIComponent(name), tags };
+      return { service: decodeURIComponent(name), tags, zone: query.get("zone") ?? "" };
     } catch {
       // A stray "%".
     }
   }
   throw new TypeError(
     `Cannot resolve "${ownGrpc.experimental.uriToString(uri)}": expected ${uri.scheme}:///SERVICE, ` +
-      "percent-encoded, with no parameters other than tag=TAG",
+      "percent-encoded, with no parameters other than tag=TAG and one zone=ZONE",
   );
 }
 
