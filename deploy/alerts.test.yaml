@@ -261,3 +261,29 @@ tests:
         values: "1 1 0x38"
     promql_expr_test:
       - { expr: 'max_over_time(ALERTS{alertstate="firing"}[10m])', eval_time: 10m, exp_samples: [] }
+
+  - name: an instance that fails or flaps is named once, unless it is in maintenance
+    interval: 1m
+    input_series:
+      - series: 'quorate_instance_state{agent="a", service="web", node="n", id="down", instance="down", state="critical"}'
+        values: "1x12"
+      - series: 'quorate_instance_state{agent="b", service="web", node="n", id="down", instance="down", state="critical"}'
+        values: "1x12"
+      - series: 'quorate_instance_state{agent="a", service="web", node="n", id="flaps", instance="flaps", state="critical"}'
+        values: "0 1 0 1 0 1 0 1 0x4"
+      - series: 'quorate_instance_state{agent="a", service="web", node="n", id="flaps", instance="flaps", state="maintenance"}'
+        values: "0x12"
+      - series: 'quorate_instance_state{agent="a", service="web", node="n", id="paused", instance="paused", state="critical"}'
+        values: "0 1 0 1 0 1 0 1 0x4"
+      - series: 'quorate_instance_state{agent="a", service="web", node="n", id="paused", instance="paused", state="maintenance"}'
+        values: "0x7 1x4"
+      - series: 'quorate_instance_state{agent="a", service="web", node="n", id="blip", instance="blip", state="critical"}'
+        values: "0x7 1 1 1 0"
+      - series: 'quorate_instance_state{agent="a", service="web", node="n", id="blip", instance="blip", state="maintenance"}'
+        values: "0x12"
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - { labels: '{alertname="QuorateInstanceCritical", instance="down"}', value: 1 }
+          - { labels: '{alertname="QuorateInstanceFlapping", instance="flaps"}', value: 1 }

@@ -185,6 +185,22 @@ groups:
         annotations:
           summary: "Service {{ $labels.service }} has no healthy instance"
           description: "/v1/health/service/{{ $labels.service }} on any agent shows which checks fail, and their output."
+      # The next two need the job quorate-instances. An instance in maintenance is not "critical".
+      - alert: QuorateInstanceCritical
+        expr: min by (service, node, id, instance) (quorate_instance_state{state="critical"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Instance {{ $labels.id }} of {{ $labels.service }} on {{ $labels.node }} is critical"
+          description: "`quoratectl services show {{ $labels.service }}` says which check fails, why, and since when."
+      - alert: QuorateInstanceFlapping
+        expr: >-
+          max by (service, node, id, instance) (changes(quorate_instance_state{state="critical"}[15m])) >= 6
+          and on (service, node, id) quorate_instance_state{state="maintenance"} == 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Instance {{ $labels.id }} of {{ $labels.service }} on {{ $labels.node }} keeps failing and recovering"
+          description: "`quoratectl services show {{ $labels.service }}` lists the last changes of its checks, with their output."
       - alert: QuorateServiceProtected
         expr: max by (service) (quorate_agent_protected_instances) > 0
         for: 1m

@@ -27,6 +27,20 @@ scrape_configs:
     static_configs:
       - targets: [agent:8500]
 
+  # The health and metadata of each instance. Every agent has all of them, so list one or two.
+  - job_name: quorate-instances
+    metrics_path: /metrics/instances
+    honor_labels: true
+    static_configs:
+      - targets: [agent:8500]
+    relabel_configs:
+      - source_labels: [__address__]
+        target_label: agent
+    # The job below names instances by their id. Without these lines, instance is the address.
+    metric_relabel_configs:
+      - source_labels: [id]
+        target_label: instance
+
   # What is registered, with an agent or in the store. Failing instances stay, and show as down.
   - job_name: registered
     http_sd_configs:

@@ -8,7 +8,7 @@ import { after, describe, test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { parse } from "yaml";
 import { memberCatalogue, type MetricDefinition } from "@quorate/telemetry";
-import { agentCatalogue } from "../../packages/agent/src/agent-catalogue.ts";
+import { agentCatalogue, instanceCatalogue } from "../../packages/agent/src/agent-catalogue.ts";
 import { commandLine as agentLine } from "../../packages/agent/src/options.ts";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
 import { commandLine as aggregatorLine } from "../../packages/aggregator/src/options.ts";
@@ -17,6 +17,8 @@ import { analyzeExpression } from "../../packages/rule-tools/src/expressions/use
 import { commandLine } from "../../packages/exporter/src/standalone/exporter-options.ts";
 import { loadOptions } from "../../packages/server/src/config/load.ts";
 import { startAgent } from "../support/agent-program.ts";
+import { until } from "../support/deadline.ts";
+import { Prometheus } from "../support/prometheus.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
 import { freePorts } from "../support/free-port.ts";
@@ -293,17 +295,56 @@ describe("prometheus.yaml", () => {
     assert.equal(code, 0, stderr);
   });
 
-  test("asks for registered targets where the agent lists them, with the labels it has", async () => {
-    const config = read("deploy/prometheus.yaml");
-    const { host, pathname, search } = new URL(/- url: (\S+\/sd\S*)/.exec(config)?.[1] ?? "");
-    assert.equal(host, "agent:8500");
+  test("gives targets and the series of instances labels that join, also at one address", async () => {
     await using cluster = await ClusterProcesses.start(1);
     await using agent = await startAgent([`--endpoints=${cluster.endpoints.join()}`]);
-    const body = JSON.stringify({ Name: "web", Port: 80, Check: { TTL: "1h" } });
-    await fetch(`${agent.url}/v1/agent/service/register`, { method: "PUT", body });
-    const targets = await (await fetch(agent.url + pathname + search)).text();
-    for (const label of config.match(/__meta_\w+/g) ?? assert.fail("no labels"))
-      assert.ok(targets.includes(`"${label}"`), `${label} is not in ${targets}`);
+    const { host, port } = new URL(agent.url);
+    const put = (path: string, body = {}) =>
+      fetch(`${agent.url}/v1/agent/service/${path}`, { method: "PUT", body: JSON.stringify(body) });
+    const web = { Name: "web", Address: "127.0.0.1", Port: Number(port) };
+    await put("register", { ...web, ID: "a", Meta: { "a-b": 'x"\n' } });
+    await put("register", { ...web, ID: "b", Check: { TTL: "1h" } });
+    await put("register", { ...web, ID: "c", Check: { TTL: "1h" } });
+    await put("maintenance/c?enable=true");
+    const { scrape_configs: jobs } = parse(
+      read("deploy/prometheus.yaml").replaceAll("agent:8500", host),
+    ) as { scrape_configs: { job_name: string }[] };
+    await using prometheus = await Prometheus.start({
+      global: { scrape_interval: "1s" },
+      scrape_configs: [
+        ...jobs.filter(({ job_name }) => ["quorate-instances", "registered"].includes(job_name)),
+        // Without relabelling, the address is the instance.
+        { job_name: "plain", http_sd_configs: [{ url: `${agent.url}/sd` }] },
+        {
+          job_name: "plain-instances",
+          metrics_path: "/metrics/instances",
+          honor_labels: true,
+          static_configs: [{ targets: [`localhost:${port}`] }],
+        },
+      ],
+    });
+    const joined = 'up{job="registered"} * on (service, node, instance) group_left';
+    const ours = 'job="quorate-instances"';
+    for (const [query, expected] of [
+      [
+        `sum by (instance, state) (${joined} (state) (quorate_instance_state{${ours}} == 1))`,
+        'instance="a",state="passing" instance="b",state="critical" instance="c",state="maintenance"',
+      ],
+      [
+        `sum by (metadata_a_b) (${joined} (metadata_a_b) quorate_instance_info{${ours}, id="a"})`,
+        'metadata_a_b="x"\n"',
+      ],
+      [
+        'sum by (id) (quorate_instance_info{job="plain-instances"} and on (instance) up{job="plain"})',
+        'id="a" id="b" id="c"',
+      ],
+    ] as const) {
+      await until(120_000, `${expected} from ${query}`, async () => {
+        const now = { firstMillis: Date.now(), lastMillis: Date.now() + 500, stepMillis: 1_000 };
+        const found = [...(await prometheus.evaluate(query, now)).keys()].sort().join(" ");
+        return found === expected || undefined;
+      });
+    }
   });
 });
 
@@ -321,7 +362,12 @@ for (const file of ["alerts.yaml", "dashboard.json"]) {
   test(`${file} asks for metrics and labels that exist`, () => {
     const definitions = new Map<string, MetricDefinition>([
       ["up", { type: "gauge", help: "" }],
-      ...Object.entries({ ...memberCatalogue, ...aggregatorCatalogue, ...agentCatalogue }),
+      ...Object.entries({
+        ...memberCatalogue,
+        ...aggregatorCatalogue,
+        ...agentCatalogue,
+        ...instanceCatalogue,
+      }),
     ]);
     const expressions = findExpressions(file, read(`deploy/${file}`));
     assert.ok(expressions.length > 10);

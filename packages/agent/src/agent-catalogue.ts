@@ -1,14 +1,45 @@
+/** The metrics of `/metrics/instances`. The label `instance` is the target that `/sd` gives. */
+export const instanceCatalogue = {
+  quorate_instance_info: {
+    type: "gauge",
+    help: "Always 1. Its labels describe the instance; metadata_<name> are its metadata.",
+    labels: {
+      service: "text",
+      node: "text",
+      id: "text",
+      instance: "text",
+      address: "text",
+      zone: "text",
+      tags: "text",
+    },
+  },
+  quorate_instance_state: {
+    type: "gauge",
+    help: "Whether the instance is in this state: 1 or 0. Maintenance hides the other states.",
+    labels: {
+      service: "text",
+      node: "text",
+      id: "text",
+      instance: "text",
+      state: ["passing", "warning", "critical", "maintenance"],
+    },
+  },
+} as const;
+
 /** The metrics of an agent. */
 export const agentCatalogue = {
   quorate_agent_instances: {
     type: "gauge",
     help: "Instances in the whole catalog, by service and state.",
     labels: { service: "text", state: ["passing", "warning", "critical", "maintenance"] },
+    // More than a catalog can hold: a service without series would have no alerts.
+    maxSeries: 4_000_000,
   },
   quorate_agent_protected_instances: {
     type: "gauge",
     help: "Critical instances that stay available because too many failed at once.",
     labels: { service: "text" },
+    maxSeries: 4_000_000,
   },
   quorate_agent_catalog_age_seconds: {
     type: "gauge",

@@ -25,6 +25,7 @@ import { CheckScheduler } from "./check-scheduler.ts";
 import { shareDescriptors } from "./descriptors.ts";
 import { FileRegistrations } from "./file-registrations.ts";
 import { debugConfigOf, ownInstanceOf, type Ports } from "./self-description.ts";
+import { serveInstanceSeries } from "./instance-series.ts";
 import type { AgentOptions } from "./options.ts";
 import { Prober } from "./prober.ts";
 import { serveScrapeTargets, stateOf } from "./scrape-targets.ts";
@@ -229,6 +230,15 @@ export class Agent {
         handle: (call, caller) => {
           if (this.#problem !== undefined) throw new HttpError(503, this.#problem);
           serveScrapeTargets(this.#catalog, call, caller);
+        },
+      }),
+      route({
+        methods: ["GET"],
+        path: "/metrics/instances",
+        access: this.#api.access,
+        handle: (call, caller) => {
+          if (this.#problem !== undefined) throw new HttpError(503, this.#problem);
+          serveInstanceSeries(this.#catalog, call, caller);
         },
       }),
       ...healthRoutes(() => this.#problem ?? this.#local.problem),

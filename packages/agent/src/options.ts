@@ -69,7 +69,7 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
   details: `It serves DNS, and over HTTP:
   /v1/...    Consul's API
   /sd        scrape targets for http_sd; ?service= ?tag= ?health=any
-  /metrics   instances by state, and the agent itself
+  /metrics   instances by state, and the agent itself; /metrics/instances has series for each instance
   /livez     whether this process runs
   /readyz    whether it has read the catalog
 

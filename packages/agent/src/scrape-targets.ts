@@ -6,12 +6,33 @@ import {
   type Instance,
   isInMaintenance,
   parseTargetQuery,
+  type Service,
   targetGroups,
 } from "@quorate/registry";
 
 /** The health of an instance, with maintenance as a state of its own. */
 export function stateOf(instance: Instance): Instance["status"] | "maintenance" {
   return isInMaintenance(instance) ? "maintenance" : instance.status;
+}
+
+/**
+ * The services that a query names, or all.
+ *
+ * @throws HttpError 403. Prometheus would take an empty response for the truth, but not an error.
+ */
+export function servicesFor(
+  catalog: Catalog,
+  names: readonly string[],
+  caller: Caller,
+): readonly Service[] {
+  const denied = names.find((name) => !caller.can("read", "service", name));
+  if (denied !== undefined || (caller.user === "" && !caller.may("read", catalog.keys.root)))
+    throw new HttpError(
+      403,
+      "Permission denied: send the name and password of a user who may read these services",
+    );
+  if (names.length === 0) return catalog.services();
+  return [...new Set(names.map((name) => catalog.service(name)))];
 }
 
 /** Serves `http_sd`: the available instances that the caller may read, or all with `health=any`. */
@@ -28,16 +49,7 @@ export function serveScrapeTargets(
   if (health !== "available" && health !== "any")
     throw new HttpError(400, "health: expected available or any");
   const { services: names, tags } = parsed.query;
-  // Prometheus drops its targets for an empty list, but keeps them after an error.
-  const denied = names.find((name) => !caller.can("read", "service", name));
-  if (denied !== undefined || (caller.user === "" && !caller.may("read", catalog.keys.root)))
-    throw new HttpError(
-      403,
-      "Permission denied: send the name and password of a user who may read these services",
-    );
-  const services =
-    names.length === 0 ? catalog.services() : new Set(names.map((name) => catalog.service(name)));
-  const records = [...services]
+  const records = servicesFor(catalog, names, caller)
     .flatMap((service) => (health === "any" ? service.instances : service.available))
     .filter((instance) => finds(caller, instance))
     .map((instance) => {

@@ -3,7 +3,7 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { connect } from "@quorate/client";
+import { connect, op } from "@quorate/client";
 import { startTestCluster } from "@quorate/server/testing";
 import { freePorts } from "../../server/src/testing/free-ports.ts";
 import {
@@ -147,4 +147,21 @@ test("the error for a missing token file names its flag", async () => {
   const { code, stderr } = await ChildProgram.run(process.execPath, [agentProgram, ...flags]);
   assert.equal(code, 1);
   assert.match(stderr, /Cannot read --default-token-file: .*\/no\/such\/token/);
+});
+
+test("the metrics leave out no service of many", async () => {
+  await using cluster = await startTestCluster();
+  await using client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 60_000 });
+  for (let first = 0; first < 2_100; first += 100) {
+    const keys = Array.from({ length: 100 }, (_, at) => `/quorate/registry/s${first + at}/a`);
+    const transaction = client.txn().then(...keys.map((key) => op.put(key, '{"address":"h:1"}')));
+    await transaction.commit();
+  }
+  await using agent = await startAgent(cluster.endpoints);
+  const count = async (path: string, pattern: RegExp) =>
+    (await untilText(agent, path, pattern)).match(pattern)?.length;
+  assert.equal(await count("/metrics", /state="passing"} 1/g), 2_100);
+  assert.equal(await count("/metrics", /^quorate_agent_protected/gm), 2_100);
+  assert.equal(await count("/metrics/instances", /state="passing"} 1/g), 2_100);
+  assert.equal(await count("/metrics/instances?service=s7", /state="passing"} 1/g), 1);
 });

@@ -12,6 +12,8 @@ export const expositionContentTypes: Readonly<Record<ExpositionFormat, string>> 
 
 /** How long a scrape works before it yields to other work, in milliseconds. */
 const sliceMillis = 5;
+/** A large metric is written in steps, between which the scrape may yield. */
+const samplesPerStep = 1_000;
 
 /**
  * Writes all metrics of a registry.
@@ -19,7 +21,7 @@ const sliceMillis = 5;
  * @param onSlice - Called with the duration of each slice on the event loop, in milliseconds.
  */
 export async function renderMetrics(
-  registry: MetricRegistry,
+  registry: Pick<MetricRegistry, "collect">,
   format: ExpositionFormat,
   onSlice: (millis: number) => void = () => undefined,
 ): Promise<string> {
@@ -33,7 +35,13 @@ export async function renderMetrics(
     sliceStart = performance.now();
   };
   let text = "";
-  for await (const metric of registry.collect(pause)) text += renderMetric(metric, isOpenMetrics);
+  for await (const metric of registry.collect(pause)) {
+    text += renderHead(metric, isOpenMetrics);
+    for (let first = 0; first < metric.samples.length; first += samplesPerStep) {
+      if (first > 0) await pause();
+      text += renderSamples(metric.samples.slice(first, first + samplesPerStep));
+    }
+  }
   if (isOpenMetrics) text += "# EOF\n";
   onSlice(performance.now() - sliceStart);
   return text;
@@ -62,11 +70,15 @@ export function negotiateFormat(accept: string | undefined): ExpositionFormat {
   return openMetrics > 0 && openMetrics >= text ? "openmetrics-1.0" : "text-0.0.4";
 }
 
-function renderMetric(metric: ExposedMetric, isOpenMetrics: boolean): string {
+function renderHead(metric: ExposedMetric, isOpenMetrics: boolean): string {
   const family = isOpenMetrics ? openMetricsFamily(metric) : metric;
-  let text = `# HELP ${family.name} ${escapeHelp(metric.help, isOpenMetrics)}\n`;
-  text += `# TYPE ${family.name} ${family.type}\n`;
-  for (const { metricName, labels, value } of metric.samples) {
+  const help = `# HELP ${family.name} ${escapeHelp(metric.help, isOpenMetrics)}\n`;
+  return `${help}# TYPE ${family.name} ${family.type}\n`;
+}
+
+function renderSamples(samples: ExposedMetric["samples"]): string {
+  let text = "";
+  for (const { metricName, labels, value } of samples) {
     text += `${metricName}${labelText(labels)} ${numberText(value)}\n`;
   }
   return text;

@@ -32,7 +32,7 @@ const minGzipBytes = 1_024;
  * Concurrent scrapes in the same format share one text, so that many cost no more than one.
  */
 export function createMetricsHandler(
-  registry: MetricRegistry,
+  registry: Pick<MetricRegistry, "collect">,
   instruments: MetricsHandlerInstruments = {},
 ): MetricsHandler {
   const running = new Map<ExpositionFormat, Promise<string>>();

@@ -69,6 +69,7 @@ export const exporterCatalogue = {
     type: "gauge",
     help: "Registered instances by service.",
     labels: { service: "text" },
+    maxSeries: 200_000,
   },
   quorate_exporter_registry_invalid_rows: {
     type: "gauge",
