@@ -2,14 +2,16 @@ import { EtcdError } from "@quorate/client";
 import { type Access, HttpError, respondWithText, type RouteTable } from "@quorate/http";
 import { FileSystemError } from "@quorate/platform";
 import { CatalogError, type CheckDefinition, type LocalNode } from "@quorate/registry";
-import { defaultKvRoot, KvRows } from "./kv/kv-rows.ts";
-import { KvTransactions } from "./kv/kv-transaction.ts";
-import { Sessions } from "./kv/sessions.ts";
+import { KeySpace } from "./kv/key-space.ts";
+import { defaultKvRoot } from "./kv/kv-rows.ts";
 import { Queries } from "./queries.ts";
+import { StoreQueries } from "./reads/store-queries.ts";
+import { WaitingRoom } from "./reads/waiting.ts";
 import { agentReadRoutes, agentWriteRoutes } from "./routes/agent-routes.ts";
 import { catalogRoutes } from "./routes/catalog-routes.ts";
 import type { Context } from "./routes/context.ts";
-import { kvRoutes, sessionRoutes } from "./routes/kv-routes.ts";
+import { kvRoutes } from "./routes/kv-routes.ts";
+import { sessionRoutes } from "./routes/session-routes.ts";
 import { Shapes } from "./shapes.ts";
 import { Tokens, type Caller } from "./tokens.ts";
 
@@ -42,6 +44,7 @@ export const notServed: string =
 export class ConsulApi {
   readonly table: RouteTable;
   readonly #context: Context;
+  readonly #room: WaitingRoom;
   readonly #closed = new AbortController();
   #isReady = false;
 
@@ -54,11 +57,9 @@ export class ConsulApi {
       options.defaultToken,
       options.mayHaveUsers,
     );
-    const queries = new Queries(tokens, catalog.client.runtime);
-    const rows = new KvRows(catalog.client, root);
-    rows.subscribe(({ isReload }) => isReload && queries.clear());
-    const sessions = new Sessions(rows, catalog);
-    const transactions = new KvTransactions(rows, sessions);
+    this.#room = new WaitingRoom(catalog.client.runtime.random);
+    const queries = new Queries(tokens, catalog.client.runtime.timers, this.#room);
+    const keySpace = new KeySpace(catalog, local.name, root);
     const shapes = new Shapes(datacenter);
     const isReady = (): boolean => this.#isReady;
     const context = {
@@ -68,9 +69,9 @@ export class ConsulApi {
       shapes,
       tokens,
       queries,
-      rows,
-      sessions,
-      transactions,
+      storeQueries: new StoreQueries(tokens, catalog, this.#room),
+      keySpace,
+      sessions: keySpace.sweeper,
       refusalOf,
       reload: options.reload ?? (() => undefined),
       debugConfig: options.debugConfig ?? (() => ({})),
@@ -101,15 +102,14 @@ export class ConsulApi {
 
   /** How many blocking queries wait. */
   get waitingQueries(): number {
-    return this.#context.queries.waiting;
+    return this.#room.size;
   }
 
   /** Call it when the catalog and the node have started. Until it resolves, requests get 503. */
   async start(): Promise<void> {
-    const { tokens, rows, sessions } = this.#context;
+    const { tokens, keySpace, queries } = this.#context;
     const { signal } = this.#closed;
-    await Promise.all([tokens.start(signal), rows.start()]);
-    void sessions.keepSweeping(signal);
+    await Promise.all([tokens.start(signal), keySpace.start(() => queries.clear())]);
     this.#isReady = true;
   }
 
@@ -117,7 +117,8 @@ export class ConsulApi {
   close(): void {
     this.#closed.abort();
     this.#context.queries.close();
-    this.#context.rows.mirror.close();
+    this.#context.storeQueries.close();
+    this.#context.keySpace.close();
   }
 }
 

@@ -1,13 +1,16 @@
 /**
- * Reads, and reads that wait for a change.
+ * Reads from memory, and such reads that wait for a change.
  *
  * Requests for the same thing by callers with the same permissions share everything: the result is
  * evaluated and encoded once for each change, and they wake only if it differs from what they have.
  */
+import { createHash } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import { type Call, HttpError, PreparedResponse } from "@quorate/http";
-import { parseDuration, type Random, type Timer, type Timers } from "@quorate/platform";
+import { onAbort, type Timers } from "@quorate/platform";
 import { filteredHeader, noteFiltering } from "./acl/caller.ts";
+import type { View } from "./reads/store-queries.ts";
+import { ageHeaders, clientLeft, type WaitingRoom, wishOf } from "./reads/waiting.ts";
 import type { Caller, Tokens } from "./tokens.ts";
 
 /** What a request reads. */
@@ -39,79 +42,64 @@ interface Group {
   readonly token: string;
   /** What all of them have. */
   readonly known: Result;
-  readonly waiters: Map<ServerResponse, Timer>;
+  /** With what ends the wait of each. */
+  readonly waiters: Map<ServerResponse, () => void>;
   readonly unsubscribe: () => void;
   isScheduled: boolean;
 }
 
-const defaultWaitMillis = 5 * 60_000;
-const maxWaitMillis = 10 * 60_000;
-const maxWaiters = 100_000;
 const maxCachedBytes = 32 * 1024 * 1024;
-/** A quorum is asked every two seconds, so a smaller age says nothing. */
-const usualAgeMillis = 3_000;
-/** Parameters that do not change a result. */
-const incidental = new Set([
-  "index",
-  "wait",
-  "token",
-  "stale",
-  "consistent",
-  "cached",
-  "dc",
-  "pretty",
-]);
 
-/** See the head of the file. */
+/** Serves {@link Query}s. */
 export class Queries {
   readonly #tokens: Tokens;
   readonly #timers: Timers;
-  readonly #random: Random;
+  readonly #room: WaitingRoom;
   readonly #results = new Map<string, Result>();
   readonly #groups = new Map<string, Group>();
   #cachedBytes = 0;
-  #waiting = 0;
 
-  constructor(
-    tokens: Tokens,
-    { timers, random }: { readonly timers: Timers; readonly random: Random },
-  ) {
+  constructor(tokens: Tokens, timers: Timers, room: WaitingRoom) {
     this.#tokens = tokens;
     this.#timers = timers;
-    this.#random = random;
-  }
-
-  /** How many requests wait. */
-  get waiting(): number {
-    return this.#waiting;
+    this.#room = room;
   }
 
   /** Responds at once, or when the result has changed since `?index=` or `?wait=` is over. */
-  serve({ path, query: parameters, response }: Call, caller: Caller, query: Query): void {
-    let key = path;
-    for (const [name, value] of parameters)
-      if (!incidental.has(name)) key += `\n${JSON.stringify([name, value])}`;
-    const known = parameters.get("index") || "0";
-    if (!/^\d{1,20}$/.test(known)) throw new HttpError(400, "Invalid index");
-    const waitMillis = parseDuration(parameters.get("wait") || "0");
-    if (waitMillis === undefined) throw new HttpError(400, "Invalid wait time");
-    const result = this.#evaluate(key, query, caller);
-    if (result.index > Number(known)) {
-      result.prepared.send(response, ageHeaders(query));
+  serve(call: Call, caller: Caller, query: Query): void {
+    const { response } = call;
+    const wish = wishOf(call);
+    const result = this.#evaluate(wish.key, query, caller);
+    if (result.index > wish.known) {
+      result.prepared.send(response, ageHeadersOf(query));
       return;
     }
-    if (this.#waiting >= maxWaiters)
-      throw new HttpError(429, `More than ${maxWaiters} blocking queries are waiting`);
-    const group = this.#join(key, query, caller, result);
-    const millis = Math.min(waitMillis > 0 ? waitMillis : defaultWaitMillis, maxWaitMillis);
-    // So that clients that came together do not come back together.
-    const jitter = this.#random.nextInt(Math.ceil(millis / 16) + 1);
-    group.waiters.set(
-      response,
-      this.#timers.setTimer(millis + jitter, () => void this.#respond(group, [response])),
-    );
-    this.#waiting += 1;
-    response.once("close", () => this.#leave(group, response));
+    const { millis, leave } = this.#room.enter(call, wish);
+    const group = this.#join(wish.key, query, caller, result);
+    const timer = this.#timers.setTimer(millis, () => void this.#respond(group, [response]));
+    const stopListening = onAbort(clientLeft(call), () => this.#leave(group, response));
+    group.waiters.set(response, () => {
+      timer.cancel();
+      stopListening();
+      leave();
+    });
+  }
+
+  /** The present result, for a query that has just brought the memory up to date. */
+  viewOf(call: Call, caller: Caller, query: Query): View {
+    const { index, status, body, prepared } = this.#evaluate(wishOf(call).key, query, caller);
+    const hash = createHash("sha256").update(body).digest("base64");
+    return {
+      digest: `${status} ${query.isSignal === true ? index : ""} ${hash}`,
+      showsLock: false,
+      indexFor: () => index,
+      indexAfter: () => index,
+      follow: (listener, signal) => {
+        onAbort(signal, query.subscribe(listener));
+        if (query.index() !== index) listener();
+      },
+      send: ({ response }, _index, headers) => prepared.send(response, headers),
+    };
   }
 
   /** Responds to all that wait, so that they ask again elsewhere or later. */
@@ -151,11 +139,10 @@ export class Queries {
   }
 
   #leave(group: Group, response: ServerResponse): void {
-    const timer = group.waiters.get(response);
-    if (timer === undefined) return;
-    timer.cancel();
+    const end = group.waiters.get(response);
+    if (end === undefined) return;
+    end();
     group.waiters.delete(response);
-    this.#waiting -= 1;
     if (group.waiters.size === 0) group.unsubscribe();
   }
 
@@ -177,7 +164,7 @@ export class Queries {
 
   // Hot: all responses leave before anything else is done for one of them.
   #release(group: Group, responses: readonly ServerResponse[], { prepared }: Result): void {
-    const age = ageHeaders(group.query);
+    const age = ageHeadersOf(group.query);
     for (const response of responses) if (group.waiters.has(response)) prepared.send(response, age);
     for (const response of responses) this.#leave(group, response);
   }
@@ -248,9 +235,6 @@ function isSame(a: Result, b: Result, { isSignal = false }: Query): boolean {
   );
 }
 
-function ageHeaders(query: Query): readonly string[] {
-  const ageMillis = Math.round(query.ageMillis());
-  const hasLeader = ageMillis <= usualAgeMillis + 2 * (query.responseMillis ?? 0);
-  const lastContact = ageMillis <= usualAgeMillis ? "0" : String(ageMillis);
-  return ["X-Consul-KnownLeader", String(hasLeader), "X-Consul-LastContact", lastContact];
+function ageHeadersOf(query: Query): readonly string[] {
+  return ageHeaders(query.ageMillis(), query.responseMillis ?? 0);
 }

@@ -1,240 +1,215 @@
 /**
- * Consul's operations on keys. One or several are played on the rows in memory, and committed if
- * every row that they have read is unchanged in the store; otherwise they are played again. A
- * refusal is checked in the same way, so it never rests on an outdated row.
+ * Runs Consul's operations on keys. A quorum confirms the rows that they name, and they are played on
+ * those. So a refusal, or a write of what is there, rests on a quorum too. Changes are committed if the
+ * rows are still the same; otherwise all of it begins again.
  */
-import { compare, op, type Comparison, type Operation } from "@quorate/client";
+import { EtcdError } from "@quorate/client";
 import { HttpError } from "@quorate/http";
-import { encodeEntry, type Entry, type KvRows, type StoredEntry } from "./kv-rows.ts";
+import type { Caller } from "../acl/caller.ts";
+import type { Patience } from "../reads/patience.ts";
+import { Turns } from "../reads/turns.ts";
+import { type Basis, commit } from "./commit.ts";
+import {
+  type Changes,
+  Draft,
+  type Facts,
+  isChanged,
+  isRead,
+  type KvOperation,
+  type KvResult,
+  unwritten,
+} from "./draft.ts";
+import type { KeyAccess, KeyRights } from "./key-rights.ts";
+import {
+  decodeEntry,
+  type Holder,
+  type KvRows,
+  type StoredEntry,
+  withoutHolder,
+} from "./kv-rows.ts";
+import { free, isDelaying } from "./orphans.ts";
+import { scan } from "./scan.ts";
 import type { Sessions } from "./sessions.ts";
-
-/** The verbs of Consul's transactions. */
-export const verbs = [
-  "set",
-  "cas",
-  "lock",
-  "unlock",
-  "get",
-  "get-or-empty",
-  "get-tree",
-  "check-index",
-  "check-session",
-  "check-not-exists",
-  "delete",
-  "delete-tree",
-  "delete-cas",
-] as const;
-
-/** One operation. */
-export interface KvOperation {
-  readonly verb: (typeof verbs)[number];
-  readonly key: string;
-  readonly value: Uint8Array;
-  readonly flags: string;
-  /** The `ModifyIndex` that the key must have; 0: it must not exist. */
-  readonly index: number;
-  readonly session: string;
-}
+import { Snapshot } from "./snapshot.ts";
 
 /** What a transaction has read or written, or why nothing was changed. */
 export interface KvOutcome {
-  readonly results: readonly (StoredEntry & { readonly key: string })[];
+  /** Folders are read while it is iterated. */
+  readonly results: AsyncIterable<readonly [key: string, entry: StoredEntry]>;
   readonly errors: readonly { readonly OpIndex: number; readonly What: string }[];
 }
 
-const maxAttempts = 100;
-const none = new Uint8Array(0);
-/** Stands for the revision of the commit. */
-const unwritten = -1;
+/** Who runs a transaction. */
+export interface KvRequest {
+  readonly caller: Caller;
+  readonly patience: Patience;
+  /** Whether any member may respond if it only reads. */
+  readonly isStale: boolean;
+}
 
-/** See the head of the file. */
+const maxUnderWay = 4_096;
+
+/** The transactions of one agent. */
 export class KvTransactions {
   readonly #rows: KvRows;
   readonly #sessions: Sessions;
-  /** The last transaction on each first key. This agent's own need not race each other. */
-  readonly #last = new Map<string, Promise<unknown>>();
+  readonly #rights: KeyRights;
+  /** By the first key that they change. This agent's own need not race each other. */
+  readonly #turns = new Map<string, Turns>();
+  #underWay = 0;
 
-  constructor(rows: KvRows, sessions: Sessions) {
+  constructor(rows: KvRows, sessions: Sessions, rights: KeyRights) {
     this.#rows = rows;
     this.#sessions = sessions;
+    this.#rights = rights;
   }
 
-  /** Runs all operations or none. @throws Errors of the store. */
-  run(operations: readonly KvOperation[]): Promise<KvOutcome> {
-    const key = operations[0]?.key ?? "";
-    const outcome = (this.#last.get(key) ?? Promise.resolve()).then(() => this.#commit(operations));
-    const last: Promise<unknown> = outcome
-      .catch(() => undefined)
-      .then(() => this.#last.get(key) === last && this.#last.delete(key));
-    this.#last.set(key, last);
-    return outcome;
-  }
-
-  async #commit(operations: readonly KvOperation[]): Promise<KvOutcome> {
-    for (let attempt = 0; attempt < maxAttempts; attempt++) {
-      if (attempt > 0) await this.#rows.sync();
-      if (operations.some(({ session }) => session !== "")) await this.#sessions.sweep();
-      const draft = new Draft(this.#rows, this.#sessions, operations.length === 1);
-      const errors = operations.flatMap((each, OpIndex) => {
-        const What = draft.play(each);
-        return What === undefined ? [] : [{ OpIndex, What }];
+  /** Runs all operations or none. @throws HttpError 429, errors of the store. */
+  async run(operations: readonly KvOperation[], request: KvRequest): Promise<KvOutcome> {
+    if (this.#underWay >= maxUnderWay)
+      throw new HttpError(429, `More than ${maxUnderWay} changes of keys are under way`);
+    const key = operations.find((each) => !isRead(each))?.key;
+    const turns = (key === undefined ? undefined : this.#turns.get(key)) ?? new Turns(1);
+    if (key !== undefined) this.#turns.set(key, turns);
+    this.#underWay += 1;
+    try {
+      const own = { ...request, isStale: request.isStale && key === undefined };
+      return await turns.run(request.patience.call.signal, async () => {
+        for (;;) {
+          const outcome = await this.#attempt(operations, own);
+          if (outcome !== undefined) return outcome;
+        }
       });
-      const writes = errors.length > 0 ? [] : draft.writes();
-      const { succeeded, revision } = await this.#rows.client
-        .txn()
-        .if(...draft.conditions.values())
-        .then(...writes)
-        .commit();
-      if (!succeeded) continue;
-      if (writes.length > 0) await this.#rows.sync(revision);
-      const known = (each: number): number => (each === unwritten ? revision : each);
-      const results = draft.results.map((each) => ({
-        ...each,
-        createRevision: known(each.createRevision),
-        modRevision: known(each.modRevision),
-      }));
-      return { results: errors.length > 0 ? [] : results, errors };
+    } finally {
+      this.#underWay -= 1;
+      if (key !== undefined && turns.isIdle && this.#turns.get(key) === turns)
+        this.#turns.delete(key);
     }
-    throw new HttpError(500, `Cannot write: others came first ${maxAttempts} times`);
-  }
-}
-
-/** The rows as the operations so far have left them. */
-class Draft {
-  readonly conditions = new Map<string, Comparison>();
-  readonly results: (StoredEntry & { readonly key: string })[] = [];
-  readonly #rows: KvRows;
-  readonly #sessions: Sessions;
-  readonly #isAlone: boolean;
-  readonly #changed = new Map<string, StoredEntry | undefined>();
-  readonly #ranges: Operation<unknown>[] = [];
-
-  constructor(rows: KvRows, sessions: Sessions, isAlone: boolean) {
-    this.#rows = rows;
-    this.#sessions = sessions;
-    this.#isAlone = isAlone;
   }
 
-  writes(): readonly Operation<unknown>[] {
-    const single = [...this.#changed].map(([key, entry]) => {
-      const row = this.#rows.keyOf("kv", key);
-      return entry === undefined ? op.delete(row) : op.put(row, encodeEntry(entry));
+  /** @returns Undefined if the rows have changed meanwhile. */
+  async #attempt(
+    operations: readonly KvOperation[],
+    { caller, patience, isStale }: KvRequest,
+  ): Promise<KvOutcome | undefined> {
+    const access = this.#rights.accessOf(caller);
+    const snapshot = new Snapshot(access.client, patience, isStale);
+    const basis = await this.#read(operations, snapshot);
+    const facts = await this.#factsOf(operations, basis, access);
+    if (facts === undefined) return undefined;
+    const draft = new Draft(facts);
+    const errors = operations.flatMap((each, OpIndex) => {
+      const What = draft.play(each);
+      return What === undefined ? [] : [{ OpIndex, What }];
     });
-    return [...this.#ranges, ...single];
-  }
-
-  /** @returns Why it is refused, if it is. */
-  play(operation: KvOperation): string | undefined {
-    const { verb, key, value, flags, session } = operation;
-    if (verb === "delete-tree" || verb === "get-tree") return this.#playOnTree(operation);
-    const present = this.#read(key);
-    const refusal =
-      verb === "lock" ? this.#refusalOfLock(operation, present) : refusalOf(operation, present);
-    if (refusal !== undefined) return refusal;
-    const { lockIndex = 0, holder } = present ?? {};
-    if (verb === "set" || verb === "cas") this.#write(key, { value, flags, lockIndex, holder });
-    else if (verb === "unlock") this.#write(key, { value, flags, lockIndex });
-    else if (verb === "lock")
-      this.#write(key, {
-        value,
-        flags,
-        lockIndex: lockIndex + (holder ? 0 : 1),
-        holder: this.#sessions.holderOf(session),
-      });
-    else if (verb === "delete" || verb === "delete-cas") {
-      if (present !== undefined) this.#changed.set(key, undefined);
-    } else if (verb === "get-or-empty")
-      this.results.push({
-        value: none,
-        flags: "0",
-        lockIndex,
-        createRevision: 0,
-        modRevision: 0,
-        ...present,
-        key,
-      });
-    else if (present !== undefined)
-      this.results.push({ ...present, key, value: verb === "get" ? present.value : none });
-    return undefined;
-  }
-
-  #playOnTree({ verb, key: prefix }: KvOperation): undefined {
-    const range = { prefix: this.#rows.keyOf("kv", prefix) };
-    if (verb === "delete-tree" && this.#isAlone) {
-      this.#ranges.push(op.delete(range));
-      return;
+    let revision = 0;
+    if (errors.length === 0 && draft.keys.size + draft.deletedPrefixes.length > 0) {
+      const done = await commit(draft, basis, { rows: this.#rows, hasHints: access.hasHints });
+      if (done === undefined) return undefined;
+      [snapshot.revision, revision] = [done.before, done.after];
     }
-    this.conditions.set(
-      `${range.prefix}\0*`,
-      compare.modRevision(range, "<", this.#rows.mirror.revision + 1),
+    const results = errors.length > 0 ? [] : draft.results;
+    return { errors, results: this.#expand(results, caller, snapshot, revision) };
+  }
+
+  async #read(operations: readonly KvOperation[], snapshot: Snapshot): Promise<Basis> {
+    const named = operations.filter(({ verb }) => !verb.endsWith("-tree"));
+    const locks = named.filter(({ verb }) => verb === "lock");
+    const asked = {
+      kv: [...new Set(named.map(({ key }) => this.#rows.keyOf("kv", key)))],
+      delays: [...new Set(locks.map(({ key }) => this.#rows.keyOf("delays", key)))],
+      sessions: [...new Set(locks.map(({ session }) => this.#rows.keyOf("sessions", session)))],
+    };
+    return { snapshot, asked, found: await snapshot.rows(Object.values(asked).flat()) };
+  }
+
+  /** @returns Undefined if it had to free keys first. */
+  async #factsOf(
+    operations: readonly KvOperation[],
+    { snapshot, asked, found }: Basis,
+    { client }: KeyAccess,
+  ): Promise<Facts | undefined> {
+    const rows = this.#rows;
+    const holders = new Map<string, Holder>();
+    for (const key of asked.sessions) {
+      const session = this.#sessions.parse(found.get(key));
+      if (session === undefined) continue;
+      const { id, behavior, lockDelayMillis } = session;
+      holders.set(id, { id, behavior, lockDelayMillis });
+    }
+    const stored = asked.kv
+      .flatMap((key) => found.get(key) ?? [])
+      .map((row) => ({ row, key: rows.nameOf(row), entry: decodeEntry(row) }));
+    const others = stored.flatMap(({ entry: { holder } }) =>
+      holder === undefined || holders.has(holder.id) ? [] : holder.id,
     );
-    const drafted = [...this.#changed.keys()].filter((key) => key.startsWith(prefix));
-    for (const key of [...new Set([...this.#rows.names("kv", prefix), ...drafted])].sort()) {
-      const entry = this.#read(key);
-      if (entry === undefined) continue;
-      if (verb === "get-tree") this.results.push({ ...entry, key });
-      else this.#changed.set(key, undefined);
-    }
-  }
-
-  #refusalOfLock(
-    { key, session }: KvOperation,
-    present: StoredEntry | undefined,
-  ): string | undefined {
-    this.#rely(this.#rows.keyOf("sessions", session));
-    this.#rely(this.#rows.keyOf("delays", key));
-    // Patroni knows this error by its first words.
-    if (this.#sessions.holderOf(session) === undefined) return `invalid session "${session}"`;
-    if (present?.holder?.id === session) return undefined;
-    if (present?.holder !== undefined) return `failed to lock key "${key}", lock is already held`;
-    return this.#sessions.isDelayed(key)
-      ? `failed to lock key "${key}" due to lock delay`
-      : undefined;
-  }
-
-  #read(key: string): StoredEntry | undefined {
-    if (this.#changed.has(key)) return this.#changed.get(key);
-    this.#rely(this.#rows.keyOf("kv", key));
-    return this.#rows.entry(key);
-  }
-
-  #rely(row: string): void {
-    this.conditions.set(
-      row,
-      compare.modRevision(row, "==", this.#rows.mirror.rows.get(row)?.modRevision ?? 0),
+    const ended = await this.#sessions.endedAmong(others, snapshot);
+    const isOrphan = ({ holder }: StoredEntry): boolean => !!holder && ended.has(holder.id);
+    const changing = operations.filter((each) => !isRead(each));
+    const due = stored.filter(
+      ({ key, entry }) => isOrphan(entry) && changing.some((each) => each.key === key),
     );
-  }
-
-  /** Writing what is there changes nothing, not even the index. */
-  #write(key: string, entry: Entry): void {
-    let stored = this.#read(key);
-    if (stored === undefined || Buffer.compare(encodeEntry(stored), encodeEntry(entry)) !== 0) {
-      stored = {
-        ...entry,
-        createRevision: stored?.createRevision ?? unwritten,
-        modRevision: unwritten,
-      };
-      this.#changed.set(key, stored);
+    if (due.length > 0) {
+      try {
+        const orphans = due.map(({ row }) => row);
+        await free(client, rows, orphans, snapshot.patience.call);
+        return undefined;
+      } catch (error) {
+        // A store that is over its quota must still take deletions.
+        const isFull = error instanceof EtcdError && error.code === "no-space";
+        if (!isFull || !changing.every(({ verb }) => verb.startsWith("delete"))) throw error;
+      }
     }
-    this.results.push({ ...stored, key, value: none });
+    const entries = new Map<string, StoredEntry>();
+    for (const { key, entry } of stored) {
+      const shown = isOrphan(entry) ? withoutHolder(entry) : entry;
+      if (shown !== undefined) entries.set(key, shown);
+    }
+    const keys = changing.map(({ key }) => key);
+    const delayed = keys.filter((key) => isDelaying(found.get(rows.keyOf("delays", key)), client));
+    return { entries, holders, delayed: new Set(delayed) };
   }
-}
 
-function refusalOf(
-  { verb, key, index, session }: KvOperation,
-  present: StoredEntry | undefined,
-): string | undefined {
-  const isStale = (present?.modRevision ?? 0) !== index;
-  if (verb === "cas" && isStale) return `failed to set key "${key}", index is stale`;
-  if (verb === "delete-cas" && present !== undefined && isStale)
-    return `failed to delete key "${key}", index is stale`;
-  if (verb === "check-not-exists") return present && `key "${key}" exists`;
-  if (present === undefined && ["get", "check-index", "check-session", "unlock"].includes(verb))
-    return `key "${key}" doesn't exist`;
-  if (verb === "check-index" && isStale)
-    return `failed index check for key "${key}", current modify index ${present?.modRevision} != ${index}`;
-  const isForHolder = verb === "unlock" || verb === "check-session";
-  return isForHolder && present?.holder?.id !== session
-    ? `failed session check for key "${key}", it is not held by "${session}"`
-    : undefined;
+  /** @param snapshot - Of the store before the commit. @param revision - Of the commit. */
+  async *#expand(
+    results: readonly KvResult[],
+    caller: Caller,
+    snapshot: Snapshot,
+    revision: number,
+  ): KvOutcome["results"] {
+    const known = (each: number): number => (each === unwritten ? revision : each);
+    for (const result of results) {
+      const pairs =
+        "key" in result
+          ? [[result.key, result.entry] as const]
+          : this.#tree(result.prefix, result.before, caller, snapshot);
+      for await (const [key, entry] of pairs) {
+        const { createRevision, modRevision } = entry;
+        yield [
+          key,
+          { ...entry, createRevision: known(createRevision), modRevision: known(modRevision) },
+        ];
+      }
+    }
+  }
+
+  async *#tree(
+    prefix: string,
+    changes: Changes,
+    caller: Caller,
+    snapshot: Snapshot,
+  ): KvOutcome["results"] {
+    const order = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
+    const written = [...changes.keys]
+      .flatMap(([key, entry]) => (entry && key.startsWith(prefix) ? [[key, entry] as const] : []))
+      .sort(([a], [b]) => order(a, b));
+    const parts = { rows: this.#rows, sessions: this.#sessions, snapshot };
+    for await (const page of scan(parts, caller.readableSpans(prefix)))
+      for (const { key, entry } of page) {
+        while (written[0] !== undefined && order(written[0][0], key) <= 0)
+          yield* written.splice(0, 1);
+        if (entry !== undefined && !isChanged(changes, key)) yield [key, entry];
+      }
+    yield* written;
+  }
 }

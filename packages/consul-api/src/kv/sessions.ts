@@ -1,14 +1,12 @@
-/**
- * Consul's sessions. One ends when it is destroyed, when its lease ends, or when one of its checks
- * turns critical or goes. Its keys are then released or deleted by whichever agent sees that first.
- */
-import { randomUUID } from "node:crypto";
-import { compare, LeaseLostError, op, type Operation } from "@quorate/client";
+/** Consul's sessions. One lives as long as its row: until it is destroyed, or its lease ends. */
+import { type CallOptions, type KeyValue, LeaseLostError, Mirror } from "@quorate/client";
 import { HttpError } from "@quorate/http";
-import { sleep } from "@quorate/platform";
+import { onAbort, type Random } from "@quorate/platform";
 import type { Catalog } from "@quorate/registry";
 import { z } from "zod";
-import { encodeEntry, type Holder, type KvRows } from "./kv-rows.ts";
+import { noQuorum, type Patience } from "../reads/patience.ts";
+import type { Holder, KvRows } from "./kv-rows.ts";
+import type { Snapshot } from "./snapshot.ts";
 
 /** A session as it is stored. */
 export interface Session {
@@ -19,7 +17,21 @@ export interface Session {
   readonly ttl: string;
   readonly lockDelayMillis: number;
   readonly checks: readonly string[];
+  /** Those of the checks that the client gave as checks of services. */
+  readonly serviceChecks?: readonly string[] | undefined;
 }
+
+/** With what its row says. */
+export interface StoredSession
+  extends Session, Pick<KeyValue, "lease" | "createRevision" | "modRevision"> {
+  readonly id: string;
+}
+
+/** A session has begun, changed or ended. */
+export type SessionListener = (
+  previous: StoredSession | undefined,
+  next: StoredSession | undefined,
+) => void;
 
 const stored: z.ZodType<Session> = z.object({
   name: z.string(),
@@ -28,87 +40,116 @@ const stored: z.ZodType<Session> = z.object({
   ttl: z.string(),
   lockDelayMillis: z.number(),
   checks: z.array(z.string()),
+  serviceChecks: z.array(z.string()).optional(),
 });
 
-/** Shorter lock delays end by the agents' clocks, as a lease cannot be that short. */
-const minLeaseMillis = 2_000;
+/** Beyond this number, sessions are looked up in memory, although that must first be confirmed. */
+const fewSessions = 8;
 
-/** See the head of the file. */
+/** All sessions: in memory for lists and for news of their end, and in the store for decisions. */
 export class Sessions {
+  /** A row that is no session is null. */
+  readonly mirror: Mirror<StoredSession | null>;
   readonly #rows: KvRows;
   readonly #catalog: Catalog;
-  readonly #sessions = new Map<string, Session>();
-  #sweeping: Promise<void> | undefined;
+  /** By id; under the empty one, those for all sessions. */
+  readonly #listeners = new Map<string, Set<SessionListener>>();
 
-  /** Make it before the rows are started. */
   constructor(rows: KvRows, catalog: Catalog) {
     this.#rows = rows;
     this.#catalog = catalog;
-    const prefix = rows.keyOf("sessions", "");
-    rows.subscribe(({ changes }) => {
-      for (const { key, row } of changes) {
-        if (!key.startsWith(prefix)) continue;
-        const id = key.slice(prefix.length);
-        const session = row && parseSession(row.text());
-        if (session === undefined) this.#sessions.delete(id);
-        else this.#sessions.set(id, session);
-        if (session === undefined && rows.held.has(id)) this.sweep().catch(() => undefined);
-      }
+    const parse = (row: KeyValue): StoredSession | null => this.parse(row) ?? null;
+    this.mirror = new Mirror(catalog.client, { prefix: rows.keyOf("sessions", "") }, { parse });
+  }
+
+  /** Resolves when all have been read once. @param onReload - Called whenever they have been. */
+  async start(onReload: () => void): Promise<void> {
+    const { logger } = this.#catalog.client.runtime;
+    this.mirror.start({
+      onUpdate: ({ changes, isReload }) => {
+        if (isReload) onReload();
+        for (const { row, previous } of changes)
+          for (const id of new Set(["", (row ?? previous)?.id ?? ""]))
+            for (const listener of this.#listeners.get(id) ?? [])
+              listener(previous ?? undefined, row ?? undefined);
+      },
+      onError: (error) => logger?.warn("cannot read the sessions", { error: String(error) }),
+    });
+    await this.mirror.waitForChange(0);
+  }
+
+  /** Tells of the changes of a session, or with an empty id of all, until the signal aborts. */
+  listen(id: string, listener: SessionListener, signal: AbortSignal): void {
+    if (signal.aborted) return;
+    const listeners = this.#listeners.get(id) ?? new Set();
+    this.#listeners.set(id, listeners.add(listener));
+    onAbort(signal, () => {
+      if (listeners.delete(listener) && listeners.size === 0) this.#listeners.delete(id);
     });
   }
 
-  /** Sweeps every second, until the signal aborts. */
-  async keepSweeping(signal: AbortSignal): Promise<void> {
-    const { timers, logger } = this.#rows.client.runtime;
-    while (await sleep(timers, 1_000, signal))
-      await this.sweep().catch((error: unknown) =>
-        logger?.debug("cannot end sessions", { error: String(error) }),
-      );
+  /** A session as the memory has it, which may be outdated. */
+  known(id: string): StoredSession | undefined {
+    return this.mirror.rows.get(this.#rows.keyOf("sessions", id)) ?? undefined;
   }
 
-  get(id: string): Session | undefined {
-    return this.#sessions.get(id);
+  /** Undefined unless the row is a session. */
+  parse(row: KeyValue | undefined): StoredSession | undefined {
+    const session = row && parseSession(row.text());
+    if (row === undefined || session === undefined) return undefined;
+    const { lease, createRevision, modRevision } = row;
+    const id = row.keyText().slice(this.#rows.keyOf("sessions", "").length);
+    return { ...session, id, lease, createRevision, modRevision };
   }
 
-  /** What a key that the session locks says of it; undefined if it has ended. */
-  holderOf(id: string): Holder | undefined {
-    const session = this.#sessions.get(id);
-    return session && { id, behavior: session.behavior, lockDelayMillis: session.lockDelayMillis };
+  /** Asks a quorum. */
+  async read(id: string, call: CallOptions): Promise<StoredSession | undefined> {
+    return this.parse(await this.#catalog.client.get(this.#rows.keyOf("sessions", id), call));
   }
 
-  /** Whether a key may not be locked yet, because the session of its last holder has ended. */
-  isDelayed(key: string): boolean {
-    const until = this.#rows.mirror.rows.get(this.#rows.keyOf("delays", key))?.text();
-    return until === "" || Number(until) > this.#rows.client.runtime.clock.wallMillis();
+  /** Waits until the memory holds everything written so far. */
+  async sync({ call }: Patience): Promise<void> {
+    if (!(await this.mirror.sync(call))) throw noQuorum();
+  }
+
+  /** Those of the sessions that had ended at the revision of a snapshot in which they hold keys. */
+  async endedAmong(ids: readonly string[], snapshot: Snapshot): Promise<ReadonlySet<string>> {
+    const isDoubtful = (id: string): boolean =>
+      this.mirror.revision < snapshot.revision || this.known(id) === undefined;
+    if (ids.length > fewSessions && !snapshot.isStale && this.mirror.revision < snapshot.revision)
+      await this.sync(snapshot.patience);
+    const doubtful = [...new Set(ids)].filter(isDoubtful);
+    const keyOf = (id: string): string => this.#rows.keyOf("sessions", id);
+    const found = await snapshot.through(this.#catalog.client).rows(doubtful.map(keyOf));
+    return new Set(doubtful.filter((id) => this.parse(found.get(keyOf(id))) === undefined));
   }
 
   /** @param ttlMillis - 0 for none. @returns Its id. */
-  async create(session: Session, ttlMillis: number): Promise<string> {
-    const { client } = this.#rows;
-    if (this.#problemOf(session) !== undefined) await this.#catalog.sync(5_000);
-    const problem = this.#problemOf(session);
+  async create(session: Session, ttlMillis: number, { call }: Patience): Promise<string> {
+    const { client } = this.#catalog;
+    if (this.problemOf(session) !== undefined) await this.#catalog.sync(5_000);
+    const problem = this.problemOf(session);
     if (problem !== undefined) throw new HttpError(500, problem, { isFailure: false });
-    // As in Consul, on which clients count.
-    const lease =
-      ttlMillis === 0 ? 0n : (await client.lease.grant(Math.ceil((2 * ttlMillis) / 1_000))).id;
-    const id = randomUUID();
-    const { revision } = await client.put(
-      this.#rows.keyOf("sessions", id),
-      JSON.stringify(session),
-      { lease },
-    );
-    await this.#rows.sync(revision);
+    // Twice the TTL as in Consul, on which clients count.
+    const seconds = Math.ceil((2 * ttlMillis) / 1_000);
+    const lease = seconds === 0 ? 0n : (await client.lease.grant(seconds, call)).id;
+    const id = drawUuid(client.runtime.random);
+    try {
+      const key = this.#rows.keyOf("sessions", id);
+      const { revision } = await client.put(key, JSON.stringify(session), { ...call, lease });
+      // From then on a failing check finds the session.
+      await this.mirror.waitFor(revision, call.signal);
+    } catch (error) {
+      if (lease !== 0n) client.lease.revoke(lease).catch(() => undefined);
+      throw error;
+    }
     return id;
   }
 
   /** @returns False if it has ended. */
-  async renew(id: string): Promise<boolean> {
-    const key = this.#rows.keyOf("sessions", id);
-    await this.#rows.sync();
-    const lease = this.#rows.mirror.rows.get(key)?.lease;
-    if (lease === undefined || lease === 0n) return lease !== undefined;
+  async renew({ lease }: StoredSession, call: CallOptions): Promise<boolean> {
     try {
-      await this.#rows.client.lease.keepAliveOnce(lease);
+      if (lease !== 0n) await this.#catalog.client.lease.keepAliveOnce(lease, call);
       return true;
     } catch (error) {
       if (error instanceof LeaseLostError) return false;
@@ -116,67 +157,20 @@ export class Sessions {
     }
   }
 
-  /** Ends a session, and returns when its keys are free. */
-  async destroy(id: string): Promise<void> {
-    await this.#remove(id);
-    await this.sweep();
+  /** Deletes a session's row and its lease. */
+  async remove(id: string, call: CallOptions): Promise<void> {
+    const { client } = this.#catalog;
+    const key = this.#rows.keyOf("sessions", id);
+    const { previous } = await client.delete(key, { ...call, previous: true });
+    const lease = previous[0]?.lease ?? 0n;
+    if (lease === 0n) return;
+    // Whoever wrote the row may have given it a lease that others depend on.
+    const { keys } = await client.lease.timeToLive(lease, { ...call, keys: true });
+    if (keys.length === 0) await client.lease.revoke(lease, call);
   }
 
-  /** Ends sessions whose checks have failed, and frees the keys of ended ones. O(sessions). */
-  async sweep(): Promise<void> {
-    while (this.#sweeping !== undefined) await this.#sweeping.catch(() => undefined);
-    if (this.#sessions.size + this.#rows.held.size === 0) return;
-    this.#sweeping = this.#sweepOnce().finally(() => (this.#sweeping = undefined));
-    await this.#sweeping;
-  }
-
-  async #sweepOnce(): Promise<void> {
-    const suspects = [...this.#sessions].filter(
-      ([, session]) => this.#problemOf(session) !== undefined,
-    );
-    // The session may be newer than what this agent knows of its checks.
-    if (suspects.length > 0) await this.#catalog.sync(5_000);
-    for (const [id, session] of suspects)
-      if (this.#problemOf(session) !== undefined) await this.#remove(id);
-    const orphans = [...this.#rows.held].flatMap(([id, keys]) =>
-      this.#sessions.has(id) ? [] : [...keys],
-    );
-    for (const key of orphans) await this.#free(key);
-  }
-
-  async #remove(id: string): Promise<void> {
-    const { revision } = await this.#rows.client.delete(this.#rows.keyOf("sessions", id));
-    await this.#rows.sync(revision);
-  }
-
-  async #free(key: string): Promise<void> {
-    const rows = this.#rows;
-    const entry = rows.entry(key);
-    if (entry?.holder === undefined || this.#sessions.has(entry.holder.id)) return;
-    const { behavior, lockDelayMillis } = entry.holder;
-    const row = rows.keyOf("kv", key);
-    const writes: Operation<unknown>[] = [
-      behavior === "delete"
-        ? op.delete(row)
-        : op.put(row, encodeEntry({ ...entry, holder: undefined })),
-    ];
-    if (lockDelayMillis > 0) {
-      const { id: lease } = await rows.client.lease.grant(Math.ceil(lockDelayMillis / 1_000));
-      const until =
-        lockDelayMillis < minLeaseMillis
-          ? rows.client.runtime.clock.wallMillis() + lockDelayMillis
-          : "";
-      writes.push(op.put(rows.keyOf("delays", key), String(until), { lease }));
-    }
-    const { revision } = await rows.client
-      .txn()
-      .if(compare.modRevision(row, "==", entry.modRevision))
-      .then(...writes)
-      .commit();
-    await rows.sync(revision);
-  }
-
-  #problemOf({ node, checks }: Session): string | undefined {
+  /** Why a session cannot live, by the catalog in memory; undefined if it can. */
+  problemOf({ node, checks }: Pick<Session, "node" | "checks">): string | undefined {
     if (this.#catalog.node(node) === undefined) return `Missing node registration: "${node}"`;
     for (const id of checks) {
       const status = this.#catalog.check(node, id)?.check.status;
@@ -194,4 +188,9 @@ export function parseSession(json: string): Session | undefined {
   } catch {
     return undefined;
   }
+}
+
+function drawUuid(random: Random): string {
+  const half = (): string => random.nextBigUint64().toString(16).padStart(16, "0");
+  return `${half()}${half()}`.replace(/^(.{8})(.{4}).(.{3}).(.{3})/, "$1-$2-4$3-8$4-");
 }

@@ -7,11 +7,13 @@ import {
   route,
   type Target,
 } from "@quorate/http";
+import { within } from "@quorate/platform";
 import type { Catalog, CheckDefinition, LocalNode, Topic } from "@quorate/registry";
-import type { KvRows } from "../kv/kv-rows.ts";
-import type { KvTransactions } from "../kv/kv-transaction.ts";
-import type { Sessions } from "../kv/sessions.ts";
-import type { Queries } from "../queries.ts";
+import type { KeySpace } from "../kv/key-space.ts";
+import type { SessionSweeper } from "../kv/session-sweeper.ts";
+import type { Queries, Query } from "../queries.ts";
+import { noQuorum } from "../reads/patience.ts";
+import type { StoreQueries } from "../reads/store-queries.ts";
 import type { Shape, Shapes } from "../shapes.ts";
 import type { Caller, Tokens } from "../tokens.ts";
 
@@ -23,9 +25,9 @@ export interface Context {
   readonly shapes: Shapes;
   readonly tokens: Tokens;
   readonly queries: Queries;
-  readonly rows: KvRows;
-  readonly sessions: Sessions;
-  readonly transactions: KvTransactions;
+  readonly storeQueries: StoreQueries;
+  readonly keySpace: KeySpace;
+  readonly sessions: Pick<SessionSweeper, "sweep">;
   /** Why this agent will not run a check; undefined if it will. */
   readonly refusalOf: (check: CheckDefinition) => string | undefined;
   /** Applies the service files. */
@@ -101,17 +103,25 @@ export function readCatalog(
   topic: Topic,
   evaluate: (caller: Caller) => string,
 ): Promise<void> | void {
-  const { catalog, queries } = context;
-  const serve = (): void =>
-    queries.serve(call, call.caller, {
-      index: () => catalog.indexOf(topic),
-      subscribe: (listener) => catalog.subscribe(topic, listener),
-      ageMillis: () => catalog.ageMillis,
-      responseMillis: catalog.client.responseMillis,
-      evaluate,
-      isSignal: topic === "services",
-    });
-  return call.query.has("consistent") ? catalog.sync(5_000).then(serve) : serve();
+  const { catalog, queries, storeQueries } = context;
+  const query: Query = {
+    index: () => catalog.indexOf(topic),
+    subscribe: (listener) => catalog.subscribe(topic, listener),
+    ageMillis: () => catalog.ageMillis,
+    responseMillis: catalog.client.responseMillis,
+    evaluate,
+    isSignal: topic === "services",
+  };
+  if (!call.query.has("consistent")) return queries.serve(call, call.caller, query);
+  return storeQueries.serve(call, call.caller, {
+    isStale: false,
+    read: async (caller, { call: { deadlineMillis, signal } }) => {
+      const synced = catalog.sync(deadlineMillis).then(() => true);
+      if (!(await within(catalog.client.runtime.timers, deadlineMillis, synced, signal)))
+        throw noQuorum();
+      return queries.viewOf(call, caller, query);
+    },
+  });
 }
 
 /** Who changes a state: the agent's node, with the user if there is one. */

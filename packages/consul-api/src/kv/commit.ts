@@ -1,0 +1,151 @@
+/**
+ * Commits the changes of a draft, if the rows that it rests on are as they were read.
+ *
+ * A store takes 128 conditions and 128 steps, and Consul's 128 operations can need three times as many.
+ * Steps then go into nested transactions. Conditions cannot, so they are merged: no row between the first
+ * and the last is newer than the read. That would miss a deletion, but a put that keeps its row's lease
+ * fails without the row.
+ */
+import {
+  type Client,
+  compare,
+  type Comparison,
+  EtcdError,
+  type KeyValue,
+  op,
+  type Operation,
+} from "@quorate/client";
+import { merge, type Span, spanBelow, spanOf } from "../acl/spans.ts";
+import type { Changes } from "./draft.ts";
+import { decodeEntry, encodeEntry, type KvRows } from "./kv-rows.ts";
+import { maxStoreOperations, type Snapshot } from "./snapshot.ts";
+
+/** What a draft rests on. */
+export interface Basis {
+  readonly snapshot: Snapshot;
+  /** The rows that were asked for. */
+  readonly asked: Readonly<Record<"kv" | "delays" | "sessions", readonly string[]>>;
+  readonly found: ReadonlyMap<string, KeyValue>;
+}
+
+/** The revisions of the store around a commit; equal if it changed nothing. */
+export interface Committed {
+  readonly before: number;
+  readonly after: number;
+}
+
+/** How many nested transactions there may be, at least. */
+const branches = 8;
+
+/** @returns Undefined if a row has changed. @throws Errors of the store. */
+export async function commit(
+  changes: Changes,
+  basis: Basis,
+  { rows, hasHints }: { readonly rows: KvRows; readonly hasHints: boolean },
+): Promise<Committed | undefined> {
+  const { snapshot, asked, found } = basis;
+  const { client } = snapshot;
+  const isAsRead = (key: string): Comparison =>
+    compare.modRevision(key, "==", found.get(key)?.modRevision ?? 0);
+  const hints = hasHints ? hintsOf(changes, found, rows) : [];
+  let conditions = [...asked.kv, ...asked.delays, ...asked.sessions].map(isAsRead);
+  let steps = [...stepsOf(changes, rows, new Map()), ...hints];
+  if (Math.max(conditions.length, steps.length) > maxStoreOperations) {
+    const written = new Set(writtenRows(changes, rows));
+    const isMergeable = (key: string): boolean => !found.has(key) || written.has(key);
+    conditions = [
+      ...[...asked.kv.filter((key) => !isMergeable(key)), ...asked.sessions].map(isAsRead),
+      ...[asked.kv.filter(isMergeable), asked.delays]
+        .filter((keys) => keys.length > 0)
+        .map((keys) => compare.modRevision(spanAround(keys), "<", snapshot.revision + 1)),
+    ];
+    steps = nest(client, [...stepsOf(changes, rows, found), ...hints], conditions.length);
+  }
+  try {
+    const { succeeded, revision, results } = await client
+      .txn()
+      .if(conditions)
+      .then(...steps)
+      .commit(snapshot.patience.call);
+    if (!succeeded) return undefined;
+    return { before: results.some(hasWritten) ? revision - 1 : revision, after: revision };
+  } catch (error) {
+    if (error instanceof EtcdError && error.code === "key-not-found") return undefined;
+    throw error;
+  }
+}
+
+/** @param required - Rows that must exist to be written. */
+function stepsOf(
+  changes: Changes,
+  rows: KvRows,
+  required: ReadonlyMap<string, KeyValue>,
+): Operation<unknown>[] {
+  const steps: Operation<unknown>[] = [];
+  // A transaction may not both delete and write a row.
+  const holes = merge(writtenRows(changes, rows).map(spanOf));
+  const trees = changes.deletedPrefixes.map((prefix) => spanBelow(rows.keyOf("kv", prefix)));
+  for (const tree of merge(trees)) {
+    let { begin } = tree;
+    for (const hole of [...holes, { begin: tree.end, end: tree.end }]) {
+      const end = Buffer.compare(hole.begin, tree.end) < 0 ? hole.begin : tree.end;
+      if (Buffer.compare(begin, end) < 0) steps.push(op.delete({ begin, end }));
+      if (Buffer.compare(begin, hole.end) < 0) begin = hole.end;
+    }
+  }
+  for (const [key, entry] of changes.keys) {
+    const row = rows.keyOf("kv", key);
+    const options = { ignoreLease: required.has(row) };
+    steps.push(entry === undefined ? op.delete(row) : op.put(row, encodeEntry(entry), options));
+  }
+  return steps;
+}
+
+/** Keeps `held/` up to date. What a deleted folder leaves there goes with the session. */
+function hintsOf(
+  { keys }: Changes,
+  found: ReadonlyMap<string, KeyValue>,
+  rows: KvRows,
+): Operation<unknown>[] {
+  return [...keys].flatMap(([key, entry]) => {
+    const row = found.get(rows.keyOf("kv", key));
+    const [before, after] = [row && decodeEntry(row).holder?.id, entry?.holder?.id];
+    if (before === after) return [];
+    return [
+      ...(before === undefined ? [] : [op.delete(rows.keyOf("held", `${before}/${key}`))]),
+      ...(after === undefined ? [] : [op.put(rows.keyOf("held", `${after}/${key}`), "")]),
+    ];
+  });
+}
+
+function writtenRows({ keys }: Changes, rows: KvRows): string[] {
+  return [...keys].flatMap(([key, entry]) => (entry === undefined ? [] : rows.keyOf("kv", key)));
+}
+
+function spanAround(keys: readonly string[]): Span {
+  const spans = merge(keys.map(spanOf));
+  return spans.reduce(({ begin }, { end }) => ({ begin, end }));
+}
+
+/** A nested transaction may have as many steps as the outer one leaves over. */
+function nest(
+  client: Client,
+  steps: Operation<unknown>[],
+  conditionCount: number,
+): Operation<unknown>[] {
+  if (steps.length <= maxStoreOperations) return steps;
+  const size = Math.max(maxStoreOperations - Math.max(conditionCount, branches), 1);
+  return Array.from({ length: Math.ceil(steps.length / size) }, (_, at) =>
+    client
+      .txn()
+      .then(...steps.slice(at * size, (at + 1) * size))
+      .nested(),
+  );
+}
+
+/** @param result - Of a put, a deletion or a nested transaction. */
+function hasWritten(result: unknown): boolean {
+  if (typeof result !== "object" || result === null) return false;
+  if ("results" in result && Array.isArray(result.results)) return result.results.some(hasWritten);
+  return !("deleted" in result) || result.deleted !== 0;
+}

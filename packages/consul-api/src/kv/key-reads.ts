@@ -1,0 +1,275 @@
+/**
+ * Reads of keys and folders, from the store.
+ *
+ * The index of a key is its `ModifyIndex`. The store does not tell when a key was deleted, so the
+ * index of anything else is a revision at which it had its present content: the one at which this agent
+ * first saw that. A client may bring another, and then the store's history says whether it is as good.
+ */
+import { createHash } from "node:crypto";
+import { EtcdError, type KeyValue } from "@quorate/client";
+import { type Call, PreparedResponse } from "@quorate/http";
+import { sleep } from "@quorate/platform";
+import type { Catalog } from "@quorate/registry";
+import { type Caller, filteredHeader, requireAccess } from "../acl/caller.ts";
+import { type Span, spanOf } from "../acl/spans.ts";
+import { type Patience, withPatience } from "../reads/patience.ts";
+import { sendParts } from "../reads/send-parts.ts";
+import type { StoreQuery, View } from "../reads/store-queries.ts";
+import { Turns } from "../reads/turns.ts";
+import { clientLeft } from "../reads/waiting.ts";
+import type { KeyAccess, KeyRights } from "./key-rights.ts";
+import { encodePair, type KvRows } from "./kv-rows.ts";
+import { free } from "./orphans.ts";
+import { scan, type Scanned } from "./scan.ts";
+import type { Sessions } from "./sessions.ts";
+import { Snapshot } from "./snapshot.ts";
+
+/** What a request asks for. */
+export interface KeyRead {
+  /** A prefix, for `recurse` and `keys`. */
+  readonly key: string;
+  readonly form: "pair" | "raw" | "recurse" | "keys";
+  /** Where `keys` cuts names; empty for nowhere. */
+  readonly separator: string;
+  readonly isStale: boolean;
+}
+
+interface Reading extends KeyRead {
+  readonly caller: Caller;
+  readonly access: KeyAccess;
+  readonly spans: readonly Span[];
+}
+
+/** What a pass over the keys has found. */
+interface Survey {
+  readonly revision: number;
+  readonly digest: string;
+  /** Undefined if it is too large to keep. */
+  readonly body: Uint8Array | undefined;
+  readonly isEmpty: boolean;
+  /** The highest `ModifyIndex` in the result. */
+  readonly newest: number;
+  readonly holders: ReadonlySet<string>;
+  /** The first of them. */
+  readonly orphans: readonly KeyValue[];
+}
+
+/** A larger result is read again for each response, while it is being sent. */
+const maxKeptLength = 2 * 1024 * 1024;
+/** A larger one with locks is no semaphore, and too dear to read every few seconds. */
+const maxLockLength = 256 * 1024;
+const maxOrphans = 32;
+const maxIndexes = 50_000;
+const failedWatchMillis = 250;
+
+/** Makes the queries for keys. */
+export class KeyReads {
+  /** For responses that are read from the store while they are being sent. */
+  readonly streams: Turns = new Turns(32);
+  readonly #folders = new Turns(32);
+  readonly #catalog: Catalog;
+  readonly #rows: KvRows;
+  readonly #sessions: Sessions;
+  readonly #rights: KeyRights;
+  /** The index of each result that was read lately, by a hash of its name. */
+  readonly #indexes = new Map<string, { readonly digest: string; readonly index: number }>();
+
+  constructor(catalog: Catalog, rows: KvRows, sessions: Sessions, rights: KeyRights) {
+    this.#catalog = catalog;
+    this.#rows = rows;
+    this.#sessions = sessions;
+    this.#rights = rights;
+  }
+
+  queryOf(read: KeyRead): StoreQuery {
+    return {
+      isStale: read.isStale,
+      read: async (caller, patience, name) => {
+        const { key } = read;
+        requireAccess(caller, isFolder(read) ? "list" : "read", "key", key);
+        const spans = isFolder(read)
+          ? caller.readableSpans(key)
+          : [spanOf(this.#rows.keyOf("kv", key))];
+        const reading = { ...read, caller, spans, access: this.#rights.accessOf(caller) };
+        let survey = await this.#survey(reading, patience);
+        if (await this.#free(reading, survey, patience))
+          survey = await this.#survey(reading, patience);
+        return this.#viewOf(reading, survey, name);
+      },
+    };
+  }
+
+  /** Forgets the indexes, which mean nothing in a restored store. */
+  clear(): void {
+    this.#indexes.clear();
+  }
+
+  /** @returns Whether it has freed keys of ended sessions. */
+  async #free({ access, isStale }: Reading, survey: Survey, { call }: Patience): Promise<boolean> {
+    const orphans = survey.orphans.filter((row) => access.mayFree(this.#rows.nameOf(row)));
+    if (isStale || orphans.length === 0) return false;
+    try {
+      await free(access.client, this.#rows, orphans, call);
+      return true;
+    } catch (error) {
+      // The result is right without it, as on a store that is over its quota.
+      if (error instanceof EtcdError && !call.signal.aborted) return false;
+      throw error;
+    }
+  }
+
+  #survey(reading: Reading, patience: Patience, revision = 0): Promise<Survey> {
+    const pass = async (): Promise<Survey> => {
+      const snapshot = new Snapshot(reading.access.client, patience, reading.isStale, revision);
+      const [hash, holders, orphans] = [createHash("sha256"), new Set<string>(), [] as KeyValue[]];
+      let [json, length, newest] = ["", 0, 0];
+      let raw: Uint8Array | undefined;
+      const note = ({ entry, row, isOrphan }: Scanned): void => {
+        if (isOrphan && orphans.length < maxOrphans) orphans.push(row);
+        if (entry?.holder !== undefined) holders.add(entry.holder.id);
+        newest = Math.max(newest, entry?.modRevision ?? 0);
+        if (reading.form === "raw") raw = entry?.value;
+      };
+      for await (const part of this.#render(reading, snapshot, note)) {
+        hash.update(part);
+        length += part.length;
+        json = length > maxKeptLength ? "" : json + part;
+      }
+      const body = raw ?? (length > maxKeptLength ? undefined : Buffer.from(json));
+      const found = { body, newest, holders, orphans, isEmpty: newest === 0 };
+      return { ...found, revision: snapshot.revision || 1, digest: hash.digest("base64") };
+    };
+    return isFolder(reading) ? this.#folders.run(patience.call.signal, pass) : pass();
+  }
+
+  /** The result in JSON. */
+  async *#render(
+    { key: prefix, form, separator, spans }: Reading,
+    snapshot: Snapshot,
+    note?: (scanned: Scanned) => void,
+  ): AsyncGenerator<string, void, undefined> {
+    const folderOf = (key: string): string | undefined => {
+      const at = form === "keys" && separator !== "" ? key.indexOf(separator, prefix.length) : -1;
+      return at < 0 ? undefined : key.slice(0, at + separator.length);
+    };
+    const parts = { rows: this.#rows, sessions: this.#sessions, snapshot };
+    let last: string | undefined;
+    yield "[";
+    for await (const page of scan(parts, spans, folderOf)) {
+      let json = "";
+      for (const scanned of page) {
+        note?.(scanned);
+        const { key, entry } = scanned;
+        const name = folderOf(key) ?? key;
+        if (entry === undefined || (form === "keys" && name === last)) continue;
+        if (last !== undefined) json += ",";
+        json += form === "keys" ? JSON.stringify(name) : encodePair(key, entry);
+        last = name;
+      }
+      yield json;
+    }
+    yield "]";
+  }
+
+  #viewOf(reading: Reading, survey: Survey, name: string): View {
+    const { revision, digest, newest, isEmpty, holders, orphans, body } = survey;
+    const isExact = !isFolder(reading) && !isEmpty && orphans.length === 0;
+    // Spring waits for its folders one after the other, also for those that do not exist. It gets to
+    // one that has changed only because, in Consul, any write ends the wait for an empty one.
+    const isSignal = reading.form === "recurse" && isEmpty;
+    const index = isExact ? newest : isSignal ? revision : this.#indexOf(name, survey);
+    const indexAfter = (known: number): number => (isExact || index > known ? index : revision);
+    const comparisons = new Map<number, Promise<boolean>>();
+    const wasSameAt = (known: number): Promise<boolean> => {
+      const isSame = comparisons.get(known) ?? this.#wasSameAt(reading, digest, known);
+      comparisons.set(known, isSame);
+      return isSame;
+    };
+    return {
+      digest,
+      isSignal,
+      showsLock:
+        holders.size > 0 && (!isFolder(reading) || (body?.length ?? Infinity) <= maxLockLength),
+      indexAfter,
+      indexFor: async (known) => {
+        if (isExact || known === 0 || known === index || known > revision) return index;
+        const isSame = known === revision || (known >= newest && (await wasSameAt(known)));
+        return isSame ? known : indexAfter(known);
+      },
+      follow: (listener, signal, known) => {
+        const { key, caller, spans } = reading;
+        const watched = isSignal ? caller.readableSpans(key.slice(0, key.indexOf("/") + 1)) : spans;
+        const since = isSignal ? Math.min(known, revision) : revision;
+        for (const span of watched) void this.#watch(reading, span, since, signal).then(listener);
+        for (const id of holders) this.#sessions.listen(id, listener, signal);
+        const hasEnded = (id: string): boolean => this.#sessions.known(id) === undefined;
+        if (this.#sessions.mirror.revision > revision && [...holders].some(hasEnded)) listener();
+      },
+      send: this.#senderOf(reading, survey),
+    };
+  }
+
+  #indexOf(name: string, { digest, revision }: Survey): number {
+    const key = createHash("sha256").update(name).digest("base64");
+    const last = this.#indexes.get(key);
+    const index = last?.digest === digest ? Math.min(last.index, revision) : revision;
+    this.#indexes.delete(key);
+    this.#indexes.set(key, { digest, index });
+    const [oldest = ""] = this.#indexes.size > maxIndexes ? this.#indexes.keys() : [];
+    this.#indexes.delete(oldest);
+    return index;
+  }
+
+  async #wasSameAt(reading: Reading, digest: string, revision: number): Promise<boolean> {
+    try {
+      const survey = (patience: Patience): Promise<Survey> =>
+        this.#survey(reading, patience, revision);
+      return (await withPatience(this.#catalog, undefined, survey)).digest === digest;
+    } catch (error) {
+      if (error instanceof EtcdError && ["compacted", "future-revision"].includes(error.code))
+        return false;
+      throw error;
+    }
+  }
+
+  /** Resolves at the first change after a revision, or when the watch has ended. */
+  async #watch({ access }: Reading, span: Span, since: number, signal: AbortSignal): Promise<void> {
+    const { client } = access;
+    try {
+      await client
+        .watch(span, { startRevision: since + 1, signal })
+        .batches()
+        .next();
+    } catch {
+      // The read that follows meets the same trouble, and reports it.
+      await sleep(client.runtime.timers, failedWatchMillis, signal);
+    }
+  }
+
+  #senderOf(reading: Reading, { body, isEmpty, revision }: Survey): View["send"] {
+    const { key, form, caller, access, isStale } = reading;
+    const isFiltered = isFolder(reading) && caller.user !== "" && !caller.canTree("read", key);
+    const isMissing = isEmpty && !(form === "keys" && key === "");
+    const type = {
+      "Content-Type": isMissing || form === "raw" ? "text/plain" : "application/json",
+    };
+    const prepared =
+      body && new PreparedResponse(isMissing ? 404 : 200, type, isMissing ? undefined : body);
+    const stream = (call: Call, headers: readonly string[]): Promise<void> =>
+      this.streams.run(clientLeft(call), () =>
+        withPatience(this.#catalog, clientLeft(call), (patience) => {
+          const snapshot = new Snapshot(access.client, patience, isStale, revision);
+          return sendParts(call.response, headers, this.#render(reading, snapshot), patience);
+        }),
+      );
+    return (call, index, more) => {
+      const headers = ["X-Consul-Index", String(index), ...more];
+      if (isFiltered) headers.push(filteredHeader, "true");
+      return prepared === undefined ? stream(call, headers) : prepared.send(call.response, headers);
+    };
+  }
+}
+
+function isFolder({ form }: KeyRead): boolean {
+  return form === "recurse" || form === "keys";
+}

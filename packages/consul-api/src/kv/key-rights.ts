@@ -1,0 +1,76 @@
+/**
+ * Whose rights in the store are used for keys. An agent that may write all keys acts as itself, so
+ * that its callers need no permission for lock delays and sessions. Any other acts as the caller.
+ */
+import { type Client, compare, EtcdError, op } from "@quorate/client";
+import type { Caller } from "../acl/caller.ts";
+import type { KvRows } from "./kv-rows.ts";
+
+/** The way to the keys for one request. */
+export interface KeyAccess {
+  readonly client: Client;
+  /** Whether it keeps the rows of `held/`. */
+  readonly hasHints: boolean;
+  /** Whether it may take a key from an ended session. */
+  mayFree(key: string): boolean;
+}
+
+const recheckMillis = 30_000;
+
+/** Knows what the agent's own user may do. */
+export class KeyRights {
+  readonly #client: Client;
+  readonly #rows: KvRows;
+  #own: KeyAccess | undefined;
+  #checkedMillis = -Infinity;
+
+  constructor(client: Client, rows: KvRows) {
+    this.#client = client;
+    this.#rows = rows;
+  }
+
+  /** The agent's own access; undefined if it may not write all keys. */
+  get own(): KeyAccess | undefined {
+    if (this.#client.runtime.clock.monotonicMillis() > this.#checkedMillis + recheckMillis)
+      this.check().catch(() => undefined);
+    return this.#own;
+  }
+
+  accessOf(caller: Caller): KeyAccess {
+    return (
+      this.own ?? {
+        client: caller.store,
+        hasHints: false,
+        mayFree: (key) => caller.can("write", "key", key),
+      }
+    );
+  }
+
+  /** Asks the store. @throws Its errors. */
+  async check(): Promise<void> {
+    const client = this.#client;
+    this.#checkedMillis = client.runtime.clock.monotonicMillis();
+    const hasHints = await this.#mayWrite(["kv", "delays", "held"]);
+    const hasKeys = hasHints || (await this.#mayWrite(["kv", "delays"]));
+    this.#own = hasKeys ? { client, hasHints, mayFree: () => true } : undefined;
+  }
+
+  /** The store checks the permissions for a transaction whole, also for steps that never run. */
+  async #mayWrite(kinds: readonly ("kv" | "delays" | "held")[]): Promise<boolean> {
+    const steps = kinds.map((kind) =>
+      op.delete({ prefix: this.#rows.keyOf(kind, "") }, { previous: true }),
+    );
+    const never = compare.version(this.#rows.keyOf("kv", ""), "<", 0);
+    try {
+      await this.#client
+        .txn()
+        .if(never)
+        .then(...steps)
+        .commit();
+      return true;
+    } catch (error) {
+      if (error instanceof EtcdError && error.code === "permission-denied") return false;
+      throw error;
+    }
+  }
+}

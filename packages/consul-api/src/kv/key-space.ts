@@ -1,0 +1,56 @@
+import { sleep } from "@quorate/platform";
+import type { Catalog } from "@quorate/registry";
+import { KeyReads } from "./key-reads.ts";
+import { KeyRights } from "./key-rights.ts";
+import { KvRows } from "./kv-rows.ts";
+import { KvTransactions } from "./kv-transaction.ts";
+import { SessionSweeper } from "./session-sweeper.ts";
+import { Sessions } from "./sessions.ts";
+
+/** Consul's keys, sessions and locks, as one agent serves them. */
+export class KeySpace {
+  readonly sessions: Sessions;
+  readonly sweeper: SessionSweeper;
+  readonly reads: KeyReads;
+  readonly transactions: KvTransactions;
+  readonly #catalog: Catalog;
+  readonly #rights: KeyRights;
+  readonly #closed = new AbortController();
+
+  /** @param node - The agent's own. @param root - The prefix of the rows. */
+  constructor(catalog: Catalog, node: string, root: string) {
+    const rows = new KvRows(root);
+    const [sessions, rights] = [new Sessions(rows, catalog), new KeyRights(catalog.client, rows)];
+    this.#catalog = catalog;
+    this.#rights = rights;
+    this.sessions = sessions;
+    this.sweeper = new SessionSweeper(
+      { node, catalog, rows, sessions, rights },
+      this.#closed.signal,
+    );
+    this.reads = new KeyReads(catalog, rows, sessions, rights);
+    this.transactions = new KvTransactions(rows, sessions, rights);
+  }
+
+  /** Resolves when it can serve, or is closed. @param onReload - The store may have been restored. */
+  async start(onReload: () => void): Promise<void> {
+    const { signal } = this.#closed;
+    await this.sessions.start(() => {
+      this.reads.clear();
+      this.sweeper.scanSoon();
+      onReload();
+    });
+    const check = (): Promise<boolean> =>
+      this.#rights.check().then(
+        () => true,
+        () => false,
+      );
+    while (!(await check()) && (await sleep(this.#catalog.client.runtime.timers, 500, signal)));
+    void this.sweeper.keepSweeping(signal);
+  }
+
+  close(): void {
+    this.#closed.abort();
+    this.sessions.mirror.close();
+  }
+}

@@ -1,0 +1,202 @@
+import assert from "node:assert/strict";
+import { connect as connectSocket } from "node:net";
+import { after, test } from "node:test";
+import { type Client, connect, prefixEnd } from "@quorate/client";
+import { ConsulApi } from "@quorate/consul-api";
+import { createRouter, guardOf, HttpListener } from "@quorate/http";
+import { Catalog, LocalNode } from "@quorate/registry";
+import { startTestCluster } from "@quorate/server/testing";
+import { until } from "../../../test/support/deadline.ts";
+
+const cluster = await startTestCluster();
+const { endpoints } = cluster;
+const root = connect({ endpoints, auth: { user: "root", password: "secret" } });
+const closers: (() => unknown)[] = [() => root.close(), () => cluster[Symbol.asyncDispose]()];
+after(async () => {
+  for (const close of closers) await close();
+});
+const [agent, other] = [await startAgent("one"), await startAgent("two")];
+const { get, put } = agent;
+
+async function startAgent(name: string, user = "root") {
+  const client = connect({ endpoints, auth: { user, password: "secret" } });
+  const catalog = new Catalog(client);
+  const node = new LocalNode(catalog, { name, address: "10.0.0.1", ttlSeconds: 600 });
+  const api = new ConsulApi(node);
+  const guard = guardOf({ listenHost: "127.0.0.1" });
+  const listener = new HttpListener(createRouter([api.table], { guard }));
+  const { port } = await listener.listen("127.0.0.1", 0);
+  await catalog.start();
+  await node.start();
+  await api.start();
+  closers.unshift(async () => {
+    api.close();
+    await Promise.all([listener.close(), node.close()]);
+    client.close();
+  });
+  const call = async (method: string, path: string, body?: unknown) => {
+    const response = await fetch(`http://127.0.0.1:${port}/v1/${path}`, {
+      method,
+      body: typeof body === "string" ? body : (JSON.stringify(body) ?? null),
+    });
+    const index = Number(response.headers.get("x-consul-index"));
+    return { status: response.status, index, text: await response.text() };
+  };
+  return {
+    port,
+    get: (path: string) => call("GET", path),
+    put: (path: string, body?: unknown) => call("PUT", path, body),
+    waiting: (count: number) =>
+      until(60_000, `${count} waiting`, async () => api.waitingQueries === count || undefined),
+  };
+}
+
+const kv = (Verb: string, Key: string, more: object = {}) => ({ KV: { Verb, Key, ...more } });
+const many = <Each>(length: number, make: (at: number) => Each): Each[] =>
+  Array.from({ length }, (_, at) => make(at));
+const keysOf = ({ text }: { text: string }): string[] =>
+  JSON.parse(text).Results.map(({ KV }: { KV: { Key: string } }) => KV.Key);
+const countOf = async (kind: string): Promise<number> =>
+  (await root.range({ prefix: `/quorate/consul/${kind}` }, { countOnly: true })).count;
+const createSession = async (body: object = {}): Promise<string> =>
+  JSON.parse((await put("session/create", body)).text).ID;
+
+test("a folder of any size is read, deleted and written anew in one transaction", async () => {
+  for (const part of [0, 1])
+    await put(
+      "txn",
+      many(128, (at) => kv("set", `big/${part}/${at}`)),
+    );
+  const fresh = many(125, (at) => `big/0/${at * 2}`);
+
+  const done = await put("txn", [
+    kv("get-tree", "big/"),
+    kv("delete-tree", "big/"),
+    ...fresh.map((key) => kv("set", key, { Value: btoa("new") })),
+    kv("get-tree", "big/"),
+  ]);
+
+  assert.deepEqual(keysOf(done).slice(256), [...fresh, ...fresh.toSorted()]);
+  assert.deepEqual(JSON.parse((await get("kv/big/?keys")).text), fresh.toSorted());
+  assert.equal((await get("kv/big/?keys&separator=/")).text, '["big/0/"]');
+});
+
+test("128 locks are taken at once, and their ended session leaves no row and no lease", async () => {
+  const leases = await root.lease.list();
+  const Session = await createSession({ TTL: "1h", Behavior: "delete", LockDelay: "0s" });
+  await put(
+    "txn",
+    many(64, (at) => kv("set", `locks/${at}`)),
+  );
+
+  const locked = await put(
+    "txn",
+    many(128, (at) => kv("lock", `locks/${at}`, { Session })),
+  );
+  assert.equal(keysOf(locked).length, 128);
+  await other.put(`session/destroy/${Session}`);
+
+  assert.deepEqual([await countOf("kv/locks/"), await countOf("held/")], [0, 0]);
+  assert.deepEqual(new Set(await root.lease.list()), new Set(leases));
+});
+
+test("a result of megabytes is sent whole", async () => {
+  const value = "x".repeat(400_000);
+  for (let at = 0; at < 8; at++) await put(`kv/large/${at}`, value);
+
+  const pairs: { Value: string }[] = JSON.parse((await get("kv/large/?recurse")).text);
+
+  assert.deepEqual(
+    pairs.map(({ Value }) => atob(Value) === value),
+    many(8, () => true),
+  );
+  assert.match((await put("kv/large/8", value + value)).text, /too large/);
+});
+
+test("an index of a folder stays until that changes, and is good at another agent", async () => {
+  await put("txn", [kv("set", "folder/a"), kv("set", "folder/b")]);
+  const { index } = await get("kv/folder/?recurse");
+  await put("kv/beside", "1");
+  assert.equal((await get("kv/folder/?recurse")).index, index);
+
+  const waiting = other.get(`kv/folder/?recurse&index=${index}`);
+  await other.waiting(1);
+  await put("txn", [kv("delete", "folder/b")]);
+
+  for (const each of [await waiting, await get(`kv/folder/?recurse&index=${index}`)])
+    assert.deepEqual([JSON.parse(each.text).length, each.index > index], [1, true]);
+});
+
+test("pipelined blocking queries end with their connection", async () => {
+  const socket = connectSocket(agent.port, "127.0.0.1");
+  for (const path of ["kv/none?", "catalog/nodes?", "catalog/nodes?consistent&", "session/list?"])
+    socket.write(`GET /v1/${path}index=999999 HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n`.repeat(3));
+  await agent.waiting(12);
+
+  socket.destroy();
+
+  await agent.waiting(0);
+});
+
+test("over the quota, the lock of an ended session is shown as free and can be deleted", async () => {
+  const id = await createSession();
+  await put(`kv/full?acquire=${id}`, "me");
+  const waiting = other.get(`kv/full?index=${(await get("kv/full")).index}`);
+  await other.waiting(1);
+  const { header } = await root.maintenance.status({});
+  const alarm = { memberId: header?.memberId ?? 0n, alarm: 1 };
+  await root.maintenance.alarm({ ...alarm, action: 1 });
+  try {
+    assert.equal((await put(`session/destroy/${id}`)).text, "true");
+
+    for (const { text } of [await waiting, await get("kv/full"), await get("kv/full?stale")])
+      assert.match(text, /"LockIndex":1,"CreateIndex"/);
+    assert.equal((await put("txn", [kv("delete", "full")])).status, 200);
+  } finally {
+    await root.maintenance.alarm({ ...alarm, action: 2 });
+  }
+});
+
+test("an agent without a right to keys acts with its callers' rights, and the lock delay holds", async () => {
+  await addUser(root, "root", {});
+  await addUser(root, "host", {
+    "catalog/": 2,
+    "registry/": 2,
+    "consul/sessions/": 2,
+    "consul/acl/": 0,
+  });
+  const own = { "consul/kv/shop/": 2, "consul/delays/shop/": 2, "consul/sessions/": 2 };
+  await addUser(root, "shop", own);
+  await addUser(root, "viewer", { "consul/kv/shop/": 0 });
+  await root.auth.authEnable({});
+  const host = await startAgent("three", "host");
+  const [shop, viewer] = ["token=shop:secret", "token=viewer:secret"];
+  const create = async (): Promise<string> =>
+    JSON.parse((await host.put(`session/create?${shop}`, { LockDelay: "60s" })).text).ID;
+  const [first, second] = [await create(), await create()];
+  assert.equal((await host.put(`kv/shop/leader?acquire=${first}&${shop}`)).text, "true");
+  const held = await host.get(`kv/?recurse&${viewer}`);
+  const waiting = host.get(`kv/?recurse&index=${held.index}&${viewer}`);
+  await host.waiting(1);
+
+  await host.put(`session/destroy/${first}?${shop}`);
+
+  const shown = [held, await waiting].flatMap(({ text }) => JSON.parse(text));
+  assert.deepEqual(
+    shown.map(({ Session }) => Session),
+    [first, undefined],
+  );
+  assert.equal((await host.put(`kv/shop/leader?acquire=${second}&${shop}`)).text, "false");
+  assert.equal(await countOf("delays/shop/leader"), 1);
+});
+
+/** @param types - For each prefix, etcd's type of permission: 0 reads, 2 also writes. */
+async function addUser({ auth }: Client, name: string, types: Record<string, number>) {
+  await auth.userAdd({ name, password: "secret" });
+  await auth.roleAdd({ name });
+  await auth.userGrantRole({ user: name, role: name });
+  for (const [prefix, permType] of Object.entries(types)) {
+    const key = Buffer.from(`/quorate/${prefix}`);
+    await auth.roleGrantPermission({ name, perm: { permType, key, rangeEnd: prefixEnd(key) } });
+  }
+}
