@@ -93,7 +93,7 @@ function sortWords(
       problems.push(`${rawName} has no value: expected ${expected}`);
     } else {
       flags.set(name, {
-        texts: [...(flags.get(name)?.texts ?? []), value ?? ""],
+        texts: [...(flags.get(name)?.texts ?? []), value ?? "true"],
         label: `--${name}`,
       });
     }

@@ -70,6 +70,11 @@ test("a flag overrides a variable, and a variable the file", () => {
   });
 });
 
+test("a switch is on without a value, and unset with an empty one", () => {
+  assert.deepEqual(parse("--verbose"), { ...defaults, verbose: true });
+  assert.deepEqual(parse("--verbose="), defaults);
+});
+
 test("a bare asterisk in a file, which YAML takes for an alias, gets a hint", () => {
   assert.match(String(parse("", {}, "peers: *\n")), /^FILE:1: .*; write "\*" in quotes$/);
 });
