@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { HttpError } from "@quorate/http";
 import { messageOf, sleep } from "@quorate/platform";
-import type { CheckDefinition, LocalNode } from "@quorate/registry";
+import type { CheckDefinition, LocalNode, ServiceDefinition } from "@quorate/registry";
 import type { Scripts } from "./prober.ts";
 import {
   type Declared,
@@ -128,6 +128,7 @@ export class FileRegistrations {
     for (const { definition: given, statuses } of services) {
       const definition = {
         ...given,
+        tags: this.#tagsOf(given),
         checks: given.checks.map((check) => ({ ...check, isFromFile: true })),
         isFromFile: true,
       };
@@ -150,6 +151,15 @@ export class FileRegistrations {
       services: services.length,
       checks: checks.length,
     });
+  }
+
+  /** With `enable_tag_override`, tags that were set in the catalog stay until the file's own change. */
+  #tagsOf({ id, tags, enableTagOverride }: ServiceDefinition): readonly string[] {
+    if (!enableTagOverride) return tags;
+    const former = this.#applied?.services.find(({ definition }) => definition.id === id);
+    if (former !== undefined && !isDeepStrictEqual(former.definition.tags, tags)) return tags;
+    const stored = this.#local.own.instance(id)?.definition;
+    return stored?.enableTagOverride === true ? stored.tags : tags;
   }
 
   /** Removes what came from a file, and is no longer declared. */
