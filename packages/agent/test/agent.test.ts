@@ -103,10 +103,80 @@ test("a reload puts back a service of a file, or says why it cannot", async (con
   assert.equal((await put("reload")).status, 200);
   assert.equal((await fetch(`${agent.url}/v1/agent/service/web`)).status, 200);
 
+  if (process.platform !== "win32") {
+    assert.equal((await put("service/deregister/web")).status, 200);
+    agent.child.signal("SIGHUP");
+    await untilText(agent, "/v1/agent/services", /"web"/);
+  }
+
   writeFileSync(join(directory, "b.json"), "{");
   const refused = await put("reload");
   assert.equal(refused.status, 400);
   assert.match(await refused.text(), /b\.json/);
+});
+
+test("an empty file keeps what it declared, also across a restart", async (context) => {
+  await using cluster = await startTestCluster();
+  const directory = directoryWith(context, "a.json", '{"service":{"name":"a"}}');
+  const write = (name: string, text: string) => writeFileSync(join(directory, name), text);
+  {
+    await using agent = await startAgent(cluster.endpoints, `--config-dir=${directory}`);
+    await untilText(agent, "/v1/catalog/services", /^{"a":\[\]}$/);
+    write("a.json", "");
+    write("b.json", '{"service":{"name":"b"}}');
+    await untilText(agent, "/v1/catalog/services", /^{"a":\[\],"b":\[\]}$/);
+    await agent.child.errorOutput(/a\.json: the file is empty/);
+  }
+  await using agent = await startAgent(cluster.endpoints, `--config-dir=${directory}`);
+  await agent.child.errorOutput(/applied the service files/);
+  write("b.json", '{"service":{"name":"c"}}');
+  await untilText(agent, "/v1/catalog/services", /^{"a":\[\],"c":\[\]}$/);
+  rmSync(join(directory, "a.json"));
+  await untilText(agent, "/v1/catalog/services", /^{"c":\[\]}$/);
+});
+
+test("a script runs from a file, and neither from the API nor from a row", async (context) => {
+  await using cluster = await startTestCluster();
+  await using client = connect({ endpoints: cluster.endpoints, defaultDeadlineMillis: 60_000 });
+  const args = [process.execPath, "-e", "console.log('from', 'file'); process.exitCode = 1"];
+  const check = { args, interval: "1s", timeout: "2m" };
+  const services = [
+    { name: "web", check },
+    { name: "proxy", check: { alias_service: "web" } },
+  ];
+  const directory = directoryWith(context, "a.json", JSON.stringify({ services }));
+  const flags = [`--config-dir=${directory}`, "--enable-local-script-checks"];
+  await using agent = await startAgent(cluster.endpoints, ...flags);
+  await untilText(agent, "/v1/health/checks/web", /"warning".*from file.*"Type":"script"/);
+  await untilText(agent, "/v1/health/checks/proxy", /"warning"/);
+
+  const body = JSON.stringify({ name: "other", check });
+  const refused = await fetch(`${agent.url}/v1/agent/service/register`, { method: "PUT", body });
+  assert.equal(refused.status, 400);
+
+  const row = (await client.get("/quorate/catalog/services/web/host/web"))?.text() ?? "";
+  assert.match(row, /"probe":{"kind":"external","runs":{"kind":"script"}}/);
+  const forged = row
+    .replaceAll('web"', 'other"')
+    .replaceAll(',"isFromFile":true', "")
+    .replace('"script"', `"script","args":${JSON.stringify(args)}`);
+  await client.put("/quorate/catalog/services/other/host/other", forged);
+  await untilText(agent, "/v1/health/checks/other", /"critical".*No service file/);
+});
+
+test("validate judges files without a store", async (context) => {
+  const directory = directoryWith(context, "a.json", '{"service":{"name":"a"},"server":true}');
+  const run = (...words: string[]) =>
+    ChildProgram.run(process.execPath, [agentProgram, "validate", ...words], {
+      timeoutMillis: 120_000,
+    });
+  const valid = await run(`--config-dir=${directory}`);
+  assert.equal(valid.code, 0);
+  assert.match(valid.stdout, /server is ignored\nValid. Files: 1, services: 1, checks: 0/);
+  writeFileSync(join(directory, "b.json"), "\n");
+  const invalid = await run(directory);
+  assert.equal(invalid.code, 1);
+  assert.match(invalid.stderr, /b\.json: the file is empty/);
 });
 
 test("an agent does not start with a service file that it cannot use", async (context) => {

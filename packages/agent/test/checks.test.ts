@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
+import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
+import { createSecureServer, createServer as createHttp2Server } from "node:http2";
 import { createServer as createHttpsServer } from "node:https";
-import type { AddressInfo, Server } from "node:net";
+import { type AddressInfo, createServer as createTcpServer, type Server } from "node:net";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { Server as GrpcServer, ServerCredentials, status as grpcStatus } from "@grpc/grpc-js";
@@ -14,11 +16,16 @@ import {
   AllowedTargets,
   type ProbeResult,
   runProbe,
+  runScript,
   Thresholds,
 } from "@quorate/registry/probes";
+import { probeOf as runProbeOf } from "../src/prober.ts";
 
 const probeOf = (check: object) =>
-  parseCheck({ Name: "c", Interval: "1s", ...check }).definition.probe as ActiveProbe;
+  runProbeOf(parseCheck({ Name: "c", Interval: "1s", ...check }).definition) as ActiveProbe;
+const [cert, key] = ["server", "server-key"].map((name) =>
+  readFileSync(join(import.meta.dirname, `../../grpc/test/testdata/${name}.pem`)),
+);
 
 function probe(
   check: object,
@@ -67,6 +74,105 @@ test("an HTTP check sends what it was given, and shows no password and no endles
   assert.doesNotMatch(output, /secret/);
 });
 
+test("an HTTP check reads what Go's client reads, and only the status counts", async (context) => {
+  const ok = "HTTP/1.1 200 OK\r\n";
+  const cases = [
+    ["HTTP/1.0 200\nA: b\n\nfine", "passing 200  Output: fine"],
+    [`${ok}A: ${"a".repeat(100_000)}\r\n folded\r\nB : c\r\n\r\n`, "passing 200 OK Output: "],
+    [`${ok}Content-Length: 6\r\n\r\nfine`, "passing 200 OK Output: fine"],
+    [`${ok}Content-Length: 2\r\n\r\nfine`, "passing 200 OK Output: fi"],
+    [`${ok}\r\nstays open`, "passing 200 OK Output: stays open"],
+    [
+      `${ok}Content-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nfi\r\n2;x\r\nne\r\n0\r\n\r\n`,
+      "passing 200 OK Output: fine",
+    ],
+    ["HTTP/1.1 103 Hints\r\n\r\nHTTP/1.1 503 Down\r\n\r\n", "critical 503 Down Output: "],
+    [`${ok}A: b`, "critical the connection was closed without a response"],
+    ["SSH-2.0\r\n", 'critical the response is not HTTP: "SSH-2.0"'],
+  ] as const;
+  const server = createTcpServer((socket) => {
+    socket.on("error", () => undefined);
+    socket.once("data", (request) => {
+      const [text = ""] = cases[Number(/\d+/.exec(request.toString())?.[0])] ?? [];
+      socket[text.endsWith("open") ? "write" : "end"](text);
+    });
+  });
+  const host = await listen(context, server);
+  for (const [at, [, expected]] of cases.entries()) {
+    const { status, output } = await probe({ HTTP: `http://${host}/${at}` });
+    assert.equal(`${status} ${output.replace(/^.*?: /, "")}`, expected, `case ${at}`);
+  }
+});
+
+test("an HTTP check sends a body with GET, and headers in UTF-8", async (context) => {
+  const host = await serve(context, ({ headers }, response) =>
+    response.end(`${headers["content-length"]} ${String(headers["x-name"])}`, "latin1"),
+  );
+  const check = { HTTP: `http://${host}/`, Body: "ping", Header: { "X-Name": ["東"] } };
+  assert.match((await probe(check)).output, /Output: 4 東$/);
+  const split = await probe({ ...check, Header: { A: ["b\r\nC: d"] } });
+  assert.match(split.output, /the header "A" is not valid/);
+});
+
+test("a server that speaks only HTTP/2 passes HTTP and H2PING checks", async (context) => {
+  const server = createSecureServer({ cert, key }, (_, response) => response.end("fine"));
+  const [secure, plain] = [
+    await listen(context, server),
+    await listen(context, createHttp2Server()),
+  ];
+  const { output } = await probe({ HTTP: `https://${secure}/`, TLSSkipVerify: true });
+  assert.match(output, /200  Output: fine$/);
+  assert.equal((await probe({ H2PING: secure, TLSSkipVerify: true })).status, "passing");
+  assert.equal((await probe({ H2PING: plain, H2PingUseTLS: false })).status, "passing");
+  const old = await serve(context, () => undefined);
+  assert.equal((await probe({ H2PING: old, H2PingUseTLS: false })).status, "critical");
+});
+
+test("a UDP check passes with a response or in silence, and fails at a closed port", async () => {
+  const server = createSocket("udp4");
+  await once(server.bind(0, "127.0.0.1"), "listening");
+  const check = { UDP: `127.0.0.1:${server.address().port}` };
+  server.once("message", (_, { port, address }) => server.send("up", port, address));
+  assert.match((await probe(check)).output, /Success/);
+  const deadline = new AbortController();
+  server.once("message", () => deadline.abort());
+  assert.equal((await probe(check, undefined, deadline.signal)).status, "passing");
+  await once(server.close(), "close");
+  assert.equal((await probe(check)).status, "critical");
+});
+
+test("a script's exit code is its status, and its output is bounded", async () => {
+  const run = (...args: string[]) => runScript(args, {}, new AbortController().signal);
+  const node = (source: string) => run(process.execPath, "-e", source);
+  assert.deepEqual(await node("console.log('up')"), { status: "passing", output: "up\n" });
+  assert.deepEqual(await node("console.error('x'.repeat(1e6)); process.exitCode = 1"), {
+    status: "warning",
+    output: "x".repeat(4_096),
+  });
+  assert.equal((await node("process.exit(2)")).status, "critical");
+  assert.deepEqual(await run("/no/such/script"), {
+    status: "critical",
+    output: "Cannot run the script: spawn /no/such/script ENOENT",
+  });
+});
+
+test(
+  "the deadline of a script ends its children, too",
+  { skip: process.platform === "win32" },
+  async (context) => {
+    const deadline = new AbortController();
+    const server = createTcpServer();
+    const port = (await listen(context, server)).split(":")[1];
+    const child = `require("net").connect(${port}, "127.0.0.1")`;
+    const args = ["/bin/sh", "-c", '"$0" -e "$1" & wait', process.execPath, child];
+    const result = runScript(args, {}, deadline.signal);
+    const [socket] = await once(server, "connection");
+    deadline.abort();
+    await once(socket.resume(), "close");
+    assert.match((await result).output, /^Timed out/);
+  },
+);
+
 test("a check that gets no response is critical at its deadline, and hangs up", async (context) => {
   const deadline = new AbortController();
   let closed: Promise<unknown> | undefined;
@@ -82,9 +188,6 @@ test("a check that gets no response is critical at its deadline, and hangs up", 
 });
 
 test("a certificate of an unknown CA fails a check unless it is not verified", async (context) => {
-  const [cert, key] = ["server", "server-key"].map((name) =>
-    readFileSync(join(import.meta.dirname, `../../grpc/test/testdata/${name}.pem`)),
-  );
   const host = await listen(
     context,
     createHttpsServer({ cert, key }, (_, response) => response.end()),

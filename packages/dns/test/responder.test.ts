@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Instance } from "@quorate/registry";
 import { decode, RECURSION_DESIRED, type RecordType } from "dns-packet";
 import { createResponder, type DnsOptions } from "../src/responder.ts";
 import { edns, FixedCatalog, host, instance, many, node, query, summary } from "./fixture.ts";
@@ -262,4 +263,72 @@ test("what is no ordinary query gets its error, or silence", () => {
       assert.equal(summary(respond(packet, "udp")), expected, packet.toString("hex"));
   assert.equal(respond(good.subarray(0, 11), "udp"), undefined);
   assert.equal(respond(query(name, "A", { type: "response" }), "udp"), undefined);
+});
+
+/** Asks a catalog of its own. */
+function askerOf(all: readonly Instance[], options: Partial<DnsOptions> = {}, nodes = [host]) {
+  const respond = createResponder(new FixedCatalog(all, nodes), { node: host.name, ...options });
+  return (name: string, type: RecordType = "A") => summary(respond(query(name, type), "udp"));
+}
+
+test("maxAddresses gives a sample without TC, and leaves SRV whole", () => {
+  const sampled = askerOf(many(200), { maxAddresses: 3 });
+  assert.match(sampled("many.service.consul"), /^NOERROR(, A [\d.]+){3}$/);
+  assert.match(sampled("many.service.consul", "SRV"), /^NOERROR TC/);
+  const filled = askerOf(many(200), { maxAddresses: 100 });
+  assert.match(filled("many.service.consul"), /^NOERROR(, A [\d.]+){29}$/);
+});
+
+test("lan_ipv4 and lan_ipv6 give the addresses of their families", () => {
+  const taggedAddresses = { lan_ipv6: "fd00::7", wan_ipv4: "10.9.9.9" };
+  const on = { ...host, definition: { ...host.definition, taggedAddresses } };
+  const tagged = (tag: string, address: string) => ({
+    on,
+    taggedAddresses: { [tag]: { address, port: 80 } },
+  });
+  const all = [
+    instance("local", "", { on }),
+    instance("four", "10.0.1.1", tagged("lan_ipv6", "no address")),
+    instance("both", "fd00::1", tagged("lan_ipv4", "10.0.1.2")),
+  ];
+  const dual = askerOf(all, {}, [on]);
+  assert.equal(dual("host-1.node.consul", "AAAA"), "NOERROR, AAAA fd00::7");
+  assert.equal(dual("local.service.consul", "AAAA"), "NOERROR, AAAA fd00::7");
+  assert.equal(dual("local.service.consul"), "NOERROR, A 10.0.0.7");
+  assert.equal(dual("four.service.consul", "AAAA"), "NOERROR, SOA of consul");
+  assert.equal(dual("both.service.consul"), "NOERROR, A 10.0.1.2");
+  assert.equal(dual("both.service.consul", "AAAA"), "NOERROR, AAAA fd00::1");
+  assert.equal(dual("2.1.0.10.in-addr.arpa", "PTR"), "NOERROR, PTR both.service.dc1.consul");
+});
+
+test("the name of a port selects the instances that have it, and their SRV port", () => {
+  const ports = [{ name: "Admin", port: 81, isDefault: false }];
+  const named = askerOf([
+    instance("web", "", { ports, tags: ["v1"] }),
+    instance("web", "10.0.1.2"),
+  ]);
+  for (const name of [
+    "admin.port.web.service.consul",
+    "admin.port.v1.web.service.dc1.consul",
+    "v1.web.service.admin.port.dc1.consul",
+    "_web._tcp.service.admin.port.consul",
+  ])
+    assert.match(named(name, "SRV"), /^NOERROR, SRV 1 10 81 Host-1\.node\.dc1\.consul, \+/, name);
+  assert.match(named("v1.web.service.consul", "SRV"), /SRV 1 10 80 /);
+  assert.match(named("grpc.port.web.service.consul"), /^NXDOMAIN/);
+  for (const parent of ["port.web.service.consul", "service.admin.port.consul", "port.consul"])
+    assert.equal(named(parent), "NOERROR, SOA of consul", parent);
+});
+
+test("a name gets the instances of the preferred zone if one is available there, else all", () => {
+  const all = [
+    instance("web", "10.0.1.1", { meta: { zone: "a" } }),
+    instance("web", "10.0.1.2", { meta: { zone: "a" }, tags: ["v2"], status: "critical" }),
+    instance("web", "10.0.2.1", { meta: { zone: "b" }, tags: ["v2"] }),
+    instance("web", "10.0.3.1", { tags: ["v2"] }),
+  ];
+  const near = askerOf(all, { preferredZone: "a" });
+  assert.equal(near("web.service.consul"), "NOERROR, A 10.0.1.1");
+  assert.match(near("web.service.consul", "SRV"), /^NOERROR, SRV [^,]*, \+/);
+  assert.equal(near("v2.web.service.consul"), "NOERROR, A 10.0.2.1, A 10.0.3.1");
 });

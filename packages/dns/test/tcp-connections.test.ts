@@ -2,13 +2,18 @@ import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
+import { deferred } from "@quorate/platform";
 import { SimScheduler, SimTimers } from "@quorate/platform/sim";
+import type { Responder } from "../src/responder.ts";
 import { connectionsMax, idleMillis, TcpConnections } from "../src/tcp-connections.ts";
 
 /** A server that echoes each query but "?", and connections whose other end the test holds. */
-function setUp() {
+function setUp(recursor?: Promise<Buffer>) {
   const scheduler = new SimScheduler();
-  const echo = (packet: Buffer) => (packet.toString() === "?" ? undefined : packet);
+  const echo: Responder = (packet, _transport, defer) => {
+    if (recursor !== undefined && packet.toString() === "r") return void defer?.(recursor);
+    return packet.toString() === "?" ? undefined : packet;
+  };
   const connections = new TcpConnections(echo, new SimTimers(scheduler));
   function connect({ isReading = true } = {}) {
     const received: string[] = [];
@@ -33,6 +38,15 @@ test("queries are answered however they are split, also after the client's end",
   const { socket, received, send } = setUp().connect();
   for (const part of ["\0", "\x02a", "b\0\x01c\0\x01", "d\0\x05cut", null]) await send(part);
   assert.deepEqual(received, ["\0\x02ab", "\0\x01c", "\0\x01d"]);
+  assert.ok(socket.destroyed);
+});
+
+test("a query for a recursor holds up no other, and is answered after the client's end", async () => {
+  const recursor = deferred<Buffer>();
+  const { socket, received, send } = setUp(recursor.promise).connect();
+  for (const part of ["\0\x01r\0\x01a", null]) await send(part);
+  await turn(recursor.resolve(Buffer.from("R")));
+  assert.deepEqual(received, ["\0\x01a", "\0\x01R"]);
   assert.ok(socket.destroyed);
 });
 

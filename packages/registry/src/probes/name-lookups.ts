@@ -30,6 +30,7 @@ process.send({});`;
 
 /** The look-ups of a process. Callers that want the same name at the same time share one. */
 export class NameLookups {
+  readonly #lookUp: (host: string) => Promise<Addresses>;
   readonly #pending = new Map<string, Deferred<Addresses>>();
   /** Names that wait for the look-up in this process to end, or to turn out slow. */
   readonly #waiting = new Set<string>();
@@ -38,6 +39,13 @@ export class NameLookups {
   #helper:
     | { readonly child: ChildProcess; readonly idle: NodeJS.Timeout; isReady: boolean }
     | undefined;
+
+  /** @param lookUp - The look-up in this process. */
+  constructor(
+    lookUp: (host: string) => Promise<Addresses> = (host) => lookup(host, { all: true }),
+  ) {
+    this.#lookUp = lookUp;
+  }
 
   /** @throws The resolver's error, or OwnTroubleError. */
   resolve(host: string): Promise<Addresses> {
@@ -74,7 +82,7 @@ export class NameLookups {
       this.#dispatch();
     }, patienceMillis);
     try {
-      this.#settle(host, await lookup(host, { all: true }));
+      this.#settle(host, await this.#lookUp(host));
     } catch (error) {
       this.#settle(host, descriptorError() ?? (error instanceof Error ? error : new Error(host)));
     }
