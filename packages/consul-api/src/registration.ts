@@ -258,7 +258,8 @@ function toDefinition(
   checkName: string,
   probe: Probe,
 ): CheckDefinition {
-  if (probe.kind !== "external" && /^(serfHealth$|_(service|node)_maintenance)/.test(id))
+  const isRun = probe.kind !== "external" || probe.runs !== undefined;
+  if (isRun && /^(serfHealth$|_(service|node)_maintenance)/.test(id))
     throw invalid(`the id "${id}" is reserved`);
   const { failuresbeforecritical: critical, deregistercriticalserviceafter: after } = check;
   return {
