@@ -11,7 +11,7 @@ const permissions = {
   root: [],
   witness: ["day/", "/quorate/registry/", "/quorate/catalog/"],
   agent: ["/quorate/"],
-  web: ["/quorate/catalog/services/web/", "/quorate/catalog/nodes/"],
+  web: ["/quorate/catalog/services/", "/quorate/catalog/nodes/"],
   aggregator: ["quorate-aggregator/", "_kv/"],
 } as const;
 
@@ -30,6 +30,7 @@ export class Credentials {
     save(folder, this.clientCa);
     save(folder, this.peerCa);
     writeFileSync(this.file("password"), password);
+    writeFileSync(this.file("default-token"), this.loginOf("web"));
     for (const user of Object.keys(permissions)) {
       save(folder, issue(user, { issuer: this.clientCa }));
     }

@@ -46,6 +46,7 @@ export function agentCommand(day: Day, host: string): string[] {
       ? [`--data-dir=${day.diskOf(host).path}/agent`]
       : []),
     `--endpoints=${day.endpoints.join()}`,
+    `--default-token-file=${day.credentials.file("default-token")}`,
     ...day.credentials.flagsOf("agent"),
     ...["--user=agent", `--password-file=${day.credentials.file("password")}`],
   ];

@@ -29,6 +29,7 @@ const packages = {
   unshare: "util-linux",
   faketime: "faketime",
   curl: "curl",
+  dig: "dnsutils",
 };
 
 /** @throws Error that says what is missing, and how to get it */

@@ -53,6 +53,8 @@ const maxOutputLength = 4_096;
 const parallelWrites = 32;
 /** A shorter lease ends soon enough by itself. */
 const minRevokedSeconds = 20;
+/** A lease ends up to two seconds after its TTL, and a heartbeat may be waiting to be read. */
+const lateMillis = 3_000;
 /** Time for a copy to move off a lease that its check has left. */
 const leftMillis = 2_000;
 /** Time for the first row under a new lease to be written. */
@@ -224,8 +226,9 @@ export class CheckReports {
     if (refusal !== undefined) throw refusal;
   }
 
-  /** Revokes leases that no check stands under any more. @throws Errors of the store. */
+  /** Revokes leases that no check stands under any more, or should. @throws Errors of the store. */
   async revokeUnused(): Promise<void> {
+    if (this.#isSole) await this.#revokeExpired();
     const isDue = ([, { dueMillis }]: [bigint, { dueMillis: number }]): boolean =>
       dueMillis <= this.#now();
     const due = [...this.#spare].filter(isDue);
@@ -240,6 +243,16 @@ export class CheckReports {
       this.#spare.delete(lease);
     };
     while (due.length > 0) await Promise.all(due.splice(0, parallelWrites).map(revoke));
+  }
+
+  /** A new leader gives every lease its full TTL. The only agent of a node knows which have run out. */
+  async #revokeExpired(): Promise<void> {
+    for (const [id, report] of this.#reports) {
+      if (report.untilMillis + lateMillis > this.#now()) continue;
+      const { lease = 0n, definition } = this.#catalog.check(this.#node, id)?.check ?? {};
+      if (lease !== 0n && definition?.probe.kind === "ttl" && !this.#probeLeases.has(lease))
+        await this.#catalog.client.lease.revoke(lease);
+    }
   }
 
   #renewOwnLease({ lease, ttlSeconds }: Check, { probe }: CheckDefinition): void {

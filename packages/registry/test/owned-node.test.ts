@@ -229,6 +229,15 @@ for (const files of [undefined, new SimFileSystem()])
     },
   );
 
+testSite("a TTL that ends while the store is away does not begin anew", async (site) => {
+  await add(await site.start(), "x", { checks: [checkOf("x", { intervalMillis: 60_000 })] });
+  site.world.store.stop();
+  await site.wait(70_000);
+  site.world.store.start();
+  await site.wait(8_000);
+  assert.equal(await site.found(), "");
+});
+
 testSite("a check that fails or goes leaves no lease", async (site) => {
   const node = await site.start();
   await Promise.all([add(node, "x"), add(node, "y")]);
