@@ -156,6 +156,12 @@ describe("the console", () => {
     await press("End maintenance");
     await page.getByRole("button", { name: "Start maintenance" }).waitFor();
     assert.doesNotMatch(await checks(), /_service_maintenance/);
+    await tellAgent(`service/deregister/${encodeURIComponent(markup)}`, {});
+    await see("This service has no instance");
+    const changes = page.getByRole("group", { name: "Last changes" });
+    for (const text of ["removed", `moving ${markup}`, `disk full ${markup}`])
+      await see(text, changes);
+    await checkAccessible();
   });
 
   test("Leaders and locks: found without their names, and followed", async () => {

@@ -53,6 +53,14 @@ export const agentCatalogue = {
     type: "gauge",
     help: "Registrations in --data-dir that the catalog does not show as they are.",
   },
+  quorate_agent_history_unsaved: {
+    type: "gauge",
+    help: "Instances and nodes with changes that are not yet in the history of checks.",
+  },
+  quorate_agent_history_dropped_changes: {
+    type: "gauge",
+    help: "Changes since the start that were only logged, because too many waited for the store.",
+  },
   quorate_agent_service_files_applied: {
     type: "gauge",
     help: "Whether the files of --config-dir are in effect as they are: 1 or 0.",

@@ -13,7 +13,14 @@ import {
   route,
 } from "@quorate/http";
 import { decodeSecret, type Logger, messageOf } from "@quorate/platform";
-import { Catalog, type CheckDefinition, LocalNode, type NodeDirectory } from "@quorate/registry";
+import {
+  Catalog,
+  type CheckDefinition,
+  followHistory,
+  HistoryRecorder,
+  LocalNode,
+  type NodeDirectory,
+} from "@quorate/registry";
 import {
   collectProcessMetrics,
   createMetricsHandler,
@@ -46,6 +53,7 @@ export class Agent {
   readonly #logger: Logger;
   readonly #catalog: Catalog;
   readonly #local: LocalNode;
+  readonly #history: HistoryRecorder;
   readonly #scheduler: CheckScheduler;
   readonly #files: FileRegistrations | undefined;
   readonly #api: ConsulApi;
@@ -84,6 +92,8 @@ export class Agent {
     });
     this.#files =
       configDir === undefined ? undefined : new FileRegistrations(this.#local, configDir, options);
+    this.#history = new HistoryRecorder(client, `${prefix}history/`);
+    followHistory(this.#catalog, this.#history, { name: node, signal: this.#closed.signal });
     this.#scheduler = this.#createScheduler();
     const defaultToken = defaultTokenFile && readDefaultToken(defaultTokenFile);
     this.#api = new ConsulApi(this.#local, {
@@ -151,7 +161,12 @@ export class Agent {
       });
     this.#closed.abort();
     this.#api.close();
-    await Promise.all([this.#http.close(), this.#dns.close(), this.#local.close()]);
+    await Promise.all([
+      this.#http.close(),
+      this.#dns.close(),
+      this.#local.close(),
+      this.#history.close(),
+    ]);
     this.#catalog.close();
     this.#scheduler.close();
   }
@@ -265,6 +280,8 @@ export class Agent {
       this.#files?.problem === undefined ? 1 : 0,
     );
     this.#instruments.quorate_agent_unsynced_registrations.set(this.#local.unsyncedCount);
+    this.#instruments.quorate_agent_history_unsaved.set(this.#history.unsavedCount);
+    this.#instruments.quorate_agent_history_dropped_changes.set(this.#history.droppedCount);
     this.#instruments.quorate_agent_blocking_queries.set(this.#api.waitingQueries);
   }
 }

@@ -171,7 +171,7 @@ SIGHUP applies the service files at once.`,
     }),
     prefix: keyPrefix({
       default: "/quorate/",
-      help: "where catalog/, consul/ and registry/ are in the store",
+      help: "where catalog/, consul/, history/ and registry/ are in the store",
     }),
     show: list({
       help: `registrations of other programs to show, as FORMAT or FORMAT=PREFIX; of ${formats}`,

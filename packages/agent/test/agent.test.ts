@@ -89,7 +89,9 @@ test("an agent with a directory serves its host without the store, until it leav
 
   assert.equal((await put(agent, "leave")).status, 200);
   assert.equal((await agent.child.end()).code, 0);
-  assert.equal((await client.range({ prefix: "/quorate/" })).count, 0);
+  const { kvs } = await client.range({ prefix: "/quorate/" });
+  const left = kvs.map((kv) => kv.keyText()).filter((key) => !key.includes("/history/"));
+  assert.deepEqual(left, []);
 });
 
 test("a reload puts back a service of a file, or says why it cannot", async (context) => {

@@ -62,10 +62,32 @@ export interface InstanceView {
   readonly meta: Readonly<Record<string, string>>;
   /** With those of its node, the worst first. */
   readonly checks: readonly CheckView[];
-  /** `catalog`, or the format of another registry, which cannot be changed here. */
+  /** `catalog`, or the format of another registry. */
   readonly source: string;
+  /** False if another program's registration, which cannot be changed here. */
+  readonly takesMaintenance: boolean;
   /** What is out of service, if anything. */
   readonly maintenanceOf?: "instance" | "node" | undefined;
+}
+
+/** The page of one service. */
+export interface ServicePage extends CatalogPage<InstanceView> {
+  /** The last changes, the newest first; also of instances that are gone. */
+  readonly history: readonly ChangeView[];
+  /** The prefix of the history, if the user may not read it. */
+  readonly historyLeftOut?: string;
+}
+
+/** A change of a check, or the removal of an instance. */
+export interface ChangeView {
+  readonly atMillis: number;
+  readonly node: string;
+  /** Of the instance; empty for a change of the node. */
+  readonly id: string;
+  /** Empty for the removal of the instance. */
+  readonly check: string;
+  readonly status: Health | "removed";
+  readonly output: string;
 }
 
 /** A check with its last change. */

@@ -49,16 +49,13 @@ test("a program is registered while its check passes, and out of service before 
   assert.equal(await client.get(key), undefined);
   status = 200;
   await program.errorOutput(/is registered/);
-  assert.deepEqual((await client.get(key))?.json(), {
-    address: `127.0.0.1:${port}`,
-    metadata: {},
-    tags: ["blue"],
-  });
+  const row = (await client.get(key))?.text() ?? "";
+  assert.ok(row.startsWith(`{"address":"127.0.0.1:${port}","metadata":{},"tags":["blue"]`), row);
   status = 500;
-  await program.errorOutput(/is not healthy: .*\n.*is deregistered/);
+  await program.errorOutput(/is not healthy: .*\n.*is listed as critical/);
   assert.equal(await client.get(key), undefined);
   status = 200;
-  await program.errorOutput(/is deregistered.\n.*is registered/);
+  await program.errorOutput(/is not healthy: .*\n.*is listed as critical.*\n.*is registered/);
   program.signal("SIGHUP");
   await program.errorOutput(/reloads\n/);
   assert.ok(await client.get(key));
@@ -105,7 +102,8 @@ test("run leaves nothing behind a program that ends, and starts none that it can
   await check(128, "job true", /then -- and the command/);
   await check(128, "a/b -- true", /service: expected letters/);
   await check(128, "job --tcp -- true", /--port is missing/);
-  assert.equal((await client.range({ prefix: "" })).count, 0);
+  for (const prefix of ["/quorate/catalog/", "/quorate/registry/"])
+    assert.equal((await client.range({ prefix })).count, 0);
   for (const name of ["root", "ann"]) await client.auth.userAdd({ name, password: "secret" });
   await client.auth.userGrantRole({ user: "root", role: "root" });
   await client.auth.authEnable({});
@@ -114,4 +112,34 @@ test("run leaves nothing behind a program that ends, and starts none that it can
     "job --user=ann:secret -- true",
     /^Cannot register "\/quorate\/registry\/job\/.*permission denied/,
   );
+});
+
+test("a user who may write only the service's part of the registry is registered while healthy", async (t) => {
+  await using root = connect({
+    endpoints: cluster.endpoints,
+    auth: { user: "root", password: "secret" },
+  });
+  const [key, rangeEnd] = ["/", "0"].map((end) => Buffer.from(`/quorate/registry/old${end}`));
+  await root.auth.roleAdd({ name: "old" });
+  await root.auth.roleGrantPermission({ name: "old", perm: { permType: 2, key, rangeEnd } });
+  await root.auth.userGrantRole({ user: "ann", role: "old" });
+  const server = createServer();
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close());
+  const { port } = server.address() as AddressInfo;
+  await using program = run(
+    `old --user=ann:secret --id=a --port=${port} --tcp --interval=20ms --timeout=1m --drain=0s --ttl=1m`,
+    "exec sleep 600",
+  );
+  await program.errorOutput(/is registered/);
+  assert.deepEqual((await root.get("/quorate/registry/old/a"))?.json(), {
+    address: `127.0.0.1:${port}`,
+    metadata: {},
+    tags: [],
+  });
+  server.close();
+  await program.errorOutput(/is deregistered. To stay listed .*catalog\/services\/old/);
+  assert.equal(await root.get("/quorate/registry/old/a"), undefined);
+  program.signal("SIGTERM");
+  assert.equal((await program.end()).code, 143);
 });

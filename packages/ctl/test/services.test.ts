@@ -45,6 +45,10 @@ test("an instance is registered, listed, put into maintenance and deregistered, 
 db       0        0        0         1            eu, main
 ID    NODE  ADDRESS     TAGS      STATUS       SINCE                 WHY
 db-1  ::1   [::1]:5432  main, eu  maintenance  2027-01-01 00:00:00Z  Service Maintenance Mode: upgrade
+
+Last changes:
+TIME                  ID    NODE  CHECK                      STATUS       OUTPUT
+2027-01-01 00:00:00Z  db-1  ::1   _service_maintenance:db-1  maintenance  upgrade
 `,
   );
   assert.equal((await services("show db --available -o json")).stdout, "[]\n");
@@ -58,7 +62,16 @@ changed  db  db-1  [::1]:5432  passing
 removed  db  db-1  [::1]:5432
 `,
   );
-  assert.equal((await client.range({ prefix: "/quorate/" })).count, 0);
+  const gone = await services("show db");
+  assert.match(gone.stdout, /db-1 +::1 +removed\n/);
+  assert.equal(gone.code, 1);
+  const { stdout } = await services("show db --history --id db-1 -o json");
+  assert.equal(JSON.parse(stdout).length, 3);
+  const { kvs } = await client.range({ prefix: "/quorate/" });
+  assert.deepEqual(
+    kvs.map((kv) => kv.keyText()),
+    ["/quorate/history/services/db/::1/db-1"],
+  );
 });
 
 test("a check is left to the node's agent; its output stays text, and its URL's secret hidden", async () => {
@@ -83,7 +96,7 @@ test("a check is left to the node's agent; its output stays text, and its URL's 
   await writer.setState("n1", "service:w", { state, lease: 0n });
   assert.match(
     (await services("show web")).stdout,
-    /\nw +n1 +127.0.0.1:80 +critical +Service 'web' check: 500 \\u001b\[2Jforged\n$/,
+    /\nw +n1 +127.0.0.1:80 +critical +Service 'web' check: 500 \\u001b\[2Jforged\n\nLast changes:\n.*\n.* 500 \\u001b\[2Jforged\n$/,
   );
   const { stdout } = await services("show web -o json");
   assert.equal(JSON.parse(stdout)[0].checks[1].output, state.output);
@@ -125,6 +138,8 @@ test("a user sees what the roles allow, and is told what is missing", async () =
   const { stdout, stderr } = await services("list --user ann:secret");
   assert.match(stdout, /^api +2 /m);
   assert.match(stderr, /"\/quorate\/registry\/" are left out/);
+  assert.match((await services("show api --user ann:secret")).stderr, /history\/services\/api/);
+  assert.equal((await services("show api --history --user ann:secret")).code, 4);
   assert.equal((await services("list --user ann:secret --prefix /other")).code, 4);
   assert.equal((await services("deregister twice --node a --user ann:secret")).code, 4);
 });

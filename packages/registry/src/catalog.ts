@@ -8,6 +8,7 @@ import {
   type ForeignSource,
 } from "./foreign-rows.ts";
 import { NodeRows, type OwnedCheck } from "./node-rows.ts";
+import { programInstance } from "./programs.ts";
 import { type Change, RestoreGrace } from "./restore-grace.ts";
 import { CatalogKeys, parseRow, type Row, type Writes } from "./rows.ts";
 import { ServiceGroup } from "./service-group.ts";
@@ -33,6 +34,8 @@ export interface CatalogListener {
   readonly onRows?: (update: MirrorUpdate<Row>) => void;
   readonly onNode?: (node: Node) => void;
   readonly onInstance?: (previous: Instance | undefined, next: Instance | undefined) => void;
+  /** An instance that registers itself, through `Registry` or `quoratectl run`, has changed. */
+  readonly onRegistryInstance?: CatalogListener["onInstance"];
   /** A copy for users of `Registry` was written or deleted. */
   readonly onCopy?: (key: string, copy: Extract<ForeignRow, { kind: "copy" }>) => void;
 }
@@ -85,6 +88,8 @@ export class Catalog implements Disposable {
   readonly #writes = new Map<string, Writes>();
   readonly #services = new Map<string, ServiceGroup>();
   readonly #standIns = new Map<string, Service>();
+  /** Programs that are out of service, by the key of their view. Each hides its row in the registry. */
+  readonly #programs = new Map<string, Instance>();
   readonly #topics = new Topics();
   readonly #listeners = new Set<CatalogListener>();
   readonly #grace: RestoreGrace;
@@ -201,6 +206,11 @@ export class Catalog implements Disposable {
     return this.#foreign[0]?.rows.get(key);
   }
 
+  /** All rows of the registry, by key. @internal */
+  registryRows(): ReadonlyMap<string, ForeignRow> {
+    return this.#foreign[0]?.rows ?? new Map();
+  }
+
   /** One of its own rows. @internal */
   rowOf(key: string): Row | undefined {
     return this.#own.rows.get(key);
@@ -270,10 +280,14 @@ export class Catalog implements Disposable {
   #applyOwn(update: MirrorUpdate<Row>): void {
     const nowMillis = this.client.runtime.clock.wallMillis();
     const touched = new Set<NodeRows>();
+    const topics = new Set<Topic>();
     for (const { key, row, previous, revision } of update.changes) {
       this.#noteInvalid(key, row);
       const { node: name, kind } = row ?? previous ?? {};
       if (name === undefined || (update.isReload && isDeepStrictEqual(row, previous))) continue;
+      if (row?.kind === "program" || previous?.kind === "program")
+        this.#applyProgram(previous, row, topics);
+      if (kind === "program") continue;
       if (row?.kind === "writes") this.#writes.set(name, row);
       else if (kind === "writes") this.#writes.delete(name);
       if (kind === "writes" || kind === "reaped" || kind === "request") continue;
@@ -284,7 +298,6 @@ export class Catalog implements Disposable {
         rows.delete(key, previous, revision, nowMillis);
       if (row !== undefined) rows.set(key, row, nowMillis);
     }
-    const topics = new Set<Topic>();
     const nodes: Node[] = [];
     const changes = [...touched].flatMap((rows) => {
       const before = rows.view;
@@ -327,6 +340,11 @@ export class Catalog implements Disposable {
       if (isReload && isDeepStrictEqual(row, previous)) continue;
       const gone = previous?.kind === "instances" ? previous.instances : [];
       const come = row?.kind === "instances" ? row.instances : [];
+      const [first] = [...gone, ...come];
+      if (first?.source === "registry") {
+        if (!this.#programs.has(first.key)) this.#applyRegistered(gone[0], come[0], topics);
+        continue;
+      }
       this.#group(
         [
           ...gone.map((each): Change => [each, undefined]),
@@ -336,6 +354,28 @@ export class Catalog implements Disposable {
       );
     }
     this.#publish(topics, revision);
+  }
+
+  #applyProgram(previous: Row | undefined, row: Row | undefined, topics: Set<Topic>): void {
+    const [gone, come] = [previous, row].map((each) =>
+      each?.kind === "program" ? programInstance(this.registryRoot, each) : undefined,
+    );
+    const key = (come ?? gone)?.key ?? "";
+    const inRegistry = this.registryRow(key.slice(0, key.indexOf("\0")));
+    const [registered] = inRegistry?.kind === "instances" ? inRegistry.instances : [];
+    const shown = this.#programs.get(key) ?? registered;
+    if (come === undefined) this.#programs.delete(key);
+    else this.#programs.set(key, come);
+    this.#applyRegistered(shown, come ?? registered, topics);
+  }
+
+  #applyRegistered(
+    previous: Instance | undefined,
+    next: Instance | undefined,
+    topics: Set<Topic>,
+  ): void {
+    this.#group([[previous, next]], topics);
+    for (const { onRegistryInstance } of this.#listeners) onRegistryInstance?.(previous, next);
   }
 
   /** Files changed instances under their services, and adds what that changes to the topics. */

@@ -15,3 +15,8 @@ export class CatalogError extends Error {
 export function isNoSpace(error: unknown): error is EtcdError {
   return error instanceof EtcdError && error.code === "no-space";
 }
+
+/** Whether the store has refused a call because the user lacks a permission. */
+export function isDenied(error: unknown): error is EtcdError {
+  return error instanceof EtcdError && error.code === "permission-denied";
+}

@@ -6,7 +6,8 @@
 import { parseInstance, type KeyValue } from "@quorate/client";
 import { z } from "zod";
 import type { ServiceDefinition } from "./definitions.ts";
-import { problemOf } from "./rows.ts";
+import { programInstance } from "./programs.ts";
+import { problemOf, programStateOf } from "./rows.ts";
 import type { Instance } from "./views.ts";
 
 /** The formats, with their usual prefixes. `registry` is that of `Registry` in `@quorate/recipes`. */
@@ -112,7 +113,12 @@ export function parseForeignRow({ format, prefix }: ForeignSource, kv: KeyValue)
     const instances = readers[format](kv, prefix).map((found) =>
       toInstance(found, kv, { format, prefix }),
     );
-    return { kind: "instances", instances };
+    const state = value.includes('"program"') ? programStateOf(kv) : undefined;
+    // A row in the registry is healthy as long as it exists.
+    if (state === undefined || state.status === "critical") return { kind: "instances", instances };
+    const toProgram = (each: Instance): Instance =>
+      programInstance(prefix, { ...each, state, lease: kv.lease });
+    return { kind: "instances", instances: instances.map(toProgram) };
   } catch (error) {
     return { kind: "invalid", problem: problemOf(error) };
   }

@@ -3,6 +3,7 @@ import { type Client, type KeyValue, op } from "@quorate/client";
 import type { CatalogOptions } from "./catalog.ts";
 import { foreignFormats, parseForeignRow } from "./foreign-rows.ts";
 import { NodeRows } from "./node-rows.ts";
+import { programInstance } from "./programs.ts";
 import { CatalogKeys, parseRow, unescape } from "./rows.ts";
 import { ServiceGroup } from "./service-group.ts";
 import { agentCheckId, type Instance, type Service } from "./views.ts";
@@ -46,28 +47,31 @@ export async function readService(
   // Another service may have an older row with the same node and id, which hides this one.
   const places = new Set(named.map((key) => key.slice(endOfName(key))));
   const withRivals = ownKeys.filter((key) => places.has(key.slice(endOfName(key))));
-  const own = await readInstances(client, keys, withRivals, revision);
+  const own = await readInstances(client, { keys, registryRoot }, withRivals, revision);
   const others = (await readValues(client, foreign, revision))
     .map((kv) => parseForeignRow({ format: "registry", prefix: registryRoot }, kv))
     .flatMap((row) => (row.kind === "instances" ? row.instances : []));
   const group = new ServiceGroup(0);
-  for (const each of [...own, ...others]) if (isNamed(each.definition.service)) group.set(each, 0);
+  // A program's row in the catalog replaces its row in the registry.
+  for (const each of [...others, ...own]) if (isNamed(each.definition.service)) group.set(each, 0);
   return group.view;
 }
 
 /** Each step reads the rows that those before refer to: instances, their nodes, the states of both. */
 async function readInstances(
   client: Client,
-  keys: CatalogKeys,
+  { keys, registryRoot }: { readonly keys: CatalogKeys; readonly registryRoot: string },
   instanceKeys: readonly string[],
   revision: number,
 ): Promise<readonly Instance[]> {
   const nodes = new Map<string, NodeRows>();
+  const programs: Instance[] = [];
   for (let unread = new Set(instanceKeys); unread.size > 0;) {
     const kvs = await readValues(client, [...unread], revision);
     unread = new Set();
     for (const kv of kvs) {
       const row = parseRow(keys, kv);
+      if (row.kind === "program") programs.push(programInstance(registryRoot, row));
       const rows = nodes.get(row.node) ?? new NodeRows(row.node);
       nodes.set(row.node, rows);
       rows.set(kv.keyText(), row, client.runtime.clock.wallMillis());
@@ -80,7 +84,8 @@ async function readInstances(
         for (const { id } of row.definition.checks) unread.add(keys.state(row.node, id));
     }
   }
-  return [...nodes.values()].flatMap((rows) => rows.refresh().flatMap(([, next]) => next ?? []));
+  const changes = [...nodes.values()].flatMap((rows) => rows.refresh());
+  return [...programs, ...changes.flatMap(([, next]) => next ?? [])];
 }
 
 async function readKeys(client: Client, prefix: string, revision: number): Promise<string[]> {

@@ -4,7 +4,7 @@
  *
  * A copy stands under the shortest lease that the instance's health depends on: when the host dies,
  * the store removes it as the instance turns critical. All else is up to the agents of its node; for
- * external nodes, to every agent. They compare what is there with what should be, so it does no harm
+ * external nodes, to every agent and to whoever changes them. They compare what is there with what should be, so it does no harm
  * that several do it.
  */
 import { createHash } from "node:crypto";
@@ -17,10 +17,24 @@ import { agentCheckId, hostPortOf, type Instance } from "./views.ts";
 /** Changes within this time are written together. */
 const gatherMillis = 50;
 const retryMillis = 1_000;
+const syncMillis = 5_000;
+const maxRounds = 5;
 const copiesPerTransaction = 100;
 const bytesPerTransaction = 512 * 1024;
 
-/** See the head of the file. */
+/**
+ * Brings the copies of an external or removed node up to date, for a caller that has changed it and
+ * cannot count on an agent. O(rows of the registry).
+ *
+ * @throws Errors of the store.
+ */
+export async function updateRegistryCopies(catalog: Catalog, node: string): Promise<void> {
+  await new RegistryCopies(catalog, { name: "", ttlSeconds: 0 }, catalog.client.closed).update(
+    node,
+  );
+}
+
+/** Keeps the copies that one agent is responsible for. */
 export class RegistryCopies {
   readonly #catalog: Catalog;
   readonly #own: { readonly name: string; readonly ttlSeconds: number };
@@ -49,6 +63,26 @@ export class RegistryCopies {
             this.#doubt(this.#keyOf(each), { node: each.node.name, id: each.definition.id });
       },
     };
+  }
+
+  /** Writes the copies of a node at once, and again if the node has changed meanwhile. */
+  async update(node: string): Promise<void> {
+    for (let round = 0; round < maxRounds && !this.#isOthers(node); round++) {
+      await this.#catalog.sync(syncMillis);
+      for (const [key, row] of this.#catalog.registryRows())
+        if (row.kind === "copy" && row.node === node) this.#doubtful.set(key, { node, id: row.id });
+      for (const [id, instance] of this.#catalog.instancesOf(node)) {
+        const key = this.#keyOf(instance);
+        if (key !== undefined) this.#doubtful.set(key, { node, id });
+      }
+      let written = 0;
+      while (this.#doubtful.size > 0) {
+        const operations = this.#plan(new Map(), []);
+        await this.#commit(operations);
+        written += operations.length;
+      }
+      if (written === 0) return;
+    }
   }
 
   #isOthers(node: string): boolean {

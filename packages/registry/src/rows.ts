@@ -8,6 +8,7 @@
  * <root>reaped/<node>/<id>                 the node whose agent removed it, under a lease of a day
  * <root>requests/<node>/<id>               empty: the node's agent is to adopt this change
  * <root>services/<service>/<node>/<id>     ServiceDefinition
+ * <root>services/<service>//<id>           a program that is out of service: see `programs.ts`
  * <root>states/<node>/<check id>           CheckState, under a lease unless it is critical
  * ```
  *
@@ -18,6 +19,7 @@
 import type { KeyValue } from "@quorate/client";
 import { z } from "zod";
 import type { CheckState, NodeDefinition, ServiceDefinition } from "./definitions.ts";
+import type { Program } from "./programs.ts";
 
 /** The default prefix of the catalog's rows. */
 export const defaultCatalogRoot = "/quorate/catalog/";
@@ -104,6 +106,7 @@ export type Row = Stamp & { readonly node: string } & (
     | ({ readonly kind: "writes" } & Writes)
     | { readonly kind: "reaped"; readonly id: string; readonly by: string }
     | { readonly kind: "instance"; readonly definition: ServiceDefinition }
+    | ({ readonly kind: "program" } & Program)
     | {
         readonly kind: "state";
         readonly checkId: string;
@@ -148,12 +151,20 @@ export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
       };
     }
     const definition = service.parse(kv.json());
+    const program = second === "" ? programStateOf(kv) : undefined;
+    if (program !== undefined && key === keys.instance("", definition))
+      return { ...stamp, kind: "program", definition, state: program, lease };
     if (key === keys.instance(second, definition))
       return { createRevision, modRevision, node: name, kind: "instance", definition };
     return { ...stamp, kind: "invalid", problem: "the key does not fit the value" };
   } catch (error) {
     return { ...stamp, kind: "invalid", problem: problemOf(error) };
   }
+}
+
+/** The state in either row of a program; undefined if the row has none. @throws SyntaxError */
+export function programStateOf(kv: KeyValue): CheckState | undefined {
+  return withProgram.safeParse(kv.json()).data?.program;
 }
 
 /** Why the row of an instance or a node would be skipped by its readers; undefined if it is not. */
@@ -274,3 +285,5 @@ const state: z.ZodType<CheckState> = z.compile(
     ttlSeconds: count,
   }),
 );
+
+const withProgram = z.object({ program: state });

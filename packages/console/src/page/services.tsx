@@ -9,6 +9,7 @@ import type {
   HealthCounts,
   InstanceView,
   ServiceNames,
+  ServicePage,
   ServiceSummary,
 } from "../api.ts";
 import { durationText, numberText } from "./format.ts";
@@ -167,9 +168,7 @@ function ServiceRow({
 }
 
 function Instances({ place, name }: { place: Place; name: string }): VNode {
-  const live = useLive<CatalogPage<InstanceView>>(
-    withQuery("service", { name, ...filterOf(place) }),
-  );
+  const live = useLive<ServicePage>(withQuery("service", { name, ...filterOf(place) }));
   return (
     <>
       <Heading title={name} back={["Services", linkTo("services")]}>
@@ -200,7 +199,38 @@ function Instances({ place, name }: { place: Place; name: string }): VNode {
           )
         }
       </Loaded>
+      {live.data && <History {...live.data} />}
     </>
+  );
+}
+
+function History({ history, historyLeftOut }: ServicePage): VNode | null {
+  if (historyLeftOut !== undefined)
+    return (
+      <p class="quiet">
+        The last changes need the permission to read <code>{historyLeftOut}</code>.
+      </p>
+    );
+  return history.length === 0 ? null : (
+    <Card title="Last changes">
+      <Table label="Last changes" columns={["When", "Instance", "Check", "Status", "Output"]}>
+        {history.map(({ atMillis, node, id, check, status, output }) => (
+          <tr>
+            <td>
+              <Ago millis={atMillis} />
+            </td>
+            <td>
+              {id} <span class="quiet">{id === "" ? `node ${node}` : `on ${node}`}</span>
+            </td>
+            <td>{check}</td>
+            <td>
+              <Badge tone={status === "removed" ? "plain" : tones[status]}>{status}</Badge>
+            </td>
+            <td class="wide">{output}</td>
+          </tr>
+        ))}
+      </Table>
+    </Card>
   );
 }
 
@@ -235,7 +265,7 @@ function InstanceCard({
           <Badge tone={tones[health]}>{health}</Badge> {id}
         </>
       }
-      aside={source === "catalog" ? control : <span class="quiet">from {source}</span>}
+      aside={instance.takesMaintenance ? control : <span class="quiet">from {source}</span>}
     >
       <div class="padded stack">
         <p class="brief wraps">

@@ -6,27 +6,31 @@ import type {
   Health,
   HealthCounts,
   InstanceView,
+  ServicePage,
   ServiceSummary,
 } from "@quorate/console";
 import type { Route } from "@quorate/http";
-import { redactUrls } from "@quorate/platform";
+import { redactUrls, within } from "@quorate/platform";
 import {
   agentCheckId,
   type Catalog,
-  CatalogWriter,
   type Check,
+  defaultHistoryRoot,
   hostPortOf,
   type Instance,
   isInMaintenance,
+  isProgram,
+  readHistory,
   readService,
   type Service,
 } from "@quorate/registry";
 import { z } from "zod";
 import { outputOf } from "../services/instance-text.ts";
+import { changeMaintenance } from "../services/node-change.ts";
 import { type Catalogs, largeInstances, leftOutOf } from "./catalogs.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
 import { readServiceNames } from "./service-names.ts";
-import { userOf } from "./visitor.ts";
+import { userOf, type Visitor } from "./visitor.ts";
 
 /** An empty id is the whole node, and a reason of null ends the maintenance. */
 const maintenance = z.object({
@@ -37,6 +41,8 @@ const maintenance = z.object({
 
 const worstFirst: readonly Health[] = ["critical", "warning", "maintenance", "passing"];
 const shownTags = 4;
+const shownChanges = 50;
+const historyMillis = 5_000;
 
 /** Its routes. */
 export function serviceRoutes({ get, post }: Endpoints, catalogs: Catalogs): readonly Route[] {
@@ -48,22 +54,28 @@ export function serviceRoutes({ get, post }: Endpoints, catalogs: Catalogs): rea
           : undefined;
       return names ?? services(await catalogs.of(visitor), query);
     }),
-    get("/service", async (visitor, query) => {
+    get("/service", async (visitor, query): Promise<ServicePage> => {
       const name = query("name");
       const alone = await catalogs.ahead(visitor, async (roots) => {
         const options = { ...roots, maxInstances: largeInstances };
         const service = await readService(visitor.client, name, options);
-        return service && { ...instances(service, query), ageMillis: 0, leftOut: leftOutOf(roots) };
+        return service && { service, ageMillis: 0, leftOut: leftOutOf(roots) };
       });
-      if (alone !== undefined) return alone;
-      const catalog = await catalogs.of(visitor);
-      return { ...instances(catalog.service(name), query), ...stateOf(catalog) };
+      const whole = async (): Promise<CatalogState & { readonly service: Service }> => {
+        const catalog = await catalogs.of(visitor);
+        return { service: catalog.service(name), ...stateOf(catalog) };
+      };
+      const { service, ...state } = alone ?? (await whole());
+      // The instances come from memory, and must show while the store is away.
+      const reading = historyOf(visitor, service, query).catch(() => undefined);
+      const history = await within(visitor.client.runtime.timers, historyMillis, reading);
+      return { ...instances(service, query), ...state, history: [], ...history };
     }),
     post("/maintenance", maintenance, async (visitor, { node, id, reason }) => {
       const user = await userOf(visitor);
       const by = user === undefined ? "console" : `${user.name}, in the console`;
       const begun = reason === null ? undefined : { reason, sinceMillis: Date.now(), by };
-      await new CatalogWriter(await catalogs.of(visitor)).setMaintenance(node, id, begun);
+      await changeMaintenance(await catalogs.of(visitor), node, id, begun);
     }),
   ];
 }
@@ -106,9 +118,36 @@ function instances(
       healthOf(instance),
       checksOf(instance),
     ];
-    return { id, node: node.name, address, health, tags, meta, checks, source, maintenanceOf };
+    const view = { id, node: node.name, address, health, tags, meta, checks, source };
+    return {
+      ...view,
+      maintenanceOf,
+      takesMaintenance: source === "catalog" || isProgram(instance),
+    };
   });
   return { ...page, items, counts: countsOf(all) };
+}
+
+async function historyOf(
+  { client }: Visitor,
+  service: Service,
+  query: Query,
+): Promise<Pick<ServicePage, "history" | "historyLeftOut">> {
+  const [name, isFound] = [query("name"), searchOf(query)];
+  const found = new Set(
+    service.instances
+      .filter(filterOf(query))
+      .map(({ node, definition }) => `${node.name}/${definition.id}`),
+  );
+  const history = await readHistory(client, name, {
+    instances: service.instances,
+    limit: shownChanges,
+    // An instance that is gone has no health, address or tags.
+    isWanted: ({ node, id }) =>
+      found.has(`${node}/${id}`) || (query("health") === "" && isFound(name, id, node)),
+  });
+  if (history !== undefined) return { history };
+  return { history: [], historyLeftOut: `${defaultHistoryRoot}services/${name.toLowerCase()}/` };
 }
 
 function stateOf({ ageMillis, keys, registryRoot }: Catalog): CatalogState {

@@ -5,14 +5,17 @@ import { instanceFlags, prefix } from "../services/flags.ts";
 /** `quoratectl run`. */
 export const runCommand: Command<Context> = command({
   name: "run",
-  summary: "start a program, and keep it registered as a service while it is healthy",
+  summary: "start a program, and keep it registered as a service, with its health",
   operands: "SERVICE COMMAND...",
   details:
     "Write -- before COMMAND. Without a check, the program is healthy while it runs. No agent is needed.\n" +
     "SIGINT, SIGTERM and SIGQUIT first deregister it, and reach it after --drain; SIGHUP, SIGUSR1,\n" +
     "SIGUSR2 and SIGWINCH reach it at once. The exit code is the program's.",
   examples: [
-    ["run web --port 8080 --http / -- python3 -m http.server 8080", "registered once it responds"],
+    [
+      "run web --port 8080 --http / -- python3 -m http.server 8080",
+      "gets traffic once it responds",
+    ],
     [
       "run db --address 10.0.0.5:6379 --tcp --tag cache -- redis-server",
       "while it accepts connections",

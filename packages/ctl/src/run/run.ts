@@ -8,12 +8,11 @@ import {
 } from "@quorate/client";
 import { onAbort, sleep } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
-import { Registry } from "@quorate/recipes";
 import { firstAddress } from "@quorate/registry/probes";
 import { runChild } from "../program/child.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { describeInstance } from "../services/described-instance.ts";
+import { definitionOf, describeInstance } from "../services/described-instance.ts";
 import type { InstanceFlags } from "../services/flags.ts";
 import { Presence } from "./presence.ts";
 
@@ -39,14 +38,17 @@ export async function run(
     throw new CommandLineError([
       "expected SERVICE, then -- and the command: run web --port 80 -- nginx",
     ]);
-  const { id, hostPort, meta, probe } = describeInstance(service, flags, firstAddress());
+  const described = describeInstance(service, flags, firstAddress());
+  const { id, hostPort, meta, probe } = described;
   const instance: Instance = { service, id, address: hostPort, metadata: meta, tags: flags.tag };
   const problems = instanceProblems(instance);
   if (problems.length > 0) throw new CommandLineError(problems);
-  const registry = new Registry(await context.client(), { root: `${flags.prefix}registry/` });
-  await checkPermission(registry.client, registry.key(instance));
-  const presence = new Presence(registry, {
+  const client = await context.client();
+  await checkPermission(client, `${flags.prefix}registry/${service}/${id}`);
+  const presence = new Presence(client, {
     instance,
+    definition: definitionOf(service, described, flags),
+    prefix: flags.prefix,
     probe,
     intervalMillis: flags.interval,
     timeoutMillis: flags.timeout,
@@ -113,6 +115,7 @@ async function supervise(
   } finally {
     ended.abort();
     await presence.end();
+    await presence.close();
     ignoreAbort();
     for (const name of stoppingSignals) process.off(name, beginStop);
     for (const name of passedSignals) process.off(name, pass);

@@ -2,15 +2,17 @@ import { compare } from "@quorate/client";
 import { CommandLineError } from "@quorate/program";
 import {
   type Catalog,
-  CatalogWriter,
+  type CatalogWriter,
   type CheckDefinition,
   type Instance,
+  isProgram,
   type Maintenance,
 } from "@quorate/registry";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { type DescribedInstance, describeInstance } from "./described-instance.ts";
+import { definitionOf, type DescribedInstance, describeInstance } from "./described-instance.ts";
 import type { InstanceFlags } from "./flags.ts";
+import { changeMaintenance, changeNode, instancesWith } from "./node-change.ts";
 import { catalogOf } from "./open.ts";
 
 /** Flags of commands that change an instance or a node. */
@@ -18,6 +20,8 @@ export interface TargetFlags {
   readonly node: string | undefined;
   readonly prefix: string;
 }
+
+const selfRegistered = "its own process keeps it registered; stop that, or let its check fail";
 
 /** Adds an instance, or replaces its fields. Its other checks and its maintenance stay. */
 export async function register(
@@ -32,7 +36,7 @@ export async function register(
   using catalog = await catalogOf(context, flags.prefix);
   const defaultHost = catalog.node(flags.node ?? "")?.definition.address ?? "";
   const instance = describeInstance(service, flags, defaultHost);
-  const { id, host, port, meta, probe } = instance;
+  const { id, host, probe } = instance;
   const name = flags.node ?? host;
   const node = catalog.node(name);
   if (host === "")
@@ -42,26 +46,17 @@ export async function register(
       "error",
       `Cannot register a check: node "${name}" has no agent to run it; name one that has with --node, or use "quoratectl run"`,
     );
-  const writer = new CatalogWriter(catalog);
-  if (node === undefined)
-    await writer.registerNode(name, {
-      address: host,
-      taggedAddresses: {},
-      meta: {},
-      isExternal: true,
-    });
-  await writer.register(name, {
-    service,
-    id,
+  const definition = {
+    ...definitionOf(service, instance, flags),
     address: flags.address === undefined ? "" : host,
-    port,
-    tags: flags.tag,
-    meta,
-    weights: { passing: 1, warning: 1 },
-    taggedAddresses: {},
-    enableTagOverride: false,
     checks: checksOf(service, instance, flags),
+  };
+  const isCopied = await changeNode(catalog, name, async (writer) => {
+    const external = { address: host, taggedAddresses: {}, meta: {}, isExternal: true };
+    if (node === undefined) await writer.registerNode(name, external);
+    await writer.register(name, definition);
   });
+  if (!isCopied) noteMissingCopies(context, flags);
   await context.output.print(
     { service, id, node: name },
     () => `Registered ${describe(name, id)}.\n`,
@@ -91,36 +86,39 @@ export async function deregister(
 ): Promise<void> {
   if (id === undefined) return await deregisterNode(context, flags);
   using catalog = await catalogOf(context, flags.prefix);
-  const { node, definition } = findInstance(catalog, id, flags.node);
-  const writer = new CatalogWriter(catalog);
-  await writer.deregister(node.name, id);
-  await writer.commit(() => {
-    const {
-      isExternal,
-      checks = [],
-      meta = {},
-      maintenance,
-    } = catalog.node(node.name)?.definition ?? {};
-    const held = catalog.instancesOf(node.name).size + checks.length + Object.keys(meta).length;
-    if (isExternal !== true || maintenance !== undefined || held > 0)
-      return { conditions: [], operations: [] };
-    const { conditions, operations } = writer.planNodeRemoval(node.name);
-    // Each registration on the node writes this key.
-    const revision = catalog.writesOf(node.name)?.modRevision ?? 0;
-    return {
-      conditions: [
-        ...conditions,
-        compare.modRevision(catalog.keys.writes(node.name), "==", revision),
-      ],
-      operations,
-    };
+  const { node, definition, source } = findInstance(catalog, id, flags.node);
+  if (source !== "catalog")
+    throw new Failure("error", `Cannot deregister instance "${id}": ${selfRegistered}`);
+  const isCopied = await changeNode(catalog, node.name, async (writer) => {
+    await writer.deregister(node.name, id);
+    await removeIfEmpty(catalog, writer, node.name);
   });
+  if (!isCopied) noteMissingCopies(context, flags);
   const result = { service: definition.service, id, node: node.name };
   await context.output.print(result, () => `Deregistered ${describe(node.name, id)}.\n`);
   if (definition.isFromFile === true)
     context.output.note(
       "It comes from a service file: delete that, or the agent registers it again when it reloads.",
     );
+}
+
+async function removeIfEmpty(catalog: Catalog, writer: CatalogWriter, name: string): Promise<void> {
+  await writer.commit(() => {
+    const {
+      isExternal,
+      checks = [],
+      meta = {},
+      maintenance,
+    } = catalog.node(name)?.definition ?? {};
+    const held = catalog.instancesOf(name).size + checks.length + Object.keys(meta).length;
+    if (isExternal !== true || maintenance !== undefined || held > 0)
+      return { conditions: [], operations: [] };
+    const { conditions, operations } = writer.planNodeRemoval(name);
+    // Each registration on the node writes this key.
+    const revision = catalog.writesOf(name)?.modRevision ?? 0;
+    const isUnchanged = compare.modRevision(catalog.keys.writes(name), "==", revision);
+    return { conditions: [...conditions, isUnchanged], operations };
+  });
 }
 
 async function deregisterNode(
@@ -140,7 +138,7 @@ async function deregisterNode(
         : `Cannot remove ${describe(name, undefined)}: its agent runs; stop that, or let it leave with "consul leave"`,
     );
   const instances = catalog.instancesOf(name).size;
-  await new CatalogWriter(catalog).deregisterNode(name);
+  await changeNode(catalog, name, (writer) => writer.deregisterNode(name));
   await context.output.print(
     { node: name, instances },
     () => `Removed ${describe(name, undefined)}. Instances removed with it: ${instances}.\n`,
@@ -179,11 +177,12 @@ async function setMaintenance(
   using catalog = await catalogOf(context, flags.prefix);
   const node =
     id === undefined ? (flags.node ?? "") : findInstance(catalog, id, flags.node).node.name;
-  await new CatalogWriter(catalog).setMaintenance(node, id ?? "", wanted);
+  if (!(await changeMaintenance(catalog, node, id ?? "", wanted)))
+    noteMissingCopies(context, flags);
   const ofNode = catalog.node(node)?.definition.maintenance;
   // One that had begun keeps its reason.
   const maintenance =
-    id === undefined ? ofNode : catalog.instancesOf(node).get(id)?.definition.maintenance;
+    id === undefined ? ofNode : instancesWith(catalog, id, node)[0]?.definition.maintenance;
   await context.output.print({ id, node, maintenance: maintenance ?? null }, () =>
     maintenance === undefined
       ? `Maintenance is off for ${describe(node, id)}.\n`
@@ -194,10 +193,7 @@ async function setMaintenance(
 }
 
 function findInstance(catalog: Catalog, id: string, node: string | undefined): Instance {
-  const found = catalog
-    .services()
-    .flatMap(({ instances }) => instances)
-    .filter((each) => each.definition.id === id && (node ?? each.node.name) === each.node.name);
+  const found = instancesWith(catalog, id, node);
   const [instance] = found;
   if (instance === undefined) {
     const what = node === undefined ? `instance "${id}"` : describe(node, id);
@@ -213,12 +209,15 @@ function findInstance(catalog: Catalog, id: string, node: string | undefined): I
       `Cannot choose instance "${id}": ${found.length} have this id; give --node, such as ${nodes.join(", ")}`,
     );
   }
-  if (instance.source !== "catalog")
-    throw new Failure(
-      "error",
-      `Cannot change instance "${id}": its own process keeps it registered; stop that, or let its check fail`,
-    );
+  if (instance.source !== "catalog" && !isProgram(instance))
+    throw new Failure("error", `Cannot change instance "${id}": ${selfRegistered}`);
   return instance;
+}
+
+function noteMissingCopies({ output }: Context, { prefix }: TargetFlags): void {
+  output.note(
+    `Registry and the exporter learn of it only from an agent: the user may not read and write "${prefix}registry/".`,
+  );
 }
 
 function describe(node: string, id: string | undefined): string {

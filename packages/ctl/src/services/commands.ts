@@ -1,4 +1,4 @@
-import { command, type Group, text, toggle } from "@quorate/program";
+import { command, count, type Group, text, toggle } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { instanceFlags, prefix } from "./flags.ts";
 
@@ -23,13 +23,20 @@ export const servicesCommands: Group<Context> = {
     }),
     command({
       name: "show",
-      summary: "list the instances of a service, and say why they fail and since when",
+      summary: "list the instances of a service, why they fail, and their last changes",
       operands: "SERVICE",
       examples: [
         ["services show web", "all its instances"],
         ["services show web --available -o json", "those that get traffic, with all their fields"],
+        ["services show web --history --id web-1", "what became of one, even if it is gone"],
       ],
-      flags: { available: toggle({ help: "leave out critical instances" }), prefix },
+      flags: {
+        available: toggle({ help: "leave out critical instances, and the last changes" }),
+        history: toggle({ help: "list only the last changes, also with --output json" }),
+        id: text({ placeholder: "ID", help: "only the instances with this id" }),
+        changes: count({ default: "20", help: "how many of the last changes to list" }),
+        prefix,
+      },
       load: async () => (await import("./read.ts")).show,
     }),
     command({

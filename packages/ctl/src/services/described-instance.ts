@@ -1,5 +1,6 @@
 import { isIPv6 } from "node:net";
 import { CommandLineError, parseHttpUrl } from "@quorate/program";
+import type { ServiceDefinition } from "@quorate/registry";
 import type { ActiveProbe } from "@quorate/registry/probes";
 import type { InstanceFlags } from "./flags.ts";
 
@@ -40,6 +41,16 @@ export function describeInstance(
   if (problems.length > 0) throw new CommandLineError(problems);
   const id = flags.id ?? [service, host, ...(port === 0 ? [] : [port])].join(":");
   return { id, host, port, hostPort, meta: Object.fromEntries(meta), probe };
+}
+
+/** An instance as the catalog stores it, without checks. */
+export function definitionOf(
+  service: string,
+  { id, host: address, port, meta }: DescribedInstance,
+  { tag: tags }: InstanceFlags,
+): ServiceDefinition {
+  const defaults = { weights: { passing: 1, warning: 1 }, taggedAddresses: {}, checks: [] };
+  return { service, id, address, port, tags, meta, ...defaults, enableTagOverride: false };
 }
 
 function readAddress(

@@ -54,5 +54,5 @@ export const instanceFlags: Settings<InstanceFlags> = {
 /** As the flag of the agent. */
 export const prefix: Setting<string> = keyPrefix({
   default: "/quorate/",
-  help: "where catalog/ and registry/ are in the store",
+  help: "where catalog/, history/ and registry/ are in the store",
 });

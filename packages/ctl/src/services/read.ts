@@ -1,10 +1,11 @@
 import { nearestName } from "@quorate/encoding";
-import type { Catalog } from "@quorate/registry";
+import { CommandLineError } from "@quorate/program";
+import { type Catalog, type HistoryEntry, readHistory } from "@quorate/registry";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { formatInstant } from "../program/instant.ts";
 import { formatTable } from "../program/table.ts";
-import { toRow } from "./instance-row.ts";
+import { type InstanceRow, toRow } from "./instance-row.ts";
 import { oneLine } from "./instance-text.ts";
 import { catalogOf } from "./open.ts";
 
@@ -35,34 +36,77 @@ export async function list(context: Context, flags: { readonly prefix: string })
     );
 }
 
-/** Lists the instances of a service. */
+/** Flags of `quoratectl services show`. */
+export interface ShowFlags {
+  readonly available: boolean;
+  readonly history: boolean;
+  readonly id: string | undefined;
+  readonly changes: number;
+  readonly prefix: string;
+}
+
+/** Lists the instances of a service, and their last changes. */
 export async function show(
   context: Context,
-  flags: { readonly prefix: string; readonly available: boolean },
+  flags: ShowFlags,
   [name = ""]: readonly string[],
 ): Promise<void> {
+  if (flags.available && flags.history)
+    throw new CommandLineError(["--available and --history are given: expected one of them"]);
   using catalog = await catalogOf(context, flags.prefix);
   const { instances, available } = catalog.service(name);
-  if (instances.length === 0) {
-    const meant = nearestName(name, namesIn(catalog));
+  const isWanted = ({ id }: { readonly id: string }): boolean => (flags.id ?? id) === id;
+  const root = `${flags.prefix}history/`;
+  const hasHistory = flags.history || (context.output.format === "table" && !flags.available);
+  const history = hasHistory
+    ? await readHistory(catalog.client, name, { root, instances, isWanted, limit: flags.changes })
+    : [];
+  const denial = `the user may not read "${root}services/${name.toLowerCase()}/"`;
+  if (flags.history) {
+    if (history === undefined)
+      throw new Failure("serverError", `Cannot read the history: ${denial}`);
+    return await context.output.print(history, () => formatHistory(history));
+  }
+  const changes = history?.length ? `Last changes:\n${formatHistory(history)}` : "";
+  if (!instances.some(({ definition }) => isWanted(definition))) {
+    context.output.write(changes);
+    const meant = changes || instances.length > 0 ? undefined : nearestName(name, namesIn(catalog));
     const remedy =
       meant === undefined
         ? 'see "quoratectl services list"'
         : `did you mean ${JSON.stringify(meant)}?`;
-    throw new Failure("error", `Cannot find an instance of "${name}": ${remedy}`);
+    const which = flags.id === undefined ? "an instance" : `instance "${flags.id}"`;
+    throw new Failure("error", `Cannot find ${which} of "${name}": ${remedy}`);
   }
-  const rows = (flags.available ? available : instances).map(toRow);
-  await context.output.print(rows, () =>
-    formatTable(
-      ["id", "node", "address", "tags", "status", "since", "why"],
-      rows.map(({ id, node, address, tags, status, sinceMillis, problems }) => [
-        ...[id, node, address, tags.join(", ")].map(oneLine),
-        status,
-        sinceMillis === null ? "" : formatInstant(Math.floor(sinceMillis / 1_000) * 1_000),
-        problems.join("\n"),
-      ]),
-    ),
+  const rows = (flags.available ? available : instances).map(toRow).filter(isWanted);
+  await context.output.print(rows, () => formatInstances(rows) + (changes && `\n${changes}`));
+  if (history === undefined) context.output.note(`The last changes are left out: ${denial}.`);
+}
+
+function formatInstances(rows: readonly InstanceRow[]): string {
+  return formatTable(
+    ["id", "node", "address", "tags", "status", "since", "why"],
+    rows.map(({ id, node, address, tags, status, sinceMillis, problems }) => [
+      ...[id, node, address, tags.join(", ")].map(oneLine),
+      status,
+      sinceMillis === null ? "" : formatSecond(sinceMillis),
+      problems.join("\n"),
+    ]),
   );
+}
+
+function formatHistory(history: readonly HistoryEntry[]): string {
+  return formatTable(
+    ["time", "id", "node", "check", "status", "output"],
+    history.map(({ atMillis, id, node, check, status, output }) => [
+      formatSecond(atMillis),
+      ...[id, node, check, status, output].map(oneLine),
+    ]),
+  );
+}
+
+function formatSecond(millis: number): string {
+  return formatInstant(Math.floor(millis / 1_000) * 1_000);
 }
 
 function namesIn(catalog: Catalog): readonly string[] {

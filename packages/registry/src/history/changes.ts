@@ -1,0 +1,120 @@
+/** What the history of an instance or a node consists of, and how it follows from their views. */
+import type { Status } from "../definitions.ts";
+import { agentCheckId, type Check } from "../views.ts";
+
+/** One change of a check, or the removal of an instance. */
+export interface CheckChange {
+  /** The id of the check; empty for the removal of the instance. */
+  readonly check: string;
+  readonly status: Status | "maintenance" | "removed";
+  /** The first 400 characters of the check's output, or the reason of a maintenance. */
+  readonly output: string;
+  /** Since 1970. */
+  readonly atMillis: number;
+  /** Who reported it; empty if that is not known. */
+  readonly by: string;
+  /** The same for all who see the change. For a removal, the revision that created the instance. */
+  readonly revision: number;
+}
+
+const maxOutputLength = 400;
+const changesPerCheck = 10;
+/** Of the JSON of one history. */
+const maxBytes = 16 * 1_024;
+/** Within this time, a lower revision means a late report, and not a restored store. */
+const lateMillis = 60_000;
+/** Within this time, two removals with nothing between them are two reports of one. */
+const sameRemovalMillis = 10_000;
+
+/** The changes that led to the present states of checks, as far as the catalog knows them. */
+export function statesOf(checks: readonly Check[]): CheckChange[] {
+  // The store does not say since when an agent lives.
+  const isTimed = ({ id, status }: Check): boolean => id !== agentCheckId || status === "critical";
+  return checks.filter((check) => hasResult(check) && isTimed(check)).map(toChange);
+}
+
+/**
+ * The changes between two views of the checks of an instance or a node. A first result that is
+ * `passing` is none, so a registration costs nothing.
+ *
+ * @param revision - Of the owner's row in the later view.
+ */
+export function changesBetween(
+  before: readonly Check[],
+  after: readonly Check[],
+  { revision, atMillis }: Pick<CheckChange, "revision" | "atMillis">,
+): CheckChange[] {
+  const changes: CheckChange[] = [];
+  for (const check of after) {
+    const previous = before.find(({ id }) => id === check.id);
+    const status = previous !== undefined && hasResult(previous) ? previous.status : "passing";
+    if (check.status !== status && hasResult(check)) changes.push(toChange(check));
+  }
+  for (const check of before) {
+    if (after.some(({ id }) => id === check.id)) continue;
+    const end = isMaintenance(check)
+      ? ({ status: "passing", output: "Maintenance has ended" } as const)
+      : ({ status: "removed", output: "" } as const);
+    changes.push({ check: check.id, ...end, atMillis, by: "", revision });
+  }
+  return changes;
+}
+
+/** A history with those changes added that it lacks, cut to its bounds. Oldest first. */
+export function withChanges(
+  history: readonly CheckChange[],
+  changes: readonly CheckChange[],
+): readonly CheckChange[] {
+  const all = [...history];
+  for (const change of changes) if (!isKnown(all, change)) all.push(change);
+  if (all.length === history.length) return history;
+  const counts = new Map<string, number>();
+  let bytes = 0;
+  const kept = all.reverse().filter((change) => {
+    const count = (counts.get(change.check) ?? 0) + 1;
+    counts.set(change.check, count);
+    if (count > changesPerCheck) return false;
+    bytes += Buffer.byteLength(JSON.stringify(change)) + 1;
+    return bytes < maxBytes;
+  });
+  return kept.reverse();
+}
+
+/** Several processes may report a change, and each reports the state before it, too. */
+function isKnown(history: readonly CheckChange[], change: CheckChange): boolean {
+  const own = history.filter(({ check }) => check === change.check);
+  if (own.some(({ revision }) => revision === change.revision)) return true;
+  if (change.check === "") {
+    const last = history.at(-1);
+    return last?.check === "" && change.atMillis - last.atMillis < sameRemovalMillis;
+  }
+  const isLater = ({ revision, atMillis }: CheckChange): boolean =>
+    revision > change.revision && atMillis > change.atMillis - lateMillis;
+  const last = history.findLast(({ check }) => check === change.check || check === "");
+  return own.some(isLater) || (last?.check === change.check && last.status === change.status);
+}
+
+/** A new check is critical, but has not failed. */
+function hasResult({ sinceMillis, status, output, definition, ...stamp }: Check): boolean {
+  const isAsRegistered = definition !== undefined && stamp.modRevision === stamp.createRevision;
+  return sinceMillis > 0 && !(isAsRegistered && status === "critical" && output === "");
+}
+
+function isMaintenance({ id, definition }: Check): boolean {
+  return definition === undefined && id !== agentCheckId;
+}
+
+function toChange(check: Check): CheckChange {
+  const { status, output } = isMaintenance(check)
+    ? ({ status: "maintenance", output: check.notes } as const)
+    : check;
+  return {
+    check: check.id,
+    status,
+    output: output.slice(0, maxOutputLength),
+    // No date is later.
+    atMillis: Math.min(check.sinceMillis, 8e15),
+    by: check.by,
+    revision: check.modRevision,
+  };
+}
