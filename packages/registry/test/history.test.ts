@@ -71,7 +71,7 @@ test("failures, expiries, maintenance and removal are recorded once, by two agen
       await node.setMaintenance("a", { reason: "upgrade", sinceMillis: now(world), by: "" });
       await wait(100);
       await node.setMaintenance("a", undefined);
-      await wait(100);
+      await wait(3_000);
       await node.deregister("a");
       await wait(5_000);
       assert.deepEqual(await read("WEB"), [

@@ -90,7 +90,11 @@ function isKnown(history: readonly CheckChange[], change: CheckChange): boolean 
   }
   const isLater = ({ revision, atMillis }: CheckChange): boolean =>
     revision > change.revision && atMillis > change.atMillis - lateMillis;
-  const last = history.findLast(({ check }) => check === change.check || check === "");
+  // After a removal, the same status is that of another instance with this id.
+  const last = history.findLast(
+    ({ check, atMillis }) =>
+      check === change.check || (check === "" && atMillis <= change.atMillis),
+  );
   return own.some(isLater) || (last?.check === change.check && last.status === change.status);
 }
 
