@@ -13,6 +13,8 @@ const bodies: Readonly<Record<string, unknown>> = {
   "/v1/catalog/deregister": { Node: "other" },
   "/v1/txn": [{ KV: { Verb: "get", Key: "k" } }],
   "/v1/session/create": { Checks: [] },
+  "/v1/acl/bootstrap": { BootstrapSecret: "invalid" },
+  "/v1/acl/token": { SecretID: "invalid" },
 };
 
 /** The token of a user, as Consul's clients send it. */
@@ -39,6 +41,9 @@ export class AgentRequests {
       if (other.status === 200) return other;
     }
     const { status, text } = await this.#ask(method, path, proof);
+    // The rows of ACLs name nothing that exists, so that no user of the store changes.
+    if (path.startsWith("/v1/acl/") && status < 500)
+      return { status: text.startsWith("Permission denied") ? 403 : 200, text };
     if (/^(\[\]|\{\}|null|Service "web" not found)\s*$/.test(text)) return { status: 403, text };
     assert.ok(status === 200 || status === 403, `${method} ${path}: ${status} ${text}`);
     if (status === 200 && /deregister|destroy|maintenance|warn|fail/.test(path))

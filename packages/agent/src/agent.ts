@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import type { Client } from "@quorate/client";
 import { ConsulApi, findsOn, notServed } from "@quorate/consul-api";
 import { DnsServer } from "@quorate/dns";
@@ -12,7 +11,7 @@ import {
   type Route,
   route,
 } from "@quorate/http";
-import { decodeSecret, type Logger, messageOf } from "@quorate/platform";
+import { type Logger, messageOf } from "@quorate/platform";
 import {
   Catalog,
   type CheckDefinition,
@@ -36,6 +35,7 @@ import { serveInstanceSeries } from "./instance-series.ts";
 import type { AgentOptions } from "./options.ts";
 import { Prober } from "./prober.ts";
 import { serveScrapeTargets, stateOf } from "./scrape-targets.ts";
+import { tokenOptionsOf } from "./token-options.ts";
 
 /** What an agent gets from the program that runs it. */
 export interface AgentHost {
@@ -71,7 +71,7 @@ export class Agent {
     const { directory, onLeft = () => undefined } = host;
     if (options.dataDir !== undefined && directory === undefined)
       throw new TypeError("Cannot use dataDir: expected the result of openDataDirectory as well");
-    const { node, datacenter, prefix, allowedTargets, configDir, defaultTokenFile } = options;
+    const { node, datacenter, prefix, allowedTargets, configDir } = options;
     const refusalOf = ({ probe }: CheckDefinition): string | undefined =>
       allowedTargets.refusalOf(probe);
     this.#options = options;
@@ -95,16 +95,14 @@ export class Agent {
     this.#history = new HistoryRecorder(client, `${prefix}history/`);
     followHistory(this.#catalog, this.#history, { name: node, signal: this.#closed.signal });
     this.#scheduler = this.#createScheduler();
-    const defaultToken = defaultTokenFile && readDefaultToken(defaultTokenFile);
     this.#api = new ConsulApi(this.#local, {
       datacenter,
       root: `${prefix}consul/`,
-      defaultToken,
+      ...tokenOptionsOf(options, logger),
       refusalOf,
       reload: () => this.#files?.reload(),
       onLeft,
       debugConfig: () => debugConfigOf(options, this.#ports),
-      mayHaveUsers: !directory || options.user !== undefined || options.certFile !== undefined,
     });
     const router = createRouter([this.#api.table, { routes: this.#ownRoutes() }], {
       guard: guardOf(options),
@@ -217,7 +215,7 @@ export class Agent {
       recursors: this.#options.recursors,
       maxConnections: this.#descriptors.dnsConnections,
       maxForwardedQueries: this.#descriptors.forwardedQueries,
-      problem: () => this.#problem,
+      problem: () => this.#problem ?? this.#api.problem,
       mayRead: (key) => this.#api.anonymous.may("read", key),
       nodeFilter: () => {
         const { anonymous } = this.#api;
@@ -256,7 +254,7 @@ export class Agent {
           serveInstanceSeries(this.#catalog, call, caller);
         },
       }),
-      ...healthRoutes(() => this.#problem ?? this.#local.problem),
+      ...healthRoutes(() => this.#api.problem ?? this.#problem ?? this.#local.problem),
     ];
   }
 
@@ -283,13 +281,5 @@ export class Agent {
     this.#instruments.quorate_agent_history_unsaved.set(this.#history.unsavedCount);
     this.#instruments.quorate_agent_history_dropped_changes.set(this.#history.droppedCount);
     this.#instruments.quorate_agent_blocking_queries.set(this.#api.waitingQueries);
-  }
-}
-
-function readDefaultToken(path: string): string {
-  try {
-    return decodeSecret(readFileSync(path));
-  } catch (cause) {
-    throw new Error(`Cannot read --default-token-file: ${messageOf(cause)}`, { cause });
   }
 }

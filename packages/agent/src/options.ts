@@ -7,6 +7,7 @@ import { type LogLevel, messageOf } from "@quorate/platform";
 import {
   type Address,
   address,
+  choice,
   count,
   duration,
   guardSettings,
@@ -40,6 +41,8 @@ export interface AgentOptions extends StoreConnection, GuardSettings {
   readonly httpMaxConnectionsPerClient?: number | undefined;
   readonly listenTls?: ListenTls;
   readonly defaultTokenFile: string | undefined;
+  readonly aclDefaultPolicy?: "allow" | "deny" | undefined;
+  readonly aclEnableKeyListPolicy?: boolean | undefined;
   readonly dnsAddress: Address;
   readonly dnsZone: string;
   readonly dnsTtlMillis: number;
@@ -118,8 +121,12 @@ SIGHUP applies the service files at once.`,
     }),
     defaultTokenFile: text({
       placeholder: "FILE",
-      help: "file with NAME:PASSWORD of the user whose permissions DNS and anonymous users have",
+      help: "file with the token of DNS and of callers who send none: a secret, or NAME:PASSWORD",
     }),
+    aclDefaultPolicy: choice(["allow", "deny"], {
+      help: "check tokens, with this where no rule applies (default: deny if the store has users, else as other agents)",
+    }),
+    aclEnableKeyListPolicy: toggle({ help: "listing keys needs the policy list, not only read" }),
     dnsAddress: address({ default: "127.0.0.1:8600", help: "where DNS is served, by UDP and TCP" }),
     dnsZone: parsed(
       matching(/^(?=.{1,200}$)[\w-]{1,63}(\.[\w-]{1,63})*\.?$/),
@@ -171,7 +178,7 @@ SIGHUP applies the service files at once.`,
     }),
     prefix: keyPrefix({
       default: "/quorate/",
-      help: "where catalog/, consul/, history/ and registry/ are in the store",
+      help: "where acl/, catalog/, consul/, history/ and registry/ are in the store",
     }),
     show: list({
       help: `registrations of other programs to show, as FORMAT or FORMAT=PREFIX; of ${formats}`,

@@ -2,27 +2,28 @@ import { EtcdError } from "@quorate/client";
 import { type Access, HttpError, respondWithText, type RouteTable } from "@quorate/http";
 import { FileSystemError } from "@quorate/platform";
 import { CatalogError, type CheckDefinition, type LocalNode } from "@quorate/registry";
+import { defaultAclRoot } from "./acl/acl-rows.ts";
+import { AclWriter } from "./acl/acl-writer.ts";
 import { KeySpace } from "./kv/key-space.ts";
 import { defaultKvRoot } from "./kv/kv-rows.ts";
 import { Queries } from "./queries.ts";
 import { StoreQueries } from "./reads/store-queries.ts";
 import { WaitingRoom } from "./reads/waiting.ts";
+import { aclReadRoutes, aclWriteRoutes } from "./routes/acl-routes.ts";
 import { agentReadRoutes, agentWriteRoutes } from "./routes/agent-routes.ts";
 import { catalogRoutes } from "./routes/catalog-routes.ts";
 import type { Context } from "./routes/context.ts";
 import { kvRoutes } from "./routes/kv-routes.ts";
 import { sessionRoutes } from "./routes/session-routes.ts";
 import { Shapes } from "./shapes.ts";
-import { Tokens, type Caller } from "./tokens.ts";
+import { type Caller, isLoginError, type TokenOptions, Tokens } from "./tokens.ts";
 
 /** Options of a {@link ConsulApi}. */
-export interface ConsulApiOptions {
-  /** @default "dc1" */
-  readonly datacenter?: string;
+export interface ConsulApiOptions extends TokenOptions {
+  /** Prefix of the rows of tokens, policies and roles. @default "/quorate/acl/" */
+  readonly aclRoot?: string;
   /** Prefix of the rows of keys and sessions. @default "/quorate/consul/" */
   readonly root?: string;
-  /** For callers without a token, as `name:password`. @default they may do nothing if there are users */
-  readonly defaultToken?: string | undefined;
   /** Why a check is not accepted; undefined if it is. @default all are */
   readonly refusalOf?: (check: CheckDefinition) => string | undefined;
   /** Applies the service files, for `consul reload`. @default there are none */
@@ -31,14 +32,12 @@ export interface ConsulApiOptions {
   readonly debugConfig?: () => Readonly<Record<string, unknown>>;
   /** Called when the node has left the catalog, for `consul leave`. @default nothing happens */
   readonly onLeft?: () => void;
-  /** False for an agent without credentials, whose store cannot have users. @default true */
-  readonly mayHaveUsers?: boolean;
 }
 
 /** What to say of a path that is not served. */
 export const notServed: string =
-  "This path is not served. Of Consul's API there are /v1/agent, catalog, health, kv, session, " +
-  "status and txn; there are no ACL, mesh, event, operator or prepared query endpoints.";
+  "This path is not served. Of Consul's API there are /v1/acl, agent, catalog, health, kv, session, " +
+  "status and txn; there are no auth method, mesh, event, operator or prepared query endpoints.";
 
 /** Consul's HTTP API for one node. Serve its `table` with `createRouter` of `@quorate/http`. */
 export class ConsulApi {
@@ -51,12 +50,8 @@ export class ConsulApi {
   constructor(local: LocalNode, options: ConsulApiOptions = {}) {
     const { datacenter = "dc1", root = defaultKvRoot, refusalOf = () => undefined } = options;
     const { catalog } = local;
-    const tokens = new Tokens(
-      catalog.client,
-      { catalog: catalog.keys, root },
-      options.defaultToken,
-      options.mayHaveUsers,
-    );
+    const { aclRoot = defaultAclRoot } = options;
+    const tokens = new Tokens(catalog.client, { catalog: catalog.keys, root, aclRoot }, options);
     this.#room = new WaitingRoom(catalog.client.runtime.random);
     const queries = new Queries(tokens, catalog.client.runtime.timers, this.#room);
     const keySpace = new KeySpace(catalog, local.name, root);
@@ -81,9 +76,15 @@ export class ConsulApi {
     this.#context = context;
     this.table = {
       root: "/v1",
-      routes: [agentWriteRoutes, agentReadRoutes, catalogRoutes, kvRoutes, sessionRoutes].flatMap(
-        (routesOf) => routesOf(context),
-      ),
+      routes: [
+        aclReadRoutes,
+        () => aclWriteRoutes(context, new AclWriter(tokens.rows, root)),
+        agentWriteRoutes,
+        agentReadRoutes,
+        catalogRoutes,
+        kvRoutes,
+        sessionRoutes,
+      ].flatMap((routesOf) => routesOf(context)),
       describe,
       respondWithError: (response, { status, message }) =>
         respondWithText(response, status, message),
@@ -98,6 +99,11 @@ export class ConsulApi {
   /** What a caller without a token may do. */
   get anonymous(): Caller {
     return this.#context.tokens.anonymous;
+  }
+
+  /** Why every caller is refused; undefined if all is well. */
+  get problem(): string | undefined {
+    return this.#context.tokens.problem;
   }
 
   /** How many blocking queries wait. */
@@ -131,6 +137,8 @@ function describe(error: unknown): HttpError | undefined {
   if (error instanceof FileSystemError)
     return new HttpError(503, `${error.message}; the change is lost if the agent restarts now`);
   if (!(error instanceof EtcdError)) return undefined;
+  if (error.code === "permission-denied" || isLoginError(error))
+    return new HttpError(403, `Permission denied: the store refuses the request (${error.code})`);
   if (error.code === "no-space")
     return new HttpError(
       503,

@@ -1,51 +1,91 @@
 /**
- * Consul's tokens are users of the store: a token is `name:password`, and it permits what that
- * user's roles permit on the rows concerned.
+ * Finds the caller of each request. A token is the secret of one of Consul's tokens, or `name:password`
+ * of a user of the store.
  *
- * Reads come from the agent's memory, so the store cannot check them. The agent reads the caller's
- * roles with the caller's own credentials, and keeps them until users or roles change.
+ * Reads come from the agent's memory, so the store cannot check them. The agent follows the rows of
+ * Consul's tokens. It reads a user's roles with that user's credentials, and keeps them until users or
+ * roles change. While the store is away, what is known holds, as with Consul's `extend-cache`. If the
+ * store responds but refuses the agent, that would never end by itself, and so everybody is refused.
  */
 import { isUtf8 } from "node:buffer";
 import type { IncomingMessage } from "node:http";
-import { EtcdError, type Client } from "@quorate/client";
+import { type AuthOptions, type Client, compare, EtcdError, op } from "@quorate/client";
 import { type Access, HttpError, targetOf } from "@quorate/http";
-import { sleep } from "@quorate/platform";
+import { messageOf, onAbort, sleep } from "@quorate/platform";
+import { AclRows } from "./acl/acl-rows.ts";
+import { Authorizer, checksOfRules, type DefaultPolicy } from "./acl/authorizer.ts";
 import type { Caller } from "./acl/caller.ts";
+import { CallerStores } from "./acl/caller-stores.ts";
+import {
+  anonymousId,
+  anonymousSecret,
+  builtinAnonymous,
+  type Stored,
+  type Token,
+} from "./acl/records.ts";
 import { allGrants, checksOfGrants, type Layout, readGrants } from "./acl/store-user.ts";
+import { loginOf } from "./acl/token-users.ts";
 
 export type { Caller };
+
+/** How callers are found and what they may do. */
+export interface TokenOptions {
+  /** Policies of other datacenters do not count. @default "dc1" */
+  readonly datacenter?: string;
+  /** For callers without a token; a function is asked every two seconds. @default the anonymous token */
+  readonly defaultToken?: string | (() => string) | undefined;
+  /** Switches enforcement on. @default `deny` if the store has users, else what other agents have */
+  readonly defaultPolicy?: DefaultPolicy | undefined;
+  /** Whether listing keys needs the permission `list`. @default false */
+  readonly hasKeyListPolicy?: boolean | undefined;
+  /** False if everybody is admitted until the store has been reached. @default true */
+  readonly mayHaveUsers?: boolean;
+  /** Told whether tokens are checked, at the start and whenever that changes. @default nobody is */
+  readonly onEnforcing?: ((isEnforcing: boolean) => void) | undefined;
+}
+
+/** The caller of one of Consul's tokens, with what it was made from. */
+interface Known {
+  readonly caller: Caller;
+  readonly token: Stored<Token>;
+  readonly sources: string;
+  readonly generation: number;
+}
 
 const pollMillis = 2_000;
 const maxCallers = 10_000;
 
-/** Finds the caller of each request. */
+/** The callers of one agent. */
 export class Tokens {
   /** The rule of access of routes that check the caller's permissions themselves. */
   readonly access: Access<Caller>;
-  /** A caller without a token, as last known: DNS cannot wait for the store. */
-  anonymous: Caller;
+  readonly rows: AclRows;
+  readonly #client: Client;
+  readonly #layout: Layout;
+  readonly #options: TokenOptions;
   readonly #everybody: Caller;
   readonly #nobody: Caller;
-  readonly #layout: Layout;
-  readonly #stores = new Map<string, Client>();
-  readonly #client: Client;
-  readonly #defaultToken: string;
-  readonly #callers = new Map<string, Promise<Caller>>();
+  readonly #stores: CallerStores;
+  readonly #users = new Map<string, Promise<Caller>>();
+  readonly #known = new Map<string, Known>();
+  #defaultToken = "";
+  /** The caller of the default token, if that names a user. */
+  #defaultUser: Caller | undefined;
   /** Changes whenever users or roles may have; undefined while the store has none. */
-  #revision: number | undefined = 0;
+  #revision: number | undefined;
+  #isOpen: boolean;
+  /** What `onEnforcing` has been told last. */
+  #wasOpen: boolean | undefined;
+  #hasStarted = false;
+  /** Whether the store lets the agent read the rows. One that never could serves only users. */
+  #isFollowing = false;
+  #problem: string | undefined;
+  #lastWarning = "";
   #lastIdentity = 1;
 
-  /**
-   * @param defaultToken - For callers without one.
-   * @param mayHaveUsers - What to assume until the store has said.
-   */
-  constructor(
-    client: Client,
-    layout: Layout,
-    defaultToken: string = "",
-    mayHaveUsers: boolean = true,
-  ) {
+  constructor(client: Client, layout: Layout, options: TokenOptions = {}) {
     const unnamed = { user: "", token: "", store: client };
+    const noGrants = { read: [], write: [] };
     this.#everybody = {
       ...unnamed,
       ...checksOfGrants(allGrants, layout),
@@ -53,72 +93,170 @@ export class Tokens {
       identity: 0,
       can: () => true,
     };
-    this.#nobody = {
-      ...unnamed,
-      ...checksOfGrants({ read: [], write: [] }, layout),
-      kind: "user",
-      identity: 1,
-    };
-    this.anonymous = this.#nobody;
-    this.#layout = layout;
-    if (!mayHaveUsers) this.#revision = undefined;
+    this.#nobody = { ...unnamed, ...checksOfGrants(noGrants, layout), kind: "user", identity: 1 };
     this.#client = client;
-    this.#defaultToken = defaultToken;
+    this.#layout = layout;
+    this.#options = options;
+    this.#stores = new CallerStores(client);
+    this.#isOpen = options.mayHaveUsers === false && options.defaultPolicy === undefined;
+    this.rows = new AclRows(client, layout.aclRoot, options.datacenter ?? "dc1");
     this.access = {
       name: "token",
-      // Hot: without users nothing is looked at.
+      // Hot: while nothing is enforced, nothing is looked at.
       admit: (request, serve) =>
-        this.#revision === undefined
-          ? serve(this.#everybody)
-          : this.callerOf(tokenOf(request)).then(serve),
-      everybody: () => (this.#revision === undefined ? this.#everybody : undefined),
+        this.#isOpen ? serve(this.#everybody) : this.callerOf(tokenOf(request)).then(serve),
+      everybody: () => (this.#isOpen ? this.#everybody : undefined),
     };
   }
 
-  /** Resolves when it knows whether the store has users, and keeps asking until the signal aborts. */
+  /** A caller without a token, as last known: DNS cannot wait for the store. */
+  get anonymous(): Caller {
+    if (this.#isOpen) return this.#everybody;
+    if (!this.#hasStarted || this.#problem !== undefined) return this.#nobody;
+    return this.#find(this.#defaultToken || anonymousSecret) ?? this.#defaultUser ?? this.#nobody;
+  }
+
+  /** Why every caller is refused; undefined if all is well. */
+  get problem(): string | undefined {
+    return this.#problem;
+  }
+
+  get hasUsers(): boolean {
+    return this.#revision !== undefined;
+  }
+
+  /** Undefined if it is only the store's users, or nothing, that switches enforcement on. */
+  get defaultPolicy(): DefaultPolicy | undefined {
+    const shared = this.rows.defaultPolicy;
+    // A row from the time before the users must not open an agent that they have closed.
+    return this.#options.defaultPolicy ?? (this.hasUsers && shared === "allow" ? "deny" : shared);
+  }
+
+  /** Resolves when it knows the tokens and whether the store has users; follows both until the signal aborts. */
   async start(signal: AbortSignal): Promise<void> {
     const { timers } = this.#client.runtime;
+    onAbort(signal, () => this.rows.mirror.close());
+    this.rows.start(() => this.#hasStarted && this.#setOpen());
     while (!(await this.#poll(signal)) && (await sleep(timers, pollMillis / 4, signal)));
     void (async () => {
       while (await sleep(timers, pollMillis, signal)) await this.#poll(signal);
-      for (const store of this.#stores.values()) store.close();
+      this.#stores.close();
     })();
   }
 
-  /** @throws HttpError 403 for a token that is no user's. */
-  callerOf(given: string): Promise<Caller> {
-    const token = given || this.#defaultToken;
-    if (this.#revision === undefined || token === "")
-      return Promise.resolve(this.#revision === undefined ? this.#everybody : this.#nobody);
-    let caller = this.#callers.get(token);
-    if (caller === undefined) {
-      if (this.#callers.size >= maxCallers) this.#callers.clear();
-      caller = this.#signIn(token);
-      this.#callers.set(token, caller);
-      caller.catch(() => this.#callers.delete(token));
+  /** Asks the store now, for a request that must not act on older knowledge. @throws Errors of the store. */
+  async refresh(signal?: AbortSignal): Promise<void> {
+    const revision = await this.#askRevision(signal);
+    if (revision !== this.#revision) this.#users.clear();
+    this.#revision = revision;
+    // Whatever else fails, users close the agent.
+    if (this.hasUsers) this.#isOpen = false;
+    if (!this.hasUsers && this.#isFollowing && this.#isOpen) return;
+    try {
+      await this.rows.sync();
+      this.#isFollowing = true;
+    } catch (error) {
+      const isNeeded = this.#isFollowing || this.#options.defaultPolicy !== undefined;
+      if (codeOf(error) !== "permission-denied" || isNeeded) throw error;
+      this.#warn(
+        `the agent's user may not read ${this.rows.root}, so only NAME:PASSWORD works as a token`,
+      );
     }
-    return caller;
   }
 
+  /** @throws HttpError 403 for a token that is not known, 503 if the agent cannot tell. */
+  async callerOf(given: string): Promise<Caller> {
+    if (this.#isOpen) return this.#everybody;
+    if (this.#problem !== undefined) throw new HttpError(503, this.#problem);
+    if (!this.#hasStarted)
+      throw new HttpError(503, "No cluster leader: this agent has not reached the store yet");
+    const token = given || this.#defaultToken || anonymousSecret;
+    const known = this.#users.get(token) ?? this.#find(token);
+    if (known !== undefined) return await known;
+    if (token === anonymousSecret) return this.#nobody;
+    const [, user, password = ""] = /^([^:]+):(.*)$/s.exec(token) ?? [];
+    if (user !== undefined && this.hasUsers) {
+      if (this.#users.size >= maxCallers) this.#users.clear();
+      const caller = this.#signIn(token, { user, password });
+      this.#users.set(token, caller);
+      caller.catch(() => this.#users.delete(token));
+      return await caller;
+    }
+    // Another agent may have made it a moment ago.
+    if (this.#isFollowing) await this.rows.sync();
+    const found = this.#find(token);
+    if (found !== undefined) return found;
+    throw new HttpError(
+      403,
+      this.rows.isBootstrapped || this.hasUsers
+        ? "ACL not found"
+        : "ACL system must be bootstrapped before making any requests that require authorization: ACL not found",
+    );
+  }
+
+  /** @returns Whether the store has responded. */
   async #poll(signal: AbortSignal): Promise<boolean> {
-    const revision = await this.#askRevision(signal).catch(() => null);
-    if (revision === null) return false;
-    if (revision !== this.#revision) this.#callers.clear();
-    this.#revision = revision;
-    this.anonymous = await this.callerOf("").catch((error: unknown) => {
-      if (!(error instanceof HttpError)) return this.anonymous;
-      this.#client.runtime.logger?.error(
-        "the default token is not NAME:PASSWORD of a user of the store",
-      );
-      return this.#nobody;
+    const { logger } = this.#client.runtime;
+    this.#stores.closeIdle();
+    try {
+      await this.refresh(signal);
+      await this.#shareDefaultPolicy();
+    } catch (error) {
+      // An open store that refuses a certificate has no permissions that could go stale.
+      if (signal.aborted || !isRefusal(error) || (this.#isOpen && !isLoginError(error)))
+        return false;
+      const problem = `This agent cannot check tokens, and refuses all callers: ${messageOf(error)}`;
+      if (this.#problem === undefined)
+        logger?.error("cannot check tokens, so all callers are refused", {
+          error: messageOf(error),
+        });
+      this.#problem = problem;
+      this.#isOpen = false;
+      this.#users.clear();
+      return false;
+    }
+    if (this.#problem !== undefined) logger?.info("tokens can be checked again");
+    this.#problem = undefined;
+    const { defaultToken = "" } = this.#options;
+    this.#defaultToken = typeof defaultToken === "string" ? defaultToken : defaultToken();
+    this.#setOpen();
+    const caller = await this.callerOf("").catch((error: unknown) => {
+      if (!(error instanceof HttpError)) return this.#defaultUser;
+      this.#warn("the default token is neither a token's secret nor NAME:PASSWORD of a user");
+      return undefined;
     });
+    this.#defaultUser = caller?.kind === "user" ? caller : undefined;
     return true;
   }
 
-  async #askRevision(signal: AbortSignal): Promise<number | undefined> {
+  #setOpen(): void {
+    this.#isOpen =
+      !this.hasUsers && this.defaultPolicy === undefined && this.#problem === undefined;
+    this.#hasStarted = true;
+    if (this.#wasOpen !== this.#isOpen) this.#options.onEnforcing?.(!this.#isOpen);
+    this.#wasOpen = this.#isOpen;
+  }
+
+  /** Without users, nothing else would close an agent whose flag was forgotten. */
+  async #shareDefaultPolicy(): Promise<void> {
+    const [own, shared] = [this.#options.defaultPolicy, this.rows.defaultPolicy];
+    if (own === undefined || own === shared || shared === "deny" || this.hasUsers) return;
+    const key = `${this.rows.root}default-policy`;
+    await this.#client
+      .txn()
+      .if(...(own === "allow" ? [compare.missing(key)] : []))
+      .then(op.put(key, own))
+      .commit()
+      .catch((error: unknown) =>
+        this.#warn(`cannot tell other agents the default policy: ${messageOf(error)}`),
+      );
+  }
+
+  async #askRevision(signal: AbortSignal | undefined): Promise<number | undefined> {
     const { auth, runtime } = this.#client;
+    const options = signal ? { signal } : {};
     try {
-      const { enabled, authRevision } = await auth.authStatus({}, { signal });
+      const { enabled, authRevision } = await auth.authStatus({}, options);
       return enabled ? authRevision : undefined;
     } catch (error) {
       if (!["unimplemented", "permission-denied", "user-empty"].includes(codeOf(error)))
@@ -126,48 +264,83 @@ export class Tokens {
     }
     // etcd 3.4 has no status, and 3.5 tells it only to root. An attempt to sign in shows whether
     // there are users, but no revision: roles are read every 30 s.
-    const code = await auth.authenticate({ name: "", password: "" }, { signal }).catch(codeOf);
+    const code = await auth.authenticate({ name: "", password: "" }, options).catch(codeOf);
     if (code === "auth-not-enabled") return undefined;
     if (code !== "authentication-failed")
       throw new Error("Cannot tell whether the store has users");
     return Math.floor(runtime.clock.monotonicMillis() / 30_000);
   }
 
-  async #signIn(token: string): Promise<Caller> {
-    const [, user, password = ""] = /^([^:]+):(.*)$/s.exec(token) ?? [];
-    const unknown = new HttpError(
-      403,
-      "ACL not found: a token is the name and password of a user of the store, as name:password",
+  /** The caller of one of Consul's tokens. It stays the same object while its permissions do. */
+  #find(secret: string): Caller | undefined {
+    const { rows, defaultPolicy } = this;
+    if (!this.#isFollowing) return undefined;
+    // Hot: both parts change rarely.
+    const generation = 2 * rows.generation + Number(this.hasUsers);
+    const known = this.#known.get(secret);
+    if (known?.generation === generation)
+      return rows.hasExpired(known.token) ? undefined : known.caller;
+    this.#known.delete(secret);
+    const token = rows.tokenOf(secret);
+    if (token === undefined) return undefined;
+    const { roles, policies } = rows.sourcesOf(token);
+    const sources = [
+      defaultPolicy,
+      this.hasUsers,
+      ...[token, ...roles, ...policies].map((each) => `${each.id} ${each.modRevision}`),
+    ].join();
+    const caller = known?.sources === sources ? known.caller : this.#callerOfToken(token, secret);
+    if (this.#known.size >= maxCallers) this.#known.clear();
+    this.#known.set(secret, { caller, token, sources, generation });
+    return caller;
+  }
+
+  #callerOfToken(token: Stored<Token>, secret: string): Caller {
+    const { rows, defaultPolicy } = this;
+    if (token === builtinAnonymous && defaultPolicy === undefined) return this.#nobody;
+    const authorizer = new Authorizer(rows.rulesOf(token), defaultPolicy ?? "deny");
+    const checks = checksOfRules(authorizer, this.#layout, this.#options.hasKeyListPolicy === true);
+    const user = token.id === anonymousId ? "" : token.id;
+    return this.#caller(
+      { ...checks, kind: "token", user, token: secret },
+      loginOf(rows, token, secret),
     );
-    if (user === undefined) throw unknown;
+  }
+
+  async #signIn(token: string, login: AuthOptions): Promise<Caller> {
+    const { user, password } = login;
     const signedIn = await this.#client.auth
       .authenticate({ name: user, password })
       .catch((error: unknown) => {
-        throw ["authentication-failed", "no-password-user"].includes(codeOf(error))
-          ? unknown
+        throw isLoginError(error)
+          ? new HttpError(403, "ACL not found: no user of the store has this name and password")
           : error;
       });
     await using own = this.#client.withToken(signedIn.token);
     const checks = checksOfGrants(await readGrants(own, user), this.#layout);
-    const storeOf = (): Client => {
-      const store = this.#stores.get(token) ?? this.#client.withUser({ user, password });
-      this.#stores.set(token, store);
-      return store;
-    };
+    return this.#caller({ ...checks, kind: "user", user, token }, login);
+  }
+
+  #caller(fields: Omit<Caller, "identity" | "store">, login: AuthOptions): Caller {
+    const storeOf = (): Client => (this.hasUsers ? this.#stores.get(login) : this.#client);
     return {
-      ...checks,
-      kind: "user",
-      user,
-      token,
+      ...fields,
       identity: ++this.#lastIdentity,
       get store() {
         return storeOf();
       },
     };
   }
+
+  /** A warning that repeats the last one is left out. */
+  #warn(message: string): void {
+    if (message !== this.#lastWarning) this.#client.runtime.logger?.warn(message);
+    this.#lastWarning = message;
+  }
 }
 
-function tokenOf(request: IncomingMessage): string {
+/** The token that a request carries; empty for none. */
+export function tokenOf(request: IncomingMessage): string {
   const { "x-consul-token": header, authorization = "" } = request.headers;
   // Prometheus and browsers can send a user and password only this way.
   const basic = /^basic +(\S+)$/i.exec(authorization)?.[1];
@@ -177,6 +350,23 @@ function tokenOf(request: IncomingMessage): string {
   const bytes = header ? Buffer.from(String(header), "latin1") : fromAuthorization;
   // Go and curl send UTF-8, Python and Node send Latin-1.
   return targetOf(request).query.get("token") || bytes.toString(isUtf8(bytes) ? "utf8" : "latin1");
+}
+
+/** Whether the store is there, and will not tell the agent of changes. */
+function isRefusal(error: unknown): boolean {
+  return (
+    error instanceof HttpError ||
+    isLoginError(error) ||
+    codeOf(error) === "permission-denied" ||
+    /this client's certificate|requires a client certificate/.test(messageOf(error))
+  );
+}
+
+/** Whether the store does not accept a name and password. */
+export function isLoginError(error: unknown): boolean {
+  return ["authentication-failed", "no-password-user", "user-empty", "user-not-found"].includes(
+    codeOf(error),
+  );
 }
 
 function codeOf(error: unknown): string {

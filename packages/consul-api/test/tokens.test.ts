@@ -5,7 +5,7 @@ import { connect, ServerError } from "@quorate/client";
 import { CatalogKeys } from "@quorate/registry";
 import { Tokens } from "../src/tokens.ts";
 
-const layout = { catalog: new CatalogKeys(), root: "/quorate/consul/" };
+const layout = { catalog: new CatalogKeys(), root: "/quorate/consul/", aclRoot: "/quorate/acl/" };
 const failure = { grpcCode: 3, method: "", endpoint: "", isOutcomeUnknown: false };
 
 for (const code of ["permission-denied", "user-empty"] as const) {
@@ -16,8 +16,9 @@ for (const code of ["permission-denied", "user-empty"] as const) {
       authStatus: () => Promise.reject(new ServerError(code, code, failure)),
       authenticate: () => Promise.reject(new ServerError("authentication-failed", "", failure)),
     };
+    const get = () => Promise.reject(new ServerError("permission-denied", "", failure));
     const tokens = new Tokens(
-      { auth, runtime: client.runtime } as unknown as typeof client,
+      { auth, get, runtime: client.runtime } as unknown as typeof client,
       layout,
     );
     try {

@@ -49,7 +49,7 @@ export {
 export { isProgram } from "./programs.ts";
 export { updateRegistryCopies } from "./registry-copies.ts";
 export { readService, type ReadServiceOptions } from "./read-service.ts";
-export { CatalogKeys, defaultCatalogRoot } from "./rows.ts";
+export { CatalogKeys, defaultCatalogRoot, unescape } from "./rows.ts";
 export {
   agentCheckId,
   type Check,

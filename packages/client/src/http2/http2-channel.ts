@@ -5,7 +5,7 @@
  * for balancing and retries, which this client does itself. Hot: test/bench/discovery.
  */
 import { isIP, connect as connectTcp, type Socket } from "node:net";
-import { connect as connectTls, createSecureContext } from "node:tls";
+import { connect as connectTls, createSecureContext, type SecureContext } from "node:tls";
 import { deferred, within } from "@quorate/platform";
 import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
 
@@ -148,17 +148,26 @@ function dialerOf({ target, host, secure }: EndpointAddress, { tls }: ResolvedOp
   const authority = isUnix ? "localhost" : target;
   if (!(secure ?? tls !== undefined))
     return { origin: `http://${authority}`, dial: () => connectTcp(where) };
-  const [ca, cert, key] = [tls?.ca, tls?.cert, tls?.key].map((value) =>
-    value === undefined ? undefined : Buffer.from(value),
-  );
-  const secureContext = createSecureContext({ ...trustOptions(ca), cert, key });
+  let made: { readonly files: readonly unknown[]; readonly context: SecureContext } | undefined;
+  // Those of `connectToStore` follow their files.
+  const contextOf = (): SecureContext => {
+    const files = [tls?.ca, tls?.cert, tls?.key];
+    if (made !== undefined && made.files.every((each, at) => each === files[at]))
+      return made.context;
+    const [ca, cert, key] = files.map((value) =>
+      value === undefined ? undefined : Buffer.from(value),
+    );
+    made = { files, context: createSecureContext({ ...trustOptions(ca), cert, key }) };
+    return made.context;
+  };
+  contextOf();
   const name = tls?.serverName ?? (isUnix ? "localhost" : host);
   return {
     origin: `https://${authority}`,
     dial: () =>
       connectTls({
         ...where,
-        secureContext,
+        secureContext: contextOf(),
         ALPNProtocols: ["h2"],
         rejectUnauthorized: true,
         // An IP address must not be sent as the name of a server (RFC 6066).

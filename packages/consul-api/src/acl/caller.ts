@@ -22,7 +22,7 @@ export interface Caller {
   /**
    * Acts with the caller's own rights in the store; the agent's client if the store has no users.
    * It is made on first use and shared by all requests with the token. Do not close it: that is done
-   * when the token is revoked, or has not been used for long.
+   * when nobody has asked for it for 15 minutes.
    */
   readonly store: Client;
   can(action: Action, resource: Resource, name?: string): boolean;
@@ -101,8 +101,12 @@ function denial(
   const token = user === "" ? "anonymous token" : `token with AccessorID '${user}'`;
   const storeUser = user === "" ? "an anonymous caller" : `user "${user}"`;
   const on = resource === "acl" || resource === "operator" ? "" : ` on "${name}"`;
+  const hint =
+    kind === "token" && user === ""
+      ? ". The anonymous token is used implicitly when a request does not specify a token."
+      : "";
   return new HttpError(
     403,
-    `Permission denied: ${kind === "token" ? token : storeUser} lacks permission '${resource}:${action}'${on}`,
+    `Permission denied: ${kind === "token" ? token : storeUser} lacks permission '${resource}:${action}'${on}${hint}`,
   );
 }

@@ -7,8 +7,9 @@ import { clip, covers, merge, spanBelow, spanOf, type Span } from "./spans.ts";
 /** Where the rows are that permissions are about. */
 export interface Layout {
   readonly catalog: CatalogKeys;
-  /** The prefix of `kv/`, `sessions/` and `acl/`. */
+  /** The prefix of `kv/` and `sessions/`. */
   readonly root: string;
+  readonly aclRoot: string;
 }
 
 /** The merged spans that a user may read and write. */
@@ -43,7 +44,7 @@ export async function readGrants(own: Client, user: string): Promise<Grants> {
 /** The checks of a caller with these grants. */
 export function checksOfGrants(
   grants: Grants,
-  { catalog, root }: Layout,
+  { catalog, root, aclRoot }: Layout,
 ): Pick<Caller, "can" | "canTree" | "readableSpans" | "may"> {
   const may: Caller["may"] = (access, key, end) =>
     covers(grants[access], end === undefined ? spanOf(key) : { begin: Buffer.from(key), end });
@@ -56,9 +57,9 @@ export function checksOfGrants(
     // Prometheus needs the agent's datacenter, whatever its user may read.
     agent: (access, node) => access === "read" || may(access, catalog.node(node)),
     operator: (access, node) => may(access, catalog.node(node)),
-    // Every agent's user reads these rows, and a new token can have any permission.
+    // Only root changes ACLs: a new token can have any permission.
     acl: (access) =>
-      access === "read" ? covers(grants.read, spanBelow(`${root}acl/`)) : grants === allGrants,
+      access === "read" ? covers(grants.read, spanBelow(aclRoot)) : grants === allGrants,
   };
   return {
     may,

@@ -2,6 +2,7 @@
 import { HttpError, respondWithJson, type Route } from "@quorate/http";
 import { hasTags, serviceTopic, type Instance, type Node, zoneOf } from "@quorate/registry";
 import { type Caller, finds } from "../acl/caller.ts";
+import { shownTo } from "../acl/shown-instance.ts";
 import { compileFilter } from "../filter.ts";
 import { exampleInstance as example, type Shape } from "../shapes.ts";
 import { catalogChangeRoutes } from "./catalog-changes.ts";
@@ -94,9 +95,11 @@ function healthOf(context: Context, call: ApiCall, caller: Caller): string {
   const expression = call.query.get("filter");
   if (expression) {
     const filter = compileFilter(expression, shapes.entry(example, false));
-    instances = instances.filter((each) => filter(shapes.entry(each, isProtected(each))));
+    instances = instances.filter((each) =>
+      filter(shapes.entry(shownTo(caller, each), isProtected(each))),
+    );
   }
-  return `[${instances.map((each) => shapes.encodedEntry(each, isProtected(each))).join(",")}]`;
+  return `[${instances.map((each) => shapes.encodedEntry(shownTo(caller, each), isProtected(each))).join(",")}]`;
 }
 
 /** The union of the tags of each service, by the views that have them. */
