@@ -100,7 +100,7 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
       requireWrite(call.caller, local.name, { definition });
       const replaced = local.own.instance(definition.id);
       if (replaced !== undefined) requireWrite(call.caller, local.name, replaced);
-      checkAllowed(context, definition.checks);
+      checkAllowed(context, call.caller, definition.checks);
       const isReplacingChecks = isSet(call.query, "replace-existing-checks");
       await local.register(definition, {
         by: authorOf(context, call.caller),
@@ -123,7 +123,7 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
         parseJson(await readBody(call.request, bodyLimits.maxBytes)),
       );
       await permit(context, call, serviceId);
-      checkAllowed(context, [definition]);
+      checkAllowed(context, call.caller, [definition]);
       await local.addCheck(serviceId, definition, {
         by: authorOf(context, call.caller),
         statuses: new Map([[definition.id, status]]),
@@ -285,7 +285,20 @@ async function permit(context: Context, { caller }: ApiCall, id: string): Promis
   requireWrite(caller, local.name, instance);
 }
 
-function checkAllowed({ refusalOf }: Context, checks: readonly CheckDefinition[]): void {
+function checkAllowed(
+  { refusalOf, local }: Context,
+  caller: ApiCall["caller"],
+  checks: readonly CheckDefinition[],
+): void {
+  for (const { probe } of checks) {
+    // An alias shows the status of its target.
+    if (probe.kind !== "external" || probe.runs?.kind !== "alias") continue;
+    const [node, id] = [probe.runs.node || local.name, probe.runs.serviceId];
+    const target =
+      node === local.name ? local.own.instance(id) : local.catalog.instancesOf(node).get(id);
+    if (target === undefined) requireAccess(caller, "read", "node", node);
+    else requireAccess(caller, "read", "service", target.definition.service);
+  }
   const refusal = checks.map(refusalOf).find(Boolean);
   if (refusal !== undefined) throw new HttpError(400, `Invalid check: ${refusal}`);
 }
