@@ -12,6 +12,7 @@ import {
   route,
 } from "@quorate/http";
 import { type Logger, messageOf } from "@quorate/platform";
+import type { Environment } from "@quorate/program";
 import {
   Catalog,
   type CheckDefinition,
@@ -43,6 +44,8 @@ export interface AgentHost {
   readonly directory?: NodeDirectory | undefined;
   /** Called when the node has left the catalog on request; the agent should be closed then. */
   readonly onLeft?: () => void;
+  /** The variables that script checks inherit. @default none */
+  readonly environment?: Environment;
 }
 
 /** One node's checks, and the whole catalog over HTTP and DNS. */
@@ -94,7 +97,7 @@ export class Agent {
       configDir === undefined ? undefined : new FileRegistrations(this.#local, configDir, options);
     this.#history = new HistoryRecorder(client, `${prefix}history/`);
     followHistory(this.#catalog, this.#history, { name: node, signal: this.#closed.signal });
-    this.#scheduler = this.#createScheduler();
+    this.#scheduler = this.#createScheduler(host);
     this.#api = new ConsulApi(this.#local, {
       datacenter,
       root: `${prefix}consul/`,
@@ -169,12 +172,12 @@ export class Agent {
     this.#scheduler.close();
   }
 
-  #createScheduler(): CheckScheduler {
+  #createScheduler({ environment = {} }: AgentHost): CheckScheduler {
     const none = { byCheckId: new Map(), isComplete: true };
     const { allowedTargets } = this.#options;
     const scripts = () => this.#files?.scripts ?? none;
     return new CheckScheduler(this.#local, {
-      prober: new Prober(this.#local, allowedTargets, scripts),
+      prober: new Prober(this.#local, { targets: allowedTargets, scripts, environment }),
       onProbe: (kind, { status, isOwnTrouble }) => {
         if (isOwnTrouble === true) this.#instruments.quorate_agent_skipped_probes_total.add();
         else this.#instruments.quorate_agent_probes_total.with({ kind, status }).add();

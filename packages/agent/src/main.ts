@@ -30,7 +30,7 @@ function createService(options: AgentOptions, logger: Logger): Service {
       const directory = await openDataDirectory(options);
       // In the next turn, so that the response to `consul leave` is sent first.
       const onLeft = (): void => void setImmediate(() => process.kill(process.pid, "SIGTERM"));
-      agent = new Agent(options, client, logger, { directory, onLeft });
+      agent = new Agent(options, client, logger, { directory, onLeft, environment: process.env });
       return { ...(await agent.start()), node, advertiseAddress, endpoints };
     },
     close: async () => {

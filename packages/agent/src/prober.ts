@@ -1,3 +1,4 @@
+import type { Environment } from "@quorate/program";
 import { type AgentProbe, type CheckDefinition, type LocalNode, worstOf } from "@quorate/registry";
 import {
   type ActiveProbe,
@@ -20,6 +21,14 @@ export interface Scripts {
   readonly isComplete: boolean;
 }
 
+/** What a {@link Prober} may call and run. */
+export interface ProberOptions {
+  readonly targets: AllowedTargets;
+  readonly scripts: () => Scripts;
+  /** The variables of the agent, which scripts inherit. */
+  readonly environment: Environment;
+}
+
 const runningScriptsMax = 64;
 
 /** What the agent does for a check; undefined if its results come from elsewhere. */
@@ -32,12 +41,17 @@ export class Prober {
   readonly #local: LocalNode;
   readonly #targets: AllowedTargets;
   readonly #scripts: () => Scripts;
+  readonly #environment: Environment;
   #runningScripts = 0;
 
-  constructor(local: LocalNode, targets: AllowedTargets, scripts: () => Scripts) {
+  constructor(local: LocalNode, { targets, scripts, environment }: ProberOptions) {
     this.#local = local;
     this.#targets = targets;
     this.#scripts = scripts;
+    // The agent's settings may hold its password, and the socket is for its messages to systemd.
+    this.#environment = Object.fromEntries(
+      Object.entries(environment).filter(([name]) => !/^(QUORATE_|NOTIFY_SOCKET$)/.test(name)),
+    );
   }
 
   /** The definition to go by. A row in the store does not even decide how often a script runs. */
@@ -68,12 +82,8 @@ export class Prober {
       const output = `${runningScriptsMax} other scripts are running`;
       return { status: "critical", output, isOwnTrouble: true };
     }
-    // The agent's settings may hold its password, and the socket is for its messages to systemd.
-    const env = Object.entries(process.env).filter(
-      ([name]) => !/^(QUORATE_|NOTIFY_SOCKET$)/.test(name),
-    );
     this.#runningScripts += 1;
-    const result = await runScript(script.args, Object.fromEntries(env), deadline);
+    const result = await runScript(script.args, this.#environment, deadline);
     this.#runningScripts -= 1;
     return result;
   }

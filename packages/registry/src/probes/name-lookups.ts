@@ -106,6 +106,7 @@ export class NameLookups {
 
   #startHelper(): { child: ChildProcess; idle: NodeJS.Timeout; isReady: boolean } {
     const child = spawn(process.execPath, ["--eval", helperSource], {
+      // oxlint-disable-next-line node/no-process-env -- The system's resolver has variables of its own.
       env: { ...process.env, NODE_OPTIONS: "", UV_THREADPOOL_SIZE: String(2 * helperLookupsMax) },
       stdio: ["ignore", "ignore", "ignore", "ipc"],
       windowsHide: true,
