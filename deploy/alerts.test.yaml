@@ -217,6 +217,10 @@ tests:
         values: "1x20"
       - series: 'quorate_agent_unsynced_registrations{instance="stale"}'
         values: "1x20"
+      - series: 'quorate_agent_skipped_probes_total{instance="fresh"}'
+        values: "0+5x20"
+      - series: 'quorate_agent_skipped_probes_total{instance="stale"}'
+        values: "3x20"
       - series: 'quorate_agent_service_files_applied{instance="fresh"}'
         values: "0x20"
       - series: 'quorate_agent_service_files_applied{instance="stale"}'
@@ -237,6 +241,7 @@ tests:
               labels: '{alertname="QuorateAgentServiceFilesNotApplied", instance="fresh"}',
               value: 1,
             }
+          - { labels: '{alertname="QuorateAgentCannotProbe", instance="fresh"}', value: 1 }
           - { labels: '{alertname="QuorateAgentNotInSync", instance="fresh"}', value: 1 }
           - { labels: '{alertname="QuorateCatalogInvalidRows"}', value: 1 }
 

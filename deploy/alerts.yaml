@@ -222,6 +222,13 @@ groups:
         annotations:
           summary: "The catalog lacks {{ $value }} changes of {{ $labels.instance }}"
           description: The store is full or refuses them, or another host has taken the node's name. The agent's log says which.
+      - alert: QuorateAgentCannotProbe
+        expr: rate(quorate_agent_skipped_probes_total[2m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot probe its services"
+          description: Their checks keep their last statuses. The agent's log says what it lacks, such as descriptors, memory or processor time.
       - alert: QuorateAgentServiceFilesNotApplied
         expr: quorate_agent_service_files_applied == 0
         for: 5m
