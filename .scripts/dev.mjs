@@ -63,6 +63,7 @@ const commands = {
   },
   sim: (given) => program("test/simulation/main.ts", given),
   mutants: (given) => program("test/simulation/mutants/main.ts", given),
+  soak: (given) => program("test/soak/main.ts", given),
   "bad-day": (given) => program("test/bad-day/main.ts", given),
   build: () => build(),
   // Runs before an install from a git URL: as `prepare` for npm, as `prepack` for pnpm.

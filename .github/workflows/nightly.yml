@@ -17,6 +17,7 @@ jobs:
           - npm run test:nightly
           - npm run bad-day
           - npm run bad-day -- --scenario far-apart
+          - npm run soak
           - npm run mutants
           - npm run sim -- --seconds 7200
           - env QUORATE_FUZZ_SECONDS=60 npm test -- fuzz

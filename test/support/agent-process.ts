@@ -12,6 +12,7 @@ export const agentProgram: string = join(
 export interface AgentProcess extends AsyncDisposable {
   readonly child: ChildProgram;
   readonly httpPort: number;
+  readonly dnsPort: number;
   readonly url: string;
 }
 
@@ -34,10 +35,13 @@ export async function startAgent(
     ],
     { timeoutMillis: 120_000 },
   );
-  const httpPort = Number(/"httpPort":(\d+)/.exec(await child.errorOutput(/"serving".*\n/))?.[1]);
+  const output = await child.errorOutput(/"serving".*\n/);
+  const portOf = (name: string): number => Number(new RegExp(`"${name}":(\\d+)`).exec(output)?.[1]);
+  const httpPort = portOf("httpPort");
   return {
     child,
     httpPort,
+    dnsPort: portOf("dnsPort"),
     url: `http://127.0.0.1:${httpPort}`,
     [Symbol.asyncDispose]: () => child[Symbol.asyncDispose](),
   };

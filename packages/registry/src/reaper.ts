@@ -4,10 +4,8 @@ import type { CatalogWriter } from "./catalog-writer.ts";
 import type { CheckReports } from "./check-reports.ts";
 import type { Check, Instance } from "./views.ts";
 
-/** How long the note of a removal stays, for an agent that was cut off. */
-const noteSeconds = 24 * 3_600;
-/** How long new notes share a lease. */
-const noteLeaseMillis = 3_600_000;
+/** How long the note of a removal stays, for an agent that was cut off. Those of own instances are many. */
+const noteSeconds = { own: 600, dead: 24 * 3_600 } as const;
 const noPlan = { conditions: [], operations: [] };
 
 /**
@@ -31,7 +29,8 @@ export class Reaper {
   >();
   /** When dead nodes are removed. */
   readonly #dead = new Map<string, number>();
-  #noteLease: { readonly id: bigint; readonly untilMillis: number } | undefined;
+  /** By their TTLs. New notes share one for a tenth of that. */
+  readonly #noteLeases = new Map<number, { readonly id: bigint; readonly untilMillis: number }>();
 
   constructor(
     own: {
@@ -55,8 +54,8 @@ export class Reaper {
     this.#deregister = own.deregister;
     catalog.listen({
       onRows: ({ isReload }) => {
-        // A restore may have lost it.
-        if (isReload) this.#noteLease = undefined;
+        // A restore may have lost them.
+        if (isReload) this.#noteLeases.clear();
       },
       onInstance: (previous, next) => this.#handleInstance(previous, next),
       onNode: ({ name, isAlive }) => {
@@ -106,7 +105,7 @@ export class Reaper {
     const { keys } = this.#catalog;
     const [node, { id }] = [instance.node.name, instance.definition];
     const stillDead = node === this.#name ? [] : [compare.missing(keys.alive(node))];
-    const lease = await this.#leaseForNotes();
+    const lease = await this.#leaseForNotes(noteSeconds[node === this.#name ? "own" : "dead"]);
     await this.#writer.commit(() => {
       if (this.#catalog.instancesOf(node).get(id) !== instance) return noPlan;
       const { conditions, operations } = this.#writer.planRemoval(node, id);
@@ -117,12 +116,12 @@ export class Reaper {
     });
   }
 
-  async #leaseForNotes(): Promise<bigint> {
-    if (this.#noteLease === undefined || this.#noteLease.untilMillis <= this.#now()) {
-      const { id } = await this.#catalog.client.lease.grant(noteSeconds);
-      this.#noteLease = { id, untilMillis: this.#now() + noteLeaseMillis };
-    }
-    return this.#noteLease.id;
+  async #leaseForNotes(ttlSeconds: number): Promise<bigint> {
+    const known = this.#noteLeases.get(ttlSeconds);
+    if (known !== undefined && known.untilMillis > this.#now()) return known.id;
+    const { id } = await this.#catalog.client.lease.grant(ttlSeconds);
+    this.#noteLeases.set(ttlSeconds, { id, untilMillis: this.#now() + 100 * ttlSeconds });
+    return id;
   }
 
   #handleInstance(previous: Instance | undefined, next: Instance | undefined): void {

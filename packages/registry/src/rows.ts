@@ -5,7 +5,7 @@
  * <root>nodes/<node>                       NodeDefinition
  * <root>alive/<node>                       its holder, under the lease that the node's agents renew
  * <root>writes/<node>                      a number; with the row's version, the node's write count
- * <root>reaped/<node>/<id>                 the node whose agent removed it, under a lease of a day
+ * <root>reaped/<node>/<id>                 the node whose agent removed it, under a lease
  * <root>requests/<node>/<id>               empty: the node's agent is to adopt this change
  * <root>services/<service>/<node>/<id>     ServiceDefinition
  * <root>services/<service>//<id>           a program that is out of service: see `programs.ts`
