@@ -45,6 +45,7 @@ export class AgentRequests {
     if (path.startsWith("/v1/acl/") && status < 500)
       return { status: text.startsWith("Permission denied") ? 403 : 200, text };
     if (/^(\[\]|\{\}|null|Service "web" not found)\s*$/.test(text)) return { status: 403, text };
+    if (path === "/metrics/instances" && !text.includes('"web"')) return { status: 403, text };
     assert.ok(status === 200 || status === 403, `${method} ${path}: ${status} ${text}`);
     if (status === 200 && /deregister|destroy|maintenance|warn|fail/.test(path))
       this.#isComplete = false;

@@ -2,6 +2,7 @@ import { type Group, command, CommandLineError, completionScript } from "@quorat
 import { aggregatorCommands } from "./aggregator/commands.ts";
 import { authCommands } from "./auth/commands.ts";
 import { consoleCommand } from "./console/commands.ts";
+import { consulCommands } from "./consul/commands.ts";
 import { doctorCommand } from "./doctor/commands.ts";
 import { keyCommands } from "./keys/commands.ts";
 import { leaseCommands } from "./lease/commands.ts";
@@ -44,6 +45,7 @@ export const program: Group<Context> = {
   commands: [
     servicesCommands,
     runCommand,
+    consulCommands,
     rulesCommands,
     aggregatorCommands,
     ...keyCommands,

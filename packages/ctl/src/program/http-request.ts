@@ -12,6 +12,9 @@ export interface HttpRequest {
   /** @default GET */
   readonly method?: string;
   readonly headers?: Readonly<Record<string, string>>;
+  readonly body?: string;
+  /** `manual` returns a redirect as it is, as is always done with `tls`. @default it is followed */
+  readonly redirect?: "manual";
   readonly signal: AbortSignal;
   /** For `https`: CAs that are trusted besides those of Node, and a client certificate. */
   readonly tls?: ConnectionOptions | undefined;
@@ -75,7 +78,7 @@ async function requestWithTls(
       const { ca: _ca, allowPartialTrustChain: _isPartial, ...others } = tls;
       requestWithTls(url, options, others).then(resolve, () => reject(error));
     });
-    sent.end();
+    sent.end(options.body);
   });
 }
 

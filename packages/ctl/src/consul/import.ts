@@ -1,0 +1,130 @@
+/** `quoratectl consul import`. */
+import { managementId, parseWith, tokenBody } from "@quorate/consul-api";
+import { HttpError } from "@quorate/http";
+import { CommandLineError } from "@quorate/program";
+import { z } from "zod";
+import type { Context } from "../program/context.ts";
+import { Failure } from "../program/failure.ts";
+import { formatTable } from "../program/table.ts";
+import { copyAcls } from "./copy-acls.ts";
+import { copyKeys } from "./copy-keys.ts";
+import { copyServices } from "./copy-services.ts";
+import type { Counts, Job } from "./job.ts";
+import { jsonOf, openSource, refusal, type Source } from "./source.ts";
+
+/** Flags of the command. */
+export interface ImportFlags {
+  readonly tokenFile: string | undefined;
+  readonly only: readonly string[];
+  readonly prune: boolean;
+  readonly dryRun: boolean;
+  readonly prefix: string;
+}
+
+/** ACLs come first, so that keys are never there without the rules that deny them. */
+const steps = { acls: copyAcls, services: copyServices, keys: copyKeys };
+const notCopied = {
+  "acl/auth-methods": "auth methods, with their binding rules",
+  query: "prepared queries",
+  "connect/intentions": "intentions",
+};
+const agentSelf = z.object({
+  Config: z.object({ Datacenter: z.string() }),
+  DebugConfig: z
+    .object({
+      ACLDefaultPolicy: z.string(),
+      ACLEnableKeyListPolicy: z.boolean(),
+      ACLResolverSettings: z.object({ ACLDefaultPolicy: z.string() }),
+    })
+    .partial()
+    .default({}),
+});
+
+/** Copies a running Consul, and says what it has done. */
+export async function importConsul(
+  context: Context,
+  flags: ImportFlags,
+  [address]: readonly string[],
+): Promise<void> {
+  const { output, signal } = context;
+  const unknown = flags.only.find((name) => !Object.hasOwn(steps, name));
+  if (unknown !== undefined)
+    throw new CommandLineError([`--only has "${unknown}": expected keys, services or acls`]);
+  const source = await openSource(context, address, flags.tokenFile);
+  const counts: Record<string, Counts> = {};
+  const leftOut: string[] = [];
+  let progress = (): string => `Reading ${source.origin}`;
+  const copy = async (): Promise<readonly string[]> => {
+    const hasAcls = await checkToken(source);
+    const { Config, DebugConfig } = parseWith(agentSelf, await source.get("agent/self"));
+    const job: Job = {
+      source,
+      client: await context.client(),
+      signal,
+      prefix: flags.prefix,
+      datacenter: Config.Datacenter,
+      isDryRun: flags.dryRun,
+      isPruning: flags.prune,
+      countsOf: (kind, total) => {
+        const own = (counts[kind] = { added: 0, changed: 0, same: 0, extra: 0 });
+        progress = () => `${own.added + own.changed + own.same} of ${total} ${kind}`;
+        return own;
+      },
+      leaveOut: (what) => void leftOut.push(what),
+    };
+    for (const [name, step] of Object.entries(steps))
+      if ((flags.only.length === 0 || flags.only.includes(name)) && (name !== "acls" || hasAcls))
+        await step(job);
+    for (const [path, what] of Object.entries(notCopied)) {
+      const reply = await source.send(path);
+      const found = reply.status === 200 ? jsonOf(reply) : undefined;
+      if (Array.isArray(found) && found.length > 0)
+        leftOut.push(`${what} (${found.length}): Quorate has none`);
+    }
+    const policy =
+      DebugConfig.ACLResolverSettings?.ACLDefaultPolicy ?? DebugConfig.ACLDefaultPolicy ?? "deny";
+    return [
+      `--datacenter=${Config.Datacenter}`,
+      ...(hasAcls ? [`--acl-default-policy=${policy}`] : []),
+      ...(DebugConfig.ACLEnableKeyListPolicy === true ? ["--acl-enable-key-list-policy"] : []),
+    ];
+  };
+  const agentFlags = await output
+    .withProgress(() => progress(), copy)
+    .catch((error: unknown) => {
+      throw error instanceof HttpError
+        ? new Failure("serverError", `Cannot copy ${source.origin}: ${error.message}`)
+        : error;
+    });
+  await output.print({ isDryRun: flags.dryRun, counts, leftOut, agentFlags }, () =>
+    [
+      formatTable(
+        ["KIND", "ADDED", "CHANGED", "SAME", flags.prune ? "REMOVED" : "ONLY HERE"],
+        Object.entries(counts).map(([kind, { added, changed, same, extra }]) => [
+          kind,
+          ...[added, changed, same, extra].map(String),
+        ]),
+      ),
+      ...leftOut.map((what) => `Left out: ${what}\n`),
+      `Start the agents with ${agentFlags.join(" ")}\n`,
+      flags.dryRun ? "This was a dry run: nothing has changed.\n" : "",
+    ].join(""),
+  );
+}
+
+/**
+ * Consul hides what a token may not read, so any other token would give a part and call it all.
+ *
+ * @returns Whether ACLs are on.
+ */
+async function checkToken(source: Source): Promise<boolean> {
+  const reply = await source.send("acl/token/self");
+  if (reply.status === 401 && reply.body.includes("ACL support disabled")) return false;
+  if (reply.status !== 200) throw refusal(source.origin, "acl/token/self", reply);
+  if (parseWith(tokenBody, jsonOf(reply)).policies.some(({ id }) => id === managementId))
+    return true;
+  throw new Failure(
+    "serverError",
+    `Cannot copy ${source.origin}: expected a token with the policy global-management in --token-file or CONSUL_HTTP_TOKEN`,
+  );
+}
