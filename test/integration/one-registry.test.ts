@@ -11,7 +11,7 @@ import { Registry } from "@quorate/recipes";
 import { Catalog, readService } from "@quorate/registry";
 import { startTestCluster } from "@quorate/server/testing";
 import { atStore } from "../../packages/ctl/test/at-store.ts";
-import { type AgentProcess, startAgent } from "../support/agent-process.ts";
+import { startAgent } from "../support/agent-process.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { until } from "../support/deadline.ts";
 
@@ -53,8 +53,7 @@ test("run, services, Registry, the exporter and the agent show the same instance
     `${endpoints} --listen-address=127.0.0.1:0`,
   );
   const exporterPort = /"port":(\d+)/.exec(await exporter.errorOutput(/"port":\d+.*\n/))?.[1];
-  let agent: AgentProcess | undefined;
-  t.after(() => agent?.[Symbol.asyncDispose]());
+  let agentUrl = "";
 
   /** `Registry` and the exporter know no health, and list exactly the passing instances. */
   const agree = async (health: Record<string, string>): Promise<void> => {
@@ -68,7 +67,7 @@ test("run, services, Registry, the exporter and the agent show the same instance
       assert.deepEqual(foreign, []);
       seen = {
         shown: Object.fromEntries(rows.map(({ address, status }) => [portOf(address), status])),
-        agent: agent ? await targetsAt(`${agent.url}/sd?health=any`) : health,
+        agent: agentUrl ? await targetsAt(`${agentUrl}/sd?health=any`) : health,
         registry: instances.map(({ address }) => portOf(address)).sort((a, b) => +a - +b),
         exporter: Object.keys(await targetsAt(`http://127.0.0.1:${exporterPort}/sd`)),
       };
@@ -102,7 +101,8 @@ test("run, services, Registry, the exporter and the agent show the same instance
   await ok("services deregister e");
   await agree({ 2: "passing", [port]: "critical" });
 
-  agent = await startAgent(cluster.endpoints);
+  await using agent = await startAgent(cluster.endpoints);
+  agentUrl = agent.url;
   const body = JSON.stringify({ Name: "web", Port: 3 });
   await fetch(`${agent.url}/v1/agent/service/register`, { method: "PUT", body });
   await agree({ 2: "passing", 3: "passing", [port]: "critical" });
