@@ -12,15 +12,8 @@
  */
 import type { CheckState, ServiceDefinition } from "./definitions.ts";
 import { NodeRows } from "./node-rows.ts";
-import type { Stamp } from "./rows.ts";
+import type { Program } from "./rows.ts";
 import type { Instance } from "./views.ts";
-
-/** What either row of a program says. */
-export interface Program extends Stamp {
-  readonly definition: ServiceDefinition;
-  readonly state: CheckState;
-  readonly lease: bigint;
-}
 
 /** Whether an instance is a program under `quoratectl run` that reports its health and takes maintenance. */
 export function isProgram({ source, checks }: Instance): boolean {
@@ -28,7 +21,7 @@ export function isProgram({ source, checks }: Instance): boolean {
 }
 
 /** A definition with the one check that a program has. */
-export function withProgramCheck(definition: ServiceDefinition): ServiceDefinition {
+function withProgramCheck(definition: ServiceDefinition): ServiceDefinition {
   const check = {
     id: `service:${definition.id}`,
     name: `Service '${definition.service}' check`,

@@ -19,7 +19,6 @@
 import type { KeyValue } from "@quorate/client";
 import { z } from "zod";
 import type { CheckState, NodeDefinition, ServiceDefinition } from "./definitions.ts";
-import type { Program } from "./programs.ts";
 
 /** The default prefix of the catalog's rows. */
 export const defaultCatalogRoot = "/quorate/catalog/";
@@ -96,6 +95,13 @@ export interface Writes extends Stamp {
   readonly offset: number;
   /** The offset as it is stored. */
   readonly text: string;
+}
+
+/** What either row of a program under `quoratectl run` says. */
+export interface Program extends Stamp {
+  readonly definition: ServiceDefinition;
+  readonly state: CheckState;
+  readonly lease: bigint;
 }
 
 /** A row as it was read. */
