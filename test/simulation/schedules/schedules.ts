@@ -1,5 +1,6 @@
 import { backupSchedules } from "./backup-schedules.ts";
 import { consensusSchedules } from "./consensus-schedules.ts";
+import { consulSchedules } from "./consul-schedules.ts";
 import { discoverySchedules } from "./discovery-schedules.ts";
 import { joinSchedules } from "./join-schedules.ts";
 import type { Schedule } from "./schedule.ts";
@@ -17,5 +18,6 @@ export const schedules: readonly Schedule[] = [
   ...recoverySchedules,
   ...backupSchedules,
   ...discoverySchedules,
+  ...consulSchedules,
   ...joinSchedules,
 ];

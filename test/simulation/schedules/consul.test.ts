@@ -1,0 +1,4 @@
+import { consulSchedules } from "./consul-schedules.ts";
+import { playSchedules } from "./play-schedules.ts";
+
+playSchedules(consulSchedules);
