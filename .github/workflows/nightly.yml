@@ -50,7 +50,12 @@ jobs:
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/kubernetes" --override-channels --channel conda-forge \
             kubernetes-server=1.34.3 kubernetes-client=1.34.3
           echo "KUBERNETES_BINARIES=$RUNNER_TEMP/kubernetes/bin" >> "$GITHUB_ENV"
-      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,KUBERNETES_BINARIES ${{ matrix.command }}
+      - name: Install Consul, whose lock command is a witness
+        if: contains(matrix.command, 'bad-day')
+        run: |
+          "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/consul" --override-channels --channel conda-forge consul=1.7.3
+          echo "CONSUL_BINARY=$RUNNER_TEMP/consul/bin/consul" >> "$GITHUB_ENV"
+      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,KUBERNETES_BINARIES,CONSUL_BINARY ${{ matrix.command }}
       - name: Keep the timeline and the logs of a bad day
         if: failure() && contains(matrix.command, 'bad-day')
         uses: actions/upload-artifact@v4

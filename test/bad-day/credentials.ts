@@ -11,7 +11,12 @@ const permissions = {
   root: [],
   witness: ["day/", "/quorate/registry/", "/quorate/catalog/"],
   agent: ["/quorate/"],
-  web: ["/quorate/catalog/services/", "/quorate/catalog/nodes/"],
+  web: [
+    "/quorate/consul/kv/day/",
+    "/quorate/consul/sessions/",
+    "/quorate/catalog/services/",
+    "/quorate/catalog/nodes/",
+  ],
   aggregator: ["quorate-aggregator/", "_kv/"],
 } as const;
 

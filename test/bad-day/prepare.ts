@@ -1,5 +1,6 @@
 /** Installs and builds what a day needs, or says what is missing. */
 import { execFile, execFileSync, spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { buildRelease } from "../support/earlier-release.ts";
@@ -10,6 +11,8 @@ export const cache = join(root, ".cache/bad-day");
 /** The program of the `go` folder. */
 export const goProgram = join(cache, "bin/bad-day");
 export const etcdctl = join(cache, "bin/etcdctl");
+/** Consul's own program, for `consul lock`. */
+export const consulProgram = process.env["CONSUL_BINARY"] ?? join(cache, "consul/bin/consul");
 /** The directory of this checkout's commands. */
 export const currentRelease = join(root, "node_modules/.bin");
 
@@ -46,6 +49,7 @@ export async function prepare({ beginsWithRelease }: Plan): Promise<void> {
   if (!isInstalled("go")) {
     throw new Error("Cannot build the witnesses: Go is missing; see https://go.dev/doc/install");
   }
+  installConsul();
   console.log("Building etcd's clients, which takes minutes the first time ...");
   await promisify(execFile)(
     "go",
@@ -72,6 +76,18 @@ function installPackages(): void {
   console.log(`Installing ${names.join(", ")} ...`);
   execFileSync("apt-get", ["update", "-qq"]);
   execFileSync("apt-get", ["install", "--yes", "-qq", "--no-install-recommends", ...names]);
+}
+
+/** Debian has no package of it. */
+function installConsul(): void {
+  if (existsSync(consulProgram)) return;
+  const installer = ["micromamba", "conda"].find(isInstalled);
+  if (installer === undefined || process.env["CONSUL_BINARY"] !== undefined) {
+    throw new Error("Cannot find Consul: set CONSUL_BINARY to its path, or install micromamba");
+  }
+  console.log("Installing Consul from conda-forge ...");
+  const source = ["--override-channels", "--channel", "conda-forge", "consul=1.7.3"];
+  execFileSync(installer, ["create", "--yes", "--prefix", join(cache, "consul"), ...source]);
 }
 
 function isInstalled(command: string): boolean {

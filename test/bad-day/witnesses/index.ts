@@ -1,4 +1,6 @@
 import { aggregation } from "./aggregation.ts";
+import { consulKeys } from "./consul-keys.ts";
+import { consulLock } from "./consul-lock.ts";
 import { holders } from "./holders.ts";
 import { leases } from "./leases.ts";
 import { ledger } from "./ledger.ts";
@@ -20,6 +22,8 @@ export const witnesses: Readonly<Record<string, Witness>> = {
   holders,
   registry,
   services,
+  "consul-keys": consulKeys,
+  "consul-lock": consulLock,
   aggregation,
   memory,
 };

@@ -10,16 +10,20 @@ import { goProgram } from "../prepare.ts";
 import { runClient, type Witness } from "./witness.ts";
 
 /** A read, a put, or a swap that writes only if it finds what is `expected`. */
-export interface Operation extends Entry {
-  readonly member: string;
+export interface RegisterCall extends Entry {
   readonly key: string;
   readonly call: number;
-  /** Absent after an error. */
-  readonly revision?: number;
   readonly value?: string;
   readonly expected?: string;
   /** What a read found, or a swap that did not write. */
   readonly found?: string;
+}
+
+/** One by etcd's client. */
+export interface Operation extends RegisterCall {
+  readonly member: string;
+  /** Absent after an error. */
+  readonly revision?: number;
 }
 
 /** The 5 s of V1, after a call has waited for its deadline of 4 s, and as long for a new login. */
@@ -49,8 +53,9 @@ export function operationsOf({ journal }: History): Operation[] {
   return journal.of<Operation>("registers", "read", "write");
 }
 
-/** Has Porcupine search for an order of the operations, for each key between two restores. */
-function checkValues({ restores, watched }: History, operations: readonly Operation[]): Finding[] {
+/** Each key is judged between two restores. */
+function checkValues(history: History, operations: readonly Operation[]): Finding[] {
+  const { restores } = history;
   const found = new Set(operations.map((each) => each.found));
   // A write with an unknown outcome that nobody saw may as well not have happened.
   const relevant = operations.filter((each) => !each.error || found.has(each.value ?? "none"));
@@ -62,6 +67,15 @@ function checkValues({ restores, watched }: History, operations: readonly Operat
     });
     return [...groupBy(life, ({ key }) => key).values()];
   });
+  return findMisfits(history, lives, "P1");
+}
+
+/** Has Porcupine search for an order of the calls in each life of a key. An error leaves the outcome open. */
+export function findMisfits(
+  { watched }: History,
+  lives: readonly (readonly RegisterCall[])[],
+  promise: string,
+): Finding[] {
   const steps = lives.map((life) => {
     return life.map(({ call, at, error, found, expected, value }) => ({
       call,
@@ -75,7 +89,7 @@ function checkValues({ restores, watched }: History, operations: readonly Operat
     const life = lives[number] ?? [];
     const misfit = life[index];
     if (misfit === undefined) return [];
-    const says = `no order of the operations on ${misfit.key} explains this ${misfit.kind} (P1)`;
+    const says = `no order of the operations on ${misfit.key} explains this ${misfit.kind} (${promise})`;
     return { at: misfit.at, says, evidence: life.slice(Math.max(0, index - 8), index + 1) };
   });
 }

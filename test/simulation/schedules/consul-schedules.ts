@@ -190,7 +190,11 @@ class Clients {
       else this.#stage.expect(reply.status === 503, `K5: ${verb} fails with ${reply.text}`);
       const pair = verb === "get" ? pairOf(reply) : undefined;
       if (pair !== undefined) this.#seen.set(key, { index: reply.index, value: pair.value });
-      if (output === "invalid session" && this.sessions.length > 2 && this.sessions.includes(session))
+      if (
+        output === "invalid session" &&
+        this.sessions.length > 2 &&
+        this.sessions.includes(session)
+      )
         this.sessions.splice(this.sessions.indexOf(session), 1);
     }
   }
