@@ -36,6 +36,10 @@ export const consulSchedules: readonly Schedule[] = [
         if (how === "kill") stage.kill(leader);
         else stage.isolate(how === "leader" ? leader : away);
         await stage.wait(stage.random.between(3_000, 7_000));
+        if (how === "follower") {
+          const stale = await agents[present.indexOf(away)]?.call("GET", "kv/lock?stale");
+          stage.expect((stale?.status ?? 500) < 500, "K5: a stale read needs a quorum");
+        }
         stage.healLinks();
         stage.up(leader);
       }

@@ -47,9 +47,9 @@ export async function commit(
   const { client } = snapshot;
   const isAsRead = (key: string): Comparison =>
     compare.modRevision(key, "==", found.get(key)?.modRevision ?? 0);
-  const hints = hasHints ? hintsOf(changes, found, rows) : [];
+  const { added, removed } = hintsOf(hasHints ? changes.keys : new Map(), found, rows);
   let conditions = [...asked.kv, ...asked.delays, ...asked.sessions].map(isAsRead);
-  let steps = [...stepsOf(changes, rows, new Map()), ...hints];
+  let steps = [...stepsOf(changes, rows, new Map()), ...added, ...removed];
   if (Math.max(conditions.length, steps.length) > maxStoreOperations) {
     const written = new Set(writtenRows(changes, rows));
     const isMergeable = (key: string): boolean => !found.has(key) || written.has(key);
@@ -59,6 +59,8 @@ export async function commit(
         .filter((keys) => keys.length > 0)
         .map((keys) => compare.modRevision(spanAround(keys), "<", snapshot.revision + 1)),
     ];
+    // Hints that stay go with their session.
+    const hints = conditions.length > maxStoreOperations / 2 ? added : [...added, ...removed];
     steps = nest(client, [...stepsOf(changes, rows, found), ...hints], conditions.length);
   }
   try {
@@ -103,19 +105,19 @@ function stepsOf(
 
 /** Keeps `held/` up to date. What a deleted folder leaves there goes with the session. */
 function hintsOf(
-  { keys }: Changes,
+  keys: Changes["keys"],
   found: ReadonlyMap<string, KeyValue>,
   rows: KvRows,
-): Operation<unknown>[] {
-  return [...keys].flatMap(([key, entry]) => {
+): Record<"added" | "removed", Operation<unknown>[]> {
+  const [added, removed]: [Operation<unknown>[], Operation<unknown>[]] = [[], []];
+  for (const [key, entry] of keys) {
     const row = found.get(rows.keyOf("kv", key));
     const [before, after] = [row && decodeEntry(row).holder?.id, entry?.holder?.id];
-    if (before === after) return [];
-    return [
-      ...(before === undefined ? [] : [op.delete(rows.keyOf("held", `${before}/${key}`))]),
-      ...(after === undefined ? [] : [op.put(rows.keyOf("held", `${after}/${key}`), "")]),
-    ];
-  });
+    if (before === after) continue;
+    if (before !== undefined) removed.push(op.delete(rows.keyOf("held", `${before}/${key}`)));
+    if (after !== undefined) added.push(op.put(rows.keyOf("held", `${after}/${key}`), ""));
+  }
+  return { added, removed };
 }
 
 function writtenRows({ keys }: Changes, rows: KvRows): string[] {

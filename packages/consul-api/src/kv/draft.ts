@@ -113,6 +113,7 @@ export class Draft implements Changes {
     { key, session }: KvOperation,
     present: StoredEntry | undefined,
   ): string | undefined {
+    if (session === "") return "missing session";
     // Patroni knows this error by its first words.
     if (!this.#facts.holders.has(session)) return `invalid session "${session}"`;
     if (present?.holder?.id === session) return undefined;

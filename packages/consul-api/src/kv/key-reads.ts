@@ -59,7 +59,7 @@ const maxKeptLength = 2 * 1024 * 1024;
 /** A larger one with locks is no semaphore, and too dear to read every few seconds. */
 const maxLockLength = 256 * 1024;
 const maxOrphans = 32;
-const maxIndexes = 50_000;
+const maxIndexes = 20_000;
 const failedWatchMillis = 250;
 
 /** Makes the queries for keys. */
@@ -71,8 +71,9 @@ export class KeyReads {
   readonly #rows: KvRows;
   readonly #sessions: Sessions;
   readonly #rights: KeyRights;
-  /** The index of each result that was read lately, by a hash of its name. */
-  readonly #indexes = new Map<string, { readonly digest: string; readonly index: number }>();
+  /** The index of each result that was read lately, by a hash of its name; and the generation before. */
+  #indexes = new Map<string, { readonly digest: string; readonly index: number }>();
+  #olderIndexes = new Map(this.#indexes);
 
   constructor(catalog: Catalog, rows: KvRows, sessions: Sessions, rights: KeyRights) {
     this.#catalog = catalog;
@@ -90,11 +91,13 @@ export class KeyReads {
         const spans = isFolder(read)
           ? caller.readableSpans(key)
           : [spanOf(this.#rows.keyOf("kv", key))];
-        const reading = { ...read, caller, spans, access: this.#rights.accessOf(caller) };
-        let survey = await this.#survey(reading, patience);
-        if (await this.#free(reading, survey, patience))
-          survey = await this.#survey(reading, patience);
-        return this.#viewOf(reading, survey, name);
+        return await this.#rights.use(caller, async (access) => {
+          const reading = { ...read, caller, spans, access };
+          let survey = await this.#survey(reading, patience);
+          if (await this.#free(reading, survey, patience))
+            survey = await this.#survey(reading, patience);
+          return this.#viewOf(reading, survey, name);
+        });
       },
     };
   }
@@ -102,6 +105,7 @@ export class KeyReads {
   /** Forgets the indexes, which mean nothing in a restored store. */
   clear(): void {
     this.#indexes.clear();
+    this.#olderIndexes.clear();
   }
 
   /** @returns Whether it has freed keys of ended sessions. */
@@ -211,12 +215,11 @@ export class KeyReads {
 
   #indexOf(name: string, { digest, revision }: Survey): number {
     const key = createHash("sha256").update(name).digest("base64");
-    const last = this.#indexes.get(key);
+    const last = this.#indexes.get(key) ?? this.#olderIndexes.get(key);
     const index = last?.digest === digest ? Math.min(last.index, revision) : revision;
-    this.#indexes.delete(key);
     this.#indexes.set(key, { digest, index });
-    const [oldest = ""] = this.#indexes.size > maxIndexes ? this.#indexes.keys() : [];
-    this.#indexes.delete(oldest);
+    if (this.#indexes.size >= maxIndexes)
+      [this.#olderIndexes, this.#indexes] = [this.#indexes, new Map()];
     return index;
   }
 

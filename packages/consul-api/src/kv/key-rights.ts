@@ -31,19 +31,23 @@ export class KeyRights {
 
   /** The agent's own access; undefined if it may not write all keys. */
   get own(): KeyAccess | undefined {
-    if (this.#client.runtime.clock.monotonicMillis() > this.#checkedMillis + recheckMillis)
-      this.check().catch(() => undefined);
+    const isDue =
+      this.#client.runtime.clock.monotonicMillis() > this.#checkedMillis + recheckMillis;
+    // A permission that was taken away shows by itself, but not one that was granted.
+    if (isDue && this.#own?.hasHints !== true) this.check().catch(() => undefined);
     return this.#own;
   }
 
-  accessOf(caller: Caller): KeyAccess {
-    return (
-      this.own ?? {
-        client: caller.store,
-        hasHints: false,
-        mayFree: (key) => caller.can("write", "key", key),
-      }
-    );
+  /** Does work for a caller, and once more if the agent has just lost its own permission. */
+  async use<Result>(caller: Caller, work: (access: KeyAccess) => Promise<Result>): Promise<Result> {
+    const { own } = this;
+    try {
+      return await work(own ?? accessOf(caller));
+    } catch (error) {
+      if (own === undefined || !isDenial(error)) throw error;
+      if (this.#own === own) await this.check();
+      return await work(this.#own ?? accessOf(caller));
+    }
   }
 
   /** Asks the store. @throws Its errors. */
@@ -69,8 +73,17 @@ export class KeyRights {
         .commit();
       return true;
     } catch (error) {
-      if (error instanceof EtcdError && error.code === "permission-denied") return false;
+      if (isDenial(error)) return false;
       throw error;
     }
   }
+}
+
+function accessOf(caller: Caller): KeyAccess {
+  const mayFree = (key: string): boolean => caller.can("write", "key", key);
+  return { client: caller.store, hasHints: false, mayFree };
+}
+
+function isDenial(error: unknown): boolean {
+  return error instanceof EtcdError && error.code === "permission-denied";
 }

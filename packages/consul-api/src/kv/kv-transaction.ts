@@ -76,7 +76,9 @@ export class KvTransactions {
       const own = { ...request, isStale: request.isStale && key === undefined };
       return await turns.run(request.patience.call.signal, async () => {
         for (;;) {
-          const outcome = await this.#attempt(operations, own);
+          const outcome = await this.#rights.use(own.caller, (access) =>
+            this.#attempt(operations, own, access),
+          );
           if (outcome !== undefined) return outcome;
         }
       });
@@ -91,8 +93,8 @@ export class KvTransactions {
   async #attempt(
     operations: readonly KvOperation[],
     { caller, patience, isStale }: KvRequest,
+    access: KeyAccess,
   ): Promise<KvOutcome | undefined> {
-    const access = this.#rights.accessOf(caller);
     const snapshot = new Snapshot(access.client, patience, isStale);
     const basis = await this.#read(operations, snapshot);
     const facts = await this.#factsOf(operations, basis, access);

@@ -190,7 +190,8 @@ export class SessionSweeper {
   async #scan(): Promise<void> {
     const { rows, rights, sessions } = this.#parts;
     const access = this.#isScanDue ? rights.own : undefined;
-    if (access?.hasHints !== true) return;
+    this.#isScanDue &&= access?.hasHints === true;
+    if (access === undefined || !this.#isScanDue) return;
     const prefix = rows.keyOf("held", "");
     for await (const { kvs } of access.client.pages({ prefix }, { keysOnly: true }))
       for (const hint of kvs) {

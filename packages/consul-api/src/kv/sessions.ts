@@ -17,8 +17,8 @@ export interface Session {
   readonly ttl: string;
   readonly lockDelayMillis: number;
   readonly checks: readonly string[];
-  /** Those of the checks that the client gave as checks of services. */
-  readonly serviceChecks?: readonly string[] | undefined;
+  /** Those of the checks that the client has named in `Checks` and in `ServiceChecks`. */
+  readonly named?: Readonly<Record<"checks" | "serviceChecks", readonly string[]>> | undefined;
 }
 
 /** With what its row says. */
@@ -40,7 +40,7 @@ const stored: z.ZodType<Session> = z.object({
   ttl: z.string(),
   lockDelayMillis: z.number(),
   checks: z.array(z.string()),
-  serviceChecks: z.array(z.string()).optional(),
+  named: z.object({ checks: z.array(z.string()), serviceChecks: z.array(z.string()) }).optional(),
 });
 
 /** Beyond this number, sessions are looked up in memory, although that must first be confirmed. */
@@ -134,13 +134,15 @@ export class Sessions {
     const seconds = Math.ceil((2 * ttlMillis) / 1_000);
     const lease = seconds === 0 ? 0n : (await client.lease.grant(seconds, call)).id;
     const id = drawUuid(client.runtime.random);
+    const key = this.#rows.keyOf("sessions", id);
     try {
-      const key = this.#rows.keyOf("sessions", id);
       const { revision } = await client.put(key, JSON.stringify(session), { ...call, lease });
       // From then on a failing check finds the session.
       await this.mirror.waitFor(revision, call.signal);
+      call.signal.throwIfAborted();
     } catch (error) {
-      if (lease !== 0n) client.lease.revoke(lease).catch(() => undefined);
+      // Nobody learns its id.
+      (lease === 0n ? client.delete(key) : client.lease.revoke(lease)).catch(() => undefined);
       throw error;
     }
     return id;
@@ -164,9 +166,13 @@ export class Sessions {
     const { previous } = await client.delete(key, { ...call, previous: true });
     const lease = previous[0]?.lease ?? 0n;
     if (lease === 0n) return;
-    // Whoever wrote the row may have given it a lease that others depend on.
-    const { keys } = await client.lease.timeToLive(lease, { ...call, keys: true });
-    if (keys.length === 0) await client.lease.revoke(lease, call);
+    try {
+      // Whoever wrote the row may have given it a lease that others depend on.
+      const { keys } = await client.lease.timeToLive(lease, { ...call, keys: true });
+      if (keys.length === 0) await client.lease.revoke(lease, call);
+    } catch {
+      // The session has ended, and its lease will.
+    }
   }
 
   /** Why a session cannot live, by the catalog in memory; undefined if it can. */

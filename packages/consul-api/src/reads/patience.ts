@@ -54,7 +54,7 @@ export async function withPatience<Result>(
       },
     });
   } catch (error) {
-    if (!ender.signal.aborted) throw error;
+    if (!ender.signal.aborted || error instanceof HttpError) throw error;
     throw noQuorum(error instanceof EtcdError && error.isOutcomeUnknown);
   } finally {
     timer.cancel();

@@ -6,7 +6,7 @@ import { bodyLimits, fields, parseJson, parseWith, text } from "../consul-json.t
 import { isRead, type KvOperation, verbs } from "../kv/draft.ts";
 import { encodePair } from "../kv/kv-rows.ts";
 import type { KvOutcome } from "../kv/kv-transaction.ts";
-import { withPatience } from "../reads/patience.ts";
+import { noQuorum, withPatience } from "../reads/patience.ts";
 import { sendParts } from "../reads/send-parts.ts";
 import { ageHeaders, clientLeft } from "../reads/waiting.ts";
 import { api, type ApiCall, type Context } from "./context.ts";
@@ -87,7 +87,7 @@ async function writeKey(
     keySpace.transactions.run([operation], { caller, patience, isStale: false }),
   );
   const [error] = errors;
-  if (error?.What.startsWith("invalid session") === true)
+  if (error !== undefined && /^(invalid|missing) session/.test(error.What))
     throw new HttpError(500, error.What, { isFailure: false });
   respondWithJson(response, 200, error === undefined);
 }
@@ -131,8 +131,12 @@ async function transact({ catalog, keySpace }: Context, call: ApiCall): Promise<
   const run = (): Promise<void> =>
     withPatience(catalog, left, async (patience) => {
       const outcome = await keySpace.transactions.run(operations, { caller, patience, isStale });
-      if (outcome.errors.length === 0) await sendParts(response, age, toJson(outcome), patience);
-      else respondWithJson(response, 409, { Results: null, Errors: outcome.errors });
+      if (outcome.errors.length > 0)
+        return respondWithJson(response, 409, { Results: null, Errors: outcome.errors });
+      await sendParts(response, age, toJson(outcome), patience).catch((error: unknown) => {
+        // Folders are read after the commit.
+        throw operations.every(isRead) ? error : noQuorum(true);
+      });
     });
   const isLarge =
     operations.length > fewOperations || operations.some(({ verb }) => verb === "get-tree");

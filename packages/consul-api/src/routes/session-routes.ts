@@ -163,7 +163,7 @@ async function createSession(
     ttl,
     lockDelayMillis: Math.min(delayMillis, 60_000),
     checks: [...new Set([...ofNode, ...serviceChecks])],
-    ...(serviceChecks.length > 0 && { serviceChecks }),
+    named: { checks: body.checks ?? [], serviceChecks },
   } as const;
   return await withPatience(catalog, clientLeft(call), (patience) =>
     keySpace.sessions.create(session, ttlMillis, patience),
@@ -171,7 +171,8 @@ async function createSession(
 }
 
 function shapeOf(session: StoredSession): Shape {
-  const { checks, serviceChecks = [] } = session;
+  const { checks, named = { checks, serviceChecks: [] } } = session;
+  const { serviceChecks } = named;
   return {
     ID: session.id,
     Name: session.name,
@@ -179,7 +180,7 @@ function shapeOf(session: StoredSession): Shape {
     LockDelay: Math.round(session.lockDelayMillis * 1e6),
     Behavior: session.behavior,
     TTL: session.ttl,
-    Checks: checks,
+    ...(named.checks.length > 0 && { Checks: named.checks }),
     NodeChecks: checks.filter((id) => !serviceChecks.includes(id)),
     ServiceChecks: serviceChecks.length === 0 ? null : serviceChecks.map((ID) => ({ ID })),
     CreateIndex: session.createRevision,
