@@ -18,8 +18,9 @@ const pollMillis = 1_000;
 /**
  * Keeps a node's registrations as the files of a directory have them.
  *
- * A file that is empty, or missing at just one poll, counts with its last text. If it has been empty
- * since the start, any registration from before the start may be its own, and so all of those stay.
+ * An empty file counts with its last text. If it has been empty since the start, any registration
+ * from before the start may be its own, and so all of those stay. A poll that first misses a file
+ * changes nothing: an editor may be replacing it.
  */
 export class FileRegistrations {
   /** Why the files are not in effect; undefined if they are. */
@@ -54,14 +55,13 @@ export class FileRegistrations {
    */
   async read({ isReload = false }: { readonly isReload?: boolean } = {}): Promise<void> {
     const found = await readServiceFiles(this.#directory);
-    const files = new Map(found);
-    for (const [path, last] of this.#files ?? []) {
-      const text = found.get(path);
-      const isJustGone = text === undefined && this.#found.paths.has(path) && !isReload;
-      if (isJustGone || (text !== undefined && isEmpty(text))) files.set(path, last);
-    }
+    const isAnyGone = [...this.#found.paths].some((path) => !found.has(path));
     const [empty] = [...found].find(([, text]) => isEmpty(text)) ?? [];
     this.#found = { paths: new Set(found.keys()), empty };
+    if (isAnyGone && !isReload) return;
+    const files = new Map(found);
+    for (const [path, text] of found)
+      if (isEmpty(text)) files.set(path, this.#files?.get(path) ?? text);
     if (!isReload && isDeepStrictEqual(files, this.#files)) return;
     const declared = parseServiceFiles(files, this.#rules);
     if (declared.ignored.length > 0)
