@@ -126,10 +126,12 @@ test("with a default policy, tokens count on a store without users, at every age
     [own.ID],
   );
 
-  const brief = await admin
-    .json("PUT acl/token", { ExpirationTTL: "2s" })
-    .catch(() => ({ SecretID: "expired already" }));
-  await clientOf(agent, brief.SecretID).reaches(403, "GET acl/token/self");
+  const brief = await admin.json("PUT acl/token", { ExpirationTTL: "1h" });
+  const briefKey = `/quorate/acl/tokens/${brief.AccessorID}`;
+  const row = JSON.parse((await store.get(briefKey))?.text() ?? "");
+  assert.equal(row.expiresMillis, row.createdMillis + 3_600_000);
+  await store.put(briefKey, JSON.stringify({ ...row, expiresMillis: Date.now() + 500 }));
+  await clientOf(agent, brief.SecretID).reaches(403, "GET catalog/nodes");
   const clone = await admin.json(`PUT acl/token/${token.AccessorID}/clone`, {});
   await admin.json(`DELETE acl/token/${token.AccessorID}`);
   assert.equal(await shop.status("PUT kv/shop/a"), 403);
@@ -174,6 +176,9 @@ test("an agent with the least rights serves keys with those of the token, also o
   );
   const [admin, shop] = [clientOf(agent, management.SecretID), clientOf(agent, token.SecretID)];
   await admin.json("PUT kv/shop/secret/a", 1);
+  const storedKeys = { prefix: "/quorate/consul/kv/" };
+  await using host = root.withUser({ user: "agent", password: "pw" });
+  await assert.rejects(host.range(storedKeys), { code: "permission-denied" });
   await shop.json("PUT agent/service/register", { Name: "shop" });
   const { ID } = await shop.json("PUT session/create", {});
   assert.equal(await shop.json(`PUT kv/shop/lock?acquire=${ID}`, 1), true);

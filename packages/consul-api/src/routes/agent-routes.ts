@@ -19,7 +19,7 @@ import {
   type Status,
 } from "@quorate/registry";
 import { z } from "zod";
-import { requireAccess, requireWrite } from "../acl/caller.ts";
+import { filteredHeader, noteFiltering, requireAccess, requireWrite } from "../acl/caller.ts";
 import { bodyLimits, fields, parseJson, readFields, text } from "../consul-json.ts";
 import { compileFilter } from "../filter.ts";
 import { parseCheck, parseService } from "../registration.ts";
@@ -154,9 +154,13 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
 export function agentReadRoutes(context: Context): readonly Route[] {
   const { local, catalog, shapes } = context;
   const get = (path: string, read: (call: ApiCall) => unknown): Route =>
-    api(context, "GET", path, async (call) =>
-      respondWithJson(call.response, 200, await read(call)),
-    );
+    api(context, "GET", path, (call) => {
+      const { value, isFiltered } = noteFiltering(call.caller, (caller) =>
+        read({ ...call, caller }),
+      );
+      if (isFiltered) call.response.setHeader(filteredHeader, "true");
+      respondWithJson(call.response, 200, value);
+    });
   const byId = (
     call: ApiCall,
     all: readonly Shape[],
@@ -171,14 +175,19 @@ export function agentReadRoutes(context: Context): readonly Route[] {
     isWanted: (instance: Instance, rest: string) => boolean,
     isList: boolean,
   ): Route =>
-    api(context, "GET", path, (call) =>
+    api(context, "GET", path, (call) => {
+      const { caller, rest } = call;
+      const service = isList ? rest : local.own.instance(rest)?.definition.service;
+      // As in Consul, a token is told that it lacks the permission.
+      if (caller.kind === "token" && service !== undefined)
+        requireAccess(caller, "read", "service", service);
       respondWithHealth(
         context,
         call,
-        readable(context, call).filter((each) => isWanted(each, call.rest)),
+        readable(context, call).filter((each) => isWanted(each, rest)),
         isList,
-      ),
-    );
+      );
+    });
   return [
     get("/agent/services", (call) =>
       byId(
