@@ -3,7 +3,7 @@
  * own (dead and external nodes, programs that register themselves) is left to the first two living
  * nodes by name, so that the work does not grow with the number of agents.
  */
-import { sleep } from "@quorate/platform";
+import { LinkedSignal, sleep } from "@quorate/platform";
 import type { Catalog } from "../catalog.ts";
 import type { Instance, Node } from "../views.ts";
 import type { HistoryRecorder } from "./history-recorder.ts";
@@ -45,7 +45,8 @@ export function followHistory(
   });
   const { client } = catalog;
   void (async () => {
-    while ((await sleep(client.runtime.timers, expireMillis, signal)) && !client.closed.aborted)
+    using ended = new LinkedSignal(signal, client.closed);
+    while (await sleep(client.runtime.timers, expireMillis, ended.signal))
       if (isDeputy()) await recorder.expire();
   })();
 }
