@@ -46,6 +46,10 @@ export function judgeCatalog({ catalog }: Facts): readonly Finding[] {
             "A node that stays dead is removed after 72 hours. To mark one that is away on purpose:",
             `quoratectl services maintenance on --node ${shellWord(dead[0]?.name ?? "", "NODE")} --reason retired`,
           ),
+          step(
+            "To remove one that is gone for good:",
+            `quoratectl services deregister --node ${shellWord(dead[0]?.name ?? "", "NODE")}`,
+          ),
         ],
       },
     ),
