@@ -100,6 +100,19 @@ test("128 locks are taken at once, and their ended session leaves no row and no 
   assert.deepEqual(new Set(await root.lease.list()), new Set(leases));
 });
 
+test("sessions are listed by node, and show their checks as they were given", async () => {
+  await other.put("agent/check/register", { Name: "disk", TTL: "10m", Status: "passing" });
+  await other.put(`session/destroy/${await createSession({ Node: "two" })}`);
+  const ID = await createSession({ Node: "two", ServiceChecks: [{ ID: "disk" }] });
+
+  const [only, ...more] = JSON.parse((await other.get("session/node/two")).text);
+
+  assert.deepEqual(
+    [only.ID, only.Checks, only.NodeChecks, only.ServiceChecks, more],
+    [ID, undefined, ["serfHealth"], [{ ID: "disk" }], []],
+  );
+});
+
 test("a result of megabytes is sent whole", async () => {
   const value = "x".repeat(400_000);
   for (let at = 0; at < 8; at++) await put(`kv/large/${at}`, value);

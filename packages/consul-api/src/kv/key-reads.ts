@@ -125,7 +125,8 @@ export class KeyReads {
   #survey(reading: Reading, patience: Patience, revision = 0): Promise<Survey> {
     const pass = async (): Promise<Survey> => {
       const snapshot = new Snapshot(reading.access.client, patience, reading.isStale, revision);
-      const [hash, holders, orphans] = [createHash("sha256"), new Set<string>(), [] as KeyValue[]];
+      const [hash, holders] = [createHash("sha256"), new Set<string>()];
+      const orphans: KeyValue[] = [];
       let [json, length, newest] = ["", 0, 0];
       let raw: Uint8Array | undefined;
       const note = ({ entry, row, isOrphan }: Scanned): void => {

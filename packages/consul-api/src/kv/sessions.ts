@@ -54,6 +54,7 @@ export class Sessions {
   readonly #catalog: Catalog;
   /** By id; under the empty one, those for all sessions. */
   readonly #listeners = new Map<string, Set<SessionListener>>();
+  readonly #byNode = new Map<string, Set<StoredSession>>();
 
   constructor(rows: KvRows, catalog: Catalog) {
     this.#rows = rows;
@@ -68,6 +69,8 @@ export class Sessions {
     this.mirror.start({
       onUpdate: ({ changes, isReload }) => {
         if (isReload) onReload();
+        for (const { row, previous } of changes)
+          this.#file(previous ?? undefined, row ?? undefined);
         for (const { row, previous } of changes)
           for (const id of new Set(["", (row ?? previous)?.id ?? ""]))
             for (const listener of this.#listeners.get(id) ?? [])
@@ -91,6 +94,12 @@ export class Sessions {
   /** A session as the memory has it, which may be outdated. */
   known(id: string): StoredSession | undefined {
     return this.mirror.rows.get(this.#rows.keyOf("sessions", id)) ?? undefined;
+  }
+
+  /** The sessions of a node, or all, as the memory has them; in the order of their ids. */
+  list(node?: string): readonly StoredSession[] {
+    const sets = node === undefined ? [...this.#byNode.values()] : [this.#byNode.get(node) ?? []];
+    return sets.flatMap((each) => [...each]).sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
   /** Undefined unless the row is a session. */
@@ -184,6 +193,19 @@ export class Sessions {
       if (status === "critical") return `Check '${id}' is in critical state`;
     }
     return undefined;
+  }
+
+  #file(previous: StoredSession | undefined, next: StoredSession | undefined): void {
+    if (previous !== undefined) {
+      const others = this.#byNode.get(previous.node);
+      if (others?.delete(previous) === true && others.size === 0)
+        this.#byNode.delete(previous.node);
+    }
+    if (next !== undefined)
+      this.#byNode.set(
+        next.node,
+        (this.#byNode.get(next.node) ?? new Set<StoredSession>()).add(next),
+      );
   }
 }
 

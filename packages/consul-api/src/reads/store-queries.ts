@@ -11,7 +11,7 @@ import { type Deferred, deferred, onAbort, sleep, within } from "@quorate/platfo
 import type { Catalog } from "@quorate/registry";
 import type { Caller } from "../acl/caller.ts";
 import type { Tokens } from "../tokens.ts";
-import { type Patience, withPatience } from "./patience.ts";
+import { noQuorum, type Patience, withPatience } from "./patience.ts";
 import { ageHeaders, clientLeft, type WaitingRoom, type Wish, wishOf } from "./waiting.ts";
 
 /** The result of a read. */
@@ -168,7 +168,8 @@ export class StoreQueries {
       const { timers } = this.#catalog.client.runtime;
       const asked = this.#tokens.callerOf(request.token);
       const found = await within(timers, 2 * call.deadlineMillis, asked, call.signal);
-      return found ?? Promise.reject(call.signal.reason);
+      if (found === undefined) throw noQuorum();
+      return found;
     });
     return await this.#read(request, caller);
   }

@@ -1,5 +1,6 @@
 import { HttpError } from "@quorate/http";
 import { onAbort } from "@quorate/platform";
+import { noQuorum } from "./patience.ts";
 
 const maxQueued = 4_096;
 
@@ -17,9 +18,9 @@ export class Turns {
     return this.#running === 0;
   }
 
-  /** @throws HttpError 429 if too many wait; the signal's reason if it aborts before the task begins. */
+  /** @throws HttpError 429 if too many wait; 503 if the signal aborts before the task begins. */
   async run<Result>(signal: AbortSignal, task: () => Promise<Result>): Promise<Result> {
-    signal.throwIfAborted();
+    if (signal.aborted) throw noQuorum();
     if (this.#running < this.#limit) this.#running += 1;
     else await this.#wait(signal);
     try {
@@ -42,7 +43,7 @@ export class Turns {
       };
       const stopListening = onAbort(signal, () => {
         this.#queue.delete(begin);
-        reject(signal.reason);
+        reject(noQuorum());
       });
       this.#queue.add(begin);
     });

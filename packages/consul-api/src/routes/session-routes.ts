@@ -27,14 +27,6 @@ export function sessionRoutes(context: Context): readonly Route[] {
         respondWithJson(call.response, 200, await act(call.rest, session, patience));
       }),
     );
-  const list = (path: string, isWanted: (each: StoredSession, rest: string) => boolean): Route =>
-    api(context, "GET", path, (call) =>
-      serveList(context, call, () =>
-        [...sessions.mirror.rows.values()]
-          .flatMap((each) => (each !== null && isWanted(each, call.rest) ? each : []))
-          .sort((a, b) => (a.id < b.id ? -1 : 1)),
-      ),
-    );
   return [
     api(context, "PUT", "/session/create", async (call) =>
       respondWithJson(call.response, 200, { ID: await createSession(context, call) }),
@@ -48,8 +40,10 @@ export function sessionRoutes(context: Context): readonly Route[] {
       return true;
     }),
     api(context, "GET", "/session/info/*", (call) => serveOne(context, call)),
-    list("/session/list", () => true),
-    list("/session/node/*", ({ node }, wanted) => node === wanted),
+    api(context, "GET", "/session/list", (call) => serveList(context, call, () => sessions.list())),
+    api(context, "GET", "/session/node/*", (call) =>
+      serveList(context, call, () => sessions.list(call.rest)),
+    ),
   ];
 }
 
