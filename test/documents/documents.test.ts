@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { describe, test } from "node:test";
 import { overflowLabel } from "@quorate/rules";
 import { memberCatalogue } from "@quorate/telemetry";
-import { agentCatalogue } from "../../packages/agent/src/agent-catalogue.ts";
+import { agentCatalogue, instanceCatalogue } from "../../packages/agent/src/agent-catalogue.ts";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
 import { exporterCatalogue } from "../../packages/exporter/src/standalone/exporter-catalogue.ts";
 import { root, testBlocks } from "./blocks.ts";
