@@ -175,7 +175,7 @@ test("what cannot be served is refused with its cause", async () => {
     ],
     [put("agent/check/pass/nothing"), 404, /Unknown check ID "nothing"/],
     [get("health/service/a?filter=Service.Nme==a"), 400, /Nme/],
-    [get("acl/tokens"), 404, /not served/],
+    [get("event/list"), 404, /not served/],
   ] as const;
   for (const [response, status, message] of cases) {
     assert.equal((await response).status, status);
