@@ -19,7 +19,13 @@ const files = [".github", ".scripts", "deploy", "examples", "packages", "test"]
   .filter((path) => !/(^|\/)(node_modules|dist)\//.test(path))
   .concat("README.md");
 const documents = files.filter((path) => path.endsWith(".md"));
-const catalogues = [memberCatalogue, exporterCatalogue, aggregatorCatalogue, agentCatalogue];
+const catalogues = [
+  memberCatalogue,
+  exporterCatalogue,
+  aggregatorCatalogue,
+  agentCatalogue,
+  instanceCatalogue,
+];
 const metrics = new Set(catalogues.flatMap((catalogue) => Object.keys(catalogue)));
 
 function toAnchor(heading: string): string {
