@@ -3,7 +3,7 @@ import { FrameKind } from "@quorate/member";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { encodeLeaseGrantRequest } from "@quorate/api";
-import { SimClock, SimScheduler, SimTimers } from "@quorate/platform/sim";
+import { SimScheduler, SimTimers } from "@quorate/platform/sim";
 import { highOfId, type LeaseRecord, lowOfId } from "@quorate/state-machine";
 import { fc } from "../../../test/support/property.ts";
 import { noopMemberMeter } from "../../../test/support/noop-member-meter.ts";
@@ -105,11 +105,13 @@ function createLessor() {
   const scheduler = new SimScheduler();
   const leases = new Map<bigint, LeaseRecord>();
   const expiries: { readonly ids: readonly bigint[]; readonly term: number }[] = [];
+  /** Time that has passed without a timer. */
+  const pause = { millis: 0 };
   const lessor = new Lessor(
     {
       timing: { electionTicks: 10, tickMillis: 100, requestTimeoutMillis: 7_000 },
       state: { leases: { get: (id) => leases.get(id), records: () => leases.values() } },
-      clock: new SimClock(scheduler),
+      clock: { monotonicMillis: () => scheduler.nowMillis + pause.millis, wallMillis: () => 0 },
       timers: new SimTimers(scheduler),
       meter: noopMemberMeter,
     },
@@ -134,8 +136,20 @@ function createLessor() {
     lessor.renew(batch);
     return answers;
   };
-  return { scheduler, leases, lessor, expiries, grant, ask };
+  return { scheduler, leases, lessor, expiries, grant, ask, pause };
 }
+
+test("Lessor waits for renewals after a standstill, but not again and again", () => {
+  const { scheduler, lessor, expiries, grant, ask, pause } = createLessor();
+  lessor.promote(1);
+  for (const id of [1n, 2n]) grant(id, 10);
+  pause.millis += 20_000;
+  scheduler.advance(3_000);
+  assert.deepEqual([ask(1n), expiries], [["ttl 10"], []]);
+  pause.millis += 3_000;
+  scheduler.advance(100);
+  assert.deepEqual(expiries, [{ ids: [2n], term: 1 }]);
+});
 
 test("Lessor answers the renewal of an expiring lease when it is granted again or leadership is lost", () => {
   for (const isDemoted of [false, true]) {

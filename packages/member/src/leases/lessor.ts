@@ -36,6 +36,8 @@ export interface LessorDependencies {
 
 /** How often due leases are looked for. */
 const scanMillis = 100;
+/** After a standstill, the time that clients get to connect again and renew. */
+const recoveryMillis = 5_000;
 /** Most leases that one log entry expires, so that a mass expiry does not stall other requests. */
 const expiriesPerScan = 1_000;
 /** Pause between such entries while more leases are due: 10^5 expire in about 2 s. */
@@ -66,6 +68,9 @@ export class Lessor implements MemberPart {
   readonly #waitingForRevoke = new Map<bigint, RenewalBatch[]>();
   #term: number | undefined;
   #scanTimer: Timer | undefined;
+  #scannedMillis = 0;
+  /** No lease expires before this time. Undefined once a scan has run after it. */
+  #recoveredMillis: number | undefined;
   #promotion: Iterator<LeaseRecord> | undefined;
 
   /** @param proposeExpiry - Proposes to expire leases; the proposal must be void in other terms. */
@@ -97,6 +102,8 @@ export class Lessor implements MemberPart {
   promote(term: number): void {
     this.demote();
     this.#term = term;
+    this.#scannedMillis = this.#now();
+    this.#recoveredMillis = undefined;
     this.#checkpoints?.begin(this.#now());
     this.#promotion = this.#dependencies.state.leases.records()[Symbol.iterator]();
     this.#continuePromotion();
@@ -257,6 +264,10 @@ export class Lessor implements MemberPart {
     const term = this.#term;
     if (term === undefined) return;
     const now = this.#now();
+    if (this.#isRecovering(now)) {
+      this.#scanTimer = this.#dependencies.timers.setTimer(scanMillis, () => this.#scan());
+      return;
+    }
     this.#schedule.sweep(looksPerScan);
     const due = this.#schedule.takeDue(now, expiriesPerScan, looksPerScan);
     if (due.length > 0) {
@@ -273,6 +284,21 @@ export class Lessor implements MemberPart {
     if (!hasMore) this.#scanTimer = timers.setTimer(scanMillis, again);
     else if (due.length < expiriesPerScan) this.#scanTimer = timers.setImmediate(again);
     else this.#scanTimer = timers.setTimer(massExpiryMillis, again);
+  }
+
+  /**
+   * A leader that stood still, as a suspended machine does, has read no renewals. In a larger cluster
+   * it is replaced, and the leases begin anew; a single member must wait for the renewals itself.
+   */
+  #isRecovering(now: number): boolean {
+    const gapMillis = now - this.#scannedMillis;
+    this.#scannedMillis = now;
+    // Not while it is recovering: repeated standstills must not keep leases alive for ever.
+    if (gapMillis > 2 * this.#promotionExtensionMillis)
+      this.#recoveredMillis ??= now + Math.min(gapMillis, recoveryMillis);
+    if (now < (this.#recoveredMillis ?? 0)) return true;
+    this.#recoveredMillis = undefined;
+    return false;
   }
 
   #now(): number {
