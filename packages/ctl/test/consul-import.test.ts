@@ -102,4 +102,10 @@ test("consul import copies what it can, says what it cannot, and can be repeated
     /^roles +0 +0 +0 +1\n[^]*^external nodes +0 +0 +0 +1$/m,
   );
   assert.equal(await get("secret-1", "kv/?keys"), '["k1"]');
+
+  const put = (path: string) =>
+    fetch(`${agent.url}/v1/${path}`, { method: "PUT", headers: { "x-consul-token": "secret-1" } });
+  const { ID } = JSON.parse(await (await put("session/create")).text());
+  await put(`kv/held?acquire=${ID}`);
+  assert.match(await ok(`${line} --prune`), /key "held": a session here has locked it/);
 });

@@ -61,13 +61,22 @@ export async function copyKeys(job: Job): Promise<void> {
     { keysOnly: true, pageSize: 100, signal: job.signal },
   )) {
     const extra = kvs.filter((kv) => !known.has(kv.keyText().slice(root.length)));
-    counts.extra += extra.length;
-    if (extra.length > 0 && job.isPruning && !job.isDryRun)
-      await job.client
-        .txn()
-        .then(...extra.map(({ key }) => op.delete(key)))
-        .commit();
+    if (job.isPruning) await Promise.all(extra.map((kv) => prune(job, kv.keyText(), root, counts)));
+    else counts.extra += extra.length;
   }
+}
+
+/** A key that is locked here stays: without it, the next contender would get the lock at once. */
+async function prune(job: Job, key: string, root: string, counts: Counts): Promise<void> {
+  const row = await job.client.get(key, { signal: job.signal });
+  if (row === undefined) return;
+  if (decodeEntry(row).holder !== undefined)
+    return job.leaveOut(
+      `key ${JSON.stringify(key.slice(root.length))}: a session here has locked it`,
+    );
+  counts.extra += 1;
+  const isUnchanged = compare.modRevision(key, "==", row.modRevision);
+  if (!job.isDryRun) await job.client.txn().if(isUnchanged).then(op.delete(key)).commit();
 }
 
 /** By a transaction, because a URL cannot name every key. Keys that have gone meanwhile are left out. */
