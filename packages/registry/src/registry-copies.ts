@@ -8,7 +8,7 @@
  * that several do it.
  */
 import { createHash } from "node:crypto";
-import { isServiceName, op, type Operation } from "@quorate/client";
+import { EtcdError, isServiceName, op, type Operation } from "@quorate/client";
 import { sleep } from "@quorate/platform";
 import type { Catalog, CatalogListener } from "./catalog.ts";
 import { isNoSpace } from "./errors.ts";
@@ -42,6 +42,7 @@ export class RegistryCopies {
   /** Keys of copies that may be wrong, with their instances. */
   readonly #doubtful = new Map<string, { readonly node: string; readonly id: string }>();
   #isWriting = false;
+  #hasWarned = false;
 
   constructor(
     catalog: Catalog,
@@ -121,7 +122,12 @@ export class RegistryCopies {
         delayMillis = operations.length < copiesPerTransaction ? gatherMillis : 0;
       } catch (error) {
         if (client.closed.aborted) return;
-        client.runtime.logger?.debug("cannot copy instances to the registry", {
+        // An outage is reported elsewhere, and a lease may end at any time.
+        const isLasting = error instanceof EtcdError && error.code === "permission-denied";
+        const level = isLasting && !this.#hasWarned ? "warn" : "debug";
+        this.#hasWarned ||= isLasting;
+        client.runtime.logger?.[level]("cannot copy instances to the registry", {
+          prefix: this.#catalog.registryRoot,
           error: String(error),
         });
         for (const [key, owner] of taken) this.#doubtful.set(key, owner);

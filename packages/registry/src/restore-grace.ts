@@ -2,8 +2,8 @@
  * Keeps instances available while their agents repair a restored store.
  *
  * A backup lacks what was registered or became healthy after it. Each agent writes that again within
- * seconds, and until then readers would get a short or an empty list. So an available instance that
- * the restore takes away is served as it was, until it is back or the grace period is over.
+ * seconds, and until then readers would get a short or an empty list. So an instance that the restore
+ * takes out of service, or puts into it, is shown as it was, until it is repaired or the time is over.
  */
 import type { MirrorUpdate } from "@quorate/client";
 import type { Timer, Timers } from "@quorate/platform";
@@ -43,8 +43,8 @@ export class RestoreGrace {
       const [held] = this.#held.get(key) ?? [];
       const shown = held ?? previous;
       this.#held.delete(key);
-      const isLost = isAvailable(shown) && !isAvailable(next);
-      if (!isLost || (held === undefined && !isRestore)) return [[shown, next]];
+      const isTurned = shown !== undefined && isAvailable(shown) !== isAvailable(next);
+      if (!isTurned || (held === undefined && !isRestore)) return [[shown, next]];
       this.#held.set(key, [shown, next]);
       return [];
     });

@@ -114,8 +114,9 @@ testSite("a clone is refused while its original lives", async (site) => {
 
 testSite("a host keeps its services under a new name, and at a new address", async (site) => {
   const first = await site.start();
-  await add(first, "x");
+  await Promise.all([add(first, "x"), add(first, "y")]);
   await site.stop(first);
+  await new CatalogWriter(site.catalog).setMaintenance("a", "y", maintenance);
   const renamed = await site.start({ name: "b" });
   assert.equal(await site.found(), "b/x@a:80");
   assert.equal(site.catalog.node("a"), undefined);
@@ -236,6 +237,26 @@ testSite("a TTL that ends while the store is away does not begin anew", async (s
   site.world.store.start();
   await site.wait(8_000);
   assert.equal(await site.found(), "");
+});
+
+testSite("readers see no change while a restore is repaired", async (site) => {
+  const node = await site.start();
+  await add(node, "x");
+  const backup = site.world.store.copy();
+  await add(node, "y");
+  await node.setMaintenance("x", maintenance);
+  const seen = new Set<string>();
+  site.catalog.subscribe("service:web", () => {
+    seen.add(
+      site.catalog
+        .service("web")
+        .available.map(({ definition }) => definition.id)
+        .join(),
+    );
+  });
+  site.world.store.restart(backup);
+  await site.wait(20_000);
+  assert.deepEqual([...seen], ["y"]);
 });
 
 testSite("a check that fails or goes leaves no lease", async (site) => {

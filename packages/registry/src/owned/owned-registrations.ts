@@ -195,7 +195,10 @@ export class OwnedRegistrations implements Registrations {
 
   #begin(): void {
     this.#hasBegun = true;
-    for (const former of this.#claim.namesakes) this.#inheritResults(former);
+    for (const former of this.#claim.namesakes) {
+      this.#inheritRequests(former);
+      this.#inheritResults(former);
+    }
     if (this.#desired.isComplete) return;
     const stored = this.#catalog.node(this.#name)?.definition;
     const { id, address } = this.#desired.nodeDefinition;
@@ -212,6 +215,16 @@ export class OwnedRegistrations implements Registrations {
     this.#desired.markComplete();
   }
 
+  /** What an operator has changed while the agent was stopped is under its former name. */
+  #inheritRequests(former: string): void {
+    const stored = this.#catalog.instancesOf(former);
+    for (const id of new Set(["", ...this.#desired.instances.keys(), ...stored.keys()])) {
+      if (this.#catalog.revisionOf(this.#catalog.keys.request(former, id)) === 0) continue;
+      const row = (id === "" ? this.#catalog.node(former) : stored.get(id))?.definition;
+      this.#obeyRow(id, row);
+    }
+  }
+
   /** A renamed host's checks keep their statuses until their next results. */
   #inheritResults(former: string): void {
     const owners = [this.#catalog.node(former), ...this.#catalog.instancesOf(former).values()];
@@ -225,6 +238,7 @@ export class OwnedRegistrations implements Registrations {
   async #removeFormerNames(): Promise<void> {
     for (const former of this.#claim.namesakes) {
       if (!this.#claim.isHeld || this.#catalog.node(former) === undefined) continue;
+      await this.#desired.journal.flush();
       await this.#claim.release(former);
       await this.#writer.deregisterNode(former);
       this.#catalog.client.runtime.logger?.info("this host was renamed; removed its former node", {
@@ -234,9 +248,13 @@ export class OwnedRegistrations implements Registrations {
   }
 
   #obey(id: string): void {
-    const [own, stored] = [this.#rowOf(id), this.#reconciler.storedRow(id)];
     if (this.#requests.get(id) === true) return;
     this.#requests.set(id, true);
+    this.#obeyRow(id, this.#reconciler.storedRow(id));
+  }
+
+  #obeyRow(id: string, stored: Owner | undefined): void {
+    const own = this.#rowOf(id);
     if (id === "" && stored === undefined) return;
     if (!this.#changed.has(id)) this.#adopt(id, stored);
     else if (own && stored) this.#adopt(id, { ...own, maintenance: stored.maintenance });
