@@ -29,5 +29,7 @@ export function ownInstanceOf(
   { httpPort }: Ports,
 ): StandIn {
   const isEverywhere = /^[0.:]*$/.test(host);
-  return { node, service: "consul", address: isEverywhere ? "" : host, port: httpPort };
+  // By default, Traefik would open a route to any service, and so to this API.
+  const tags = ["traefik.enable=false"];
+  return { node, service: "consul", address: isEverywhere ? "" : host, port: httpPort, tags };
 }

@@ -63,7 +63,7 @@ async function enableUsers(client: Client, passwordFile: string): Promise<readon
   await addUser(client, "root", {});
   await addUser(client, "agent", {
     "acl/": "read",
-    "registry/": "read",
+    "registry/": "readwrite",
     "catalog/": "readwrite",
     "history/": "readwrite",
     "consul/sessions/": "readwrite",

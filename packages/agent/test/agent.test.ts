@@ -61,7 +61,7 @@ test("services follow their files, and keep their state when the agent restarts"
 
   write(JSON.stringify({ service: web }));
   await using agent = await startAgent(cluster.endpoints, `--config-dir=${directory}`);
-  await untilText(agent, "/v1/catalog/services", /^{"web":\["blue"\]}$/);
+  await untilText(agent, "/v1/catalog/services?filter=ServiceName!=consul", /^{"web":\["blue"\]}$/);
   await untilText(agent, "/sd?health=any", /"__meta_quorate_health":"maintenance"/);
 });
 
@@ -123,18 +123,26 @@ test("an empty file keeps what it declared, also across a restart", async (conte
   const write = (name: string, text: string) => writeFileSync(join(directory, name), text);
   {
     await using agent = await startAgent(cluster.endpoints, `--config-dir=${directory}`);
-    await untilText(agent, "/v1/catalog/services", /^{"a":\[\]}$/);
+    await untilText(agent, "/v1/catalog/services?filter=ServiceName!=consul", /^{"a":\[\]}$/);
     write("a.json", "");
     write("b.json", '{"service":{"name":"b"}}');
-    await untilText(agent, "/v1/catalog/services", /^{"a":\[\],"b":\[\]}$/);
+    await untilText(
+      agent,
+      "/v1/catalog/services?filter=ServiceName!=consul",
+      /^{"a":\[\],"b":\[\]}$/,
+    );
     await agent.child.errorOutput(/a\.json: the file is empty/);
   }
   await using agent = await startAgent(cluster.endpoints, `--config-dir=${directory}`);
   await agent.child.errorOutput(/applied the service files/);
   write("b.json", '{"service":{"name":"c"}}');
-  await untilText(agent, "/v1/catalog/services", /^{"a":\[\],"c":\[\]}$/);
+  await untilText(
+    agent,
+    "/v1/catalog/services?filter=ServiceName!=consul",
+    /^{"a":\[\],"c":\[\]}$/,
+  );
   rmSync(join(directory, "a.json"));
-  await untilText(agent, "/v1/catalog/services", /^{"c":\[\]}$/);
+  await untilText(agent, "/v1/catalog/services?filter=ServiceName!=consul", /^{"c":\[\]}$/);
 });
 
 test("a script runs from a file, and neither from the API nor from a row", async (context) => {

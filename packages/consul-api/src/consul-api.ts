@@ -10,6 +10,7 @@ import { Queries } from "./queries.ts";
 import { StoreQueries } from "./reads/store-queries.ts";
 import { WaitingRoom } from "./reads/waiting.ts";
 import { aclReadRoutes, aclWriteRoutes } from "./routes/acl-routes.ts";
+import { operatorRoutes } from "./routes/operator-routes.ts";
 import { agentReadRoutes, agentWriteRoutes } from "./routes/agent-routes.ts";
 import { catalogRoutes } from "./routes/catalog-routes.ts";
 import type { Context } from "./routes/context.ts";
@@ -37,7 +38,7 @@ export interface ConsulApiOptions extends TokenOptions {
 /** What to say of a path that is not served. */
 export const notServed: string =
   "This path is not served. Of Consul's API there are /v1/acl, agent, catalog, health, kv, session, " +
-  "status and txn; there are no auth method, mesh, event, operator or prepared query endpoints.";
+  "status and txn; there are no auth method, mesh, event, autopilot or prepared query endpoints.";
 
 /** Consul's HTTP API for one node. Serve its `table` with `createRouter` of `@quorate/http`. */
 export class ConsulApi {
@@ -81,6 +82,7 @@ export class ConsulApi {
         () => aclWriteRoutes(context, new AclWriter(tokens.rows, root)),
         agentWriteRoutes,
         agentReadRoutes,
+        operatorRoutes,
         catalogRoutes,
         kvRoutes,
         sessionRoutes,

@@ -27,6 +27,8 @@ export interface Query {
   readonly responseMillis?: number;
   /** Whether clients use it as a signal, so that a new index alone wakes them. @default false */
   readonly isSignal?: boolean;
+  /** Whether the client has asked for Consul's cache, which memory is. @default false */
+  readonly isCached?: boolean;
 }
 
 interface Result {
@@ -236,5 +238,7 @@ function isSame(a: Result, b: Result, { isSignal = false }: Query): boolean {
 }
 
 function ageHeadersOf(query: Query): readonly string[] {
-  return ageHeaders(query.ageMillis(), query.responseMillis ?? 0);
+  const headers = ageHeaders(query.ageMillis(), query.responseMillis ?? 0);
+  if (query.isCached !== true) return headers;
+  return [...headers, "X-Cache", "HIT", "Age", String(Math.floor(Number(headers.at(-1)) / 1_000))];
 }

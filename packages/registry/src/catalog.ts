@@ -48,6 +48,7 @@ export interface StandIn {
   /** Empty: that of the node. */
   readonly address: string;
   readonly port: number;
+  readonly tags: readonly string[];
 }
 
 /** What can be waited for: a service by name, a node by name, or a list of the whole catalog. */
@@ -153,12 +154,12 @@ export class Catalog implements Disposable {
     );
   }
 
-  /** Gives a service one passing instance while it has none. It is not stored, and is in no list. */
-  standIn({ node: name, service, address, port }: StandIn): void {
+  /** Gives a service one passing instance while it has none. It is not stored, and only found by name. */
+  standIn({ node: name, service, address, port, tags }: StandIn): void {
     const found = this.node(name);
     if (found === undefined) return;
     const node = { ...found, checks: found.checks.slice(0, 1) };
-    const plain = { tags: [], meta: {}, taggedAddresses: {}, checks: [], enableTagOverride: false };
+    const plain = { tags, meta: {}, taggedAddresses: {}, checks: [], enableTagOverride: false };
     const definition = {
       ...plain,
       service,
@@ -169,9 +170,15 @@ export class Catalog implements Disposable {
     };
     const { createRevision, modRevision } = node;
     const instance: Instance = {
-      ...{ key: this.keys.instance(name, definition), definition, node, checks: [] },
-      ...{ address: address || node.definition.address, status: "passing", source: "catalog" },
-      ...{ createRevision, modRevision },
+      key: this.keys.instance(name, definition),
+      definition,
+      node,
+      checks: [],
+      address: address || node.definition.address,
+      status: "passing",
+      source: "catalog",
+      createRevision,
+      modRevision,
     };
     this.#standIns.set(service, { ...noService, instances: [instance], available: [instance] });
   }

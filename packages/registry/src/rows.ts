@@ -24,7 +24,7 @@ import type { CheckState, NodeDefinition, ServiceDefinition } from "./definition
 export const defaultCatalogRoot = "/quorate/catalog/";
 
 /** With its states, a registration must fit into one transaction of 128 operations. */
-export const maxChecks = 50;
+const maxChecks = 50;
 
 /** Makes the keys below a root. */
 export class CatalogKeys {

@@ -25,16 +25,7 @@ const maxPipelined = 100;
 /** A quorum is asked every two seconds, so a smaller age says nothing. */
 const usualAgeMillis = 3_000;
 /** Parameters that do not change a result. */
-const incidental = new Set([
-  "index",
-  "wait",
-  "token",
-  "stale",
-  "consistent",
-  "cached",
-  "dc",
-  "pretty",
-]);
+const incidental = new Set(["index", "wait", "token", "stale", "consistent", "dc", "pretty"]);
 const connections = new WeakMap<object, Connection>();
 
 /** Counts the requests that wait. */

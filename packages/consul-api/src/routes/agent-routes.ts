@@ -34,8 +34,12 @@ const consulVersion = "1.22.0";
 const noMesh = { ConnectEnabled: false, GRPCPort: -1, GRPCTLSPort: -1 };
 /** There is no gossip, but Orbitz's client insists on these fields. */
 const gossipVersions = {
-  ...{ ProtocolMin: 1, ProtocolMax: 5, ProtocolCur: 2 },
-  ...{ DelegateMin: 2, DelegateMax: 5, DelegateCur: 4 },
+  ProtocolMin: 1,
+  ProtocolMax: 5,
+  ProtocolCur: 2,
+  DelegateMin: 2,
+  DelegateMax: 5,
+  DelegateCur: 4,
 };
 
 const updateBody = fields({ status: z.enum(["passing", "warning", "critical"]), output: text });

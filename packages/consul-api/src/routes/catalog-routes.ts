@@ -109,7 +109,8 @@ function servicesOf(context: Context, call: ApiCall, caller: Caller): string {
   const { catalog, shapes } = context;
   const filter = compileFilter(call.query.get("filter") ?? "", shapes.row(example));
   const isNarrowed = Boolean(call.query.get("filter")) || call.query.has("node-meta");
-  const named = catalog.services().flatMap(({ instances: all }) => {
+  const services = new Set([...catalog.services(), catalog.service("consul")]);
+  const named = [...services].flatMap(({ instances: all }) => {
     const instances = isNarrowed
       ? all.filter((each) => hasNodeMeta(call, each.node) && filter(shapes.row(each)))
       : all;

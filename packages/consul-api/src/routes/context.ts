@@ -111,6 +111,7 @@ export function readCatalog(
     responseMillis: catalog.client.responseMillis,
     evaluate,
     isSignal: topic === "services",
+    isCached: call.query.has("cached"),
   };
   if (!call.query.has("consistent")) return queries.serve(call, call.caller, query);
   return storeQueries.serve(call, call.caller, {
