@@ -225,7 +225,8 @@ export class LocalNode {
     this.#entitled();
     this.#closed.abort();
     await Promise.all(this.#loops);
-    await this.#claim.release(this.name);
+    // If this fails, the lease ends by itself.
+    await this.#claim.release(this.name).catch(() => undefined);
     if (this.catalog.node(this.name) !== undefined) await this.writer.deregisterNode(this.name);
   }
 

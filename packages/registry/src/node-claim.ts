@@ -35,6 +35,8 @@ export class NodeClaim {
   readonly #holder: string;
   /** Other nodes with the id of this agent's directory: its former names, or the original of a clone. */
   readonly namesakes: Set<string> = new Set();
+  /** Other nodes whose names differ only in case, which DNS cannot tell apart. */
+  readonly #homonyms = new Set<string>();
   #rival: AliveRow | undefined;
 
   constructor(catalog: Catalog, own: Claimant) {
@@ -46,8 +48,9 @@ export class NodeClaim {
         const wasNamesake = this.namesakes.delete(name);
         if (id !== undefined && id === own.directory?.id && name !== own.name && !isExternal)
           this.namesakes.add(name);
-        if (wasNamesake || name === own.name || this.namesakes.has(name))
-          this.#rival = this.#findRival();
+        const isHomonym = name.toLowerCase() === own.name.toLowerCase();
+        if (isHomonym && name !== own.name && own.directory) this.#homonyms.add(name);
+        if (wasNamesake || isHomonym || this.namesakes.has(name)) this.#rival = this.#findRival();
       },
     });
   }
@@ -71,7 +74,7 @@ export class NodeClaim {
     const { address = "", id } = this.#catalog.node(node)?.definition ?? {};
     const where = address === "" ? "" : ` at ${address}`;
     const copy = `if this host is a clone, delete "${directory?.path ?? ""}/node-id"`;
-    if (node !== name)
+    if (node.toLowerCase() !== name.toLowerCase())
       return `Cannot serve node "${name}": the living node "${node}"${where} has the same id; ${copy}`;
     const remedy = "give this host another name with --node, or stop the other agent";
     const isCopy = id !== undefined && id === directory?.id;
@@ -127,7 +130,7 @@ export class NodeClaim {
     // An agent that gets a data directory follows one without as those follow each other.
     const isPredecessor = ({ node, holder }: AliveRow): boolean =>
       holder === "" && (this.#catalog.node(node)?.definition.address ?? address) === address;
-    return [name, ...this.namesakes]
+    return [name, ...this.namesakes, ...this.#homonyms]
       .map((each) => this.#aliveOf(each))
       .find((row) => row !== undefined && row.holder !== this.#holder && !isPredecessor(row));
   }

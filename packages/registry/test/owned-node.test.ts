@@ -104,6 +104,7 @@ testSite("a clone is refused while its original lives", async (site) => {
   };
   for (const [host, message] of [
     [{ files: new SimFileSystem() }, /a living host at a has that name; give this host another/],
+    [{ files: new SimFileSystem(), name: "A" }, /a living host at a has that name/],
     [{ files: undefined }, /a living host at a has that name/],
     [{ files: copy() }, /has that name.*delete "\/agent\/node-id"/],
     [{ files: copy(), name: "b" }, /the living node "a" at a has the same id/],
@@ -159,6 +160,8 @@ testSite("an operator's change is adopted, also later, and any other is undone",
   await site.stop(node);
   await operator.deregister("a", "y");
   const next = await site.start();
+  assert.equal(await site.found(), "a/z@a:80");
+  await next.writer.deregister("a", "z");
   assert.equal(await site.found(), "a/z@a:80");
   assert.deepEqual(next.own.instance("z")?.definition.tags, ["set"]);
   assert.equal((await site.client.range({ prefix: site.catalog.keys.request("a", "") })).count, 0);

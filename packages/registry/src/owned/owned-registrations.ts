@@ -82,6 +82,7 @@ export class OwnedRegistrations implements Registrations {
       onNode: (node) => void (node.name === name && this.#reconciler.doubtful.add("")),
       onInstance: (previous, next) => {
         const { node, definition } = next ?? previous ?? {};
+        if (node?.name === name && next === undefined) this.#keepResults(previous?.checks ?? []);
         if (node?.name === name && definition && previous?.definition !== next?.definition)
           this.#reconciler.doubtful.add(definition.id);
       },
@@ -197,7 +198,11 @@ export class OwnedRegistrations implements Registrations {
     this.#hasBegun = true;
     for (const former of this.#claim.namesakes) {
       this.#inheritRequests(former);
-      this.#inheritResults(former);
+      for (const owner of [
+        this.#catalog.node(former),
+        ...this.#catalog.instancesOf(former).values(),
+      ])
+        this.#keepResults(owner?.checks ?? []);
     }
     if (this.#desired.isComplete) return;
     const stored = this.#catalog.node(this.#name)?.definition;
@@ -225,12 +230,11 @@ export class OwnedRegistrations implements Registrations {
     }
   }
 
-  /** A renamed host's checks keep their statuses until their next results. */
-  #inheritResults(former: string): void {
-    const owners = [this.#catalog.node(former), ...this.#catalog.instancesOf(former).values()];
-    for (const { id, status, output, by } of owners.flatMap((each) => each?.checks ?? [])) {
+  /** Checks whose rows go, as those of a renamed host do, keep their statuses until their next results. */
+  #keepResults(checks: readonly Check[]): void {
+    for (const { id, status, output, by } of checks) {
       const definition = this.#desired.check(id)?.check.definition;
-      if (definition !== undefined && by !== "" && this.#reports.lastOf(id) === undefined)
+      if (definition !== undefined && by !== "" && !this.#reports.has(id))
         this.#reports.keep(definition, { status, output, by });
     }
   }
