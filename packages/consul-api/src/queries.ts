@@ -7,7 +7,7 @@
 import { createHash } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import { type Call, HttpError, PreparedResponse } from "@quorate/http";
-import { onAbort, type Timers } from "@quorate/platform";
+import { onAbort, type Timer, type Timers } from "@quorate/platform";
 import { filteredHeader, noteFiltering } from "./acl/caller.ts";
 import type { View } from "./reads/store-queries.ts";
 import { ageHeaders, clientLeft, type WaitingRoom, wishOf } from "./reads/waiting.ts";
@@ -51,6 +51,8 @@ interface Group {
 }
 
 const maxCachedBytes = 32 * 1024 * 1024;
+/** Results that nobody asks for again must go: a short one keeps a whole slab of buffers alive. */
+const cacheMillis = 2 * 60_000;
 
 /** Serves {@link Query}s. */
 export class Queries {
@@ -60,6 +62,8 @@ export class Queries {
   readonly #results = new Map<string, Result>();
   readonly #groups = new Map<string, Group>();
   #cachedBytes = 0;
+  #isClosed = false;
+  #cacheTimer: Timer | undefined;
 
   constructor(tokens: Tokens, timers: Timers, room: WaitingRoom) {
     this.#tokens = tokens;
@@ -108,6 +112,8 @@ export class Queries {
   close(): void {
     for (const group of this.#groups.values())
       this.#release(group, [...group.waiters.keys()], group.known);
+    this.#isClosed = true;
+    this.clear();
   }
 
   #join(key: string, query: Query, caller: Caller, known: Result): Group {
@@ -188,6 +194,8 @@ export class Queries {
     );
     this.#forget(name);
     this.#results.set(name, result);
+    if (!this.#isClosed)
+      this.#cacheTimer ??= this.#timers.setTimer(cacheMillis, () => this.clear());
     this.#cachedBytes += sizeOf(name, result);
     for (const oldest of this.#results.keys()) {
       if (this.#cachedBytes <= maxCachedBytes) break;
@@ -198,6 +206,8 @@ export class Queries {
 
   /** Drops all results. After a restore of the store, an index can come again with another one. */
   clear(): void {
+    this.#cacheTimer?.cancel();
+    this.#cacheTimer = undefined;
     this.#results.clear();
     this.#cachedBytes = 0;
   }
