@@ -244,3 +244,16 @@ test("an agent whose login fails refuses everybody, until its password file is r
     "a known caller while the store is away",
   );
 });
+
+test("a token can be revoked while the store is over its quota", async () => {
+  await using cluster = await startTestCluster({ flags });
+  await using store = connect({ endpoints: cluster.endpoints });
+  await using agent = await startAgent(cluster.endpoints, "--acl-default-policy=deny");
+  const admin = clientOf(agent, (await clientOf(agent).json("PUT acl/bootstrap")).SecretID);
+  const token = await admin.json("PUT acl/token", {});
+  const { header } = await store.maintenance.status({});
+  await store.maintenance.alarm({ action: 1, memberId: header?.memberId ?? 0n, alarm: 1 });
+  assert.equal(await admin.status("PUT acl/token", {}), 503);
+  await admin.json(`DELETE acl/token/${token.AccessorID}`);
+  assert.equal(await clientOf(agent, token.SecretID).status("GET acl/token/self"), 403);
+});

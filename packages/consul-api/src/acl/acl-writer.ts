@@ -108,6 +108,12 @@ export class AclWriter {
       if (problem !== undefined) throw new HttpError(400, problem);
       isNew = !rows.mirror.rows.has(`${rows.root}${change.kind}/${change.id}`);
       return [...this.#writesOf(change), ...this.#purge(change.id)];
+    }).catch(async (error: unknown) => {
+      const isRevocation = change?.kind === "tokens" && change.record === undefined;
+      if (!isRevocation || codeOf(error) !== "no-space") throw error;
+      // A leaked token must go even from a full store, which takes no `pending` row.
+      await store.delete(`${rows.root}tokens/${change?.id}`);
+      await rows.sync();
     });
     const own = change?.kind === "tokens" ? change : undefined;
     const token = own && rows.get("tokens", own.id);
