@@ -19,6 +19,7 @@ export async function* measureDiscovery(hasPeer: boolean): AsyncGenerator<string
   const peer = hasPeer ? await measureConsul() : [];
   const peerFirst = hasPeer ? await measureFirstRegistrations("consul") : undefined;
   const first = await measureFirstRegistrations("quorate");
+  const owning = await measureFirstRegistrations("quorate", true);
   await using server = await startDiscoveryServer("quorate");
   using workload = new Workload(server);
   await workload.register(500);
@@ -30,6 +31,10 @@ export async function* measureDiscovery(hasPeer: boolean): AsyncGenerator<string
   yield line(
     "registration, 0 to 5,000",
     [peerFirst, first, peerFirst && first / peerFirst].map(digits),
+  );
+  yield line(
+    "the same with --data-dir",
+    [peerFirst, owning, peerFirst && owning / peerFirst].map(digits),
   );
   for (const [at, name] of operations.entries())
     yield line(
@@ -45,8 +50,11 @@ export async function* measureDiscovery(hasPeer: boolean): AsyncGenerator<string
   yield `a change reaches 1,000 waiting queries in ${digits(lastMillis)} ms if node:http reads the responses, in ${digits(raw.lastMillis)} ms on raw sockets, and in ${digits(gzip.lastMillis)} ms if these accept gzip`;
 }
 
-async function measureFirstRegistrations(kind: "quorate" | "consul"): Promise<number> {
-  await using server = await startDiscoveryServer(kind);
+async function measureFirstRegistrations(
+  kind: "quorate" | "consul",
+  hasDataDirectory = false,
+): Promise<number> {
+  await using server = await startDiscoveryServer(kind, hasDataDirectory);
   using workload = new Workload(server);
   return await workload.register(5_000);
 }

@@ -31,7 +31,10 @@ export async function consulVersion(): Promise<string> {
 }
 
 /** Resolves when the server takes registrations. */
-export async function startDiscoveryServer(kind: "quorate" | "consul"): Promise<DiscoveryServer> {
+export async function startDiscoveryServer(
+  kind: "quorate" | "consul",
+  hasDataDirectory = false,
+): Promise<DiscoveryServer> {
   const directory = mkdtempSync(join(tmpdir(), "quorate-bench-"));
   const [http = 0, third] = await freePorts(2);
   const [dns, fourth] = await Promise.all([freePortOfBoth(), freePortOfBoth()]);
@@ -62,6 +65,7 @@ export async function startDiscoveryServer(kind: "quorate" | "consul"): Promise<
       agentProgram,
       `--endpoints=${url}`,
       "--advertise-address=127.0.0.1",
+      ...(hasDataDirectory ? [`--data-dir=${directory}/agent`] : []),
       `--http-address=127.0.0.1:${http}`,
       `--dns-address=127.0.0.1:${dns}`,
     ];
