@@ -103,7 +103,8 @@ export class LocalNode {
     this.#reports = reports;
     this.#claim = claim;
     catalog.listen(new RegistryCopies(catalog, { name, ttlSeconds }, this.#closed.signal).listener);
-    const deregister = directory && ((id: string) => this.#registrations.deregister(id));
+    const owned = this.#registrations;
+    const deregister = owned instanceof OwnedRegistrations ? owned.reap.bind(owned) : undefined;
     this.#reaper = new Reaper({ name, removeDeadAfterMillis, deregister }, parts);
     this.#expiries = new Expiries(name, catalog, writer);
   }
@@ -169,6 +170,7 @@ export class LocalNode {
 
   /** Removes an instance and its checks. */
   async deregister(id: string): Promise<void> {
+    this.#reaper.postpone(id);
     await this.#entitled().deregister(id);
   }
 

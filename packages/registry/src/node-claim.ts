@@ -37,6 +37,8 @@ export class NodeClaim {
   readonly namesakes: Set<string> = new Set();
   /** Other nodes whose names differ only in case, which DNS cannot tell apart. */
   readonly #homonyms = new Set<string>();
+  /** When this agent's last row was written; 0 before it has seen one. */
+  #claimedRevision = 0;
   #rival: AliveRow | undefined;
 
   constructor(catalog: Catalog, own: Claimant) {
@@ -45,6 +47,8 @@ export class NodeClaim {
     this.#holder = own.directory?.place ?? "";
     catalog.listen({
       onNode: ({ name, definition: { id, isExternal } }) => {
+        if (name === own.name && this.isHeld)
+          this.#claimedRevision = catalog.revisionOf(catalog.keys.alive(name));
         const wasNamesake = this.namesakes.delete(name);
         if (id !== undefined && id === own.directory?.id && name !== own.name && !isExternal)
           this.namesakes.add(name);
@@ -127,9 +131,11 @@ export class NodeClaim {
 
   #findRival(): AliveRow | undefined {
     const { name, address } = this.#own;
-    // An agent that gets a data directory follows one without as those follow each other.
-    const isPredecessor = ({ node, holder }: AliveRow): boolean =>
-      holder === "" && (this.#catalog.node(node)?.definition.address ?? address) === address;
+    const isPredecessor = ({ node, holder, modRevision }: AliveRow): boolean =>
+      // A restore has brought back a row from before this agent's start.
+      modRevision < this.#claimedRevision ||
+      // An agent that gets a data directory follows one without as those follow each other.
+      (holder === "" && (this.#catalog.node(node)?.definition.address ?? address) === address);
     return [name, ...this.namesakes, ...this.#homonyms]
       .map((each) => this.#aliveOf(each))
       .find((row) => row !== undefined && row.holder !== this.#holder && !isPredecessor(row));

@@ -66,6 +66,14 @@ export class Reaper {
     });
   }
 
+  /** Begins an own instance's time anew: its id may be taken again before the catalog shows it gone. */
+  postpone(id: string): void {
+    const instance = this.#catalog.instancesOf(this.#name).get(id);
+    if (instance === undefined) return;
+    this.#failing.delete(instance.key);
+    this.#handleInstance(undefined, instance);
+  }
+
   /** Removes what is due. Must be called every second. @throws Errors of the store. */
   async reap(): Promise<void> {
     const { client, keys } = this.#catalog;

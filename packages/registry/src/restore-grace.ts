@@ -19,7 +19,7 @@ const graceMillis = 10_000;
 export class RestoreGrace {
   readonly #timers: Timers;
   readonly #onEnd: (changes: readonly Change[]) => void;
-  /** By key: what is shown, and what the store has. */
+  /** By node and id: what is shown, and what the store has. */
   readonly #held = new Map<string, Change>();
   #timer: Timer | undefined;
   #revision = 0;
@@ -39,7 +39,9 @@ export class RestoreGrace {
       this.#timer = this.#timers.setTimer(graceMillis, () => this.#end());
     } else if (this.#held.size === 0) return changes;
     return changes.flatMap(([previous, next]): Change[] => {
-      const key = (previous ?? next)?.key ?? "";
+      // Not the row's key, which changes with the name of the service.
+      const { node, definition } = previous ?? next ?? {};
+      const key = JSON.stringify([node?.name, definition?.id]);
       const [held] = this.#held.get(key) ?? [];
       const shown = held ?? previous;
       this.#held.delete(key);

@@ -262,6 +262,41 @@ testSite("readers see no change while a restore is repaired", async (site) => {
   assert.deepEqual([...seen], ["y"]);
 });
 
+testSite("a restore does not make an earlier boot of the host its rival", async (site) => {
+  const first = await site.start();
+  await add(first, "x");
+  const backup = site.world.store.copy();
+  await site.stop(first);
+  await site.start({ address: "rebooted" });
+  site.world.store.restart(backup);
+  for (let look = 0; look < 10; look += 1) assert.match(await site.found(), /^a\/x@/);
+});
+
+testSite(
+  "an id that is taken again during an outage has nothing of its predecessor",
+  async (site) => {
+    const node = await site.start();
+    await add(node, "x");
+    await add(node, "y", { checks: [checkOf("y", { deregisterAfterMillis: 60_000 })] });
+    await site.wait(15_000);
+    site.world.store.stop();
+    await site.wait(70_000);
+    for (const id of ["x", "y"]) await node.deregister(id);
+    await node.register(serviceOf("x", { checks: [checkOf("x", hour)] }), { by: "test" });
+    await node.register(serviceOf("y"), { by: "test" });
+    site.world.store.start();
+    await site.wait(10_000);
+    assert.equal(await site.found(), "a/y@a:80");
+  },
+);
+
+testSite("metadata in another order are the same", async (site) => {
+  const node = await site.start();
+  await add(node, "x", { meta: { a: "1", b: "2" } });
+  await add(node, "x", { meta: { b: "2", a: "1" } });
+  assert.equal(node.unsyncedCount, 0);
+});
+
 testSite("a check that fails or goes leaves no lease", async (site) => {
   const node = await site.start();
   await Promise.all([add(node, "x"), add(node, "y")]);

@@ -120,8 +120,11 @@ export class OwnedRegistrations implements Registrations {
     return { check: this.#withState(found.check), instance };
   }
 
+  /** Until a new directory has adopted the catalog's rows, it cannot say that an id is unknown. */
   sync(): Promise<void> {
-    return Promise.resolve();
+    if (this.#desired.isComplete) return Promise.resolve();
+    const problem = "No cluster leader: this agent has not read its node's registrations yet";
+    return Promise.reject(new CatalogError("outdated", problem));
   }
 
   onChecks(listener: (checkIds: readonly string[]) => void): void {
@@ -140,6 +143,11 @@ export class OwnedRegistrations implements Registrations {
   async deregister(id: string): Promise<void> {
     this.#find(id);
     await this.#change(id, undefined);
+  }
+
+  /** Removes an instance that the catalog shows as critical, unless that is an earlier one. */
+  async reap(id: string): Promise<void> {
+    if (!this.#changed.has(id) && this.#reconciler.isEqual(id)) await this.deregister(id);
   }
 
   async addCheck(id: string, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
@@ -315,14 +323,17 @@ export class OwnedRegistrations implements Registrations {
     named?: RegistrationOptions & { readonly checks: readonly CheckDefinition[] },
   ): Promise<unknown> {
     const { checks = [], statuses, by = "" } = named ?? {};
-    const results = checks.flatMap((check) => {
+    const results = checks.flatMap((check): (readonly [CheckDefinition, CheckResult])[] => {
       // A check that exists keeps its status, and its TTL begins anew.
       const known = this.#desired.check(check.id)?.check;
       const { status = statuses?.get(check.id), output = "" } =
         (known && this.#withState(known)) ?? {};
-      return status === undefined || status === "critical"
-        ? []
-        : [[check, { status, output, by }] as const];
+      if (status !== undefined && status !== "critical")
+        return [[check, { status, output, by }] as const];
+      // The catalog may still have the result of an earlier check with this id.
+      const left = known ? undefined : this.#catalog.check(this.#name, check.id)?.check.status;
+      const isLeft = left !== undefined && left !== "critical" && this.#desired.isComplete;
+      return isLeft ? [[check, { status: "critical", output: "", by }] as const] : [];
     });
     this.#set(id, row);
     this.#changed.add(id);

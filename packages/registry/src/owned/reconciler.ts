@@ -5,6 +5,7 @@
  * lost or changed in the store is written again, without a periodic scan. Rows go by the id of their
  * instance, and the empty id is the node's own.
  */
+import { isDeepStrictEqual } from "node:util";
 import { EtcdError } from "@quorate/client";
 import { messageOf } from "@quorate/platform";
 import type { Catalog } from "../catalog.ts";
@@ -38,7 +39,11 @@ export class Reconciler {
 
   /** Whether the catalog in memory has a row as it is desired. */
   isEqual(id: string): boolean {
-    return JSON.stringify(this.#desiredRow(id)) === JSON.stringify(this.storedRow(id));
+    const [desired, stored] = [this.#desiredRow(id), this.storedRow(id)];
+    if (desired === undefined || stored === undefined) return desired === stored;
+    const json = JSON.stringify(desired);
+    // The same metadata may come in another order.
+    return json === JSON.stringify(stored) || isDeepStrictEqual(JSON.parse(json), stored);
   }
 
   storedRow(id: string): NodeDefinition | ServiceDefinition | undefined {
