@@ -103,6 +103,14 @@ test("consul import copies what it can, says what it cannot, and can be repeated
   );
   assert.equal(await get("secret-1", "kv/?keys"), '["k1"]');
 
+  // The policy "shop" was made anew, and the old one goes only when nothing here has it.
+  responses = JSON.parse(JSON.stringify(responses).replaceAll(id(101), id(103)));
+  assert.match(
+    await ok(`${line} --prune`),
+    /removal of policy \S+101: something here still has it/,
+  );
+  assert.match(await get("secret-1", "acl/policy/name/shop"), /103"/);
+
   const put = (path: string) =>
     fetch(`${agent.url}/v1/${path}`, { method: "PUT", headers: { "x-consul-token": "secret-1" } });
   const { ID } = JSON.parse(await (await put("session/create")).text());

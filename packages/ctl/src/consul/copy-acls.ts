@@ -53,20 +53,25 @@ export async function copyAcls(job: Job): Promise<void> {
     roles: new Set<string>(),
     tokens: new Set([anonymousId]),
   };
+  /** Roles, then policies. They go last: a token must not lose a `deny` before it has the new one. */
+  const unwanted: { readonly kind: "policies" | "roles"; readonly id: string }[] = [];
   for (const kind of ["policies", "roles", "tokens"] as const) {
     const listed = parseWith(listing, await source.get(`acl/${kind}`))
       .map(({ ID, AccessorID, Name }) => ({ id: AccessorID ?? ID ?? "", name: Name }))
       .filter(({ id }) => kind !== "policies" || !copied.policies.has(id));
     const counts = job.countsOf(kind, listed.length);
-    const remove = async (isKept: (id: string) => boolean): Promise<void> => {
-      for (const id of [...rows.all(kind).keys()].filter((each) => !isKept(each))) {
-        counts.extra += 1;
-        if (job.isPruning) await apply({ kind, id });
-      }
-    };
-    // First, because one that is gone may have the name of a new one.
     const ids = new Set(listed.map(({ id }) => id));
-    await remove((id) => ids.has(id) || copied[kind].has(id));
+    const gone = [...rows.all(kind).keys()].filter((id) => !ids.has(id) && !copied[kind].has(id));
+    counts.extra += gone.length;
+    for (const id of job.isPruning ? gone : []) {
+      if (kind === "tokens") await apply({ kind, id });
+      else unwanted.unshift({ kind, id });
+    }
+    // One that is gone may have the name of a new one.
+    for (const { name = "" } of listed) {
+      const id = kind === "tokens" ? undefined : rows.idOf(kind, name);
+      if (job.isPruning && id !== undefined && !ids.has(id)) await apply(renamed(rows, kind, id));
+    }
     for (const { id, name } of listed) {
       const what = `${singular[kind]} ${name === undefined ? id : `"${name}"`}`;
       const body = await source.get(`acl/${singular[kind]}/${encodeURIComponent(id)}`);
@@ -94,6 +99,25 @@ export async function copyAcls(job: Job): Promise<void> {
       }
     }
   }
+  for (const { kind, id } of job.isDryRun ? [] : unwanted) {
+    const isLinked =
+      [...rows.all("tokens").values()].some((token) => token[kind].includes(id)) ||
+      [...rows.all("roles").values()].some(({ policies }) => policies.includes(id));
+    if (isLinked)
+      job.leaveOut(`the removal of ${singular[kind]} ${id}: something here still has it`);
+    else await apply({ kind, id });
+  }
+}
+
+function renamed(rows: AclRows, kind: Kind, id: string): AclChange {
+  const name = `pruned-${id}`;
+  const [policy, role] = [rows.all("policies").get(id), rows.all("roles").get(id)];
+  if (kind === "policies" && policy) return { kind, id, record: { ...policy, name } };
+  if (kind === "roles" && role) return { kind, id, record: { ...role, name } };
+  throw new Failure(
+    "error",
+    `Cannot find ${singular[kind]} ${id}: somebody has removed it meanwhile`,
+  );
 }
 
 /** @throws HttpError 400 or SyntaxError for what cannot be copied. */
