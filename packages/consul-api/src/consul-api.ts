@@ -65,6 +65,7 @@ export class ConsulApi {
       shapes,
       tokens,
       queries,
+      room: this.#room,
       storeQueries: new StoreQueries(tokens, catalog, this.#room),
       keySpace,
       sessions: keySpace.sweeper,

@@ -94,13 +94,14 @@ export class AclRows {
   /**
    * Waits until the rows hold every change that a writer has made so far.
    *
+   * @param revision - Of a change that has not written the row `version`.
    * @throws Errors of the store; HttpError 503 if it responds, but the rows do not follow it.
    */
-  async sync(): Promise<void> {
+  async sync(revision: number = 1): Promise<void> {
     const { runtime, responseMillis } = this.client;
     const row = await this.client.get(`${this.root}version`);
     using deadline = new Deadline(runtime.timers, 5_000 + 4 * responseMillis);
-    if (!(await this.mirror.waitFor(row?.modRevision ?? 1, deadline.signal)))
+    if (!(await this.mirror.waitFor(Math.max(row?.modRevision ?? 1, revision), deadline.signal)))
       throw new HttpError(503, "The copy of the tokens does not follow the store");
   }
 

@@ -112,8 +112,8 @@ export class AclWriter {
       const isRevocation = change?.kind === "tokens" && change.record === undefined;
       if (!isRevocation || codeOf(error) !== "no-space") throw error;
       // A leaked token must go even from a full store, which takes no `pending` row.
-      await store.delete(`${rows.root}tokens/${change?.id}`);
-      await rows.sync();
+      const { revision } = await store.delete(`${rows.root}tokens/${change?.id}`);
+      await rows.sync(revision);
     });
     const own = change?.kind === "tokens" ? change : undefined;
     const token = own && rows.get("tokens", own.id);

@@ -117,10 +117,14 @@ export class KvTransactions {
   async #read(operations: readonly KvOperation[], snapshot: Snapshot): Promise<Basis> {
     const named = operations.filter(({ verb }) => !verb.endsWith("-tree"));
     const locks = named.filter(({ verb }) => verb === "lock");
+    // A write that counts on a session is committed only while that exists.
+    const fenced = operations.every(isRead)
+      ? []
+      : named.filter(({ verb }) => /^(lock|unlock|check-session)$/.test(verb));
     const asked = {
       kv: [...new Set(named.map(({ key }) => this.#rows.keyOf("kv", key)))],
       delays: [...new Set(locks.map(({ key }) => this.#rows.keyOf("delays", key)))],
-      sessions: [...new Set(locks.map(({ session }) => this.#rows.keyOf("sessions", session)))],
+      sessions: [...new Set(fenced.map(({ session }) => this.#rows.keyOf("sessions", session)))],
     };
     return { snapshot, asked, found: await snapshot.rows(Object.values(asked).flat()) };
   }

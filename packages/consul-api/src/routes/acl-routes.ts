@@ -4,7 +4,7 @@
  */
 import { randomUUID } from "node:crypto";
 import { anyone, HttpError, respondWithJson, type Route, route } from "@quorate/http";
-import { parseDuration } from "@quorate/platform";
+import { Deadline, LinkedSignal } from "@quorate/platform";
 import {
   hiddenSecret,
   policyBody,
@@ -16,6 +16,7 @@ import {
 } from "../acl/acl-bodies.ts";
 import { planNewToken, planPolicy, planRole, planTokenUpdate } from "../acl/acl-plans.ts";
 import type { Actor, AclWriter, Change } from "../acl/acl-writer.ts";
+import { clientLeft, wishOf } from "../reads/waiting.ts";
 import { type Caller, requireAccess } from "../acl/caller.ts";
 import {
   anonymousId,
@@ -41,7 +42,7 @@ export function aclReadRoutes(context: Context): readonly Route[] {
   const get = (path: string, read: (call: ApiCall) => unknown, isPublic = false): Route =>
     api(context, "GET", `/acl/${path}`, async (call) => {
       if (!isPublic) requireAccess(call.caller, "read", "acl");
-      await awaitRows(tokens, call);
+      await awaitRows(context, call);
       // The caller may have lost the permission while it waited.
       const caller = await tokens.callerOf(call.caller.token);
       if (!isPublic) requireAccess(caller, "read", "acl");
@@ -229,21 +230,16 @@ function planDeletion(tokens: Tokens, kind: Kind, { rest: id, caller }: ApiCall)
 }
 
 /** Waits for a change if the client has given the present index, and then for a quorum. */
-async function awaitRows(tokens: Tokens, { query, response }: ApiCall): Promise<void> {
+async function awaitRows({ tokens, room }: Context, call: ApiCall): Promise<void> {
   const { rows } = tokens;
-  const known = query.get("index") || "0";
-  const waitMillis = parseDuration(query.get("wait") || "0");
-  if (!/^\d{1,20}$/.test(known) || waitMillis === undefined)
-    throw new HttpError(400, "Invalid index or wait time");
-  if (indexOf(tokens) <= Number(known)) {
-    const over = new AbortController();
-    const millis = Math.min(waitMillis > 0 ? waitMillis : 300_000, 600_000);
-    const timer = rows.client.runtime.timers.setTimer(millis, () => over.abort());
-    response.once("close", () => over.abort());
-    await rows.mirror.waitForChange(rows.mirror.changedRevision, over.signal);
-    timer.cancel();
+  const wish = wishOf(call);
+  if (indexOf(tokens) <= wish.known) {
+    const { millis, leave } = room.enter(call, wish);
+    using deadline = new Deadline(rows.client.runtime.timers, millis);
+    using over = new LinkedSignal(deadline.signal, clientLeft(call));
+    await rows.mirror.waitForChange(rows.mirror.changedRevision, over.signal).finally(leave);
   }
-  if (!query.has("stale") || rows.generation === 0) await rows.sync();
+  if (!call.query.has("stale") || rows.generation === 0) await rows.sync();
 }
 
 function indexOf({ rows }: Tokens): number {

@@ -7,7 +7,6 @@ import {
   respondWithText,
   type Route,
 } from "@quorate/http";
-import { within } from "@quorate/platform";
 import {
   CatalogError,
   isInMaintenance,
@@ -24,7 +23,15 @@ import { bodyLimits, fields, parseJson, readFields, text } from "../consul-json.
 import { compileFilter } from "../filter.ts";
 import { parseCheck, parseService } from "../registration.ts";
 import { exampleInstance as example, idOf, type Shape } from "../shapes.ts";
-import { api, authorOf, isSet, type ApiCall, type ApiTarget, type Context } from "./context.ts";
+import {
+  api,
+  authorOf,
+  endSessions,
+  isSet,
+  type ApiCall,
+  type ApiTarget,
+  type Context,
+} from "./context.ts";
 import { ownServiceRoute } from "./own-service.ts";
 
 /** The version of Consul whose clients are served; some of them look at it. */
@@ -252,17 +259,6 @@ export function agentReadRoutes(context: Context): readonly Route[] {
     get("/status/leader", () => (catalog.ageMillis > 10_000 ? "" : hostsOf(context)[0])),
     get("/status/peers", () => hostsOf(context)),
   ];
-}
-
-/** Ends the sessions that depended on what has changed. The change stands even if that fails. */
-async function endSessions({ sessions, catalog }: Context): Promise<void> {
-  const { runtime, responseMillis } = catalog.client;
-  if (catalog.ageMillis > 5_000 + responseMillis) return;
-  await within(
-    runtime.timers,
-    1_000 + 4 * responseMillis,
-    sessions.sweep().catch(() => undefined),
-  );
 }
 
 /** Takes a heartbeat. Another agent of this node may have registered its check a moment ago. */

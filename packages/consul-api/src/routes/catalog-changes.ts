@@ -19,7 +19,14 @@ import {
   parseService,
   storedMeta,
 } from "../registration.ts";
-import { api, authorOf, checkDatacenter, type ApiCall, type Context } from "./context.ts";
+import {
+  api,
+  authorOf,
+  checkDatacenter,
+  endSessions,
+  type ApiCall,
+  type Context,
+} from "./context.ts";
 
 const nodeName = z.string().min(1).max(512);
 const registerBody = fields({
@@ -49,7 +56,7 @@ export function catalogChangeRoutes(context: Context): readonly Route[] {
   const put = (path: string, change: (context: Context, call: ApiCall) => Promise<void>): Route =>
     api(context, "PUT", path, async (call) => {
       await change(context, call);
-      await context.sessions.sweep();
+      await endSessions(context);
       respondWithJson(call.response, 200, true);
     });
   return [put("/catalog/register", register), put("/catalog/deregister", deregister)];

@@ -14,6 +14,7 @@ import type { SessionSweeper } from "../kv/session-sweeper.ts";
 import type { Queries, Query } from "../queries.ts";
 import { noQuorum } from "../reads/patience.ts";
 import type { StoreQueries } from "../reads/store-queries.ts";
+import type { WaitingRoom } from "../reads/waiting.ts";
 import type { Shape, Shapes } from "../shapes.ts";
 import type { Caller, Tokens } from "../tokens.ts";
 
@@ -25,6 +26,7 @@ export interface Context {
   readonly shapes: Shapes;
   readonly tokens: Tokens;
   readonly queries: Queries;
+  readonly room: WaitingRoom;
   readonly storeQueries: StoreQueries;
   readonly keySpace: KeySpace;
   readonly sessions: Pick<SessionSweeper, "sweep">;
@@ -123,6 +125,17 @@ export function readCatalog(
       return queries.viewOf(call, caller, query);
     },
   });
+}
+
+/** Ends the sessions that depended on what has changed. The change stands even if that fails. */
+export async function endSessions({ sessions, catalog }: Context): Promise<void> {
+  const { runtime, responseMillis } = catalog.client;
+  if (catalog.ageMillis > 5_000 + responseMillis) return;
+  await within(
+    runtime.timers,
+    1_000 + 4 * responseMillis,
+    sessions.sweep().catch(() => undefined),
+  );
 }
 
 /** Who changes a state: the agent's node, with the user if there is one. */

@@ -140,7 +140,11 @@ async function transact({ catalog, keySpace }: Context, call: ApiCall): Promise<
     });
   const isLarge =
     operations.length > fewOperations || operations.some(({ verb }) => verb === "get-tree");
-  await (isLarge ? keySpace.reads.streams.run(left, run) : run());
+  if (!isLarge) return await run();
+  // The wait for a turn has a deadline of its own.
+  await withPatience(catalog, left, (queued) =>
+    keySpace.reads.streams.run(queued.call.signal, run),
+  );
 }
 
 async function* toJson({ results }: KvOutcome): AsyncGenerator<string, void, undefined> {
