@@ -23,8 +23,8 @@ export const discoveryMutants: readonly Mutant[] = [
     row: "H2",
     fault: "keeps TTL checks passing for as long as their agent lives",
     file: "packages/registry/src/check-reports.ts",
-    find: 'definition !== undefined && definition.probe.kind !== "ttl")',
-    replace: "definition !== undefined)",
+    find: '        definition.probe.kind !== "ttl" &&\n',
+    replace: "",
   },
   {
     name: "lease-ends-with-agent",

@@ -125,6 +125,8 @@ export const discoverySchedules: readonly Schedule[] = [
       const { world, random } = stage;
       const { fleet, first, second } = await startFleet(stage);
       const twin = await fleet.startAgent("a");
+      const singles = [second, await fleet.addHost("c", false)];
+      const addToSingles = () => Promise.all(singles.map((each) => fleet.addServices(each)));
       let leaving = await fleet.addServices(first);
       await stage.settled();
       const copy = world.machines.map(({ files }) => files.image());
@@ -133,14 +135,14 @@ export const discoverySchedules: readonly Schedule[] = [
         await Promise.all(Array.from({ length: 60 }, () => stage.anyone.put("filler", "")));
         await fleet.deregister(first, leaving);
         leaving = await fleet.addServices(first);
-        await fleet.addServices(second);
+        await addToSingles();
         await fleet.expectTruth("H1");
         const reconnect = fleet.cutOff(twin);
         world.replaceStore(images);
         await stage.wait(random.between(0, 5_000));
         for (const machine of world.machines) machine.start();
         // These reach the store before their agents have read it again.
-        await Promise.all([fleet.addServices(second), fleet.deregister(first, leaving.slice(2))]);
+        await Promise.all([addToSingles(), fleet.deregister(first, leaving.slice(2))]);
         leaving = [...leaving.slice(0, 2), ...(await fleet.addServices(first))];
         await fleet.expectTruth("H5");
         reconnect();
