@@ -87,6 +87,23 @@ export const consulSchedules: readonly Schedule[] = [
     },
   },
   {
+    name: "a new leader does not begin the lock delay anew",
+    rows: ["K7"],
+    plan,
+    script: async (stage) => {
+      const agent = await startConsulAgent(stage, { name: "host" }, stage.world.present);
+      const [first, next] = [await createSession(agent, {}), await createSession(agent, {})];
+      await hold(stage, agent, "lock", first);
+      await agent.call("PUT", `session/destroy/${first}`);
+      await stage.wait(10_000);
+      const { leader } = await stage.cast();
+      stage.kill(leader);
+      await stage.newLeader(stage.followersOf(leader));
+      await stage.wait(9_000);
+      await hold(stage, agent, "lock", next);
+    },
+  },
+  {
     name: "members 300 ms apart lose their leader twice while a lock is held",
     rows: ["K7"],
     plan: { ...plan, roundTripMillis: 300 },

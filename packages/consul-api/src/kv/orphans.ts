@@ -3,6 +3,7 @@
  * them as free, and nobody locks one before it has been freed, which begins its lock delay.
  */
 import { type CallOptions, type Client, compare, type KeyValue, op } from "@quorate/client";
+import { sleep } from "@quorate/platform";
 import { decodeEntry, encodeEntry, type KvRows, withoutHolder } from "./kv-rows.ts";
 
 /** Shorter lock delays end by the agents' clocks, as a lease cannot be that short. */
@@ -66,6 +67,14 @@ async function freeTogether(
     .txn()
     .then(...steps)
     .commit(call);
-  if (!results.some(({ succeeded }) => succeeded))
-    for (const lease of leases.values()) await client.lease.revoke(lease, call);
+  const isFreed = results.some(({ succeeded }) => succeeded);
+  for (const [seconds, lease] of leases)
+    if (isFreed) void endDelay(client, lease, seconds);
+    else await client.lease.revoke(lease, call);
+}
+
+/** Each new leader gives the lease its full TTL, so a few elections would leave a lock unheld for long. */
+async function endDelay(client: Client, lease: bigint, seconds: number): Promise<void> {
+  if (await sleep(client.runtime.timers, 1_000 * seconds, client.closed))
+    await client.lease.revoke(lease).catch(() => undefined);
 }
