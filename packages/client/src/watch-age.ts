@@ -132,7 +132,9 @@ export class WatchAge {
     const newer = { minModRevision: this.#revision + 1, keysOnly: true, limit: 1 };
     const found = await this.#client.range(this.#range, { ...options, ...newer });
     const isUnchanged = found.kvs.length === 0 && found.count === known;
-    if (isUnchanged && watcher === this.#watcher) this.#reach(found.revision);
+    if (watcher !== this.#watcher) return;
+    if (isUnchanged) this.#reach(found.revision);
+    else if (this.#revision === reached) watcher.noteBehind();
   }
 
   /** @returns Whether no probe is open any more. */

@@ -22,7 +22,7 @@ import {
   type WatchCreateRequestInit,
   type WatchResponse,
 } from "@quorate/api";
-import { sleep } from "@quorate/platform";
+import { sleep, type Timer } from "@quorate/platform";
 
 import { RoundBackoff } from "./round-backoff.ts";
 import { CallError } from "./channel.ts";
@@ -70,6 +70,8 @@ interface Registration {
 const reconnectBounds = { firstMillis: 25, lastMillis: 2_000 } as const;
 /** How often the wait for the first response of a stream is doubled. */
 const maxDoublings = 4;
+/** How long a stream that is behind may stay silent. */
+const stallMillis = 1_500;
 /** If a watch is refused this often in a row because of its token, it lacks the permission. */
 const maxTokenRefusals = 3;
 
@@ -98,6 +100,10 @@ export class WatchHub {
   #tokenRefusals = 0;
   /** Streams in a row that were dropped for want of a first response. */
   #silentStreams = 0;
+  /** Streams that were dropped for being behind, since the last event. */
+  #stalledStreams = 0;
+  /** Runs while the stream is behind and silent. */
+  #stallTimer: Timer | undefined;
   #idle = new AbortController();
 
   constructor(transport: Transport) {
@@ -134,6 +140,27 @@ export class WatchHub {
   /** Requests the progress of the whole stream. The response goes to every watcher. */
   requestProgress(): void {
     this.#stream?.write({ requestUnion: { case: "progressRequest", value: {} } });
+  }
+
+  /**
+   * Another member has confirmed changes that the stream lacks. If it stays silent, the watchers move
+   * on without waiting for keepalive. Each further stream gets longer, so that a large response on a
+   * slow link arrives in the end.
+   */
+  noteBehind(): void {
+    const { responseTimes, endpoints, runtime } = this.#transport;
+    const stream = this.#stream;
+    if (stream?.hasResponded !== true || endpoints.size < 2) return;
+    const millis = responseTimes.patienceMillis(stallMillis) * 2 ** this.#stalledStreams;
+    this.#stallTimer ??= runtime.timers.setTimer(Math.ceil(millis), () => {
+      this.#stalledStreams += 1;
+      stream.giveUp("The watch is behind the store, and silent");
+    });
+  }
+
+  #cancelStallTimer(): void {
+    this.#stallTimer?.cancel();
+    this.#stallTimer = undefined;
   }
 
   async #run(): Promise<void> {
@@ -240,6 +267,8 @@ export class WatchHub {
 
   #onResponse(response: WatchResponse, stream: WatchStream): void {
     if (stream.isTokenRefused) return;
+    this.#cancelStallTimer();
+    if (response.events.length > 0) this.#stalledStreams = 0;
     this.#transport.store.note(response);
     if (response.created) {
       this.#onCreated(response, stream);
@@ -378,6 +407,7 @@ export class WatchHub {
   }
 
   #dropStream(): void {
+    this.#cancelStallTimer();
     this.#stream = undefined;
     this.#byId.clear();
     this.#awaitingCreated = [];

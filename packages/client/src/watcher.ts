@@ -151,6 +151,11 @@ export class Watcher implements WatchSubscriber, AsyncIterable<WatchEvent>, Asyn
     this.#hub.requestProgress();
   }
 
+  /** Says that the store has changes that this watch has not delivered. @internal */
+  noteBehind(): void {
+    this.#hub.noteBehind();
+  }
+
   /** Ends the watch. The iteration ends after the events that have already arrived. Idempotent. */
   close(): void {
     this.#finish(undefined);

@@ -49,6 +49,31 @@ test("while the store is away the rows stay, and their age grows", async () => {
   assert.ok(mirror.ageMillis <= 2_100);
 });
 
+test("a mirror leaves a member whose stream has fallen silent", async () => {
+  const world = new SimulatedStore();
+  const streams: { isSilent: boolean }[] = [];
+  const client = world.connect(
+    (...given) => {
+      const channel = world.store.factory(...given);
+      const bidiStream: typeof channel.bidiStream = (path, settings, listener) => {
+        const own = { isSilent: false };
+        streams.push(own);
+        const onMessage = (bytes: Uint8Array) => void (own.isSilent || listener.onMessage(bytes));
+        return channel.bidiStream(path, settings, { ...listener, onMessage });
+      };
+      return { ...channel, bidiStream };
+    },
+    ["a:1", "b:1"],
+  );
+  using mirror = new Mirror(client, { prefix: "a/" }, { parse: (kv) => kv.text() });
+  mirror.start();
+  await world.scheduler.advanceAndDrain(1_000);
+  for (const stream of streams) stream.isSilent = true;
+  await world.settle(client.put("a/1", "one"));
+  await world.scheduler.advanceAndDrain(6_000);
+  assert.deepEqual([[...mirror.rows.values()], streams.length], [["one"], 2]);
+});
+
 test("after a restore a mirror reports what is gone, even if the revision has moved on", async () => {
   for (const revisionsAhead of [0, 100]) {
     const { store, put, mirror, told, pass } = await start();

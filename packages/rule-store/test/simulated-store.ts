@@ -13,12 +13,15 @@ export class SimulatedStore {
   readonly #random = new SeededRandom(1n);
 
   /** @param createChannel - The way to the store. @default nothing is ever lost */
-  connect(createChannel: ChannelFactory = this.store.factory): Client {
+  connect(
+    createChannel: ChannelFactory = this.store.factory,
+    endpoints: readonly string[] = ["a:1"],
+  ): Client {
     const clock = new SimClock(this.scheduler);
     const timers = new SimTimers(this.scheduler);
     const random = this.#random.split(`client ${this.scheduler.executed}`);
     const runtime = { clock, timers, random, createChannel };
-    return connect({ endpoints: ["a:1"], runtime });
+    return connect({ endpoints, runtime });
   }
 
   /** Lets time pass until a promise has settled. */
