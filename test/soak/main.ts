@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@quorate/client";
 import { memoryOf } from "../bench/process-usage.ts";
+import { median } from "../bench/statistics.ts";
 import { type AgentProcess, startAgent } from "../support/agent-process.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
 import { lives } from "./churn.ts";
@@ -74,11 +75,15 @@ await Promise.all(living);
 const [third, last] = [2, 3].map((at) => {
   return samples.slice((at * samples.length) / 4, ((at + 1) * samples.length) / 4);
 });
-console.log("\nThe least value in the third and in the last quarter:");
+console.log(
+  "\nIn the third and in the last quarter, the least value; of resident memory, the median:",
+);
 let isLevel = true;
 for (const name of samples[0]?.keys() ?? []) {
   const [before = 0, after = 0] = [third, last].map((each = []) => {
-    return Math.min(...each.map((values) => values.get(name) ?? 0));
+    const values = each.map((sampled) => sampled.get(name) ?? 0);
+    // The system may take pages away for a moment.
+    return name.includes("resident") ? median(values) : Math.min(...values);
   });
   const isGrowing = !(after <= 1.1 * before + (name.includes("MiB") ? 3 : 20));
   isLevel &&= !isGrowing;
