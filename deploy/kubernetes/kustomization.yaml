@@ -1,4 +1,4 @@
-# kubectl apply -k deploy/kubernetes; see deploy/README.md.
+# kubectl apply -k deploy/kubernetes; see deploy/manual/production.md.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: quorate

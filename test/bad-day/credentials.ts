@@ -1,4 +1,4 @@
-/** Certificates, users and roles: each program has those that deploy/SECURITY.md asks for. */
+/** Certificates, users and roles: each program has those that deploy/manual/security.md asks for. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { type Client, prefixEnd, toBytes } from "@quorate/client";
 import { issue, save } from "../support/certificates.ts";

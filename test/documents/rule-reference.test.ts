@@ -12,8 +12,8 @@ import {
 import { type Given, Harness } from "../../packages/aggregator/test/aggregate/harness.ts";
 
 const read = (path: string): string =>
-  readFileSync(new URL(`../../packages/rules/${path}`, import.meta.url), "utf8");
-const reference = read("REFERENCE.md");
+  readFileSync(new URL(`../../${path}`, import.meta.url), "utf8");
+const reference = read("deploy/manual/rules.md");
 /** The examples are of rules that have been in force for long. */
 const startSeconds = 3_600;
 
@@ -47,7 +47,7 @@ for (const { 1: rules = "", 2: lines, index } of examples)
   });
 
 test("the reference names every key, output and function of aggregation rules", () => {
-  const { definitions } = JSON.parse(read("schema/rules.schema.json")) as {
+  const { definitions } = JSON.parse(read("packages/rules/schema/rules.schema.json")) as {
     definitions: { aggregationRule: { properties: object } };
   };
   const keys = Object.keys(definitions.aggregationRule.properties);

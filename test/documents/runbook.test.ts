@@ -1,5 +1,5 @@
 /**
- * Lives through the nights of deploy/RUNBOOK.md with the commands of that page, on one cluster.
+ * Lives through the nights of deploy/manual/runbook.md with the commands of that page, on one cluster.
  *
  * A host is a directory with deploy/quorate.yaml. The page's addresses become free ports, and
  * `systemctl` starts and stops the host's process, waiting for it as `Type=notify` does.
@@ -22,7 +22,7 @@ import { Tmpfs, tmpfsMissing } from "../support/tmpfs.ts";
 import { root } from "./blocks.ts";
 
 const waitMillis = 120_000;
-const page = readFileSync(join(root, "deploy/RUNBOOK.md"), "utf8");
+const page = readFileSync(join(root, "deploy/manual/runbook.md"), "utf8");
 const blocks = page.split(/^#+ /m).flatMap((section) =>
   [...section.matchAll(/^```sh runbook(?: on=(\w+))?\n([^]*?)\n```/gm)].map((match, index) => ({
     name: `${section.split("\n")[0]} ${index + 1}`,

@@ -6,7 +6,7 @@ import { type Trouble, wait } from "./trouble.ts";
 
 const valueBytes = 256 * 1024;
 
-/** Reads and renewals of leases have to go on. The remedy is that of deploy/RUNBOOK.md. */
+/** Reads and renewals of leases have to go on. The remedy is that of deploy/manual/runbook.md. */
 export const quota: Trouble = (random) => {
   const seconds = random.between(3, 12);
   return {

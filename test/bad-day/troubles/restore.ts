@@ -7,7 +7,7 @@ import { restart, type Trouble, wait } from "./trouble.ts";
 
 const bump = 1_000_000_000;
 
-/** The steps of deploy/MAINTENANCE.md, while all clients keep running. */
+/** The steps of deploy/manual/store.md, while all clients keep running. */
 export const restore: Trouble = (random, { members }) => {
   const seconds = random.between(2, 8);
   return {

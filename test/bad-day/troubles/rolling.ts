@@ -1,4 +1,4 @@
-/** One program after the other is stopped, started and waited for, as deploy/MAINTENANCE.md says. */
+/** Restarts one program at a time and waits for it, as deploy/manual/store.md says. */
 import { restart, type Trouble } from "./trouble.ts";
 
 export const upgrade: Trouble = (random, { members, clients, aggregators }) => {

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root, testBlocks } from "../blocks.ts";
 
-const manuals = readdirSync(join(root, "deploy")).filter((name) => name.endsWith(".md"));
-for (const path of ["README.md", ...manuals.map((name) => `deploy/${name}`)]) {
+const manuals = readdirSync(join(root, "deploy/manual")).filter((name) => name.endsWith(".md"));
+for (const path of ["README.md", ...manuals.map((name) => `deploy/manual/${name}`)]) {
   testBlocks(path, readFileSync(join(root, path), "utf8"), true);
 }
