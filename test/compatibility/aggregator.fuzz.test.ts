@@ -7,14 +7,14 @@ import { serialize } from "node:v8";
 import { NodeFileSystem } from "@quorate/platform";
 import fc from "fast-check";
 import { compressSync, uncompressSync } from "snappy";
-import { readRecords } from "../../packages/aggregator/src/state/record-file.ts";
+import { readRecords } from "../../packages/aggregator/src/storage/record-file.ts";
 import {
   decodeEntry,
   decodeState,
   encodeState,
   StateFormatError,
-} from "../../packages/aggregator/src/state/state-format.ts";
-import { decodeTransfer } from "../../packages/aggregator/src/state/state-transfer.ts";
+} from "../../packages/aggregator/src/storage/state-format.ts";
+import { decodeTransfer } from "../../packages/aggregator/src/storage/state-transfer.ts";
 import { damage, fuzz, fuzzDamage } from "../support/fuzz.ts";
 import { growsLinearly } from "../support/growth.ts";
 import { unpackFixture } from "./fixture.ts";

@@ -10,14 +10,14 @@ import {
   SimScheduler,
   SimTimers,
 } from "@quorate/platform/sim";
-import type { PassedState } from "../../packages/aggregator/src/state/saved-state.ts";
-import { Pipeline } from "../../packages/aggregator/src/pipeline.ts";
+import type { PassedState } from "../../packages/aggregator/src/storage/saved-state.ts";
+import { Pipeline } from "../../packages/aggregator/src/pipeline/pipeline.ts";
 import { readInput } from "../../packages/samples/src/read-input.ts";
 import { decodeLabels, encodeLabels } from "../../packages/samples/src/labels.ts";
-import { FlushQueue } from "../../packages/aggregator/src/output/flush-queue.ts";
-import { decodeQueued, plainBody } from "../../packages/aggregator/src/output/queued-request.ts";
-import { RemoteWriteFlushBuilder } from "../../packages/aggregator/src/output/remote-write-flush-builder.ts";
-import { Ownership } from "../../packages/aggregator/src/replica/ownership.ts";
+import { FlushQueue } from "../../packages/aggregator/src/storage/flush-queue.ts";
+import { decodeQueued, plainBody } from "../../packages/aggregator/src/model/queued-request.ts";
+import { RemoteWriteFlushBuilder } from "../../packages/aggregator/src/storage/remote-write-flush-builder.ts";
+import { Ownership } from "../../packages/aggregator/src/model/ownership.ts";
 import { rulesOf } from "../../packages/aggregator/test/aggregate/rules-of.ts";
 
 /** When the processes that wrote the fixtures were killed, by their commits. */

@@ -1,7 +1,7 @@
 /** The directions of imports in packages/README.md. Lint holds imports to these manifests. */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { test } from "node:test";
 import { root } from "./blocks.ts";
 
@@ -34,4 +34,24 @@ test("the store imports nothing of metric rules", () => {
   // All packages of the store are below the server, and all of metrics are above the rules.
   assert.ok(importsOf("server").includes("mvcc") && importsOf("placement").includes("rules"));
   assert.ok(!importsOf("server").includes("rules"));
+});
+
+test("a folder of the aggregator imports only from the folders before it", () => {
+  const source = join(root, "packages/aggregator/src");
+  const layers = "model series aggregate storage remote-write pipeline input replica placement";
+  /** The files beside the folders are the program, which comes last. */
+  const layerOf = (file: string): number => {
+    const [folder = "", ...rest] = relative(source, file).split("/");
+    const layer = rest.length === 0 ? Infinity : layers.split(" ").indexOf(folder);
+    return layer === -1 ? assert.fail(`${folder} is none of the layers: ${layers}`) : layer;
+  };
+  const upwards = readdirSync(source, { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".ts"))
+    .flatMap((name) => {
+      const file = join(source, name);
+      return [...readFileSync(file, "utf8").matchAll(/(?<=from "|import\(")\.[^"]+/g)]
+        .filter(([path]) => layerOf(join(dirname(file), path)) > layerOf(file))
+        .map(([path]) => `${name} imports ${path}`);
+    });
+  assert.deepEqual(upwards, []);
 });

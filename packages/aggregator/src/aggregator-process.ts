@@ -18,7 +18,7 @@ import { type FileSystem, type Logger } from "@quorate/platform";
 import { Matcher, ruleRoutes, RuleStore, type RuleView } from "@quorate/rule-store";
 import { createApp } from "@quorate/http/express";
 import { PlacementStore, shardSetPrefix, createTicket, shardSetWriter } from "@quorate/placement";
-import type { PassedState } from "./state/saved-state.ts";
+import type { PassedState } from "./storage/saved-state.ts";
 import { aggregatorCatalogue } from "./aggregator-metrics.ts";
 import { collectMetrics } from "./collect-metrics.ts";
 import type { ProgramOptions } from "./options.ts";
@@ -27,9 +27,9 @@ import { OtlpGrpcListener } from "./input/otlp-grpc-listener.ts";
 import { SenderCredentials } from "./input/sender-credentials.ts";
 import { SeriesTaps } from "./input/series-taps.ts";
 import { StatsdListener } from "./input/statsd-listener.ts";
-import { policyWarnings } from "./output/policy-warnings.ts";
-import { latestContentType, renderLatest } from "./output/render-latest.ts";
-import { RemoteWriter } from "./output/remote-writer.ts";
+import { policyWarnings } from "./remote-write/policy-warnings.ts";
+import { latestContentType, renderLatest } from "./remote-write/render-latest.ts";
+import { RemoteWriter } from "./remote-write/remote-writer.ts";
 import { placementRoutes } from "./placement/http/placement-api.ts";
 import { Replica } from "./replica/replica.ts";
 import type { ResultReceiver } from "./replica/shard-set.ts";
@@ -38,7 +38,7 @@ import {
   fetchState,
   statePath,
   transferSilenceMillis,
-} from "./state/state-transfer.ts";
+} from "./storage/state-transfer.ts";
 import { Status } from "./status.ts";
 
 /** What an {@link AggregatorProcess} works with. */

@@ -7,20 +7,20 @@ export {
   type SampleSink,
   type SeriesKind,
 } from "@quorate/samples";
-export type { Destination } from "./output/destination.ts";
-export type { Flush, FlushBuilder, FlushWindow } from "./output/flush.ts";
+export type { Destination } from "./model/destination.ts";
+export type { Flush, FlushBuilder, FlushWindow } from "./model/flush.ts";
 export {
   FlushQueue,
   type FlushQueueDependencies,
   type FlushQueueOptions,
-} from "./output/flush-queue.ts";
-export { RemoteWriteFlushBuilder } from "./output/remote-write-flush-builder.ts";
-export { latestContentType, renderLatest } from "./output/render-latest.ts";
-export type { Receiver, ReceiverTls } from "./output/receiver.ts";
+} from "./storage/flush-queue.ts";
+export { RemoteWriteFlushBuilder } from "./storage/remote-write-flush-builder.ts";
+export { latestContentType, renderLatest } from "./remote-write/render-latest.ts";
+export type { Receiver, ReceiverTls } from "./remote-write/receiver.ts";
 export {
   RemoteWriter,
   type RemoteWriterDependencies,
   type RemoteWriterStatus,
   type SendResult,
-} from "./output/remote-writer.ts";
-export type { RefusalCause } from "./output/response.ts";
+} from "./remote-write/remote-writer.ts";
+export type { RefusalCause } from "./remote-write/response.ts";

@@ -23,8 +23,8 @@ import {
 import { defineService, type ServiceCommandLine } from "@quorate/program/service";
 import { type OtlpOptions, otlpSettings } from "./input/otlp-settings.ts";
 import { senderSettings, type SenderCredentialFiles } from "./input/sender-credentials.ts";
-import type { Receiver } from "./output/receiver.ts";
-import { receiverSettings, withReceivers } from "./output/receiver-settings.ts";
+import type { Receiver } from "./remote-write/receiver.ts";
+import { receiverSettings, withReceivers } from "./remote-write/receiver-settings.ts";
 import type { ReplicaOptions } from "./replica/replica.ts";
 
 /** Settings of the program `quorate-aggregator`. */

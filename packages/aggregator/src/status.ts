@@ -1,7 +1,7 @@
 import { type Clock, redactUrl } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import { formatDuration } from "@quorate/rules";
-import type { RemoteWriter, RemoteWriterStatus } from "./output/remote-writer.ts";
+import type { RemoteWriter, RemoteWriterStatus } from "./remote-write/remote-writer.ts";
 import type { Replica, ReplicaOptions } from "./replica/replica.ts";
 
 /** The parts of an instance that its status and its metrics describe. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ClosingTimes } from "../src/closing-times.ts";
-import { SteadyClock } from "../src/steady-clock.ts";
+import { ClosingTimes } from "../src/pipeline/closing-times.ts";
+import { SteadyClock } from "../src/pipeline/steady-clock.ts";
 
 const start = 1_800_000_000;
 

@@ -10,12 +10,12 @@ import {
   SimScheduler,
   SimTimers,
 } from "@quorate/platform/sim";
-import { Pipeline } from "../src/pipeline.ts";
+import { Pipeline } from "../src/pipeline/pipeline.ts";
 import { encodeLabels } from "../../samples/src/labels.ts";
-import { FlushQueue } from "../src/output/flush-queue.ts";
-import { RemoteWriteFlushBuilder } from "../src/output/remote-write-flush-builder.ts";
+import { FlushQueue } from "../src/storage/flush-queue.ts";
+import { RemoteWriteFlushBuilder } from "../src/storage/remote-write-flush-builder.ts";
 import type { Instance } from "../../placement/src/placement.ts";
-import { Ownership } from "../src/replica/ownership.ts";
+import { Ownership } from "../src/model/ownership.ts";
 import { rulesOf } from "./aggregate/rules-of.ts";
 
 const compiled = rulesOf(`

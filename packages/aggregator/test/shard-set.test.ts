@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { SimFileSystem } from "@quorate/platform/sim";
 import { RecordingLogger } from "@quorate/platform/testing";
 import { SimulatedStore } from "../../rule-store/test/simulated-store.ts";
-import { FlushQueue } from "../src/output/flush-queue.ts";
+import { FlushQueue } from "../src/storage/flush-queue.ts";
 import { ShardSet } from "../src/replica/shard-set.ts";
 
 test("a failure of the election that lasts is logged once a minute", async (t) => {

@@ -9,7 +9,7 @@ import { InputError } from "../src/input-error.ts";
 import { readInput } from "../src/read-input.ts";
 import type { InputFormat } from "../src/sample-sink.ts";
 import { unpack } from "../src/unpack.ts";
-import { classifyResponse, countRejected } from "../../aggregator/src/output/response.ts";
+import { classifyResponse, countRejected } from "../../aggregator/src/remote-write/response.ts";
 import { encode } from "./messages.ts";
 import { read } from "./read.ts";
 import { shapes } from "./shapes.ts";

@@ -291,7 +291,7 @@ export const serviceMutants: readonly Mutant[] = [
     focus: "aggregator",
     row: "C52",
     fault: "follows a step of its wall clock at once, whatever senders say",
-    file: "packages/aggregator/src/steady-clock.ts",
+    file: "packages/aggregator/src/pipeline/steady-clock.ts",
     find: "&& !this.#isFollowed(monotonicMillis))",
     replace: "&& this.#isFollowed(monotonicMillis) && false)",
   },

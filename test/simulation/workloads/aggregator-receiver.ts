@@ -2,7 +2,7 @@
 import type { Flush } from "@quorate/aggregator";
 import type { SeededRandom } from "@quorate/platform/sim";
 
-import { decodeQueued, plainBody } from "../../../packages/aggregator/src/output/queued-request.ts";
+import { decodeQueued, plainBody } from "../../../packages/aggregator/src/model/queued-request.ts";
 import { decodeSamples, type Sample } from "../../support/traffic/write-request.ts";
 import { type SentSample, type SentWindow, seriesOf } from "../history/aggregator-history.ts";
 import type { ProcessTimers } from "../world/process-timers.ts";

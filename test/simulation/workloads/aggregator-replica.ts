@@ -3,9 +3,9 @@ import type { Input } from "@quorate/aggregator";
 import { SimFileSystem, type SeededRandom } from "@quorate/platform/sim";
 import { Matcher, type RuleKeys } from "@quorate/rule-store";
 
-import type { PassedState } from "../../../packages/aggregator/src/state/saved-state.ts";
-import type { PipelineOptions } from "../../../packages/aggregator/src/pipeline.ts";
-import { decodeState, encodeState } from "../../../packages/aggregator/src/state/state-format.ts";
+import type { PassedState } from "../../../packages/aggregator/src/storage/saved-state.ts";
+import type { PipelineOptions } from "../../../packages/aggregator/src/pipeline/pipeline.ts";
+import { decodeState, encodeState } from "../../../packages/aggregator/src/storage/state-format.ts";
 import { Replica } from "../../../packages/aggregator/src/replica/replica.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
 import { Disk } from "../world/disk.ts";

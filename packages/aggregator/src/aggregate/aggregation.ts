@@ -14,11 +14,11 @@
  * what another has sent.
  */
 import { type NativeHistogram, type SeriesKey, staleMarker } from "@quorate/samples";
-import type { Destination } from "../output/destination.ts";
-import type { FlushWindow } from "../output/flush.ts";
-import type { Ownership } from "../replica/ownership.ts";
-import { RouteTable } from "../routing/route.ts";
-import { Router, type RouterOptions } from "../routing/router.ts";
+import type { Destination } from "../model/destination.ts";
+import type { FlushWindow } from "../model/flush.ts";
+import type { Ownership } from "../model/ownership.ts";
+import { RouteTable } from "./matching/binding.ts";
+import { Router, type RouterOptions } from "./matching/matcher.ts";
 import { absent } from "../series/interner.ts";
 import { SeriesTable } from "../series/series-table.ts";
 import { admit } from "./feeds/cap-feeder.ts";

@@ -8,7 +8,7 @@
 import { fedPlanOf, type Plan, resultKeysOf } from "@quorate/planner";
 import { keepsLabel, prometheusMetric, resultLabels } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
-import type { Route } from "../routing/route.ts";
+import type { Route } from "./matching/binding.ts";
 import type { Aggregation } from "./aggregation.ts";
 import type { Output } from "./output.ts";
 

@@ -10,15 +10,15 @@
  * Both can be taken back. So a sample that comes out of order is put in its place: the stretches after
  * it are taken back, and added again with it. The results are as if all had come in order.
  */
-import type { Route, RouteTable } from "../routing/route.ts";
-import type { Router } from "../routing/router.ts";
+import type { Route, RouteTable } from "./matching/binding.ts";
+import type { Router } from "./matching/matcher.ts";
 import { absent } from "../series/interner.ts";
 import { seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { SeriesTable } from "../series/series-table.ts";
 import { growthOf, growthOfHistogram, lookbackMillis, plainGrowthOf } from "./counter.ts";
 import { seriesIdOf } from "./feeds/series-feeder.ts";
 import type { Output, WindowGroup } from "./output.ts";
-import { type Rejection, Sample } from "./sample.ts";
+import { type Rejection, Sample } from "../model/sample.ts";
 
 /** Options of {@link Tracker}. */
 export interface TrackerOptions {

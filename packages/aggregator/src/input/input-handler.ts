@@ -13,7 +13,7 @@ import {
   inputPaths,
   readHttpBody,
 } from "@quorate/samples";
-import { NotReadyError } from "../pipeline.ts";
+import { NotReadyError } from "../pipeline/pipeline.ts";
 import { MixedResources } from "./mixed-resources.ts";
 import type { SenderCredentials } from "./sender-credentials.ts";
 import { SenderLimit } from "./sender-limit.ts";

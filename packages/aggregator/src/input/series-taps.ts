@@ -22,7 +22,7 @@ import {
   type SeriesBatch,
   type StatedType,
 } from "@quorate/samples";
-import type { MetricTypes } from "../routing/series-type.ts";
+import type { MetricTypes } from "../aggregate/matching/series-type.ts";
 
 /** Bounds of {@link SeriesTaps}. */
 export interface TapLimits {

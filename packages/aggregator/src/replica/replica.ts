@@ -12,15 +12,15 @@ import { type FileSystem, type Logger, messageOf, parseFields, sleep } from "@qu
 import { type Matcher } from "@quorate/rule-store";
 import { PlacementStore, shardSetPrefix, type StoredPlacement } from "@quorate/placement";
 import type { InputCounts, PackedInput } from "@quorate/samples";
-import type { PassedState } from "../state/saved-state.ts";
+import type { PassedState } from "../storage/saved-state.ts";
 import type { SeriesTaps } from "../input/series-taps.ts";
-import { Pipeline, type PipelineOptions, NotReadyError } from "../pipeline.ts";
-import { originalsWindow } from "../output/flush.ts";
-import { FlushQueue } from "../output/flush-queue.ts";
-import type { OriginalsDelays } from "../output/originals-feed.ts";
-import { SteadyClock } from "../steady-clock.ts";
-import { warmUp } from "../warm-up.ts";
-import { Ownership } from "./ownership.ts";
+import { Pipeline, type PipelineOptions, NotReadyError } from "../pipeline/pipeline.ts";
+import { originalsWindow } from "../model/flush.ts";
+import { FlushQueue } from "../storage/flush-queue.ts";
+import type { OriginalsDelays } from "../remote-write/pass-through/pass-through-feed.ts";
+import { SteadyClock } from "../pipeline/steady-clock.ts";
+import { warmUp } from "../pipeline/warm-up.ts";
+import { Ownership } from "../model/ownership.ts";
 import { type ResultReceiver, ShardSet } from "./shard-set.ts";
 
 /** Options of {@link Replica}. */

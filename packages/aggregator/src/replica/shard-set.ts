@@ -20,10 +20,13 @@ import { EtcdError, type Client } from "@quorate/client";
 import { Election, openSession, type Leadership } from "@quorate/recipes";
 import { type Clock, type Logger, messageOf, nextTurn, redactUrl, sleep } from "@quorate/platform";
 import { inSpan } from "@quorate/platform/tracing";
-import type { FlushQueue } from "../output/flush-queue.ts";
-import { originalsWindow, type Flush, type FlushWindow } from "../output/flush.ts";
-import { type OriginalsDelays, OriginalsFeed } from "../output/originals-feed.ts";
-import { Namesakes } from "./namesakes.ts";
+import type { FlushQueue } from "../storage/flush-queue.ts";
+import { originalsWindow, type Flush, type FlushWindow, type PassedOn } from "../model/flush.ts";
+import {
+  type OriginalsDelays,
+  OriginalsFeed,
+} from "../remote-write/pass-through/pass-through-feed.ts";
+import { Namesakes } from "./duplicate-ids.ts";
 import { Progress, progressId, type ProgressId } from "./progress.ts";
 
 /** What a {@link ShardSet} works with. */
@@ -48,14 +51,6 @@ export interface ShardSetDependencies {
   readonly expectsDisorder?: (() => boolean) | undefined;
   /** At least one. */
   readonly receivers: readonly ResultReceiver[];
-}
-
-/** How far the samples are that are passed on. */
-export interface PassedOn {
-  /** Everything until then has come in, and is in the queue or was dropped from it. */
-  readonly untilMillis: number;
-  /** The end of the last flush with such samples. */
-  readonly lastEndMillis: number;
 }
 
 /** How far a leader is with passing samples on to one receiver. */

@@ -6,7 +6,7 @@ import { BatchWriter } from "../../../samples/src/batch-writer.ts";
 import { InputBudget } from "../../../samples/src/input-limits.ts";
 import type { NativeHistogram } from "../../../samples/src/native-histogram.ts";
 import { observe } from "../../../samples/test/observe.ts";
-import { Intake } from "../../src/aggregate/intake.ts";
+import { Intake } from "../../src/aggregate/ingester.ts";
 import { type Given, Harness, rollup } from "./harness.ts";
 
 const pod = (name: string | number, metric = "requests") => `${metric}{route="/a",pod="${name}"}`;

@@ -11,11 +11,11 @@ import { InputBudget } from "../../../samples/src/input-limits.ts";
 import type { NativeHistogram } from "../../../samples/src/native-histogram.ts";
 import { staleMarker } from "../../../samples/src/stale-marker.ts";
 import { Aggregation, type AggregationOptions } from "../../src/aggregate/aggregation.ts";
-import { type Arrival, Intake } from "../../src/aggregate/intake.ts";
-import { Restorer } from "../../src/state/restorer.ts";
-import type { SavedState } from "../../src/state/saved-state.ts";
-import { snapshotOf } from "../../src/state/snapshot.ts";
-import { decodeState, encodeState } from "../../src/state/state-format.ts";
+import { type Arrival, Intake } from "../../src/aggregate/ingester.ts";
+import { Restorer } from "../../src/storage/restorer.ts";
+import type { SavedState } from "../../src/storage/saved-state.ts";
+import { snapshotOf } from "../../src/storage/snapshot.ts";
+import { decodeState, encodeState } from "../../src/storage/state-format.ts";
 import { rulesOf } from "./rules-of.ts";
 
 export type Value = number | NativeHistogram | "stale";

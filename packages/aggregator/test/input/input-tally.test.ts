@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readBatch } from "@quorate/samples";
 import { encode } from "../../../samples/test/messages.ts";
-import { Intake } from "../../src/aggregate/intake.ts";
-import { InputTally } from "../../src/input/input-tally.ts";
+import { Intake } from "../../src/aggregate/ingester.ts";
+import { InputTally } from "../../src/pipeline/input-tally.ts";
 import { Harness, rollup } from "../aggregate/harness.ts";
 
 test("a sender is told of what was taken or repeated, and of no exemplar of a rejected series", () => {

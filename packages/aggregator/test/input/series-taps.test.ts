@@ -5,7 +5,7 @@ import { SimScheduler, SimTimers } from "@quorate/platform/sim";
 import { readBatch } from "@quorate/samples";
 import { encodeMetadata, encodeSamples } from "../../../../test/support/traffic/write-request.ts";
 import { SeriesTaps, type TapLimits } from "../../src/input/series-taps.ts";
-import { MetricTypes } from "../../src/routing/series-type.ts";
+import { MetricTypes } from "../../src/aggregate/matching/series-type.ts";
 
 async function start(context: TestContext, limits: Partial<TapLimits> = {}) {
   const scheduler = new SimScheduler();

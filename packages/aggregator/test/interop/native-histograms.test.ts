@@ -10,7 +10,7 @@ import { parseMetric } from "@quorate/rules";
 import { ChildProgram } from "../../../../test/support/child-program.ts";
 import { until, within } from "../../../../test/support/deadline.ts";
 import { freePorts } from "../../../../test/support/free-port.ts";
-import { Intake } from "../../src/aggregate/intake.ts";
+import { Intake } from "../../src/aggregate/ingester.ts";
 import {
   encodeLabels,
   type Flush,
@@ -22,7 +22,7 @@ import { readBatch } from "../../../samples/src/read-batch.ts";
 import { Harness } from "../aggregate/harness.ts";
 import { rulesOf } from "../aggregate/rules-of.ts";
 import { observe } from "../../../samples/test/observe.ts";
-import { dependencies, minute } from "../output/harness.ts";
+import { dependencies, minute } from "../remote-write/harness.ts";
 
 const rules = rulesOf(`
 rollupRules:

@@ -10,7 +10,7 @@ import { ChildProgram } from "../../../../test/support/child-program.ts";
 import { within } from "../../../../test/support/deadline.ts";
 import { freePorts } from "../../../../test/support/free-port.ts";
 import { RemoteWriter } from "../../src/index.ts";
-import { flushOf, minute } from "../output/harness.ts";
+import { flushOf, minute } from "../remote-write/harness.ts";
 
 test("Prometheus stores all results, except for those that it has with another value", async () => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-remote-write-"));

@@ -1,5 +1,5 @@
 import { type Plan, withLabel } from "@quorate/planner";
-import { list, number } from "../../state/record-codec.ts";
+import { list, number } from "../../model/record-codec.ts";
 import { BucketCounts, rangeOf } from "../kinds/bucket-counts.ts";
 import type { Window } from "../kinds/accumulator.ts";
 import type { FeedContext, Feeder } from "./feeder.ts";

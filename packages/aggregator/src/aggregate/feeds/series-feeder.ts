@@ -1,7 +1,7 @@
 import type { SeriesFeed } from "@quorate/planner";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 import { seriesFlags } from "../../series/series-state.ts";
-import { boolean, list, map, number, optional, record, text } from "../../state/record-codec.ts";
+import { boolean, list, map, number, optional, record, text } from "../../model/record-codec.ts";
 import { growthOf, lookbackMillis, plainGrowthOf } from "../counter.ts";
 import { outputKinds } from "../kinds/index.ts";
 import { SeriesSamples } from "../kinds/series-samples.ts";

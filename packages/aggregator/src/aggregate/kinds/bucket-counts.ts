@@ -1,4 +1,4 @@
-import { map, number } from "../../state/record-codec.ts";
+import { map, number } from "../../model/record-codec.ts";
 import type { Accumulator } from "./accumulator.ts";
 
 const codec = map(number, number);

@@ -1,4 +1,4 @@
-import { list, number } from "../../state/record-codec.ts";
+import { list, number } from "../../model/record-codec.ts";
 import type { Accumulator } from "./accumulator.ts";
 
 /** Below what a `Set` can hold. */

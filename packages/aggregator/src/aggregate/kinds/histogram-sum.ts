@@ -1,6 +1,6 @@
 import { type NativeHistogram, type SeriesKey, sumOfHistograms } from "@quorate/samples";
-import { map, text } from "../../state/record-codec.ts";
-import { histogramCodec } from "../../state/value-codecs.ts";
+import { map, text } from "../../model/record-codec.ts";
+import { histogramCodec } from "../value-codecs.ts";
 import type { Accumulator, OutputKind } from "./accumulator.ts";
 
 const codec = map(text, histogramCodec);

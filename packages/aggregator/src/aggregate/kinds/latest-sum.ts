@@ -1,4 +1,4 @@
-import { numbers } from "../../state/record-codec.ts";
+import { numbers } from "../../model/record-codec.ts";
 import { addTo, totalOf } from "../exact-sum.ts";
 import type { Accumulator } from "./accumulator.ts";
 

@@ -1,5 +1,5 @@
 import { shareOf, type Statistic } from "@quorate/planner";
-import { sketchCodec } from "../../state/value-codecs.ts";
+import { sketchCodec } from "../value-codecs.ts";
 import { addToSketch, createSketch, quantileOf, type QuantileSketch } from "../quantile-sketch.ts";
 import type { Accumulator } from "./accumulator.ts";
 

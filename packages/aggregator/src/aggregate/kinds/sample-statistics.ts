@@ -1,5 +1,5 @@
 import type { Statistic } from "@quorate/planner";
-import { statisticsCodec } from "../../state/value-codecs.ts";
+import { statisticsCodec } from "../value-codecs.ts";
 import { addValue, createStatistics, statisticOf, type Statistics } from "../statistics.ts";
 import type { Accumulator } from "./accumulator.ts";
 

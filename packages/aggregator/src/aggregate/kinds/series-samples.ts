@@ -1,4 +1,4 @@
-import { list, map, number, text } from "../../state/record-codec.ts";
+import { list, map, number, text } from "../../model/record-codec.ts";
 import type { Accumulator } from "./accumulator.ts";
 
 const codec = map(text, list(number));

@@ -1,5 +1,5 @@
 import type { Statistic } from "@quorate/planner";
-import { map, number } from "../../state/record-codec.ts";
+import { map, number } from "../../model/record-codec.ts";
 import { addTo, totalOf } from "../exact-sum.ts";
 import type { Accumulator, OutputKind } from "./accumulator.ts";
 

@@ -1,0 +1,251 @@
+import { labelledType, lastKeyOf, type Plan, planFor, type PlanOptions } from "@quorate/planner";
+import {
+  type AggregationVersion,
+  type CompiledRules,
+  type Metric,
+  prometheusMetric,
+} from "@quorate/rules";
+import { decodeLabels, type FamilyMetadata } from "@quorate/samples";
+import type { Output } from "../output.ts";
+import type { OutputSet } from "../output-set.ts";
+import type { Ownership } from "../../model/ownership.ts";
+import { viewOf } from "../../series/interner.ts";
+import { maxLabelBytes, type SeriesIndex } from "../../series/series-index.ts";
+import type { SeriesRef } from "../../series/series-ref.ts";
+import { ByteCache } from "./byte-cache.ts";
+import { PlanTemplate } from "./plan-template.ts";
+import { Route } from "./binding.ts";
+import { RuleIndex, type Scope } from "./rule-index.ts";
+import { type Selection, Selector, typeNumber } from "./selector.ts";
+import { MetricTypes, type SeriesType } from "./series-type.ts";
+
+/** Options of {@link Router}. */
+export interface RouterOptions extends PlanOptions {
+  /** The rules that are known now, by namespace. */
+  rules(): ReadonlyMap<string, CompiledRules>;
+  /** Which metrics this instance makes, and not one with other shards. */
+  readonly ownership: Pick<Ownership, "has" | "signature">;
+}
+
+/** What has been worked out for one state of rules and shards. */
+interface Caches {
+  readonly rules: RuleIndex;
+  readonly selector: Selector;
+  /** By the numbers of labels. */
+  routes: ByteCache<Route>;
+  removedLabels: number;
+  /** By selection and type; undefined where there can be none. */
+  readonly templates: Map<Selection, Map<SeriesType, PlanTemplate | undefined>>;
+}
+
+/** Larger caches are begun anew. */
+const maxCacheBytes = 128 * 1024 * 1024;
+
+/** Windows wait for a sender for less than that. */
+const maxCatchUpMillis = 3_600_000;
+
+const key = new Int32Array(maxLabelBytes / 8 + 3);
+const keyBytes = viewOf(key);
+
+/**
+ * Finds the routes of series. A new series is looked up by the labels that its rollups keep, so rules
+ * are matched at most once for each output, not for each pod. A route stays valid as long as the rules that can
+ * concern its metric stay the same, also through a restart.
+ */
+export class Router {
+  readonly types: MetricTypes = new MetricTypes();
+  readonly #options: RouterOptions;
+  readonly #index: SeriesIndex;
+  readonly #outputs: OutputSet;
+  #caches: Caches | undefined;
+  /** Grows whenever routes may have become invalid. */
+  #generation = 0;
+
+  constructor(options: RouterOptions, index: SeriesIndex, outputs: OutputSet) {
+    this.#index = index;
+    this.#options = options;
+    this.#outputs = outputs;
+  }
+
+  /** Must be called when rules or shards have changed. */
+  invalidate(): void {
+    this.#caches = undefined;
+    this.#generation += 1;
+  }
+
+  /** Must be called before each input. @returns Whether its metadata has changed a type. */
+  begin(tenant: string, metadata: readonly FamilyMetadata[]): boolean {
+    const caches = this.#current();
+    if (caches.selector.sizeBytes + caches.routes.sizeBytes > maxCacheBytes) {
+      this.#caches = this.#createCaches(caches.rules);
+    }
+    const isChanged = metadata.filter((each) => this.types.learn(tenant, each)).length > 0;
+    if (isChanged) this.#generation += 1;
+    return isChanged;
+  }
+
+  /** Whether a route holds for samples of an instant. */
+  // Hot: test/bench/aggregator.
+  holds(route: Route, atMillis: number): boolean {
+    const isChecked = route.generation === this.#generation;
+    if (isChecked && route.fromMillis <= atMillis && atMillis < route.untilMillis) return true;
+    const scope = this.#scopeOf(route, atMillis);
+    if (scope === undefined) return false;
+    route.scope = scope;
+    route.generation = this.#generation;
+    return true;
+  }
+
+  /** As {@link Router.holds}, but leaves the route as it is. */
+  isCurrent(route: Route, atMillis: number): boolean {
+    return this.#scopeOf(route, atMillis) !== undefined;
+  }
+
+  /** The aggregation rules that match a series. */
+  aggregationsOf(metric: Metric, atMillis: number): readonly AggregationVersion[] {
+    return this.#current().rules.match(metric, atMillis).aggregations;
+  }
+
+  /** @param statedType - Undefined if the request does not say it. */
+  select(series: SeriesRef, statedType: SeriesType | undefined, atMillis: number): Selection {
+    return this.#current().selector.select(series, statedType, atMillis);
+  }
+
+  /** The same for the series that the index has just not found. */
+  selectNew(series: SeriesRef, statedType: SeriesType | undefined, atMillis: number): Selection {
+    return this.#current().selector.select(series, statedType, atMillis, this.#index.missedLabels);
+  }
+
+  /** See {@link RuleIndex.endOf}. */
+  endOf(rule: string, fromMillis: number): number {
+    return this.#current().rules.endOf(rule, fromMillis);
+  }
+
+  /** The route of the series in a row, whose outputs are made if they are missing. */
+  route(
+    selection: Selection,
+    row: number,
+    tenant: string,
+    statedType: SeriesType | undefined,
+    atMillis: number,
+  ): Route {
+    const { id, keeps, metric } = selection;
+    const type = statedType ?? this.types.typeOf(tenant, metric.name);
+    if (keeps === undefined) return this.#create(selection, row, tenant, statedType, atMillis);
+    const caches = this.#current();
+    // The number of a label that is gone may stand for another one.
+    if (caches.removedLabels !== this.#index.removedLabels) caches.routes = new ByteCache();
+    caches.removedLabels = this.#index.removedLabels;
+    key[0] = id;
+    key[1] = typeNumber(type);
+    const end = 4 * this.#index.project(row, keeps, tenant !== "", key, 2);
+    const route = caches.routes.get(keyBytes, 0, end);
+    if (route === undefined) {
+      const created = this.#create(selection, row, tenant, statedType, atMillis);
+      return caches.routes.add(keyBytes, 0, end, created);
+    }
+    // Outputs may have been forgotten while no series had the route.
+    if (route.rows === 0) route.outputs = route.outputs.map((each) => this.#outputs.revive(each));
+    return route;
+  }
+
+  /** Undefined if the route does not hold. */
+  #scopeOf(route: Route, atMillis: number): Scope | undefined {
+    const { name, hasNameLabel, tenant, statedType } = route;
+    const scope = this.#current().selector.scopeAt(name, hasNameLabel, atMillis);
+    if (scope.signature !== route.signature) return undefined;
+    return route.type === (statedType ?? this.types.typeOf(tenant, name)) ? scope : undefined;
+  }
+
+  #create(
+    selection: Selection,
+    row: number,
+    tenant: string,
+    statedType: SeriesType | undefined,
+    atMillis: number,
+  ): Route {
+    const { metric, scope, isTracked, isPassedOn, wasPassedOn, isUnfit } = selection;
+    const { name, hasNameLabel } = metric;
+    const type = statedType ?? this.types.typeOf(tenant, name);
+    const template = this.#current().templates.get(selection)?.get(type);
+    const plans =
+      template?.plansOf(this.#index, row, tenant) ??
+      this.#match(selection, row, statedType, type, atMillis);
+    let outputs: readonly Output[] = [];
+    for (const plan of plans) {
+      // Others wait for our windows, also for those of which we have no results.
+      this.#outputs.groupOf(plan);
+      if (!this.#options.ownership.has(lastKeyOf(plan))) continue;
+      const output = this.#outputs.obtain(plan, 0);
+      output.isRenamed ||= output.name !== name;
+      // Series that we know count from the cut-over on, also if their next samples are later.
+      if (scope.fromMillis >= Math.max(output.group.closedMillis, atMillis - maxCatchUpMillis))
+        output.windowAt(scope.fromMillis);
+      if (!outputs.includes(output)) outputs = outputs.concat(output);
+    }
+    const { signature } = scope;
+    const route = new Route(
+      {
+        name,
+        hasNameLabel,
+        tenant,
+        statedType,
+        type,
+        signature,
+        isTracked,
+        isPassedOn,
+        wasPassedOn,
+        isUnfit,
+      },
+      outputs,
+    );
+    route.scope = scope;
+    route.generation = this.#generation;
+    return route;
+  }
+
+  /** The plans of a series by the rules themselves. They become a template if they can. */
+  #match(
+    selection: Selection,
+    row: number,
+    statedType: SeriesType | undefined,
+    type: SeriesType,
+    atMillis: number,
+  ): readonly Plan[] {
+    const { rules, templates } = this.#current();
+    const series = this.#index.read(row);
+    const labels = series.key();
+    const tags = decodeLabels(labels);
+    const metric = prometheusMetric(tags);
+    const matched = rules.match(metric, atMillis);
+    const planned = {
+      metric,
+      key: labels,
+      stream: series.stream(),
+      tenant: series.tenant,
+      type: statedType ?? labelledType(metric) ?? type,
+      scope: selection.scope,
+    };
+    const { plans } = planFor(matched, planned, this.#options);
+    if (selection.keeps === undefined || templates.get(selection)?.has(type) === true) return plans;
+    const isCopied = !rules.setsLabelOf(metric, atMillis);
+    const template = isCopied ? PlanTemplate.of(tags, matched.result, plans) : undefined;
+    templates.set(selection, new Map(templates.get(selection)).set(type, template));
+    return plans;
+  }
+
+  #current(): Caches {
+    if (this.#caches !== undefined) return this.#caches;
+    const { passesOriginals, latenessMillis, storagePolicies, ownership } = this.#options;
+    const salt = [passesOriginals, latenessMillis, storagePolicies, ownership.signature];
+    this.#caches = this.#createCaches(new RuleIndex(this.#options.rules(), JSON.stringify(salt)));
+    return this.#caches;
+  }
+
+  #createCaches(rules: RuleIndex): Caches {
+    const selector = new Selector(rules, this.#index, this.#options, (name) => {
+      if (this.types.notice(name)) this.#generation += 1;
+    });
+    return { rules, selector, routes: new ByteCache(), removedLabels: 0, templates: new Map() };
+  }
+}

@@ -1,0 +1,287 @@
+/**
+ * Finds out which rules concern a series, by as few of its labels as decide that. Rules are matched
+ * once for all series that agree in those:
+ *
+ * ```text
+ * requests{code="200",pod="a"}    1. its name: the rules that can match, by time (a scope)
+ *                                 2. the names of its labels, and which patterns their values fit
+ * ```
+ *
+ * A series of a name that no rule can match takes only the first step.
+ */
+import {
+  dropsSamples,
+  keepsSamples,
+  type Matched,
+  planFor,
+  type PlanOptions,
+} from "@quorate/planner";
+import { prometheusMetric } from "@quorate/rules";
+import { decodeLabels } from "@quorate/samples";
+import { viewOf, withRoom } from "../../series/interner.ts";
+import { maxLabelBytes, type SeriesIndex } from "../../series/series-index.ts";
+import {
+  contentOf,
+  fieldEnd,
+  isMetricName,
+  isPlainName,
+  type SeriesRef,
+  textOf,
+} from "../../series/series-ref.ts";
+import { ByteCache } from "./byte-cache.ts";
+import type { AnyVersion, RuleIndex, Scope } from "./rule-index.ts";
+import { type SeriesType, seriesTypes } from "./series-type.ts";
+
+/** What happens to the samples of a series, apart from its outputs. */
+export interface Treatment {
+  /** Whether it has outputs, on this instance or on others. Only then it takes a row. */
+  readonly isTracked: boolean;
+  readonly isPassedOn: boolean;
+  /** Whether it was passed on until the last cut-over, and so needs a staleness marker. */
+  readonly wasPassedOn: boolean;
+  /** Whether rules ask for something that cannot be made of its native histograms. */
+  readonly isUnfit: boolean;
+  /** The cut-over from which this holds. */
+  readonly fromMillis: number;
+}
+
+/** Series that the same rules match, and that have labels of the same names. */
+export interface Selection extends Treatment {
+  readonly id: number;
+  /** Whether receivers get originals, and no rule drops these without aggregating them. */
+  readonly isKept: boolean;
+  /** Whether no rule concerns any series of its name, and none has to be marked stale. */
+  readonly isUntouched: boolean;
+  readonly metric: MetricRules;
+  readonly scope: Scope;
+  /** By their places, the labels that decide the outputs; undefined if each series has its own. */
+  readonly keeps: readonly boolean[] | undefined;
+}
+
+/** The series of one name. */
+export interface MetricRules {
+  readonly name: string;
+  readonly hasNameLabel: boolean;
+  readonly candidates: readonly AnyVersion[];
+  /** Those that were asked for, the last one first. */
+  readonly scopes: NumberedScope[];
+}
+
+interface NumberedScope {
+  readonly id: number;
+  readonly scope: Scope;
+  /** If it is empty, by {@link typeNumber}. */
+  readonly selections: (Selection | undefined)[];
+}
+
+/** See the head of the file. It holds for one state of the rules. */
+export class Selector {
+  readonly #rules: RuleIndex;
+  readonly #index: SeriesIndex;
+  readonly #options: PlanOptions;
+  readonly #notice: (name: string) => void;
+  readonly #asksForName: boolean;
+  readonly #names = new ByteCache<{ readonly name: string; metrics: MetricRules[] }>();
+  readonly #metrics = new Map<string, MetricRules>();
+  readonly #labelNames = new ByteCache<{ readonly id: number; readonly isRead: boolean }>();
+  readonly #labelClasses = new ByteCache<number>();
+  readonly #classes = new Map<string, number>();
+  readonly #selections = new ByteCache<Selection>();
+  /** By the numbers that labels have in the index; 0 if not known yet. */
+  #classesById: Int32Array = new Int32Array(0);
+  #removedLabels = 0;
+  #lastId = 0;
+
+  /** @param notice - Is told the name of each metric once. */
+  constructor(
+    rules: RuleIndex,
+    index: SeriesIndex,
+    options: PlanOptions,
+    notice: (name: string) => void,
+  ) {
+    this.#rules = rules;
+    this.#index = index;
+    this.#options = options;
+    this.#notice = notice;
+    this.#asksForName = rules.asksFor("name");
+  }
+
+  /** About what it has cached. */
+  get sizeBytes(): number {
+    const caches = [this.#names, this.#labelNames, this.#labelClasses, this.#selections];
+    return caches.reduce((sum, { sizeBytes }) => sum + sizeBytes, 400 * this.#lastId);
+  }
+
+  /**
+   * @param type - Undefined if the request does not say it.
+   * @param labelIds - {@link SeriesIndex.missedLabels} of this series, which save reading its bytes again.
+   */
+  // Hot: once for each sample that is passed on. See test/bench/aggregator.
+  select(
+    series: SeriesRef,
+    type: SeriesType | undefined,
+    atMillis: number,
+    labelIds?: Int32Array,
+  ): Selection {
+    const metric = this.#metricOf(series);
+    const { id, scope, selections } = this.#numberedScope(metric, atMillis);
+    const number = typeNumber(type);
+    if (scope.isEmpty) {
+      return (selections[number] ??= this.#match(series, type, metric, scope, atMillis));
+    }
+    key[0] = id;
+    key[1] = number;
+    const length = 2 + ((labelIds && this.#recall(labelIds)) ?? this.#classify(series, labelIds));
+    return (
+      this.#selections.get(keyBytes, 0, 4 * length) ??
+      this.#selections.add(
+        keyBytes,
+        0,
+        4 * length,
+        this.#match(series, type, metric, scope, atMillis),
+      )
+    );
+  }
+
+  /** The rules for series of a name at an instant. */
+  scopeAt(name: string, hasNameLabel: boolean, atMillis: number): Scope {
+    return this.#numberedScope(this.#metricNamed(name, hasNameLabel), atMillis).scope;
+  }
+
+  /** Puts the classes of labels into the key, if all are known. @returns How many they are. */
+  #recall(labelIds: Int32Array): number | undefined {
+    const { removedLabels, missedLabelCount: count } = this.#index;
+    // The number of a label that is gone may stand for another one.
+    if (removedLabels !== this.#removedLabels) this.#classesById = new Int32Array(0);
+    this.#removedLabels = removedLabels;
+    const classes = this.#classesById;
+    for (let place = 0; place < count; place++) {
+      const number = classes[labelIds[place] ?? 0] ?? 0;
+      if (number === 0) return undefined;
+      key[2 + place] = number;
+    }
+    return count;
+  }
+
+  /** The same by their bytes. */
+  #classify({ bytes, begin, end }: SeriesRef, labelIds: Int32Array | undefined): number {
+    let place = 0;
+    for (let at = begin; at < end; place++) {
+      const next = fieldEnd(bytes, at);
+      const number = (key[2 + place] = this.#classOf(bytes, at, next, place));
+      at = next;
+      const id = labelIds?.[place];
+      if (id !== undefined) (this.#classesById = withRoom(this.#classesById, id + 1))[id] = number;
+    }
+    return place;
+  }
+
+  #metricOf(series: SeriesRef): MetricRules {
+    const { bytes, end } = series;
+    let begin = series.begin;
+    // Only capitals and digits sort before it.
+    while (!isMetricName(bytes, begin)) begin = fieldEnd(bytes, begin);
+    const nameEnd = fieldEnd(bytes, begin);
+    const named =
+      this.#names.get(bytes, begin, nameEnd) ??
+      this.#names.add(bytes, begin, nameEnd, {
+        name: labelAt(bytes, begin, nameEnd).value,
+        metrics: [],
+      });
+    // Where no filter asks for it, it is safe to assume that there is such a label.
+    let hasNameLabel = !this.#asksForName;
+    for (let at = nameEnd; at < end && !hasNameLabel; at = fieldEnd(bytes, at))
+      hasNameLabel = isPlainName(bytes, at);
+    return (named.metrics[Number(hasNameLabel)] ??= this.#metricNamed(named.name, hasNameLabel));
+  }
+
+  #metricNamed(name: string, hasNameLabel: boolean): MetricRules {
+    const id = `${Number(hasNameLabel)}${name}`;
+    let metric = this.#metrics.get(id);
+    if (metric !== undefined) return metric;
+    this.#notice(name);
+    const candidates = this.#rules.candidates(name, hasNameLabel);
+    metric = { name, hasNameLabel, candidates, scopes: [] };
+    this.#metrics.set(id, metric);
+    return metric;
+  }
+
+  #numberedScope({ scopes, candidates }: MetricRules, atMillis: number): NumberedScope {
+    for (const each of scopes)
+      if (each.scope.fromMillis <= atMillis && atMillis < each.scope.untilMillis) return each;
+    const scope = this.#rules.scopeAt(candidates, atMillis);
+    const numbered = { id: ++this.#lastId, scope, selections: [] };
+    scopes.unshift(numbered);
+    return numbered;
+  }
+
+  /** A number other than 0 for all labels of this name whose values no rule tells apart. */
+  #classOf(bytes: DataView, begin: number, end: number, place: number): number {
+    const nameBegin = contentOf(bytes, begin);
+    // With the tag behind it, a name has four bytes at least.
+    const nameEnd = fieldEnd(bytes, nameBegin) + 1;
+    const { id, isRead } =
+      this.#labelNames.get(bytes, nameBegin, nameEnd, place) ??
+      this.#labelNames.add(bytes, nameBegin, nameEnd, {
+        id: 1 + this.#labelNames.size,
+        isRead: this.#rules.reads(labelAt(bytes, begin, end).name),
+      });
+    if (!isRead) return id;
+    const known = this.#labelClasses.get(bytes, begin, end, place);
+    if (known !== undefined) return known;
+    const { name, value } = labelAt(bytes, begin, end);
+    const text = `${id} ${this.#rules.classOf(name, value)}`;
+    const number = this.#classes.get(text) ?? -1 - this.#classes.size;
+    this.#classes.set(text, number);
+    return this.#labelClasses.add(bytes, begin, end, number);
+  }
+
+  #match(
+    series: SeriesRef,
+    type: SeriesType | undefined,
+    rules: MetricRules,
+    scope: Scope,
+    atMillis: number,
+  ): Selection {
+    const labels = series.key();
+    const metric = prometheusMetric(decodeLabels(labels));
+    // Counters and gauges differ only in their outputs.
+    const planned = { metric, key: labels, stream: "", tenant: "", type: type ?? "gauge", scope };
+    const planOf = (matched: Matched) => {
+      const made = planFor(matched, planned, this.#options);
+      const isWanted = this.#options.passesOriginals && !made.isReplaced;
+      return { ...made, staysAsItIs: isWanted && keepsSamples(matched.result) };
+    };
+    const matched = this.#rules.match(metric, atMillis);
+    const { plans, isPassedOn, isOwn, isUnfit, staysAsItIs } = planOf(matched);
+    const { fromMillis } = scope;
+    const isDropped = this.#options.passesOriginals && !staysAsItIs;
+    const wasPassedOn = isDropped && planOf(this.#rules.match(metric, fromMillis - 1)).staysAsItIs;
+    return {
+      id: ++this.#lastId,
+      metric: rules,
+      scope,
+      fromMillis,
+      isTracked: plans.length > 0,
+      isPassedOn,
+      isKept: this.#options.passesOriginals && !dropsSamples(matched),
+      wasPassedOn,
+      isUntouched: scope.isEmpty && !this.#asksForName && plans.length === 0 && !wasPassedOn,
+      isUnfit,
+      keeps: isOwn ? undefined : plans.length > 0 ? this.#rules.keptBy(metric, atMillis) : [],
+    };
+  }
+}
+
+/** A number from 0 on. */
+export function typeNumber(type: SeriesType | undefined): number {
+  return type === undefined ? 0 : 1 + seriesTypes.indexOf(type);
+}
+
+const key = new Int32Array(maxLabelBytes / 8 + 2);
+const keyBytes = viewOf(key);
+
+function labelAt(bytes: DataView, begin: number, end: number): { name: string; value: string } {
+  const [{ name, value } = { name: "", value: "" }] = decodeLabels(textOf(bytes, begin, end));
+  return { name, value };
+}

@@ -1,0 +1,103 @@
+/**
+ * Has V8 compile the code that every sample passes, before an instance is ready. Otherwise the first
+ * requests take several times as long, just when senders deliver what they have kept.
+ *
+ * Made-up scrapes go through a pipeline of their own, which has no files and no receivers.
+ */
+import { nextTurn, noopLogger } from "@quorate/platform";
+import {
+  applyChanges,
+  CompiledRules,
+  createNamespace,
+  parseRules,
+  planChanges,
+} from "@quorate/rules";
+import { encodeLabels, type SeriesKey } from "@quorate/samples";
+import { compressSync } from "snappy";
+import { FlushQueue } from "../storage/flush-queue.ts";
+import { SeriesSamples, SeriesWriter } from "../model/write-request.ts";
+import { Pipeline, type PipelineDependencies, type PipelineOptions } from "./pipeline.ts";
+import { Ownership } from "../model/ownership.ts";
+
+const ruleFile = `
+rules: [{ match: connections, without: [pod], interval: 1m }]
+rollupRules:
+  - name: requests
+    filter: __name__:requests_total
+    targets:
+      - pipeline: [rollup: { newName: all_total, excludeBy: [pod], aggregation: [Sum] }]
+        storagePolicies: [1m:1d]`;
+const names = ["requests_total", "requests_total", "connections", "other"];
+const receivedMillis = Date.UTC(2026, 0);
+/** V8 compiles code anew when it meets other objects, so one pipeline is too few. */
+const pipelines = 3;
+const [scrapes, requestCount, pods, podSeries] = [2, 12, 10, 40];
+
+/** See the head of the file. */
+export async function warmUp(
+  options: PipelineOptions,
+  { client, files }: Pick<PipelineDependencies, "client" | "files">,
+): Promise<void> {
+  const { clock, timers } = client.runtime;
+  const [logger, rules] = [noopLogger, createRules()];
+  const keys = Array.from({ length: requestCount }, (_, request) => keysOf(request));
+  const bodies = Array.from({ length: scrapes }, (_, scrape) =>
+    keys.map((each) => bodyOf(each, receivedMillis - 40_000 * (scrapes - scrape))),
+  ).flat();
+  for (let left = pipelines; left > 0; left--) {
+    const queue = await FlushQueue.open({}, { files, clock, logger });
+    const ownership = new Ownership("");
+    const pipeline = new Pipeline(
+      { ...options, dataDirectory: undefined },
+      { client, files, logger, queue, ownership, rules: () => rules, isInformed: () => true },
+    );
+    await pipeline.join(0, () => Promise.resolve(undefined));
+    const written = [];
+    for (const compressed of bodies) {
+      written.push(
+        pipeline.write({
+          format: "prometheus-1",
+          source: "",
+          receivedMillis,
+          bytes: undefined,
+          compressed,
+        }),
+      );
+      await nextTurn(timers);
+    }
+    await Promise.all(written);
+  }
+}
+
+function createRules(): ReadonlyMap<string, CompiledRules> {
+  let ids = 0;
+  const stamp = { nowNanos: 1n, cutoverNanos: 1n, author: "", newId: () => String(++ids) };
+  const { ruleSet } = createNamespace({ namespaces: [] }, "default", undefined, stamp);
+  const [document = {}] = parseRules(ruleFile);
+  const changed = applyChanges(ruleSet, planChanges(ruleSet, document), stamp);
+  return new Map([["default", new CompiledRules(changed)]]);
+}
+
+function keysOf(request: number): readonly SeriesKey[] {
+  return Array.from({ length: pods * podSeries }, (_, at) => {
+    const pod = request * pods + Math.floor(at / podSeries);
+    return encodeLabels([
+      { name: "__name__", value: names[pod % names.length] ?? "" },
+      { name: "cluster", value: "a label that all series have, ".repeat(3) },
+      { name: "code", value: String(at % podSeries) },
+      { name: "pod", value: `pod-${pod}` },
+      { name: "service", value: `service-${pod % 13}` },
+    ]);
+  });
+}
+
+function bodyOf(keys: readonly SeriesKey[], atMillis: number): Uint8Array {
+  const writer = new SeriesWriter();
+  for (const [at, key] of keys.entries()) {
+    const samples = new SeriesSamples();
+    samples.add(atMillis, (at * atMillis) / 7);
+    writer.write(key, samples);
+  }
+  // A buffer like those of requests, which the library's is not.
+  return Buffer.from(compressSync(Buffer.from(writer.take())));
+}

@@ -1,0 +1,244 @@
+/**
+ * Decides when the originals in the queue go to one receiver, and in which requests.
+ *
+ * Prometheus rejects a sample that is older than the last one of its series. So originals are sent in
+ * rounds, one after the other; the requests of a round share no series and go out in parallel.
+ *
+ * - Usually the rounds are those found when the requests came in, and no request is decompressed.
+ * - Each flush waits for a short delay. If a late request comes meanwhile, everything up to it is
+ *   sorted. From then on the delay is the lateness, until no request has been late for ten minutes.
+ * - A backlog of small rounds is merged into one, since each round takes a trip to the receiver.
+ */
+import type { Clock } from "@quorate/platform";
+import { type Flush, originalsWindow } from "../../model/flush.ts";
+import type { FlushQueue } from "../../storage/flush-queue.ts";
+import {
+  decodeQueued,
+  encodeQueued,
+  joinQueued,
+  plainSizeOf,
+  type QueuedRequest,
+  samplesOf,
+} from "../../model/queued-request.ts";
+import { ReorderBuffer } from "./reorder-buffer.ts";
+import { requestSeriesMax } from "../../model/write-request.ts";
+
+/** How long originals wait for requests that they may have overtaken. */
+export interface OriginalsDelays {
+  /** While no request is late. @default 500, or the lateness if disorder is expected */
+  readonly originalsDelayMillis?: number | undefined;
+  /** Once one was. */
+  readonly latenessMillis: number;
+}
+
+/** What an {@link OriginalsFeed} works with. */
+export interface OriginalsFeedDependencies {
+  readonly queue: FlushQueue;
+  readonly clock: Clock;
+  /** Whether a sender is of a kind that reorders requests. */
+  readonly expectsDisorder?: (() => boolean) | undefined;
+  /** Lets inputs have a turn during a long sort. */
+  readonly nextTurn: () => Promise<void>;
+}
+
+/** A flush that was read and not sent. */
+interface Waiting {
+  readonly endMillis: number;
+  /** By the monotonic clock. */
+  readonly readMillis: number;
+  readonly samples: number;
+  readonly sizeBytes: number;
+  /** Undefined once they are in the reorder buffer. */
+  requests: readonly QueuedRequest[] | undefined;
+}
+
+const disorderMillis = 600_000;
+/** With more than this waiting, the oldest flushes are sent before their delay is over. */
+const waitingSamplesMax = 1_000_000;
+const waitingBytesMax = 64 * 1024 * 1024;
+/** Samples of a batch. */
+const batchSamplesMax = 50_000;
+/** Flushes that are overdue by so much are a backlog. */
+const backlogMillis = 1_000;
+/** Rounds of fewer samples leave connections idle. */
+const smallRoundSamples = 4 * requestSeriesMax;
+/** Each request costs both sides time, so small ones are joined up to this size. vmagent sends as many samples. */
+const joinedSamplesMax = 10_000;
+const joinedBytesMax = 4 * 1024 * 1024;
+
+/** See the head of the file. */
+export class OriginalsFeed {
+  readonly #delays: OriginalsDelays;
+  readonly #queue: FlushQueue;
+  readonly #clock: Clock;
+  readonly #nextTurn: () => Promise<void>;
+  readonly #expectsDisorder: (() => boolean) | undefined;
+  readonly #buffer = new ReorderBuffer();
+  readonly #waiting: Waiting[] = [];
+  #waitingSamples = 0;
+  #waitingBytes = 0;
+  #readEndMillis: number;
+  /** The end of the last flush with a late request, and when that was read. */
+  #late = { endMillis: -Infinity, readMillis: -Infinity };
+
+  /** @param afterMillis - Flushes that end by then are left out. */
+  constructor(
+    delays: OriginalsDelays,
+    afterMillis: number,
+    { queue, clock, nextTurn, expectsDisorder }: OriginalsFeedDependencies,
+  ) {
+    this.#delays = delays;
+    this.#readEndMillis = afterMillis;
+    this.#queue = queue;
+    this.#clock = clock;
+    this.#expectsDisorder = expectsDisorder;
+    this.#nextTurn = nextTurn;
+  }
+
+  /** Whether all flushes up to an end have been returned. */
+  hasReturned(endMillis: number): boolean {
+    const [first] = this.#waiting;
+    if (first !== undefined) return first.endMillis > endMillis;
+    return (
+      this.#readEndMillis >= endMillis || !this.#queue.has(originalsWindow, this.#readEndMillis)
+    );
+  }
+
+  /**
+   * Takes what is due, as rounds to be sent one after the other; undefined if nothing is.
+   *
+   * @throws FileSystemError; nothing is lost then.
+   */
+  async next(): Promise<readonly Flush[] | undefined> {
+    await this.#read();
+    const due = this.#takeDue();
+    const [first] = due;
+    const endMillis = due.at(-1)?.endMillis;
+    if (first === undefined || endMillis === undefined) return undefined;
+    let rounds: readonly (readonly QueuedRequest[])[] = roundsOf(due);
+    const samples = due.reduce((sum, each) => sum + each.samples, 0);
+    const isBacklog = this.#ageOf(first) > this.#delayMillis() + backlogMillis;
+    const isSlow = isBacklog && rounds.length > 2 && samples < rounds.length * smallRoundSamples;
+    if (isSlow || first.endMillis <= this.#late.endMillis) {
+      const overtaken = this.#waiting.filter((each) => each.endMillis <= this.#late.endMillis);
+      for (const each of [...due, ...overtaken]) {
+        if (each.requests === undefined) continue;
+        for (const request of each.requests) this.#buffer.add(request, each.endMillis);
+        each.requests = undefined;
+        await this.#nextTurn();
+      }
+      rounds = this.#buffer.release(endMillis);
+    } else rounds = rounds.map(joinSmall);
+    return rounds
+      .filter(({ length }) => length > 0)
+      .map((requests) => ({
+        windowMillis: originalsWindow,
+        endMillis,
+        requests: requests.map(encodeQueued),
+        samples: requests.reduce((sum, request) => sum + samplesOf(request), 0),
+      }));
+  }
+
+  /** Reads ahead as far as a batch and its delay reach. */
+  async #read(): Promise<void> {
+    let batchEndMillis = Infinity;
+    let batchSamples = 0;
+    for (let at = 0; !this.#isFull(); at += 1) {
+      if (at === this.#waiting.length) {
+        if (this.#readEndMillis - batchEndMillis > this.#delayMillis() + backlogMillis) return;
+        const flush = await this.#queue.next(originalsWindow, this.#readEndMillis);
+        if (flush === undefined) return;
+        this.#add(flush);
+      }
+      const { samples = 0, endMillis = Infinity } = this.#waiting[at] ?? {};
+      batchSamples += samples;
+      if (batchSamples >= batchSamplesMax) batchEndMillis = Math.min(batchEndMillis, endMillis);
+    }
+  }
+
+  #add(flush: Flush): void {
+    const { endMillis, samples } = flush;
+    const readMillis = this.#clock.monotonicMillis();
+    const requests = flush.requests.map(decodeQueued);
+    const sizeBytes = requests.reduce((sum, { body }) => sum + body.length, 0);
+    this.#waiting.push({ endMillis, readMillis, samples, sizeBytes, requests });
+    this.#waitingSamples += samples;
+    this.#waitingBytes += sizeBytes;
+    this.#readEndMillis = endMillis;
+    if (requests.some(({ isLate }) => isLate)) this.#late = { endMillis, readMillis };
+  }
+
+  #takeDue(): readonly Waiting[] {
+    const delayMillis = this.#delayMillis();
+    const isFull = this.#isFull();
+    let count = 0;
+    let samples = 0;
+    for (const each of this.#waiting) {
+      if (samples >= batchSamplesMax || (!isFull && this.#ageOf(each) < delayMillis)) break;
+      count += 1;
+      samples += each.samples;
+      this.#waitingBytes -= each.sizeBytes;
+    }
+    this.#waitingSamples -= samples;
+    return this.#waiting.splice(0, count);
+  }
+
+  /** No step of the wall clock makes it shorter. */
+  #ageOf({ endMillis, readMillis }: Waiting): number {
+    return Math.max(this.#clock.monotonicMillis() - readMillis, this.#readEndMillis - endMillis);
+  }
+
+  #delayMillis(): number {
+    const { latenessMillis } = this.#delays;
+    const usualMillis =
+      this.#expectsDisorder?.() === true ? latenessMillis : Math.min(500, latenessMillis);
+    const { originalsDelayMillis = usualMillis } = this.#delays;
+    const isDisordered = this.#clock.monotonicMillis() - this.#late.readMillis < disorderMillis;
+    return Math.max(originalsDelayMillis, isDisordered ? latenessMillis : 0);
+  }
+
+  #isFull(): boolean {
+    return this.#waitingSamples >= waitingSamplesMax || this.#waitingBytes >= waitingBytesMax;
+  }
+}
+
+function roundsOf(flushes: readonly Waiting[]): readonly (readonly QueuedRequest[])[] {
+  const rounds: QueuedRequest[][] = [];
+  let last: number | undefined;
+  for (const { requests = [], endMillis } of flushes) {
+    for (const request of requests) {
+      // Without an envelope, each flush is a round.
+      const { round = -endMillis } = request;
+      if (round !== last) rounds.push([]);
+      last = round;
+      rounds.at(-1)?.push(request);
+    }
+  }
+  return rounds;
+}
+
+/** Joins the requests of each tenant, up to the usual size. */
+function joinSmall(round: readonly QueuedRequest[]): readonly QueuedRequest[] {
+  const groups: { requests: [QueuedRequest, ...QueuedRequest[]]; samples: number; size: number }[] =
+    [];
+  const open = new Map<string, (typeof groups)[number]>();
+  for (const request of round) {
+    const { tenant } = request.destination;
+    const [samples, size] = [samplesOf(request), plainSizeOf(request)];
+    const group = open.get(tenant);
+    if (
+      group !== undefined &&
+      group.samples + samples <= joinedSamplesMax &&
+      group.size + size <= joinedBytesMax
+    ) {
+      group.requests.push(request);
+      group.samples += samples;
+      group.size += size;
+    } else {
+      const next: (typeof groups)[number] = { requests: [request], samples, size };
+      groups.push(next);
+      open.set(tenant, next);
+    }
+  }
+  return groups.map(({ requests }) => joinQueued(requests));
+}

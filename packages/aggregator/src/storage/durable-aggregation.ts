@@ -1,0 +1,226 @@
+import { type FileSystem, type Logger, messageOf, nextTurn, type Timers } from "@quorate/platform";
+import { readBatch, rereadBatch, Scratch, type SeriesBatch } from "@quorate/samples";
+import { compressSync } from "snappy";
+import { Aggregation, type AggregationOptions } from "../aggregate/aggregation.ts";
+import { findCollisions } from "../aggregate/collisions.ts";
+import { type Arrival, Intake, type Taken } from "../aggregate/ingester.ts";
+import type { Flush } from "../model/flush.ts";
+import { RemoteWriteFlushBuilder } from "./remote-write-flush-builder.ts";
+import { Journal } from "./journal.ts";
+import { Lock } from "./lock.ts";
+import { Restorer } from "./restorer.ts";
+import type { SavedState } from "./saved-state.ts";
+import { snapshotOf } from "./snapshot.ts";
+import { type JournalEntry, StateFormatError, uncompress } from "./state-format.ts";
+
+/** What a {@link DurableAggregation} works with. */
+export interface DurableDependencies {
+  readonly files: FileSystem;
+  readonly timers: Timers;
+  readonly logger: Logger;
+  /** Takes the results of a window; after a restart perhaps for the second time. */
+  push(flush: Flush): Promise<unknown>;
+}
+
+/**
+ * A checkpoint is due when the journal has so many samples, or one and a half for each series, or so many bytes. A
+ * sample whose row had to be searched counts twice, as a restart takes that much longer for it.
+ */
+const minJournalSamples = 1_500_000;
+const maxJournalBytes = 256 * 1024 * 1024;
+
+/**
+ * An aggregation that survives its process: each change is in the journal, in the order in which it was
+ * made. Samples are taken at any time. Closing windows, forgetting and reading the state take turns.
+ */
+export class DurableAggregation {
+  /** The shard set whose state this is. It is saved with the next checkpoint. */
+  shardSet: number | undefined;
+  /** When it last took samples, also before a restart. */
+  receivedMillis: number | undefined;
+  /** Whether it was read from files in format 1. */
+  isMigrated = false;
+  /** How many samples it has read from the journal. */
+  replayedSamples = 0;
+  readonly #options: AggregationOptions;
+  readonly #dependencies: DurableDependencies;
+  readonly #lock = new Lock();
+  #aggregation: Aggregation;
+  #intake: Intake;
+  #journal: Journal | undefined;
+  #journalSamples = 0;
+
+  constructor(options: AggregationOptions, dependencies: DurableDependencies) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+    this.#aggregation = new Aggregation(options);
+    this.#intake = new Intake(this.#aggregation);
+  }
+
+  /** Another one after {@link DurableAggregation.replace}. */
+  get aggregation(): Aggregation {
+    return this.#aggregation;
+  }
+
+  /** Whether a restart would take too long, or the journal too much room. */
+  get needsCheckpoint(): boolean {
+    const maxSamples = Math.max(minJournalSamples, 1.5 * this.#aggregation.seriesCount);
+    return this.#journalSamples > maxSamples || (this.#journal?.sizeBytes ?? 0) > maxJournalBytes;
+  }
+
+  /**
+   * Restores what an earlier process knew. If that is damaged, it begins with nothing and belongs to no
+   * shard set, so that it takes the state of a replica.
+   *
+   * @throws StateFormatError if a later release has written it.
+   */
+  async open(directory: string): Promise<void> {
+    const { files, logger } = this.#dependencies;
+    const journal = await Journal.open(files, directory, logger);
+    try {
+      await this.#replay(journal);
+    } catch (error) {
+      if (!(error instanceof StateFormatError) || error.isLater) throw error;
+      const outcome = "it takes the state of a replica; without one, open windows are lost";
+      logger.error("The state of this instance is damaged", { reason: messageOf(error), outcome });
+      this.#use(new Aggregation(this.#options));
+      this.shardSet = undefined;
+    }
+    this.#journal = journal;
+    if (this.shardSet === undefined) return await this.checkpoint();
+    // Samples need not wait until what was read is saved again.
+    await journal.resume();
+    this.#journalSamples = Infinity;
+  }
+
+  /** When it returns, the batch survives this process. */
+  take(batch: SeriesBatch, arrival: Arrival): Taken {
+    const { index } = this.#aggregation.table;
+    const searchedBefore = index.searchedRows;
+    const taken = this.#intake.take(batch, arrival);
+    if (taken.isWithoutEffect || this.#journal === undefined) return taken;
+    this.receivedMillis = arrival.receivedMillis;
+    const compressed = batch.compressed ?? compressSync(batch.bytes);
+    this.#journal.append({ kind: "batch", compressed, ...arrival });
+    this.#journalSamples += batch.sampleCount + index.searchedRows - searchedBefore;
+    return taken;
+  }
+
+  /** Closes all windows of a length up to an end; each one that has results becomes a flush. */
+  async closeWindows(windowMillis: number, lastEndMillis: number): Promise<void> {
+    using _ = await this.#lock.acquire();
+    const aggregation = this.#aggregation;
+    for (let next; (next = aggregation.nextEnd(windowMillis, lastEndMillis)) !== undefined;) {
+      await this.#inSlices(aggregation.prepareClose(windowMillis, next));
+      // Samples for an earlier window may have come meanwhile.
+      const endMillis = Math.min(next, aggregation.nextEnd(windowMillis, lastEndMillis) ?? next);
+      const builder = new RemoteWriteFlushBuilder({ windowMillis, endMillis });
+      this.#journal?.append({ kind: "close", windowMillis, endMillis });
+      await this.#inSlices(aggregation.close(windowMillis, endMillis, builder.add.bind(builder)));
+      const flush = builder.finish();
+      if (flush.samples > 0) await this.#dependencies.push(flush);
+    }
+  }
+
+  /** As {@link Aggregation.forget}. */
+  async forget(closedMillis: number): Promise<void> {
+    using _ = await this.#lock.acquire();
+    this.#journal?.append({ kind: "forget", closedMillis });
+    await this.#inSlices(this.#aggregation.forget(closedMillis));
+  }
+
+  /** As {@link findCollisions}. */
+  async collisions(atMillis: number): Promise<readonly string[]> {
+    using _ = await this.#lock.acquire();
+    return await this.#inSlices(findCollisions(this.#aggregation, atMillis));
+  }
+
+  /** Saves the state and begins a new journal. */
+  async checkpoint(): Promise<void> {
+    using _ = await this.#lock.acquire();
+    const snapshot = (): Iterable<SavedState> => {
+      this.#journalSamples = 0;
+      return snapshotOf(this.#aggregation, this);
+    };
+    await this.#journal?.checkpoint(snapshot, () => nextTurn(this.#dependencies.timers));
+  }
+
+  /** The state as it is when the first part is asked for. */
+  async *parts(): AsyncGenerator<SavedState> {
+    using _ = await this.#lock.acquire();
+    yield* snapshotOf(this.#aggregation, this);
+  }
+
+  /** Goes on from another state, of no shard set so far. Nothing may be taken meanwhile. */
+  async replace(parts: AsyncIterable<SavedState> | readonly SavedState[]): Promise<void> {
+    const restorer = new Restorer(this.#options);
+    for await (const part of parts) restorer.add(part);
+    using _ = await this.#lock.acquire();
+    this.#use(restorer.finish());
+    this.shardSet = undefined;
+  }
+
+  async close(): Promise<void> {
+    using _ = await this.#lock.acquire();
+    await this.#journal?.close();
+  }
+
+  #use(aggregation: Aggregation): void {
+    this.#aggregation = aggregation;
+    this.#intake = new Intake(aggregation);
+  }
+
+  async #replay(journal: Journal): Promise<void> {
+    let restorer: Restorer | undefined = new Restorer(this.#options);
+    const scratch = new Scratch();
+    const finishState = (): void => {
+      if (restorer === undefined) return;
+      this.#use(restorer.finish());
+      this.shardSet = restorer.head?.shardSet;
+      this.receivedMillis = restorer.head?.receivedMillis;
+      this.isMigrated = restorer.isMigrated;
+      restorer = undefined;
+    };
+    for await (const part of journal.read()) {
+      if (part.kind === "state") restorer?.add(part.state);
+      else {
+        finishState();
+        await this.#redo(part, scratch);
+      }
+    }
+    finishState();
+  }
+
+  async #redo(entry: JournalEntry, scratch: Scratch): Promise<void> {
+    switch (entry.kind) {
+      case "batch": {
+        const batch = rereadBatch(uncompress(entry.compressed, scratch), scratch);
+        this.receivedMillis = entry.receivedMillis;
+        this.replayedSamples += batch.sampleCount;
+        this.#intake.take(batch, entry);
+        break;
+      }
+      case "input": {
+        this.isMigrated = true;
+        const { format, receivedMillis } = entry.input;
+        const arrival = { tenant: "", receivedMillis, canRepeat: format !== "statsd" };
+        this.#intake.take(readBatch(entry.input, { isConfirmed: true }), arrival);
+        break;
+      }
+      case "close":
+        await this.closeWindows(entry.windowMillis, entry.endMillis);
+        break;
+      case "forget":
+        await this.forget(entry.closedMillis);
+    }
+  }
+
+  /** The first step runs at once. */
+  async #inSlices<Result>(steps: Iterator<undefined, Result>): Promise<Result> {
+    for (;;) {
+      const step = steps.next();
+      if (step.done === true) return step.value;
+      await nextTurn(this.#dependencies.timers);
+    }
+  }
+}

@@ -1,0 +1,185 @@
+/** Makes an aggregation of a state in format 1, so that open windows and running totals go on. */
+import { addStep, nameOfKey, type Plan, planOf } from "@quorate/planner";
+import type { AggregationType } from "@quorate/rules";
+import { Aggregation, type AggregationOptions } from "../aggregate/aggregation.ts";
+import type { Output, SavedWindow } from "../aggregate/output.ts";
+import type { OutputSet } from "../aggregate/output-set.ts";
+import { createStatistics } from "../aggregate/statistics.ts";
+import type { StepMemory } from "../aggregate/steps.ts";
+import { Route } from "../aggregate/matching/binding.ts";
+import type { SeriesType } from "../aggregate/matching/series-type.ts";
+import { absent } from "../series/interner.ts";
+import { SeriesRef } from "../series/series-ref.ts";
+import { seriesFlags, SeriesState } from "../series/series-state.ts";
+import type { OldOutput, OldPart, OldSeries } from "./format-1.ts";
+import { statisticsCodec } from "../aggregate/value-codecs.ts";
+
+/** An old output, and by window and slot the rows of the series whose last values it has. */
+interface Pending {
+  readonly old: OldOutput;
+  readonly level: number;
+  readonly rows: Map<string, number>;
+  /** Whether its series have native histograms. */
+  hasHistograms: boolean;
+}
+
+/** See the head of the file. */
+export class Migration {
+  readonly #aggregation: Aggregation;
+  readonly #pending: Pending[] = [];
+  /** They hold for no rules, so that each series is matched when that is needed. */
+  readonly #routes = new Map<string, Route>();
+
+  constructor(options: AggregationOptions, outputs: OutputSet) {
+    this.#aggregation = new Aggregation(options, { outputs });
+  }
+
+  add(part: OldPart): void {
+    if (part.part === "series") {
+      for (const at of part.keys.keys()) this.#addSeries(part, at);
+      return;
+    }
+    for (const old of part.outputs) {
+      const hasHistograms =
+        old.histogramTotal !== undefined || old.windows.some((each) => each.histograms);
+      this.#pending.push({ old, level: part.level, rows: new Map(), hasHistograms });
+    }
+  }
+
+  finish(): Aggregation {
+    for (const pending of this.#pending) {
+      for (const plan of plansOf(pending)) {
+        const output = this.#aggregation.outputs.obtain(plan, pending.level);
+        if (output.firstEndMillis === Infinity) this.#fill(output, pending);
+      }
+    }
+    this.#aggregation.noteClosed();
+    return this.#aggregation;
+  }
+
+  #addSeries(part: OldSeries, at: number): void {
+    const { table, routes } = this.#aggregation;
+    const key = part.keys[at] ?? "";
+    const histogram = part.lastHistograms?.get(key);
+    const state = new SeriesState();
+    state.lastMillis = part.lastMillis[at] ?? -Infinity;
+    state.lastValue = histogram?.count ?? part.lastValues[at] ?? Number.NaN;
+    if (Number.isFinite(state.lastValue)) state.baseline = state.lastValue;
+    const shares = part.shares[at] ?? [];
+    // A sample that has gone into no window was a staleness marker.
+    const hasEnded =
+      Number.isNaN(state.lastValue) || shares.some(([, end]) => end <= state.lastMillis);
+    state.flags = seriesFlags.mayHaveEnded | (hasEnded ? seriesFlags.hasEnded : 0);
+    const kind = part.kinds[at] ?? "gauge";
+    state.owner = routes.move(
+      absent,
+      this.#routeOf(key, histogram ? `${histogram.kind}-histogram` : kind),
+    );
+    const series = SeriesRef.of(key);
+    if (table.index.find(series) !== absent) throw new TypeError("a series is there twice");
+    const row = table.add(series, state);
+    if (histogram !== undefined) table.histograms.set(row, histogram);
+    for (const [output, endMillis, slot] of shares) {
+      const pending = this.#pending[output];
+      if (pending === undefined) continue;
+      pending.hasHistograms ||= histogram !== undefined;
+      if (!hasEnded) pending.rows.set(`${endMillis} ${slot}`, row);
+    }
+  }
+
+  #routeOf(key: string, type: SeriesType): Route {
+    const name = nameOfKey(key);
+    const id = `${type} ${name}`;
+    const common = { name, hasNameLabel: true, tenant: "", statedType: type, type, signature: "" };
+    const treatment = { isTracked: true, isPassedOn: false, wasPassedOn: false, isUnfit: false };
+    const route = this.#routes.get(id) ?? new Route({ ...common, ...treatment }, []);
+    this.#routes.set(id, route);
+    return route;
+  }
+
+  #fill(output: Output, { old, rows }: Pending): void {
+    const { plan } = output;
+    const memories = memoriesOf(old, plan);
+    const hasResults = memories.some(() => true) || old.histogramTotal !== undefined;
+    const saved = old.windows.flatMap(({ endMillis, statistics }): SavedWindow[] => {
+      if (plan.kind !== "sample-statistics") return [];
+      const accumulator = statisticsCodec.write(statistics ?? createStatistics([]));
+      return [{ endMillis, liveSeries: 0, accumulator }];
+    });
+    output.restore({
+      plan,
+      windows: saved,
+      memories,
+      histogramTotal: old.histogramTotal,
+      activeMillis: output.group.closedMillis,
+      openResults: hasResults ? 2 ** plan.aggregations.length - 1 : 0,
+      isLive: false,
+      isRenamed: false,
+    });
+    if (plan.kind === "sample-statistics") return;
+    for (const { endMillis, values, histograms = new Map() } of old.windows) {
+      const window = output.windowAt(endMillis - 1);
+      for (const [key, histogram] of histograms) window.accumulator.addHistogram?.(histogram, key);
+      for (const [slot, value] of values.entries()) {
+        const row = rows.get(`${endMillis} ${slot}`);
+        // The last value of a series is added when the window closes, unless another one comes.
+        if (output.takes === "latest" && row !== undefined) continue;
+        if (output.takes === "latest") window.liveSeries += 1;
+        window.accumulator.add(value, 1, row ?? -1 - slot, endMillis);
+      }
+    }
+  }
+}
+
+/** Sums now have outputs of their own. */
+function plansOf({ old, hasHistograms }: Pending): readonly Plan[] {
+  const { key, windowMillis, mode, aggregations: all, steps } = old.plan;
+  const plan = (kind: Plan["kind"], aggregations: readonly AggregationType[]): readonly Plan[] => {
+    const isTotal = mode === "counter" && aggregations.includes("Sum");
+    const typeLabel = all.length > 1 ? "agg" : "none";
+    const made = {
+      kind,
+      aggregations,
+      typeLabel,
+      steps: isTotal ? [addStep, ...steps] : steps,
+    } as const;
+    const timing = {
+      windowMillis,
+      delayMillis: 0,
+      hold: undefined,
+      storagePolicies: [],
+      isFinest: true,
+    };
+    return aggregations.length === 0 ? [] : [planOf(key, "", "", made, timing)];
+  };
+  const sum = all.filter((type) => type === "Sum");
+  const others = all.filter((type) => type !== "Sum");
+  if (hasHistograms) {
+    if (mode === "gauge") return plan("histogram-latest", sum);
+    if (mode !== "samples" || sum.length > 0) return plan("histogram-growth", sum);
+    return plan("histogram-latest", all.includes("Last") ? ["Last"] : []);
+  }
+  if (mode === "samples") return plan("sample-statistics", all);
+  return [
+    ...plan(mode === "gauge" ? "latest-sum" : "growth-sum", sum),
+    ...plan(mode === "increases" ? "growth-statistics" : "sample-statistics", others),
+  ];
+}
+
+function memoriesOf(
+  { plan: old, memories }: OldOutput,
+  { aggregations, steps }: Plan,
+): StepMemory[] {
+  const moved: StepMemory[] = [];
+  const stride = old.steps.length + 1;
+  for (const [index, type] of aggregations.entries()) {
+    for (const place of steps.keys()) {
+      // The total of counters was behind the steps, and is now the first of them.
+      const oldPlace = steps.length === stride ? (place + stride - 1) % stride : place;
+      const memory =
+        memories[old.aggregations.findIndex((each) => each === type) * stride + oldPlace];
+      if (memory !== undefined) moved[index * steps.length + place] = memory;
+    }
+  }
+  return moved;
+}

@@ -1,0 +1,86 @@
+/** The record of a plan. The strings in this file are the format. */
+import {
+  type Feed,
+  type Hold,
+  outputKindNames,
+  type Plan,
+  planOf,
+  type Statistic,
+} from "@quorate/planner";
+import { aggregationTypes, rangeFunctions } from "@quorate/rules";
+import {
+  boolean,
+  type Codec,
+  fieldOf,
+  list,
+  number,
+  numbers,
+  oneOf,
+  optional,
+  plain,
+  record,
+  shared,
+  text,
+  union,
+} from "../model/record-codec.ts";
+import { stepsCodec } from "../aggregate/value-codecs.ts";
+
+const statistics = new Set<unknown>([...aggregationTypes, "Stddev", "Stdvar", "Unique"]);
+const statistic = plain(
+  "a statistic",
+  (value): value is Statistic =>
+    statistics.has(value) || (typeof value === "string" && /^Q[\d.e-]+$/.test(value)),
+);
+
+const collecting = {
+  kind: ["kind", oneOf(...outputKindNames)],
+  aggregations: ["aggregations", list(statistic)],
+} as const;
+
+const feed = union<"type", Feed>("type", {
+  series: record({
+    type: ["type", oneOf("series")],
+    ...collecting,
+    quantity: ["quantity", oneOf("samples", "window-rate", "presence", ...rangeFunctions)],
+    rangeMillis: ["rangeMillis", number],
+    replicaLabel: ["replicaLabel", text],
+    dedupMillis: ["dedupMillis", number],
+    isDelta: ["isDelta", boolean],
+    rule: ["rule", text],
+    sinceMillis: ["sinceMillis", number],
+  }),
+  cap: record({
+    type: ["type", oneOf("cap")],
+    ...collecting,
+    maxSeries: ["maxSeries", number],
+    rule: ["rule", text],
+    labels: ["labels", list(text)],
+  }),
+  buckets: record({ type: ["type", oneOf("buckets")], ...collecting }),
+});
+
+const shape = shared(
+  record<Omit<Plan, "key" | "stream">>({
+    tenant: ["tenant", text],
+    windowMillis: ["windowMillis", number],
+    delayMillis: ["delayMillis", number],
+    hold: ["hold", optional(numbers<Hold>(2))],
+    ...collecting,
+    typeLabel: ["typeLabel", oneOf("none", "agg", "quantile")],
+    steps: ["steps", stepsCodec],
+    feeds: ["feeds", optional<readonly Feed[]>(list(feed))],
+    isShardedByName: ["isShardedByName", optional(plain("true", (value) => value === true))],
+    storagePolicies: ["storagePolicies", list(text)],
+    isFinest: ["isFinest", boolean],
+  }),
+);
+
+/** Plans that differ only in their labels share the rest. */
+export const planCodec: Codec<Plan> = {
+  write: (value) => [value.key, value.stream, shape.write(value)],
+  read: (stored) => {
+    const [key, stream] = [text.read(fieldOf(stored, "0")), text.read(fieldOf(stored, "1"))];
+    const read = shape.read(fieldOf(stored, "2"));
+    return planOf(key, stream, read.tenant, read, read);
+  },
+};

@@ -1,0 +1,136 @@
+import { messageOf } from "@quorate/platform";
+import type { NativeHistogram } from "@quorate/samples";
+import { Aggregation, type AggregationOptions } from "../aggregate/aggregation.ts";
+import type { Output } from "../aggregate/output.ts";
+import { OutputSet } from "../aggregate/output-set.ts";
+import { Route } from "../aggregate/matching/binding.ts";
+import { absent } from "../series/interner.ts";
+import { SeriesState } from "../series/series-state.ts";
+import { SeriesTable } from "../series/series-table.ts";
+import { Migration } from "./migration.ts";
+import type { blockNames, SavedState } from "./saved-state.ts";
+import { StateFormatError } from "./state-format.ts";
+
+type Part<Name> = Extract<SavedState, { readonly part: Name }>;
+
+/** Makes an aggregation of the parts of a state. No series is matched with rules for that. */
+export class Restorer {
+  readonly #options: AggregationOptions;
+  readonly #outputSet = new OutputSet();
+  readonly #outputs: Output[] = [];
+  readonly #routes = new Map<number, Route>();
+  readonly #blocks = new Map<string, { readonly bytes: Uint8Array; filled: number }>();
+  readonly #histograms = new Map<number, NativeHistogram>();
+  #head: Part<"head"> | undefined;
+  #tail: Part<"tail"> | undefined;
+  #migration: Migration | undefined;
+
+  constructor(options: AggregationOptions) {
+    this.#options = options;
+  }
+
+  get head(): Part<"head"> | undefined {
+    return this.#head;
+  }
+
+  /** Whether the state is in format 1. */
+  get isMigrated(): boolean {
+    return this.#migration !== undefined;
+  }
+
+  /** @throws {@link StateFormatError} */
+  add(part: SavedState): void {
+    checked(() => this.#add(part));
+  }
+
+  /** Without any part, the aggregation is empty. @throws {@link StateFormatError} */
+  finish(): Aggregation {
+    const aggregation = checked(() => this.#migration?.finish() ?? this.#finish());
+    aggregation.tracker.beganMillis = this.#head?.beganMillis ?? Infinity;
+    return aggregation;
+  }
+
+  #add(part: SavedState): void {
+    switch (part.part) {
+      case "head":
+        this.#head = part;
+        for (const [windowMillis, closedMillis] of part.closed)
+          this.#outputSet.laneOf(windowMillis).closedMillis = closedMillis;
+        break;
+      case "outputs":
+        for (const saved of part.outputs) {
+          const output = this.#outputSet.obtain(saved.plan, part.level);
+          output.restore(saved);
+          this.#outputs.push(output);
+        }
+        break;
+      case "routes":
+        for (const saved of part.routes) {
+          const outputs = saved.outputs.map(
+            (place) => this.#outputs[place] ?? missing("an output"),
+          );
+          this.#routes.set(saved.id, new Route(saved.definition, outputs));
+        }
+        break;
+      case "block": {
+        const block = this.#blocks.get(part.name) ?? {
+          bytes: new Uint8Array(part.totalBytes),
+          filled: 0,
+        };
+        this.#blocks.set(part.name, block);
+        block.bytes.set(part.bytes, block.filled);
+        block.filled += part.bytes.length;
+        break;
+      }
+      case "histograms":
+        for (const [row, histogram] of part.byRow) this.#histograms.set(row, histogram);
+        break;
+      case "tail":
+        this.#tail = part;
+        break;
+      case "format-1":
+        this.#migration ??= new Migration(this.#options, this.#outputSet);
+        this.#migration.add(part.old);
+    }
+  }
+
+  #finish(): Aggregation {
+    const isEmpty = this.#outputs.length === 0 && this.#blocks.size === 0;
+    if (this.#tail === undefined && !isEmpty) missing("its last record");
+    const bytesOf = (name: (typeof blockNames)[number]): Uint8Array => {
+      const { bytes, filled } = this.#blocks.get(name) ?? { bytes: new Uint8Array(), filled: 0 };
+      return filled === bytes.length ? bytes : missing(`a part of "${name}"`);
+    };
+    const table = new SeriesTable({
+      labels: {
+        arena: bytesOf("label-arena"),
+        places: new Int32Array(bytesOf("label-places").buffer),
+      },
+      rows: { arena: bytesOf("row-arena"), places: new Int32Array(bytesOf("row-places").buffer) },
+      states: bytesOf("states"),
+      history: { entries: bytesOf("history"), next: this.#tail?.historyNext ?? 0 },
+      histograms: this.#histograms,
+    });
+    const aggregation = new Aggregation(this.#options, { table, outputs: this.#outputSet });
+    aggregation.router.types.restore(this.#tail?.typeExceptions ?? []);
+    const state = new SeriesState();
+    for (let row = 0; row < table.index.end; row++) {
+      if (!table.index.has(row)) continue;
+      const route = this.#routes.get(table.states.read(row, state).owner) ?? missing("a route");
+      table.states.write(row, state, aggregation.routes.move(absent, route));
+    }
+    return aggregation;
+  }
+}
+
+function checked<T>(restore: () => T): T {
+  try {
+    return restore();
+  } catch (cause) {
+    throw new StateFormatError(`Cannot restore the state: ${messageOf(cause)}`, { cause });
+  }
+}
+
+function missing(what: string): never {
+  throw new TypeError(`${what} is missing`);
+}

@@ -1,0 +1,104 @@
+import type { Aggregation } from "../aggregate/aggregation.ts";
+import type { Output } from "../aggregate/output.ts";
+import type { Route } from "../aggregate/matching/binding.ts";
+import type { TableImage } from "../series/series-table.ts";
+import { free } from "../series/short-lived.ts";
+import { blockNames, type SavedState } from "./saved-state.ts";
+
+const blockBytes = 1024 * 1024;
+/** Objects in one part. */
+const partLength = 2_000;
+
+/**
+ * An aggregation as it is now, while samples go on: the arrays of the table are copied at once, and an
+ * output when it is read or about to change. No window may be closed, and nothing be forgotten, until
+ * the parts have been read. Each part must be encoded before the next one is asked for.
+ */
+export function snapshotOf(
+  aggregation: Aggregation,
+  {
+    shardSet,
+    receivedMillis,
+  }: Pick<Extract<SavedState, { part: "head" }>, "shardSet" | "receivedMillis">,
+): Iterable<SavedState> {
+  const { closed, tracker, router } = aggregation;
+  const head = {
+    part: "head",
+    beganMillis: tracker.beganMillis,
+    closed,
+    shardSet,
+    receivedMillis,
+  } as const;
+  const levels = aggregation.outputs.groups.flatMap((group) =>
+    group.levels.map((outputs, level) => ({ level, outputs: [...outputs] })),
+  );
+  for (const { outputs } of levels) for (const output of outputs) output.markUnsaved();
+  const routes = aggregation.routes.all;
+  const table = aggregation.table.image();
+  const typeExceptions = router.types.exceptions;
+  function* parts(): Generator<SavedState> {
+    yield head;
+    yield* tableParts(table);
+    const places = new Map<Output, number>();
+    for (const { level, outputs } of levels) {
+      for (const part of partsOf(outputs)) {
+        for (const output of part) places.set(output, places.size);
+        yield { part: "outputs", level, outputs: part.map((output) => output.takeSaved()) };
+      }
+    }
+    yield* routeParts(routes, places);
+    yield { part: "tail", historyNext: table.history.next, typeExceptions };
+  }
+  return parts();
+}
+
+function* routeParts(
+  routes: readonly (Route | undefined)[],
+  places: ReadonlyMap<Output, number>,
+): Generator<SavedState> {
+  for (const part of partsOf(routes.entries())) {
+    const saved = part.flatMap(([id, route]) => {
+      if (route === undefined) return [];
+      const outputs = route.outputs.map((output) => places.get(output) ?? -1);
+      return [{ id, definition: route, outputs }];
+    });
+    yield { part: "routes", routes: saved };
+  }
+}
+
+function* tableParts({
+  labels,
+  rows,
+  states,
+  history,
+  histograms,
+}: TableImage): Generator<SavedState> {
+  const arrays = {
+    "label-arena": labels.arena,
+    "label-places": labels.places,
+    "row-arena": rows.arena,
+    "row-places": rows.places,
+    states,
+    history: history.entries,
+  };
+  for (const name of blockNames) {
+    const { buffer, byteOffset, byteLength: totalBytes } = arrays[name];
+    for (let at = 0; at < totalBytes; at += blockBytes) {
+      const bytes = new Uint8Array(buffer, byteOffset + at, Math.min(blockBytes, totalBytes - at));
+      yield { part: "block", name, totalBytes, bytes };
+    }
+    free(buffer);
+  }
+  for (const part of partsOf(histograms)) yield { part: "histograms", byRow: new Map(part) };
+}
+
+/** In parts that can be encoded without holding up others. */
+function* partsOf<T>(items: Iterable<T>): Generator<readonly T[]> {
+  let part: T[] = [];
+  for (const item of items) {
+    if (part.push(item) < partLength) continue;
+    yield part;
+    part = [];
+  }
+  if (part.length > 0) yield part;
+}

@@ -1,0 +1,153 @@
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
+import { NodeClock, NodeTimers } from "@quorate/platform";
+import { SeededRandom } from "@quorate/platform/sim";
+import { RecordingLogger } from "@quorate/platform/testing";
+import protobuf from "protobufjs";
+import { uncompressSync } from "snappy";
+import { encodeLabels, type Flush, type SeriesKey } from "../../src/index.ts";
+import { decodeQueued, plainBody } from "../../src/model/queued-request.ts";
+import { RemoteWriteFlushBuilder } from "../../src/storage/remote-write-flush-builder.ts";
+import type { RemoteWriterDependencies } from "../../src/remote-write/remote-writer.ts";
+import { SeriesCursor, SeriesSamples } from "../../src/model/write-request.ts";
+
+export const minute = 60_000;
+
+export function key(name: string): SeriesKey {
+  return encodeLabels([{ name: "__name__", value: name }]);
+}
+
+/** A flush with a sample for each entry. */
+export function flushOf(endMillis: number, values: ReadonlyMap<string, number>): Flush {
+  const builder = new RemoteWriteFlushBuilder({ windowMillis: minute, endMillis });
+  for (const [name, value] of values) builder.add(key(name), endMillis, value);
+  return builder.finish();
+}
+
+/** `[series, time, value]` of all samples, in order. */
+export type Row = readonly [key: SeriesKey, timeMillis: number, value: number];
+
+export function rowsOf(requests: readonly Uint8Array[]): readonly Row[] {
+  const samples = new SeriesSamples();
+  return requests.flatMap((request) => {
+    const rows: Row[] = [];
+    const cursor = new SeriesCursor(plainBody(decodeQueued(request)));
+    while (cursor.next()) {
+      cursor.readSamples(samples);
+      const { timesMillis, values } = samples;
+      timesMillis.forEach((time, i) => rows.push([cursor.key, time, values[i] ?? NaN]));
+    }
+    return rows;
+  });
+}
+
+/** As little as a test can wait for. */
+export function dependencies(): RemoteWriterDependencies & { readonly logger: RecordingLogger } {
+  const timers = new NodeTimers();
+  return {
+    clock: new NodeClock(),
+    timers: {
+      // Retries follow at once; the deadline of a request stays one.
+      setTimer: (millis, callback) => timers.setTimer(millis === 30_000 ? millis : 0, callback),
+      setImmediate: (callback) => timers.setImmediate(callback),
+    },
+    random: new SeededRandom(1n),
+    logger: new RecordingLogger(),
+  };
+}
+
+/**
+ * A receiver that keeps samples as Prometheus does: a request of version 1 with a sample that it
+ * refuses leaves nothing behind.
+ */
+export class MockReceiver {
+  readonly series = new Map<SeriesKey, { readonly timeMillis: number; readonly value: number }>();
+  /** Samples before it are out of bounds. */
+  minValidMillis = 0;
+  /** Before version 2.54, Prometheus took a request of version 2 for an empty one of version 1. */
+  knowsVersion2 = false;
+  requests = 0;
+  /** Rejects a request for what it has, with a status and a text. */
+  judge: (rows: readonly Row[], sizeBytes: number) => readonly [number, string] | undefined = () =>
+    undefined;
+  /** Answers instead, if it returns true. */
+  intercept: (request: IncomingMessage, response: ServerResponse) => boolean = () => false;
+  readonly #server = createServer((request, response) => void this.#serve(request, response));
+
+  async start(): Promise<string> {
+    await new Promise<void>((resolve) => this.#server.listen(0, "127.0.0.1", resolve));
+    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/api/v1/write`;
+  }
+
+  stop(): void {
+    this.#server.close();
+    this.#server.closeAllConnections();
+  }
+
+  async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const chunks: Buffer[] = [];
+    for await (const chunk of request) chunks.push(Buffer.from(chunk));
+    this.requests += 1;
+    if (this.intercept(request, response)) return;
+    const body = uncompressSync(Buffer.concat(chunks)) as Buffer;
+    const isVersion2 = request.headers["content-type"]?.includes("write.v2.Request") === true;
+    if (isVersion2 && !this.knowsVersion2) {
+      response.writeHead(204).end();
+      return;
+    }
+    const rows = isVersion2 ? rowsOfVersion2(body) : rowsOf([body]);
+    const verdict = this.judge(rows, body.length);
+    if (verdict !== undefined) {
+      response.writeHead(verdict[0]).end(verdict[1]);
+      return;
+    }
+    const problems = rows.flatMap((row) => this.#problemOf(row) ?? []);
+    const stored = rows.filter((row) => this.#problemOf(row) === undefined);
+    if (isVersion2) response.setHeader("x-prometheus-remote-write-samples-written", stored.length);
+    if (isVersion2 || problems.length === 0) {
+      for (const [series, timeMillis, value] of stored) {
+        this.series.set(series, { timeMillis, value });
+      }
+    }
+    const text = isVersion2
+      ? problems.map((each) => `${each} for series {}`).join("\n")
+      : problems[0];
+    response.writeHead(problems.length === 0 ? 204 : 400).end(text);
+  }
+
+  #problemOf([series, timeMillis, value]: Row): string | undefined {
+    if (timeMillis < this.minValidMillis) return "out of bounds";
+    const last = this.series.get(series);
+    if (last === undefined || last.timeMillis < timeMillis) return undefined;
+    if (last.timeMillis > timeMillis) return "out of order sample";
+    return last.value === value ? undefined : "duplicate sample for timestamp";
+  }
+}
+
+const version2 = protobuf.parse(`
+  syntax = "proto3";
+  message Request { repeated string symbols = 4; repeated TimeSeries timeseries = 5; }
+  message TimeSeries { repeated uint32 labels_refs = 1; repeated Sample samples = 2; }
+  message Sample { double value = 1; int64 timestamp = 2; }
+`).root;
+
+interface Version2 {
+  readonly symbols: readonly string[];
+  readonly timeseries: readonly {
+    readonly labelsRefs: readonly number[];
+    readonly samples: readonly { readonly value: number; readonly timestamp: number }[];
+  }[];
+}
+
+function rowsOfVersion2(body: Uint8Array): readonly Row[] {
+  const type = version2.lookupType("Request");
+  const options = { longs: Number, arrays: true, defaults: true };
+  const { symbols, timeseries } = type.toObject(type.decode(body), options) as Version2;
+  return timeseries.flatMap(({ labelsRefs, samples }) => {
+    const texts = labelsRefs.map((index) => symbols[index] ?? "");
+    const labels = texts.flatMap((name, i) =>
+      i % 2 === 0 ? [{ name, value: texts[i + 1] ?? "" }] : [],
+    );
+    return samples.map(({ timestamp, value }): Row => [encodeLabels(labels), timestamp, value]);
+  });
+}

@@ -1,0 +1,241 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { noopLogger } from "@quorate/platform";
+import {
+  SeededRandom,
+  SimClock,
+  SimFileSystem,
+  SimScheduler,
+  SimTimers,
+} from "@quorate/platform/sim";
+import { rereadBatch } from "@quorate/samples";
+import fc from "fast-check";
+import { compressSync } from "snappy";
+import { filterFlush } from "../../src/storage/filter-flush.ts";
+import { type Flush, originalsWindow } from "../../src/model/flush.ts";
+import { FlushQueue } from "../../src/storage/flush-queue.ts";
+import { Originals } from "../../src/remote-write/pass-through/pass-through-writer.ts";
+import { OriginalsFeed } from "../../src/remote-write/pass-through/pass-through-feed.ts";
+import { decodeQueued, plainBody } from "../../src/model/queued-request.ts";
+import { flushOf, key, rowsOf } from "./harness.ts";
+import { decodeRequest, encodeRequest, type Series } from "./messages.ts";
+
+const latenessMillis = 5_000;
+
+async function createSetting(files = new SimFileSystem(), isDisorderExpected = false) {
+  const scheduler = new SimScheduler();
+  const clock = new SimClock(scheduler, { wallMillis: 1_800_000_000_000 });
+  const queue = await FlushQueue.open({ directory: "/q" }, { files, clock, logger: noopLogger });
+  const originals = new Originals({
+    queue,
+    clock,
+    timers: new SimTimers(scheduler),
+    latenessMillis,
+  });
+  const feed = new OriginalsFeed({ latenessMillis }, 0, {
+    queue,
+    clock,
+    expectsDisorder: () => isDisorderExpected,
+    nextTurn: () => Promise.resolve(),
+  });
+  const rounds: Flush[] = [];
+  /** Lets time pass while the feed is read as a leader does. */
+  const pass = async (millis: number): Promise<void> => {
+    for (let left = millis; left > 0; left -= 250) {
+      for (let next; (next = await feed.next()) !== undefined;) rounds.push(...next);
+      await scheduler.advanceAndDrain(250);
+    }
+  };
+  const add = (timeseries: readonly Series[], tenant = ""): Promise<void> =>
+    originals.add(tenant, rereadBatch(encodeRequest({ timeseries })));
+  return { scheduler, queue, originals, feed, rounds, pass, add };
+}
+
+const sample = (name: string, timestamp: number): Series => ({
+  labels: [{ name: "__name__", value: name }],
+  samples: [{ timestamp }],
+});
+
+/** All kinds of points by turns, with times around 0. */
+function seriesOf(name: string, at: number): Series {
+  const { labels } = sample(name, 0);
+  const timestamp = at - 3;
+  const exemplars = [{ labels: [{ name: "trace", value: `t${at}` }], timestamp }];
+  return [
+    { labels, samples: [{ ...(timestamp !== 0 && { timestamp }) }] },
+    { labels, histograms: [{ schema: -53, timestamp, customValues: [0.5] }], exemplars },
+    { labels, samples: [{ bits: "9218868437227405314", timestamp }] },
+  ][at % 3] as Series;
+}
+
+/** What each series of each tenant has, in the order in which Prometheus appends it. */
+function contentOf(requests: readonly (readonly [tenant: string, bytes: Uint8Array])[]) {
+  const content = new Map<string, unknown[]>();
+  const add = (name: string, items: readonly unknown[]): void => {
+    if (items.length > 0) content.set(name, [...(content.get(name) ?? []), ...items]);
+  };
+  for (const [tenant, bytes] of requests) {
+    const { timeseries = [], metadata = [] } = decodeRequest(bytes);
+    for (const each of metadata) content.set(`${tenant} help ${each.help}`, []);
+    for (const { labels, samples = [], histograms = [], exemplars = [] } of timeseries) {
+      add(`${tenant} ${labels[0]?.value}`, [...samples, ...histograms]);
+      add(`${tenant} ${labels[0]?.value} exemplars`, exemplars);
+    }
+  }
+  return content;
+}
+
+test("originals arrive whole and in order, however a sender reorders and repeats them", async () => {
+  const request = fc.record({
+    tenant: fc.constantFrom("", "a"),
+    names: fc.array(fc.constantFrom("x", "y", "z", "a name of many bytes"), { maxLength: 4 }),
+    hasMetadata: fc.boolean(),
+    isCompressed: fc.boolean(),
+    delays: fc.array(fc.constantFrom(0, 0, 0, 1, 7, 15), { minLength: 1, maxLength: 2 }),
+  });
+  const drawn = [
+    fc.array(request, { maxLength: 30, size: "max" }),
+    fc.boolean(),
+    fc.boolean(),
+  ] as const;
+  await fc.assert(
+    fc.asyncProperty(...drawn, async (requests, isOrderly, isBacklog) => {
+      const setting = await createSetting(undefined, !isOrderly);
+      const { scheduler, originals, rounds, pass } = setting;
+      let count = 0;
+      const parts = requests.map(({ tenant, names, hasMetadata, isCompressed }, at) => {
+        const timeseries = names.map((name) => seriesOf(name, count++));
+        const bytes = encodeRequest({
+          timeseries,
+          metadata: hasMetadata ? [{ help: `${at}` }] : [],
+        });
+        const compressed = isCompressed ? compressSync(Buffer.from(bytes)) : undefined;
+        return { tenant, bytes, batch: { ...rereadBatch(bytes), compressed } };
+      });
+      for (let step = 0; step < 50; step += 1) {
+        for (const [at, part] of parts.entries()) {
+          const delays = isOrderly ? [0] : (requests[at]?.delays ?? []);
+          for (const delay of delays)
+            if ((at >> 1) + delay === step) void originals.add(part.tenant, part.batch);
+        }
+        await (isBacklog ? scheduler.advanceAndDrain(250) : pass(250));
+      }
+      await pass(isOrderly ? 1_000 : latenessMillis + 500);
+      const sent = rounds.flatMap((round) => {
+        const bodies = round.requests
+          .map(decodeQueued)
+          .map((each) => [each.destination.tenant, plainBody(each)] as const);
+        const names = bodies.flatMap((body) =>
+          [...contentOf([body]).keys()].filter((name) => !name.includes("help")),
+        );
+        assert.equal(new Set(names).size, names.length, "a series is in two requests of a round");
+        return bodies;
+      });
+      // The last samples of a series may come twice: Prometheus accepts that.
+      const distinct = (content: Map<string, unknown[]>) =>
+        new Map(
+          [...content].map(([name, items]) => [
+            name,
+            items
+              .map((item) => JSON.stringify(item))
+              .filter((item, at, all) => isOrderly || item !== all[at - 1]),
+          ]),
+        );
+      const expected = contentOf(parts.map(({ tenant, bytes }) => [tenant, bytes]));
+      assert.deepEqual(distinct(contentOf(sent)), distinct(expected));
+    }),
+  );
+});
+
+test("originals wait for the lateness only for a while after one was late", async () => {
+  const { rounds, pass, add } = await createSetting();
+  const times = () =>
+    rounds.splice(0).flatMap(({ requests }) => rowsOf(requests).map(([, time]) => time));
+  void add([sample("a", 2)]);
+  await pass(1_000);
+  assert.deepEqual(times(), [2]);
+  // It is too late, and must not have the receiver reject the other one.
+  void add([sample("a", 1)]);
+  void add([sample("b", 4)]);
+  await pass(4_000);
+  void add([sample("b", 3)]);
+  await pass(2_000);
+  assert.deepEqual(
+    rounds.map(({ samples }) => samples),
+    [2, 1],
+  );
+  assert.deepEqual(times(), [1, 3, 4]);
+  await pass(600_000);
+  void add([sample("a", 5)]);
+  await pass(1_000);
+  assert.deepEqual(times(), [5]);
+});
+
+test("many series are one round, and a backlog of a few series becomes one", async () => {
+  const { scheduler, rounds, pass, add } = await createSetting();
+  for (const time of [1, 2]) {
+    for (let part = 0; part < 12; part += 1) {
+      void add(Array.from({ length: 1_000 }, (_, i) => sample(`s${part}_${i}`, time)));
+    }
+  }
+  await pass(1_000);
+  assert.deepEqual(
+    rounds.splice(0).map(({ requests }) => requests.length),
+    [2, 2],
+  );
+  for (let time = 0; time < 100; time += 1) {
+    void add([sample("a", time)]);
+    await scheduler.advanceAndDrain(1_000);
+  }
+  await pass(1_000);
+  assert.deepEqual(
+    rounds.map(({ samples }) => samples),
+    [99, 1],
+  );
+});
+
+test("originals are confirmed only when they are on disk", async () => {
+  const files = new SimFileSystem({ capacityBytes: 40_000 });
+  const { scheduler, originals, add } = await createSetting(files);
+  const added = add([sample("a", 1)], "shop");
+  await scheduler.advanceAndDrain(100);
+  await added;
+  const large = sample(Buffer.from(new SeededRandom(1n).nextBytes(50_000)).toString("hex"), 1);
+  const rejected = assert.rejects(add([large]), /could not be written/);
+  await scheduler.advanceAndDrain(100);
+  await Promise.all([rejected, originals.settled()]);
+  files.killProcess();
+
+  // The clock begins again, too. The second flush is as earlier versions have left it.
+  const again = await createSetting(files);
+  const endMillis = again.originals.lastEndMillis + 1;
+  await again.queue.push({
+    ...flushOf(2, new Map([["a", 7]])),
+    windowMillis: originalsWindow,
+    endMillis,
+  });
+  void again.add([sample("a", 3)]);
+  await again.pass(1_000);
+  assert.deepEqual(
+    again.rounds.map(({ requests }) => rowsOf(requests)),
+    [[[key("a"), 1, 0]], [[key("a"), 2, 7]], [[key("a"), 3, 0]]],
+  );
+});
+
+test("filterFlush keeps the destinations of what is left", async () => {
+  const { scheduler, queue, add } = await createSetting();
+  void add([sample("a", 1), sample("b", 1)], "shop");
+  void add([sample("a", 1)]);
+  await scheduler.advanceAndDrain(100);
+  const flush = (await queue.next()) ?? assert.fail("no flush");
+  assert.equal(
+    filterFlush(flush, () => true),
+    flush,
+  );
+  const { samples, requests } = filterFlush(flush, (series) => series === key("b"));
+  assert.deepEqual([samples, rowsOf(requests)], [1, [[key("b"), 1, 0]]]);
+  assert.deepEqual(
+    requests.map((each) => decodeQueued(each).destination.tenant),
+    ["shop"],
+  );
+});

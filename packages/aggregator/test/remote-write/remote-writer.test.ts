@@ -1,0 +1,309 @@
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, afterEach, beforeEach, describe, test } from "node:test";
+import { RemoteWriteFlushBuilder } from "../../src/storage/remote-write-flush-builder.ts";
+import { RemoteWriter } from "../../src/remote-write/remote-writer.ts";
+import { until, within } from "../../../../test/support/deadline.ts";
+import { observe } from "../../../samples/test/observe.ts";
+import { dependencies, flushOf, key, minute, MockReceiver } from "./harness.ts";
+
+const never = new AbortController().signal;
+const end = 1_800_000_000_000;
+const values = (count: number, value: number = 1): ReadonlyMap<string, number> =>
+  new Map(Array.from({ length: count }, (_, i) => [`m${i}`, value + i]));
+
+describe("RemoteWriter", () => {
+  let receiver: MockReceiver;
+  let url: string;
+  beforeEach(async () => {
+    receiver = new MockReceiver();
+    url = await receiver.start();
+  });
+  afterEach(() => receiver.stop());
+
+  test("delivers all others when series are refused, and counts those by cause", async () => {
+    const writer = new RemoteWriter({ url }, dependencies());
+    receiver.series.set(key("m7"), { timeMillis: end, value: 0 });
+    receiver.series.set(key("m1999"), { timeMillis: end, value: 0 });
+    receiver.series.set(key("m2500"), { timeMillis: end + minute, value: 0 });
+    const result = await writer.send(flushOf(end, values(5000)), never);
+    const refused = { duplicate: 2, "out-of-order": 1, "out-of-bounds": 0, "too-old": 0, other: 0 };
+    assert.deepEqual(result, { accepted: 4997, repeated: 0, refused });
+    assert.equal(receiver.series.size, 5000);
+    assert.ok(receiver.requests < 100, `${receiver.requests} requests`);
+    assert.match(writer.status.lastError?.reason ?? "", /^it responds with 400: /);
+    assert.equal(writer.status.isFailing, false);
+
+    // What is out of bounds is found out for one series, not for each.
+    receiver.requests = 0;
+    receiver.minValidMillis = end + 1;
+    const second = await writer.send(flushOf(end, values(5000)), never);
+    assert.equal(second.refused["out-of-bounds"], 5000);
+    assert.ok(receiver.requests < 100, `${receiver.requests} requests`);
+    writer.close();
+  });
+
+  test("a receiver that rejects all samples gets a few requests, whatever it says", async () => {
+    for (const [text, most] of [
+      ["the limit of series is reached", 40],
+      ["out of order sample", 70],
+      ["request too large", 130],
+    ] as const) {
+      const writer = new RemoteWriter({ url }, dependencies());
+      receiver.requests = 0;
+      receiver.intercept = ({ headers }, response) =>
+        headers["content-length"] !== "1" && Boolean(response.writeHead(400).end(text));
+      for (const time of [end, end + 1]) await writer.send(flushOf(time, values(2000)), never);
+      const { accepted, refused } = writer.status;
+      assert.deepEqual([accepted, refused.other + refused["out-of-order"]], [0, 4000]);
+      assert.ok(receiver.requests <= most, `${receiver.requests} requests`);
+      writer.close();
+    }
+  });
+
+  test("requests that are too large are split, and the size that works is kept for a while", async () => {
+    for (const verdict of [
+      [413, ""],
+      [400, "write request too large"],
+      [400, "larger than the allowed limit (err-mimir-distributor-max-write-message-size)"],
+      [400, "too big unpacked request; mustn't exceed `-maxInsertRequestSize=4000` bytes"],
+      [500, "grpc: received message larger than max (6319 vs. 4000)"],
+    ] as const) {
+      let [nowMillis, tooLarge] = [0, 0];
+      const clock = { wallMillis: () => end, monotonicMillis: () => nowMillis };
+      const writer = new RemoteWriter({ url }, { ...dependencies(), clock });
+      receiver.series.clear();
+      receiver.judge = (_rows, sizeBytes) =>
+        sizeBytes > 4_000 && ++tooLarge ? verdict : undefined;
+      const rejections = [];
+      for (nowMillis of [0, 1, 2, 3, 4, 5, 600_000]) {
+        tooLarge = 0;
+        const { accepted } = await writer.send(flushOf(end + nowMillis, values(300)), never);
+        assert.equal(accepted, 300, verdict[1]);
+        rejections.push(tooLarge);
+      }
+      assert.deepEqual(rejections, [2, 0, 0, 0, 0, 0, 1]);
+      const huge = new Map([["x".repeat(5_000), 1], ...values(300)]);
+      const { accepted, refused } = await writer.send(flushOf(2 * end, huge), never);
+      assert.deepEqual([accepted, refused.other], [300, 1]);
+      writer.close();
+    }
+  });
+
+  test("bad series in every request do not cost the good ones", async () => {
+    const writer = new RemoteWriter({ url }, dependencies());
+    const cases: readonly ((index: number) => boolean)[] = [
+      () => true,
+      ...Array.from({ length: 6 }, () => (index: number) => index === 0),
+      (index) => index === 3 || index >= 300,
+      (index) => index % 10 === 0,
+      (index) => index % 2 === 0,
+    ];
+    for (const [round, isBad] of cases.entries()) {
+      const bad = new Set([...values(500).keys()].filter((_, index) => isBad(index)).map(key));
+      receiver.judge = (rows) =>
+        rows.some(([series]) => bad.has(series)) ? [400, "no"] : undefined;
+      const { accepted, refused } = await writer.send(flushOf(end + round, values(500)), never);
+      assert.deepEqual([accepted, refused.other], [500 - bad.size, bad.size], String(isBad));
+    }
+    writer.close();
+  });
+
+  test("of what another leader may have sent, every new sample is stored", async () => {
+    for (const windowMillis of [0, minute]) {
+      const writer = new RemoteWriter({ url }, dependencies());
+      const builder = new RemoteWriteFlushBuilder({ windowMillis, endMillis: end });
+      for (let i = 0; i < 200; i += 1) {
+        const series = key(`m${windowMillis}_${i}`);
+        for (const time of [end - 1, end]) builder.add(series, time, 1);
+        if (i !== 150) receiver.series.set(series, { timeMillis: end, value: 1 });
+      }
+      const { accepted, repeated, refused } = await writer.send(builder.finish(), never, {
+        isRepeated: true,
+      });
+      assert.deepEqual([accepted, repeated, refused["out-of-order"]], [201, 199, 0]);
+      assert.equal(writer.status.lastError, undefined);
+      writer.close();
+    }
+  });
+
+  test("originals from the future do not hold up the others", async () => {
+    const writer = new RemoteWriter({ url }, dependencies());
+    receiver.intercept = (_request, response) =>
+      receiver.requests === 1 &&
+      Boolean(response.writeHead(400).end("out of bounds: timestamp is too far in the future"));
+    const builder = new RemoteWriteFlushBuilder({ windowMillis: 0, endMillis: end });
+    builder.add(key("ahead"), 2 * end, 1);
+    builder.add(key("right"), 1, 1);
+    const { accepted, refused } = await writer.send(builder.finish(), never);
+    assert.deepEqual([accepted, refused["out-of-bounds"], receiver.series.size], [1, 1, 1]);
+    writer.close();
+  });
+
+  test("tenants at one address are told apart, and no password is in their names", () => {
+    const names = ["http://a:secret@h/w", "http://b:secret@h/w", "http://h/w"].map(
+      (each) => new RemoteWriter({ url: each }, dependencies()).name,
+    );
+    assert.deepEqual(names, ["http://a@h/w", "http://b@h/w", "http://h/w"]);
+  });
+
+  test("secrets are not in the status or the log, even if the receiver repeats them", async () => {
+    const given = dependencies();
+    const secret = `${url.replace("//", "//user:p@ss%word@")}?token=t0p-secret`;
+    const writer = new RemoteWriter({ url: secret }, given);
+    let authorization = "";
+    receiver.intercept = (request, response) => {
+      authorization = request.headers.authorization ?? "";
+      if (receiver.requests > 1) return false;
+      response.writeHead(503).end(`${request.url} ${authorization} p@ss%word`);
+      return true;
+    };
+    await writer.send(flushOf(end, values(1)), never);
+    assert.equal(authorization, `Basic ${btoa("user:p@ss%word")}`);
+    assert.equal(writer.status.url, `${url}?token=xxxxx`);
+    assert.match(writer.status.lastError?.reason ?? "", /503: \S+\?xxxxx Basic xxxxx xxxxx$/);
+    assert.doesNotMatch(JSON.stringify(given.logger), /word|secret/);
+    writer.close();
+  });
+
+  test("lets the receiver find out what it refuses, if it can", async () => {
+    const writer = new RemoteWriter({ url }, dependencies());
+    receiver.knowsVersion2 = true;
+    await writer.send(flushOf(end, values(3000)), never);
+    receiver.series.set(key("m5"), { timeMillis: end + minute, value: 0 });
+    receiver.requests = 0;
+    const { accepted, refused } = await writer.send(flushOf(end, values(5000, 9)), never);
+    assert.deepEqual([accepted, refused.duplicate, refused["out-of-order"]], [2000, 2999, 1]);
+    assert.equal(receiver.series.size, 5000);
+    assert.equal(receiver.requests, 5);
+    writer.close();
+  });
+
+  test("leaves out histograms where the receiver has none", async () => {
+    const writer = new RemoteWriter({ url }, dependencies());
+    let isFirst = true;
+    receiver.intercept = (_request, response) => {
+      if (isFirst) response.writeHead(500).end("native histograms are disabled");
+      const isIntercepted = isFirst;
+      isFirst = false;
+      return isIntercepted;
+    };
+    const builder = new RemoteWriteFlushBuilder({ windowMillis: minute, endMillis: end });
+    builder.add(key("a"), end, observe([1, 2]));
+    builder.add(key("b"), end, 5);
+    const { accepted, refused } = await writer.send(builder.finish(), never);
+    assert.deepEqual([accepted, refused.other], [1, 1]);
+    assert.deepEqual([...receiver.series.keys()], [key("b")]);
+    writer.close();
+  });
+
+  test("tries again after errors, waits as long as it is told, and says why", async () => {
+    const waits: number[] = [];
+    const { timers, ...others } = dependencies();
+    const writer = new RemoteWriter(
+      { url },
+      {
+        ...others,
+        timers: {
+          ...timers,
+          setTimer: (millis, callback) => {
+            if (millis !== 30_000) waits.push(millis);
+            return timers.setTimer(millis, callback);
+          },
+        },
+      },
+    );
+    const answers = [
+      [503, "starting", {}],
+      [429, "slow down", { "retry-after": "120" }],
+      [404, "remote write receiver needs to be enabled", {}],
+    ] as const;
+    const reasons: (string | undefined)[] = [];
+    let asked = 0;
+    receiver.intercept = (request, response) => {
+      reasons.push(writer.status.lastError?.reason);
+      assert.equal(request.headers["retry-attempt"], asked === 0 ? undefined : String(asked));
+      const answer = answers[asked++];
+      if (asked === 4) request.socket.destroy();
+      else if (answer === undefined) return false;
+      else response.writeHead(answer[0], answer[2]).end(answer[1]);
+      return true;
+    };
+    const { accepted } = await writer.send(flushOf(end, values(3)), never);
+    assert.equal(accepted, 3);
+    assert.deepEqual(reasons, [
+      undefined,
+      "it responds with 503: starting",
+      "it responds with 429: slow down",
+      "it responds with 404: remote write receiver needs to be enabled",
+      "socket hang up",
+    ]);
+    const [first = 0, second = 0, third = 0] = waits;
+    assert.ok(first <= 100 && second === 120_000 && third >= 5_000, waits.join());
+    assert.equal(writer.status.retries, 4);
+    assert.equal(writer.status.isFailing, false);
+    writer.close();
+  });
+
+  test("loses nothing to a receiver that refuses everything, and stops when it is told", async () => {
+    const writer = new RemoteWriter({ url: url.replace("//", "//me:secret@") }, dependencies());
+    const stop = new AbortController();
+    receiver.intercept = (request, response) => {
+      assert.equal(request.headers.authorization, `Basic ${btoa("me:secret")}`);
+      response.writeHead(400).end("no idea what this is");
+      if (receiver.requests > 20) stop.abort(new Error("no longer the leader"));
+      return true;
+    };
+    const sending = writer.send(flushOf(end, values(10)), stop.signal);
+    await assert.rejects(within(60_000, "the end", sending), /^Error: no longer the leader$/);
+    const { accepted, refused, isFailing, url: shown } = writer.status;
+    assert.deepEqual([accepted, refused.other, isFailing, shown], [0, 0, true, url]);
+    writer.close();
+  });
+
+  test("sends the token that is in a file, and says which file has none", async () => {
+    const directory = mkdtempSync(join(tmpdir(), "quorate-token-"));
+    after(() => rmSync(directory, { recursive: true }));
+    const path = join(directory, "token");
+    const seen = new Set<unknown>();
+    receiver.intercept = ({ headers }) => {
+      seen.add(`${headers.authorization} ${headers["x-scope-orgid"]}`);
+      return false;
+    };
+    const headers = { "X-Scope-OrgID": "a" };
+    for (const [content, problem] of [
+      [undefined, /^ENOENT.*token'$/],
+      ["\n", /token" is empty, expected a token$/],
+      ["a\nb", /token" has several lines or characters that HTTP does not allow/],
+    ] as const) {
+      if (content !== undefined) writeFileSync(path, content);
+      const stop = new AbortController();
+      const without = new RemoteWriter({ url, bearerTokenFile: path }, dependencies());
+      const sending = without.send(flushOf(end, values(1)), stop.signal);
+      await until(60_000, "an error", async () => without.status.lastError);
+      stop.abort();
+      await assert.rejects(sending, { name: "AbortError" });
+      assert.match(without.status.lastError?.reason ?? "", problem);
+    }
+    writeFileSync(path, "\ufeffsecret\r\n", "utf16le");
+    const writer = new RemoteWriter({ url, headers, bearerTokenFile: path }, dependencies());
+    await writer.send(flushOf(end, values(1)), never);
+    assert.deepEqual([...seen], ["Bearer secret a"]);
+    writer.close();
+  });
+
+  test("refuses settings that cannot work", () => {
+    const cases = [
+      [{ url: "prometheus:9090" }, /expected a URL such as http:/],
+      [{ url, bearerToken: "a", bearerTokenFile: "b" }, /several credentials/],
+      [{ url, bearerToken: "a", headers: { authorization: "b" } }, /several credentials/],
+      [{ url, bearerToken: "" }, /token is empty/],
+      [{ url, parallelRequests: 0 }, /0 requests at a time, expected 1 or more/],
+    ] as const;
+    for (const [settings, problem] of cases) {
+      assert.throws(() => new RemoteWriter(settings, dependencies()), problem);
+    }
+  });
+});
