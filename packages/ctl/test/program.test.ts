@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, test } from "node:test";
+import { parseInstant } from "@quorate/operations/text";
 import {
   command,
   type Group,
@@ -14,7 +15,6 @@ import {
   toggle,
 } from "@quorate/program";
 import { Failure } from "../src/program/failure.ts";
-import { parseInstant } from "../src/program/instant.ts";
 import { formatTable } from "../src/program/table.ts";
 import { quoratectl, type HostOptions, type Outcome } from "./host.ts";
 import type { Context } from "../src/program/context.ts";

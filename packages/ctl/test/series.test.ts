@@ -175,7 +175,10 @@ describe("readPrometheus", () => {
     }
     const [port] = await freePorts(1);
     const gone = readPrometheus({ url: `http://127.0.0.1:${port}`, signal: never }, intake());
-    await assert.rejects(gone, /^Failure: Cannot reach http:\/\/127\.0\.0\.1:\d+: ECONNREFUSED/);
+    await assert.rejects(
+      gone,
+      /^OperationError: Cannot reach http:\/\/127\.0\.0\.1:\d+: ECONNREFUSED/,
+    );
     assert.throws(
       () => checkSourceUrl("prometheus", "localhost", 9090),
       /is "localhost": expected a URL/,

@@ -2,9 +2,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { request } from "@quorate/operations/io";
 import { ChildProgram } from "../../../test/support/child-program.ts";
 import { startStore } from "../../../test/support/store.ts";
-import { request } from "../src/program/http-request.ts";
 
 const main = join(import.meta.dirname, "../bin/quoratectl.js");
 const timeoutMillis = 120_000;

@@ -1,12 +1,10 @@
 import type { ConnectionOptions } from "node:tls";
+import { readBytes, request, withTimeLimit } from "@quorate/operations/io";
 import { parseFields, toFields } from "@quorate/platform";
 import { CommandLineError, parseHttpUrl } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import type { GlobalValues } from "../program/global-flags.ts";
-import { request } from "../program/http-request.ts";
-import { readBytes } from "../program/text-file.ts";
-import { withTimeLimit } from "../program/time-limit.ts";
 
 /** What an instance says at `/status`, as far as it matters here. */
 export interface InstanceStatus {

@@ -1,5 +1,5 @@
+import { formatInstant } from "@quorate/operations/text";
 import { groupShards, type Placement } from "@quorate/placement";
-import { formatInstant } from "../program/instant.ts";
 import { formatTable } from "../program/table.ts";
 
 /** Shards that one instance is going to take over from another. */

@@ -1,6 +1,6 @@
+import { counted } from "@quorate/operations/text";
 import { groupShards, shardsAt, type StoredPlacement } from "@quorate/placement";
 import { CommandLineError } from "@quorate/program";
-import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { formatTable } from "../program/table.ts";
 import { movesOf, moveTable } from "./moves.ts";

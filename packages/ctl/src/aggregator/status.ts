@@ -1,7 +1,8 @@
+import { OperationError } from "@quorate/operations/io";
+import { formatInstant } from "@quorate/operations/text";
 import { redactUrl, redactUrls } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { formatInstant } from "../program/instant.ts";
 import { formatTable } from "../program/table.ts";
 import { findInstances, type FoundInstances } from "./find-instances.ts";
 import { checkUrls, readStatus, type InstanceStatus } from "./instance-status.ts";
@@ -58,7 +59,8 @@ async function readRow(context: Context, instance: Row): Promise<Row> {
   try {
     return { ...shown, status: await readStatus(context, instance.url) };
   } catch (error) {
-    if (!(error instanceof Failure) || context.signal.aborted) throw error;
+    const isExpected = error instanceof Failure || error instanceof OperationError;
+    if (!isExpected || context.signal.aborted) throw error;
     return { ...shown, error: redactUrls(error.message) };
   }
 }

@@ -2,11 +2,11 @@ import { appendFileSync, copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Costs } from "@quorate/console";
 import { HttpError } from "@quorate/http";
+import { openRequest, readBody } from "@quorate/operations/io";
 import { messageOf, parseFields } from "@quorate/platform";
 import { type FoundInstance, findInstances } from "../aggregator/find-instances.ts";
 import { tlsOf } from "../aggregator/instance-status.ts";
 import type { Context } from "../program/context.ts";
-import { openRequest, readBody } from "../program/http-request.ts";
 import { requestTo } from "../series/remote-source.ts";
 
 /** The series that were heard so far. */

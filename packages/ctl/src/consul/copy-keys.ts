@@ -1,8 +1,8 @@
 /** Copies keys. It holds all their names in memory, but only a few batches of values. */
 import { compare, op } from "@quorate/client";
 import { decodeEntry, encodeEntry, parseWith } from "@quorate/consul-api";
+import { counted } from "@quorate/operations/text";
 import { z } from "zod";
-import { counted } from "../counted.ts";
 import { Failure } from "../program/failure.ts";
 import type { Counts, Job } from "./job.ts";
 import { jsonOf, refusal } from "./source.ts";

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { type CheckRegistration, parseCheck, parseService, parseWith } from "@quorate/consul-api";
 import { HttpError } from "@quorate/http";
+import { counted } from "@quorate/operations/text";
 import {
   agentCheckId,
   type Catalog,
@@ -11,7 +12,6 @@ import {
   type ServiceDefinition,
 } from "@quorate/registry";
 import { z } from "zod";
-import { counted } from "../counted.ts";
 import { openCatalog } from "../services/catalog-access.ts";
 import type { Counts, Job } from "./job.ts";
 

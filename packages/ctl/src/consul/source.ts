@@ -1,11 +1,10 @@
 /** Reads a running Consul. */
 import type { ConnectionOptions } from "node:tls";
+import { readBytes, request } from "@quorate/operations/io";
 import { decodeSecret, sleep, NodeTimers } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { request } from "../program/http-request.ts";
-import { readBytes } from "../program/text-file.ts";
 
 /** A response of Consul. */
 export interface Reply {

@@ -1,5 +1,5 @@
+import { counted } from "@quorate/operations/text";
 import { tlsOf } from "../aggregator/instance-status.ts";
-import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import type { Output } from "../program/output.ts";

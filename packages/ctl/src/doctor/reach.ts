@@ -1,9 +1,8 @@
 import { setMaxListeners } from "node:events";
 import type { ConnectionOptions } from "node:tls";
 import type { CallOptions, Client, MemberCallOptions } from "@quorate/client";
+import { request, withTimeLimit } from "@quorate/operations/io";
 import { messageOf, redactUrls } from "@quorate/platform";
-import { request } from "../program/http-request.ts";
-import { withTimeLimit } from "../program/time-limit.ts";
 
 /** How to reach members and aggregators over HTTP. */
 export interface Reach {

@@ -1,4 +1,4 @@
-import { formatInstant } from "../program/instant.ts";
+import { formatInstant } from "@quorate/operations/text";
 import type { MemberFacts } from "./member-facts.ts";
 
 const maxListed = 10;

@@ -1,4 +1,4 @@
-import { counted } from "../counted.ts";
+import { counted } from "@quorate/operations/text";
 import type { Context } from "../program/context.ts";
 import { replaceFile } from "../program/replace-file.ts";
 import { firstLine, lastLine, pairLine } from "./export-file.ts";

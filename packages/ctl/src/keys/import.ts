@@ -1,6 +1,6 @@
 import { type Client, compare, EtcdError, op, ServerError } from "@quorate/client";
+import { counted } from "@quorate/operations/text";
 import { CommandLineError } from "@quorate/program";
-import { counted } from "../counted.ts";
 import { confirm } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";

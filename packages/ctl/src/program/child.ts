@@ -9,10 +9,10 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
+import { reasonOf } from "@quorate/operations/io";
 import { codeOf, onAbort } from "@quorate/platform";
 import type { Context } from "./context.ts";
 import { Failure } from "./failure.ts";
-import { reasonOf } from "./text-file.ts";
 
 /** Ends a program early: SIGTERM at once, and SIGKILL after the grace. */
 export interface Stop {

@@ -1,9 +1,9 @@
 import type { Client, ClientOptions } from "@quorate/client";
+import { readBytes } from "@quorate/operations/io";
 import { decodeSecret, FileSystemError } from "@quorate/platform";
 import type { Context, Host } from "./context.ts";
 import { Failure } from "./failure.ts";
 import type { GlobalValues } from "./global-flags.ts";
-import { readBytes } from "./text-file.ts";
 
 /** Makes a client of the store that the flags name. */
 export async function connectTo(

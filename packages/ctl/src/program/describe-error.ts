@@ -1,3 +1,4 @@
+import { OperationError, type OperationErrorCode } from "@quorate/operations/io";
 import { codeOf } from "@quorate/platform";
 import { exitCodes, Failure } from "./failure.ts";
 
@@ -15,6 +16,8 @@ export interface ErrorReport {
  */
 export function describeError(error: unknown): ErrorReport {
   if (error instanceof Failure) return error;
+  if (error instanceof OperationError)
+    return { message: error.message, exitCode: exitCodes[operationKinds[error.code]] };
   if (!(error instanceof Error)) return { message: String(error), exitCode: exitCodes.error };
   if (error.name === "TransportError") {
     const reason = error.message.replace(/^\/\S+ failed: /, "");
@@ -51,4 +54,15 @@ const kinds: Readonly<Record<string, keyof typeof exitCodes>> = {
   StoreReplacedError: "watchEnded",
   RuleTextError: "invalidInput",
   ImportError: "invalidInput",
+};
+
+const operationKinds: Readonly<Record<OperationErrorCode, keyof typeof exitCodes>> = {
+  "invalid-argument": "badArguments",
+  "invalid-input": "invalidInput",
+  "too-large": "invalidInput",
+  "not-found": "error",
+  conflict: "error",
+  unreachable: "badConnection",
+  "bad-response": "serverError",
+  io: "io",
 };

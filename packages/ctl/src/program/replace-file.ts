@@ -1,7 +1,7 @@
 import { open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
+import { reasonOf } from "@quorate/operations/io";
 import { Failure } from "./failure.ts";
-import { reasonOf } from "./text-file.ts";
 
 /**
  * Writes a file that only its owner can read. It gets its name once it is complete and on disk.

@@ -1,10 +1,10 @@
 import { once } from "node:events";
 import { HttpListener, type Router } from "@quorate/http";
+import { listenOn } from "@quorate/operations/io";
 import { CertificateError } from "@quorate/platform/tls";
 import { type Address, withListenTls } from "@quorate/program";
 import type { Context } from "./context.ts";
 import { Failure } from "./failure.ts";
-import { listenOn } from "./listen.ts";
 
 /** Flags of a command that serves HTTP. */
 export interface ListenFlags {

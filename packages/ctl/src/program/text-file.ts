@@ -1,6 +1,6 @@
-import { readFile } from "node:fs/promises";
 import { buffer } from "node:stream/consumers";
-import { decodeText, systemReason } from "@quorate/platform";
+import { readBytes } from "@quorate/operations/io";
+import { decodeText } from "@quorate/platform";
 import type { Input } from "./context.ts";
 import { Failure } from "./failure.ts";
 
@@ -22,21 +22,6 @@ export async function readText(path: string, input: Input): Promise<NamedText> {
     throw new Failure("invalidInput", `${name}:${decoded.wrongLine}: not text; save it as UTF-8`);
   }
   return { name, text: decoded.text };
-}
-
-/** Reads a file; says why where that fails. */
-export async function readBytes(path: string): Promise<Uint8Array> {
-  try {
-    return await readFile(path);
-  } catch (error) {
-    throw new Failure("io", `Cannot read "${path}": ${reasonOf(error)}`, error);
-  }
-}
-
-/** What the system says of a failed call, without Node's wording. */
-export function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return "code" in error ? systemReason(String(error.code)) : error.message;
 }
 
 /** Reads a file, or standard input for `-`. */

@@ -1,9 +1,9 @@
+import { reasonOf } from "@quorate/operations/io";
 import type { PlanOptions } from "@quorate/planner";
 import { formatMillis } from "@quorate/rules";
 import { findInstances } from "../aggregator/find-instances.ts";
 import { readStatus, type InstanceStatus } from "../aggregator/instance-status.ts";
 import type { Context } from "../program/context.ts";
-import { reasonOf } from "../program/text-file.ts";
 
 /** Flags that stand in for the settings of the aggregator, or say where it is. */
 export interface SettingFlags {

@@ -1,3 +1,4 @@
+import { instantForms, parseInstant } from "@quorate/operations/text";
 import {
   command,
   type Group,
@@ -12,7 +13,6 @@ import {
   guardSettings,
   listenTlsSettings,
 } from "@quorate/program";
-import { instantForms, parseInstant } from "../program/instant.ts";
 import type { Context } from "../program/context.ts";
 
 const namespace = text({

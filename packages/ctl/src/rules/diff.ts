@@ -1,6 +1,6 @@
+import { counted } from "@quorate/operations/text";
 import { definitionsOf, diffRules } from "@quorate/rules";
 import type { RuleStore } from "@quorate/rule-store";
-import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { changeRecords, changeText, type ChangeRecord } from "./change-text.ts";

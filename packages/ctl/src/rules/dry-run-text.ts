@@ -1,5 +1,5 @@
+import { counted } from "@quorate/operations/text";
 import type { Effect, ExpressionReport, SeriesList } from "@quorate/rule-tools";
-import { counted } from "../counted.ts";
 import type { Output } from "../program/output.ts";
 import { formatTable } from "../program/table.ts";
 import type { AggregatorSettings } from "./aggregator-settings.ts";

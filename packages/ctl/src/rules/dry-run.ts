@@ -1,7 +1,7 @@
+import { counted } from "@quorate/operations/text";
 import { predict, type PredictOptions, type SeriesType } from "@quorate/planner";
 import { EffectTally, ExpressionCheck } from "@quorate/rule-tools";
 import { CompiledRules, parseMetric, prometheusMetric, type Metric } from "@quorate/rules";
-import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { AggregatedInputs } from "./aggregated-inputs.ts";

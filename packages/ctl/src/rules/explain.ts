@@ -1,3 +1,4 @@
+import { formatInstant } from "@quorate/operations/text";
 import { predict, type PlanOptions, type PredictedResult, type Prediction } from "@quorate/planner";
 import {
   CompiledRules,
@@ -15,7 +16,6 @@ import {
 } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { formatInstant } from "../program/instant.ts";
 import { readLines } from "../series/read-series.ts";
 import { aggregatorSettings, type SettingFlags } from "./aggregator-settings.ts";
 import { describeOptions } from "./describe-rule.ts";

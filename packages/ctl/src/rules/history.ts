@@ -1,7 +1,7 @@
+import { formatInstant } from "@quorate/operations/text";
 import type { RuleHistoryEntry } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { formatInstant } from "../program/instant.ts";
 import { formatTable } from "../program/table.ts";
 import { openRules, toMillis } from "./rule-access.ts";
 

@@ -1,6 +1,6 @@
+import { counted } from "@quorate/operations/text";
 import { formatRules, validateRules } from "@quorate/rules";
 import { convertRules } from "@quorate/rule-tools";
-import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { readText } from "../program/text-file.ts";
 

@@ -1,7 +1,7 @@
+import { formatInstant } from "@quorate/operations/text";
 import { allRules, definitionsOf, type RuleSet } from "@quorate/rules";
 import type { StoredRuleSet } from "@quorate/rule-store";
 import type { Context } from "../program/context.ts";
-import { formatInstant } from "../program/instant.ts";
 import { formatTable } from "../program/table.ts";
 import { describeRule } from "./describe-rule.ts";
 import { openRules, toMillis } from "./rule-access.ts";

@@ -4,11 +4,11 @@ import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { pipeline, Readable } from "node:stream";
 import { createGunzip, gunzipSync } from "node:zlib";
+import { reasonOf } from "@quorate/operations/io";
+import { counted } from "@quorate/operations/text";
 import { decodeText, parseFields, toFields } from "@quorate/platform";
 import { ExpressionFinder, type PlacedExpression } from "@quorate/rule-tools";
-import { counted } from "../counted.ts";
 import { Failure } from "../program/failure.ts";
-import { reasonOf } from "../program/text-file.ts";
 import { listingComment } from "../series/prometheus.ts";
 
 /** What was found in some folders. */

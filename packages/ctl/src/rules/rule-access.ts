@@ -1,3 +1,4 @@
+import { formatInstant } from "@quorate/operations/text";
 import {
   m3Keys,
   type ChangeOptions,
@@ -7,7 +8,6 @@ import {
 import { allRules, type RuleSet } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { formatInstant } from "../program/instant.ts";
 
 /** Flags of commands that change rules, as far as they say who, why and when. */
 export interface ChangeFlags {

@@ -1,3 +1,4 @@
+import { counted } from "@quorate/operations/text";
 import { predict } from "@quorate/planner";
 import { CommandLineError } from "@quorate/program";
 import {
@@ -14,7 +15,6 @@ import {
   type Metric,
   plainAggregationRule,
 } from "@quorate/rules";
-import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { aggregatorSettings, type SettingFlags } from "./aggregator-settings.ts";

@@ -1,5 +1,5 @@
+import { counted } from "@quorate/operations/text";
 import { costliestMetrics, type MetricCost, SeriesTable } from "@quorate/rule-tools";
-import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { formatTable } from "../program/table.ts";
 import { type SourceFlags, streamSeries } from "./collect-series.ts";

@@ -1,5 +1,5 @@
+import { counted } from "@quorate/operations/text";
 import { allRules, formatProblem, ignoredByM3, type RuleProblem } from "@quorate/rules";
-import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { checkRuleFile } from "./rule-file.ts";

@@ -1,6 +1,6 @@
+import { openRequest, readBody } from "@quorate/operations/io";
 import { parseFields } from "@quorate/platform";
 import { Failure } from "../program/failure.ts";
-import { openRequest, readBody } from "../program/http-request.ts";
 import { readSeriesText } from "./read-series.ts";
 import { type RemoteSource, requestTo } from "./remote-source.ts";
 import type { SeriesIntake } from "./series-intake.ts";

@@ -5,11 +5,11 @@
  * those of instant queries, all at one time, and one for each name, so that the server holds no more than
  * one metric for each.
  */
+import { openRequest, request } from "@quorate/operations/io";
 import { parseFields, toFields } from "@quorate/platform";
 import { type LabelMatcher, prometheusMetric, type Tag } from "@quorate/rules";
 import { parseDocument } from "yaml";
 import { Failure } from "../program/failure.ts";
-import { openRequest, request } from "../program/http-request.ts";
 import { Cadences } from "./cadences.ts";
 import { JsonItems } from "./json-items.ts";
 import { selectorOfName } from "./prometheus-forms.ts";

@@ -1,12 +1,13 @@
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
+import { reasonOf } from "@quorate/operations/io";
 import { encodingOf, toFields } from "@quorate/platform";
 import { MetricError, parseMetric } from "@quorate/rules";
 import type { StatedType } from "@quorate/samples";
 import type { Input } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { nameOf, reasonOf } from "../program/text-file.ts";
+import { nameOf } from "../program/text-file.ts";
 import type { SeriesIntake } from "./series-intake.ts";
 
 const lineLengthMax = 1024 * 1024;

@@ -1,10 +1,9 @@
 import { unescape } from "node:querystring";
 import type { ConnectionOptions } from "node:tls";
+import { type HttpRequest, withTimeLimit } from "@quorate/operations/io";
 import { redactUrl } from "@quorate/platform";
 import { parseHttpUrl } from "@quorate/program";
 import { Failure } from "../program/failure.ts";
-import type { HttpRequest } from "../program/http-request.ts";
-import { withTimeLimit } from "../program/time-limit.ts";
 
 /** A server that has series, and how to sign in there. */
 export interface RemoteSource {

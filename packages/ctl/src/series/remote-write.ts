@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { listenOn } from "@quorate/operations/io";
 import {
   answerFailure,
   answerTaken,
@@ -15,7 +16,6 @@ import { anyone, createRouter, guardOf, HttpListener, route } from "@quorate/htt
 import { deferred, NodeTimers, within } from "@quorate/platform";
 import { prometheusMetric } from "@quorate/rules";
 import { Failure } from "../program/failure.ts";
-import { listenOn } from "../program/listen.ts";
 import type { SeriesIntake } from "./series-intake.ts";
 
 /** Where and for how long to receive series. */

@@ -1,7 +1,7 @@
+import { formatInstant } from "@quorate/operations/text";
 import { NodeTimers, sleep } from "@quorate/platform";
 import { type Instance, type Service, serviceTopic } from "@quorate/registry";
 import type { Context } from "../program/context.ts";
-import { formatInstant } from "../program/instant.ts";
 import { type InstanceRow, paintStatus, toRow } from "./instance-row.ts";
 import { oneLine } from "./instance-text.ts";
 import { catalogOf } from "./open.ts";

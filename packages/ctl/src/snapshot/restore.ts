@@ -1,5 +1,5 @@
+import { counted } from "@quorate/operations/text";
 import type { MemberFlag } from "@quorate/snapshot";
-import { counted } from "../counted.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 

@@ -1,5 +1,5 @@
 /** How many members may fail now before the cluster stops. `status`, `doctor` and the console say it. */
-import { counted } from "../counted.ts";
+import { counted } from "@quorate/operations/text";
 
 /** As far as etcd lets a member fall behind before it refuses requests. */
 export const maxLagEntries = 5_000;

@@ -1,7 +1,7 @@
 /** Whether aggregators run and their results arrive, and what has changed in their rules. */
+import { counted } from "@quorate/operations/text";
 import { parseDuration } from "@quorate/platform";
 import type { InstanceStatus } from "../../aggregator/instance-status.ts";
-import { counted } from "../../counted.ts";
 import type { AggregatorFacts, RuleChange } from "../aggregator-facts.ts";
 import type { Facts } from "../facts.ts";
 import { type Finding, step } from "../finding.ts";

@@ -1,4 +1,4 @@
-import { counted } from "../../counted.ts";
+import { counted } from "@quorate/operations/text";
 import type { Facts } from "../facts.ts";
 import { type Finding, step } from "../finding.ts";
 import { shellWord } from "../wording.ts";

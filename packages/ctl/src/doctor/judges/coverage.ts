@@ -1,4 +1,4 @@
-import { counted } from "../../counted.ts";
+import { counted } from "@quorate/operations/text";
 import type { Facts } from "../facts.ts";
 import type { Diagnosis, Gap } from "../finding.ts";
 import { nameOf } from "../wording.ts";

@@ -1,6 +1,6 @@
 /** The data of the store: alarms, space, deletions and backups. */
 import { isHistoryGrowing } from "@quorate/api";
-import { counted } from "../../counted.ts";
+import { counted } from "@quorate/operations/text";
 import { sizeText } from "../../program/readable.ts";
 import type { DeletionFacts } from "../deletion-facts.ts";
 import type { Facts } from "../facts.ts";

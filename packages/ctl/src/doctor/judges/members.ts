@@ -1,5 +1,5 @@
 /** Whether the members run, agree on a leader, and can lose one more. */
-import { counted } from "../../counted.ts";
+import { counted } from "@quorate/operations/text";
 import { maxLagEntries } from "../../status/tolerance.ts";
 import type { Facts } from "../facts.ts";
 import { type Finding, type Step, step } from "../finding.ts";

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import { StringDecoder } from "node:string_decoder";
 import type { ConnectionOptions } from "node:tls";
-import { Failure } from "./failure.ts";
-import { reasonOf } from "./text-file.ts";
+import { OperationError } from "./operation-error.ts";
+import { reasonOf } from "./files.ts";
 
 const maxBodyBytes = 256 * 1024 * 1024;
 
@@ -16,11 +16,11 @@ export interface HttpRequest {
   /** `manual` returns a redirect as it is, as is always done with `tls`. @default it is followed */
   readonly redirect?: "manual";
   readonly signal: AbortSignal;
-  /** For `https`: CAs that are trusted besides those of Node, and a client certificate. */
+  /** The CAs to trust besides those of Node, and a client certificate. */
   readonly tls?: ConnectionOptions | undefined;
 }
 
-/** @throws {@link Failure} if nothing answers. */
+/** Sends a request and reads the whole response. @throws {@link OperationError} if nothing responds. */
 export async function request(
   options: HttpRequest,
 ): Promise<{ readonly status: number; readonly body: string }> {
@@ -28,7 +28,7 @@ export async function request(
   return { status, body: await readBody(text, options.url) };
 }
 
-/** The same with the body as it arrives. Reading that throws a {@link Failure} as well. */
+/** Sends a request and streams the response. Reading the stream may throw an {@link OperationError} as well. */
 export async function openRequest({
   url,
   tls,
@@ -55,11 +55,11 @@ async function* decode(body: AsyncIterable<Uint8Array> | null, url: URL): AsyncG
   }
 }
 
-function failureOf(error: unknown, url: URL): Failure {
+function failureOf(error: unknown, url: URL): OperationError {
   const cause = error instanceof Error && error.cause !== undefined ? error.cause : error;
   const isLate = cause instanceof Error && cause.name === "TimeoutError";
   const reason = isLate ? "it has not answered in time" : reasonOf(cause);
-  return new Failure("badConnection", `Cannot reach ${url.origin}: ${reason}`, error);
+  return new OperationError("unreachable", `Cannot reach ${url.origin}: ${reason}`, error);
 }
 
 /** `fetch` takes no certificates. */
@@ -88,8 +88,8 @@ export async function readBody(text: AsyncIterable<string>, url: URL): Promise<s
   for await (const piece of text) {
     body += piece;
     if (body.length > maxBodyBytes)
-      throw new Failure(
-        "serverError",
+      throw new OperationError(
+        "bad-response",
         `The response of ${url.origin} is larger than 256 MiB: ask for less`,
       );
   }

@@ -1,6 +1,6 @@
 import type { HttpListener } from "@quorate/http";
-import { Failure } from "./failure.ts";
-import { reasonOf } from "./text-file.ts";
+import { OperationError } from "./operation-error.ts";
+import { reasonOf } from "./files.ts";
 
 /**
  * Makes a server listen.
@@ -8,7 +8,7 @@ import { reasonOf } from "./text-file.ts";
  * @param host - An IPv6 address may be in brackets.
  * @param port - 0 takes a free one.
  * @returns The address, such as `http://127.0.0.1:9000`.
- * @throws {@link Failure} if the address cannot be had.
+ * @throws {@link OperationError} if the address cannot be had.
  */
 export async function listenOn(
   listener: HttpListener,
@@ -19,6 +19,6 @@ export async function listenOn(
   try {
     return `${listener.scheme}://${shown}:${(await listener.listen(host, port)).port}`;
   } catch (error) {
-    throw new Failure("io", `Cannot listen on ${shown}:${port}: ${reasonOf(error)}`, error);
+    throw new OperationError("io", `Cannot listen on ${shown}:${port}: ${reasonOf(error)}`, error);
   }
 }

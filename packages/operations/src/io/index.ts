@@ -1,0 +1,5 @@
+export { readBytes, reasonOf } from "./files.ts";
+export { type HttpRequest, openRequest, readBody, request } from "./http-request.ts";
+export { listenOn } from "./listen.ts";
+export { OperationError, type OperationErrorCode } from "./operation-error.ts";
+export { withTimeLimit } from "./time-limit.ts";

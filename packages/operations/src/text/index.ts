@@ -1,0 +1,2 @@
+export { counted } from "./counted.ts";
+export { formatInstant, instantForms, parseInstant } from "./instant.ts";
