@@ -10,7 +10,7 @@ import {
   SimScheduler,
   SimTimers,
 } from "@quorate/platform/sim";
-import type { PassedState } from "../../packages/aggregator/src/storage/saved-state.ts";
+import type { TransferredState } from "../../packages/aggregator/src/storage/saved-state.ts";
 import { Pipeline } from "../../packages/aggregator/src/pipeline/pipeline.ts";
 import { readInput } from "../../packages/samples/src/read-input.ts";
 import { decodeLabels, encodeLabels } from "../../packages/samples/src/labels.ts";
@@ -32,7 +32,7 @@ export const killedAt = { bcf8506: 1_798_267_550_563, "6e51696a": 1_798_329_280_
 export async function resume(
   fixture: string,
   killedMillis: number,
-  state?: AsyncIterable<PassedState>,
+  state?: AsyncIterable<TransferredState>,
 ): Promise<string> {
   const scheduler = new SimScheduler();
   const clock = new SimClock(scheduler, { wallMillis: killedMillis });
@@ -48,7 +48,14 @@ export async function resume(
       ...{ seriesTtlMillis: 3_600_000, settlingMillis: 1_000, passesOriginals: false },
     },
     {
-      ...{ client, files, queue, logger, ownership: new Ownership("a"), isInformed: () => true },
+      ...{
+        client,
+        files,
+        queue,
+        logger,
+        ownership: new Ownership("a"),
+        hasCurrentRules: () => true,
+      },
       rules: () => new Map([["default", rules]]),
     },
   );

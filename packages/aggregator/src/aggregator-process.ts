@@ -18,7 +18,7 @@ import { type FileSystem, type Logger } from "@quorate/platform";
 import { Matcher, ruleRoutes, RuleStore, type RuleView } from "@quorate/rule-store";
 import { createApp } from "@quorate/http/express";
 import { PlacementStore, shardSetPrefix, createTicket, shardSetWriter } from "@quorate/placement";
-import type { PassedState } from "./storage/saved-state.ts";
+import type { TransferredState } from "./storage/saved-state.ts";
 import { aggregatorCatalogue } from "./aggregator-metrics.ts";
 import { collectMetrics } from "./collect-metrics.ts";
 import type { ProgramOptions } from "./options.ts";
@@ -269,7 +269,7 @@ export class AggregatorProcess {
     await pipe(encodeTransfer(pipeline.state()), response);
   }
 
-  async *#fetchState(url: string, signal: AbortSignal): AsyncGenerator<PassedState> {
+  async *#fetchState(url: string, signal: AbortSignal): AsyncGenerator<TransferredState> {
     const { client } = this.#dependencies;
     const ticket = await createTicket(client, this.#shardSetPrefix(), { signal });
     yield* fetchState(url, signal, ticket, this.#listener.peerTls);

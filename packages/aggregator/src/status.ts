@@ -33,7 +33,7 @@ export class Status {
       placementVersion: this.#sources.replica.placement?.version ?? null,
       state: this.state(),
       storeProblem: this.#sources.replica.storeProblem,
-      sameIdAt: shardSet?.namesakes.urls ?? [],
+      sameIdAt: shardSet?.duplicateIds.urls ?? [],
       leader: leader === undefined ? null : { ...leader, url: redactUrl(leader.url) },
       fencingToken: shardSet?.fencingToken ?? null,
       settings: {

@@ -23,7 +23,7 @@ function createTimes(wrongBy = 0) {
       clock.now += 1;
       for (const [source, aheadOf] of Object.entries(senders)) {
         const newestMillis = (start + clock.now + aheadOf(second)) * 1_000;
-        steady.hear(newestMillis, 1);
+        steady.observe(newestMillis, 1);
         times.received(source, newestMillis);
       }
       return start + clock.now - times.closableMillis() / 1_000;

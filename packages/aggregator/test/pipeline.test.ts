@@ -54,8 +54,8 @@ function createSetting(passesOriginals: boolean, files = new SimFileSystem()) {
       ...{ seriesTtlMillis: 3_600_000, settlingMillis: 1, passesOriginals },
     };
     const rules = () => new Map([["default", compiled]]);
-    const isInformed = (): boolean => true;
-    const dependencies = { client, rules, files, queue, isInformed, logger };
+    const hasCurrentRules = (): boolean => true;
+    const dependencies = { client, rules, files, queue, hasCurrentRules, logger };
     const ownership = new Ownership("a");
     const pipeline = new Pipeline(options, { ...dependencies, ownership });
     await Promise.all([pipeline.start(), scheduler.advanceAndDrain(0)]);

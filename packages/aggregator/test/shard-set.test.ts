@@ -22,7 +22,7 @@ test("a failure of the election that lasts is logged once a minute", async (t) =
       receivers: [],
       windows: () => [],
       formerOwners: () => [],
-      passedOn: () => assert.fail("Only a leader passes samples on"),
+      passThroughProgress: () => assert.fail("Only a leader passes samples on"),
     },
   );
   t.mock.method(shardSet.election, "campaign", () => Promise.reject(new Error("refused")));
@@ -57,7 +57,7 @@ test("another instance with the same id is noticed, but not the key that a crash
           windows: () => [],
           formerOwners: () => [],
         },
-        passedOn: () => assert.fail("There is no receiver"),
+        passThroughProgress: () => assert.fail("There is no receiver"),
       },
     );
     shardSet.start();
@@ -82,7 +82,7 @@ test("another instance with the same id is noticed, but not the key that a crash
     expected,
   );
   assert.deepEqual(
-    all.map(({ shardSet }) => shardSet.namesakes.urls),
+    all.map(({ shardSet }) => shardSet.duplicateIds.urls),
     expected,
   );
   await world.settle(Promise.all(all.map(({ shardSet }) => shardSet.close())));

@@ -3,7 +3,7 @@ import type { Input } from "@quorate/aggregator";
 import { SimFileSystem, type SeededRandom } from "@quorate/platform/sim";
 import { Matcher, type RuleKeys } from "@quorate/rule-store";
 
-import type { PassedState } from "../../../packages/aggregator/src/storage/saved-state.ts";
+import type { TransferredState } from "../../../packages/aggregator/src/storage/saved-state.ts";
 import type { PipelineOptions } from "../../../packages/aggregator/src/pipeline/pipeline.ts";
 import { decodeState, encodeState } from "../../../packages/aggregator/src/storage/state-format.ts";
 import { Replica } from "../../../packages/aggregator/src/replica/replica.ts";
@@ -202,7 +202,7 @@ async function* transfer(
   find: () => Life | undefined,
   to: Life,
   random: SeededRandom,
-): AsyncGenerator<PassedState> {
+): AsyncGenerator<TransferredState> {
   const from = find();
   const aggregator = from?.replica?.pipeline;
   if (from === undefined || aggregator?.isReady !== true)

@@ -17,8 +17,8 @@ import { type NativeHistogram, type SeriesKey, staleMarker } from "@quorate/samp
 import type { Destination } from "../model/destination.ts";
 import type { FlushWindow } from "../model/flush.ts";
 import type { Ownership } from "../model/ownership.ts";
-import { RouteTable } from "./matching/binding.ts";
-import { Router, type RouterOptions } from "./matching/matcher.ts";
+import { BindingTable } from "./matching/binding.ts";
+import { Binder, type BinderOptions } from "./matching/binder.ts";
 import { absent } from "../series/interner.ts";
 import { SeriesTable } from "../series/series-table.ts";
 import { admit } from "./feeds/cap-feeder.ts";
@@ -27,8 +27,8 @@ import { endWith, OutputSet } from "./output-set.ts";
 import { Tracker, type TrackerOptions } from "./tracker.ts";
 
 /** Options of {@link Aggregation}. */
-export interface AggregationOptions extends RouterOptions, TrackerOptions {
-  readonly ownership: Pick<Ownership, "has" | "owns" | "passesOn" | "signature">;
+export interface AggregationOptions extends BinderOptions, TrackerOptions {
+  readonly ownership: Pick<Ownership, "has" | "owns" | "passesThrough" | "signature">;
   /** Samples of further series that rules aggregate are rejected. */
   readonly maxSeries: number;
 }
@@ -44,13 +44,13 @@ export type Emit = (
 /** Outputs that are closed before others get a turn. */
 const outputsPerSlice = 2_000;
 
-/** See the head of the file. `Intake` feeds it; in its generators others may have a turn at each step. */
+/** See the head of the file. `Ingester` feeds it; in its generators others may have a turn at each step. */
 export class Aggregation {
   readonly options: AggregationOptions;
   readonly table: SeriesTable;
-  readonly routes: RouteTable = new RouteTable();
+  readonly bindings: BindingTable = new BindingTable();
   readonly outputs: OutputSet;
-  readonly router: Router;
+  readonly binder: Binder;
   readonly tracker: Tracker;
 
   /** @param parts - Of a restored state. */
@@ -61,8 +61,8 @@ export class Aggregation {
     this.options = options;
     this.table = parts.table ?? new SeriesTable();
     this.outputs = parts.outputs ?? new OutputSet();
-    this.router = new Router(options, this.table.index, this.outputs);
-    this.tracker = new Tracker(options, this.table, this.routes, this.router);
+    this.binder = new Binder(options, this.table.index, this.outputs);
+    this.tracker = new Tracker(options, this.table, this.bindings, this.binder);
     this.noteClosed();
   }
 
@@ -78,13 +78,16 @@ export class Aggregation {
 
   /** Lengths of the windows that are in use, each with the end of the last one that was closed. */
   get closed(): readonly (readonly [windowMillis: number, closedMillis: number])[] {
-    return [...this.outputs.lanes.values()].map((lane) => [lane.windowMillis, lane.closedMillis]);
+    return [...this.outputs.schedules.values()].map((schedule) => [
+      schedule.windowMillis,
+      schedule.closedMillis,
+    ]);
   }
 
   /** The windows to close next, of all lengths the oldest; undefined if none ends by then. */
   nextDue(closableMillis: number): FlushWindow | undefined {
     let due: FlushWindow | undefined;
-    for (const windowMillis of this.outputs.lanes.keys()) {
+    for (const windowMillis of this.outputs.schedules.keys()) {
       const lastEndMillis = Math.floor(closableMillis / windowMillis) * windowMillis;
       const endMillis = this.nextEnd(windowMillis, lastEndMillis) ?? Infinity;
       if (endMillis < (due?.endMillis ?? Infinity)) due = { windowMillis, endMillis };
@@ -94,7 +97,7 @@ export class Aggregation {
 
   /** The next end to close on the way to another; undefined if that has been reached. */
   nextEnd(windowMillis: number, lastEndMillis: number): number | undefined {
-    const { closedMillis, groups } = this.outputs.laneOf(windowMillis);
+    const { closedMillis, groups } = this.outputs.scheduleOf(windowMillis);
     if (!(closedMillis < lastEndMillis)) return undefined;
     // Windows without results are skipped.
     let endMillis = lastEndMillis;
@@ -111,8 +114,8 @@ export class Aggregation {
 
   /** Does ahead what would make the first step of {@link Aggregation.close} long. */
   *prepareClose(windowMillis: number, endMillis: number): Generator<undefined> {
-    for (const group of this.outputs.laneOf(windowMillis).groups)
-      yield* this.tracker.refreshRoutes(endWith(group, endMillis));
+    for (const group of this.outputs.scheduleOf(windowMillis).groups)
+      yield* this.tracker.refreshBindings(endWith(group, endMillis));
   }
 
   /**
@@ -120,15 +123,15 @@ export class Aggregation {
    * are late for them.
    */
   *close(windowMillis: number, endMillis: number, emit: Emit): Generator<undefined> {
-    const lane = this.outputs.laneOf(windowMillis);
-    const due = lane.groups.flatMap((group) =>
-      endsOf(group, lane.closedMillis, endMillis).map((end) => ({ group, end })),
+    const schedule = this.outputs.scheduleOf(windowMillis);
+    const due = schedule.groups.flatMap((group) =>
+      endsOf(group, schedule.closedMillis, endMillis).map((end) => ({ group, end })),
     );
     for (const { group, end } of due) {
       this.tracker.carryInto(group, end);
       group.closedMillis = end;
     }
-    lane.closedMillis = endMillis;
+    schedule.closedMillis = endMillis;
     this.noteClosed();
     let left = outputsPerSlice;
     const ended: Ended[] = [];
@@ -140,14 +143,15 @@ export class Aggregation {
         admit(outputs, end);
         for (const output of outputs) {
           output.close(end, results);
-          left -= output.plan.kind.startsWith("histogram") || output.takes === "series" ? 100 : 1;
+          left -=
+            output.plan.kind.startsWith("histogram") || output.consumes === "series" ? 100 : 1;
           if (left <= 0) left = (yield) ?? outputsPerSlice;
         }
       }
     }
     // Only now is it known whether another output has gone on with a result.
     for (const [output, key, end] of ended) {
-      if (!this.outputs.rivalsOf(output).some((other) => continues(other, key, end)))
+      if (!this.outputs.overlapping(output).some((other) => continues(other, key, end)))
         emit(key, end, staleMarker, output.plan);
       if (--left <= 0) left = (yield) ?? outputsPerSlice;
     }
@@ -166,7 +170,7 @@ export class Aggregation {
     for (let row = 0, work = 0; row < index.end; row++) {
       if (++work > 200_000) work = (yield) ?? 0;
       if (!index.has(row) || states.lastMillisAt(row) >= referringMillis) continue;
-      if (states.ownerAt(row) !== absent) this.routes.move(states.ownerAt(row), undefined);
+      if (states.ownerAt(row) !== absent) this.bindings.move(states.ownerAt(row), undefined);
       this.table.remove(row);
       work += 20;
     }
@@ -189,14 +193,14 @@ export class Aggregation {
       wants,
       emit: ({ plan }, key, atMillis, value) => emit(key, atMillis, value, plan),
       begin: (output, endMillis) => {
-        for (const other of this.outputs.rivalsOf(output)) output.succeed(other, endMillis);
+        for (const other of this.outputs.overlapping(output)) output.succeed(other, endMillis);
       },
       end,
       nextOf: (output) => this.outputs.nextOf(output, level),
       contextOf: (output, endMillis) => ({
         target: (key) => this.outputs.fedBy(output, level, key).windowAt(endMillis - 1),
         isInForce: (rule, sinceMillis) =>
-          this.router.endOf(rule, sinceMillis) > endMillis - output.plan.windowMillis,
+          this.binder.endOf(rule, sinceMillis) > endMillis - output.plan.windowMillis,
         hasAllSince: (millis) => wants(output, millis),
         isSettled: (atMillis, sinceMillis) => this.tracker.isSettled(atMillis, sinceMillis),
       }),

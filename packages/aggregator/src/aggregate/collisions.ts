@@ -8,7 +8,7 @@
 import { fedPlanOf, type Plan, resultKeysOf } from "@quorate/planner";
 import { keepsLabel, prometheusMetric, resultLabels } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
-import type { Route } from "./matching/binding.ts";
+import type { Binding } from "./matching/binding.ts";
 import type { Aggregation } from "./aggregation.ts";
 import type { Output } from "./output.ts";
 
@@ -34,7 +34,7 @@ const recentMillis = 60_000;
 const workPerSlice = 200_000;
 
 /** By the outputs of each route. A route does not outlast its rules. */
-const knownSources = new WeakMap<Route, readonly Source[]>();
+const knownSources = new WeakMap<Binding, readonly Source[]>();
 
 /** Gives a warning for each collision among the series that are live at an instant, up to ten. */
 export function* findCollisions(
@@ -43,27 +43,27 @@ export function* findCollisions(
 ): Generator<undefined, readonly string[]> {
   const contested = yield* aggregation.outputs.contested();
   if (contested.size === 0) return [];
-  const { table, routes, router } = aggregation;
-  const seen = new Set<Route>();
+  const { table, bindings, binder } = aggregation;
+  const seen = new Set<Binding>();
   const senders = new Map<string, Sender>();
   const warnings = new Set<string>();
   for (let row = 0, work = 0; row < table.index.end && warnings.size < maxWarnings; row++) {
     if (++work > workPerSlice) work = (yield) ?? 0;
-    const route = table.index.has(row) ? routes.get(table.states.ownerAt(row)) : undefined;
-    if (route === undefined || seen.has(route)) continue;
+    const binding = table.index.has(row) ? bindings.get(table.states.ownerAt(row)) : undefined;
+    if (binding === undefined || seen.has(binding)) continue;
     const idleMillis = atMillis - table.states.lastMillisAt(row);
     const isLive = (output: Output): boolean =>
       contested.has(output) &&
       idleMillis <= Math.max(recentMillis, output.plan.windowMillis) + output.plan.delayMillis;
     work += 5;
-    if (!route.outputs.some(isLive)) continue;
-    seen.add(route);
+    if (!binding.outputs.some(isLive)) continue;
+    seen.add(binding);
     work += 500;
-    if (!router.isCurrent(route, atMillis)) continue;
-    const sources = knownSources.get(route) ?? sourcesOf(aggregation, route, row, atMillis);
-    knownSources.set(route, sources);
+    if (!binder.isCurrent(binding, atMillis)) continue;
+    const sources = knownSources.get(binding) ?? sourcesOf(aggregation, binding, row, atMillis);
+    knownSources.set(binding, sources);
     for (const [index, source] of sources.entries()) {
-      const output = route.outputs[index];
+      const output = binding.outputs[index];
       if (output === undefined || !contested.has(output)) continue;
       for (const place of placesOf(output.plan)) {
         const first = senders.get(place);
@@ -77,13 +77,13 @@ export function* findCollisions(
 }
 
 function sourcesOf(
-  { table, router }: Aggregation,
-  { outputs }: Route,
+  { table, binder }: Aggregation,
+  { outputs }: Binding,
   row: number,
   atMillis: number,
 ): readonly Source[] {
   const metric = prometheusMetric(decodeLabels(table.index.read(row).key()));
-  const versions = router.aggregationsOf(metric, atMillis);
+  const versions = binder.aggregationsOf(metric, atMillis);
   const isMaking = (key: SeriesKey, { snapshot }: (typeof versions)[number]): boolean =>
     snapshot.aggregate.outputs.some(
       (output) => encodeLabels(resultLabels(snapshot, metric, output)) === key,

@@ -7,8 +7,8 @@ import {
   type SeriesBatch,
   seriesLayout,
 } from "@quorate/samples";
-import type { Route } from "./matching/binding.ts";
-import type { Selection, Treatment } from "./matching/selector.ts";
+import type { Binding } from "./matching/binding.ts";
+import type { Selection, Disposition } from "./matching/selector.ts";
 import type { SeriesType } from "./matching/series-type.ts";
 import { absent, viewOf } from "../series/interner.ts";
 import { maxLabelBytes, SeriesIndex } from "../series/series-index.ts";
@@ -38,12 +38,12 @@ export interface Rejected {
 }
 
 /** What has become of a batch. */
-export interface Taken {
+export interface IngestResult {
   readonly rejected: ReadonlyMap<Rejection, Rejected>;
   /** Of series whose samples were all rejected. */
   readonly rejectedExemplars: number;
   /** What goes on as it came. */
-  readonly originals: BatchSelection;
+  readonly passThrough: BatchSelection;
   readonly newSeries: number;
   /** Time of the newest sample that is not too far ahead; -Infinity if there is none. */
   readonly newestMillis: number;
@@ -55,7 +55,7 @@ export interface Taken {
 const maxFutureMillis = 600_000;
 
 /** Takes batches into an aggregation: finds the row and the route of each series. */
-export class Intake {
+export class Ingester {
   readonly #aggregation: Aggregation;
   readonly #series = new SeriesRef();
   readonly #sample = new Sample();
@@ -68,22 +68,23 @@ export class Intake {
   /** Samples of the present series less those rejected so far. A repetition is not one. */
   #notRejected = 0;
   /** The treatment of its last sample, if no rule can match its name. */
-  #untouched: Treatment | undefined;
+  #untouched: Disposition | undefined;
 
   constructor(aggregation: Aggregation) {
     this.#aggregation = aggregation;
   }
 
   // Hot: test/bench/aggregator.
-  take(batch: SeriesBatch, { tenant, receivedMillis, canRepeat }: Arrival): Taken {
-    const { table, router, options } = this.#aggregation;
+  ingest(batch: SeriesBatch, { tenant, receivedMillis, canRepeat }: Arrival): IngestResult {
+    const { table, binder, options } = this.#aggregation;
     const { layout, numbers } = batch;
     const [series, sample, notes] = [this.#series, this.#sample, new NotesReader(batch)];
-    const passesUntimed = options.passesOriginals && options.ownership.passesOn(receivedMillis);
-    const originals = new BatchSelection(batch, passesUntimed);
+    const passesUntimed =
+      options.passesOriginals && options.ownership.passesThrough(receivedMillis);
+    const passThrough = new BatchSelection(batch, passesUntimed);
     const seriesBefore = table.index.size;
     this.#rejected = new Map();
-    this.#isWithoutEffect = !router.begin(tenant, batch.metadata);
+    this.#isWithoutEffect = !binder.begin(tenant, batch.metadata);
     for (const fromMillis of this.#ended.keys())
       if (receivedMillis > fromMillis + 2 * lookbackMillis) this.#ended.delete(fromMillis);
     series.bytes = viewOf(batch.bytes);
@@ -97,7 +98,8 @@ export class Intake {
       const type = notes.kind === "gauge" && !canRepeat ? "level" : notes.kind;
       // Exemplars come as series without samples.
       if (at === end && passesUntimed && !isTooLong) {
-        if (router.select(series, type, receivedMillis).isPassedOn) originals.keepSeries(index);
+        if (binder.select(series, type, receivedMillis).isPassedThrough)
+          passThrough.keepSeries(index);
       }
       const isRejectable = at < end || isTooLong;
       this.#notRejected = end - at;
@@ -116,16 +118,19 @@ export class Intake {
           continue;
         }
         if (atMillis > newestMillis) newestMillis = atMillis;
-        const treatment =
-          histogram === undefined ? this.#takeSample(type) : this.#takeHistogram(type, histogram);
-        if (treatment.isPassedOn) {
-          if (options.ownership.passesOn(atMillis)) originals.keepSample(index, at);
-        } else if (treatment.wasPassedOn) this.#endOriginal(treatment, originals);
+        const disposition =
+          histogram === undefined
+            ? this.#ingestSample(type)
+            : this.#ingestHistogram(type, histogram);
+        if (disposition.isPassedThrough) {
+          if (options.ownership.passesThrough(atMillis)) passThrough.keepSample(index, at);
+        } else if (disposition.wasPassedThrough)
+          this.#markDroppedSeriesStale(disposition, passThrough);
       }
       if (isRejectable && this.#notRejected === 0)
         rejectedExemplars += layout[index * seriesLayout.stride + seriesLayout.exemplars] ?? 0;
       if (this.#untouched === undefined) continue;
-      const count = this.#takeNameRun(batch, index, this.#untouched, originals);
+      const count = this.#ingestNameRun(batch, index, this.#untouched, passThrough);
       index += count;
       at += count;
     }
@@ -133,7 +138,7 @@ export class Intake {
     const newSeries = table.index.size - seriesBefore;
     // Nothing keeps the request in memory.
     series.bytes = noBytes;
-    return { rejected, rejectedExemplars, originals, newSeries, newestMillis, isWithoutEffect };
+    return { rejected, rejectedExemplars, passThrough, newSeries, newestMillis, isWithoutEffect };
   }
 
   /** Goes to the series at a place of the layout. @returns Whether its labels are within the limit. */
@@ -157,82 +162,82 @@ export class Intake {
    * Takes the series after an untouched one that differ from it in nothing that decides their treatment,
    * as the buckets of a histogram do. @returns How many they are.
    */
-  #takeNameRun(
+  #ingestNameRun(
     batch: SeriesBatch,
     index: number,
-    { isPassedOn }: Treatment,
-    originals: BatchSelection,
+    { isPassedThrough }: Disposition,
+    passThrough: BatchSelection,
   ): number {
     const { table, options } = this.#aggregation;
     const { bytes, begin } = this.#series;
     const count = countNameRun(batch, bytes, index);
     // An earlier rule may have given rows to series of this name.
     if (count === 0 || table.index.hasLabel(bytes, begin, fieldEnd(bytes, begin))) return 0;
-    if (isPassedOn && options.ownership.passesOn(this.#sample.atMillis))
-      originals.keepWhole(index + 1, index + 1 + count);
+    if (isPassedThrough && options.ownership.passesThrough(this.#sample.atMillis))
+      passThrough.keepWhole(index + 1, index + 1 + count);
     return count;
   }
 
-  #takeHistogram(
+  #ingestHistogram(
     statedType: SeriesType | undefined,
     histogram: NonNullable<ReturnType<SeriesBatch["histograms"]["get"]>>,
-  ): Treatment {
+  ): Disposition {
     const sample = this.#sample;
     if ("problem" in histogram) {
-      const { router } = this.#aggregation;
-      const selection = router.select(this.#series, "counter-histogram", sample.atMillis);
+      const { binder } = this.#aggregation;
+      const selection = binder.select(this.#series, "counter-histogram", sample.atMillis);
       const isAsked = selection.isTracked || selection.isUnfit || statedType === "delta";
       if (isAsked) this.#reject("notSummed", true, `${histogram.problem}: ${rejections.notSummed}`);
       if (statedType === "delta") return dropped;
       // A rule that was to keep it in another form cannot, so it stays as it is.
-      return selection.isKept ? { ...selection, isPassedOn: true } : selection;
+      return selection.isKept ? { ...selection, isPassedThrough: true } : selection;
     }
     const kind = statedType === "delta" ? "delta" : histogram.kind;
     sample.histogram = kind === histogram.kind ? histogram : { ...histogram, kind };
     sample.value = histogram.count;
-    const treatment = this.#takeSample(`${kind}-histogram`);
-    if (treatment.isUnfit) this.#reject("notSummed", true);
-    return treatment;
+    const disposition = this.#ingestSample(`${kind}-histogram`);
+    if (disposition.isUnfit) this.#reject("notSummed", true);
+    return disposition;
   }
 
-  #takeSample(statedType: SeriesType | undefined): Treatment {
-    const { table, routes, router, tracker } = this.#aggregation;
+  #ingestSample(statedType: SeriesType | undefined): Disposition {
+    const { table, bindings, binder, tracker } = this.#aggregation;
     const sample = this.#sample;
     const { atMillis } = sample;
     if (atMillis < tracker.beganMillis && tracker.openMillis === -Infinity) {
       tracker.beganMillis = atMillis;
       this.#isWithoutEffect = false;
     }
-    if (this.#row === absent) return this.#takeFirst(statedType);
-    const known = routes.get(table.states.ownerAt(this.#row));
+    if (this.#row === absent) return this.#ingestFirst(statedType);
+    const known = bindings.get(table.states.ownerAt(this.#row));
     // A marker does not say what it ends.
     const type = sample.isMarker && known !== undefined ? known.statedType : statedType;
     if (!sample.canRepeat && known?.statedType !== type && this.#hasOtherType(known)) {
       this.#reject("otherType", false);
       return dropped;
     }
-    const route =
-      known !== undefined && known.statedType === type && router.holds(known, atMillis)
+    const binding =
+      known !== undefined && known.statedType === type && binder.revalidate(known, atMillis)
         ? known
-        : this.#routeOf(router.select(this.#series, type, atMillis), type);
-    if (route.isTracked) this.#track(route);
-    else if (tracker.release(this.#row, route, atMillis)) this.#isWithoutEffect = false;
-    return route;
+        : this.#bindingOf(binder.select(this.#series, type, atMillis), type);
+    if (binding.isTracked) this.#track(binding);
+    else if (tracker.release(this.#row, binding, atMillis)) this.#isWithoutEffect = false;
+    return binding;
   }
 
   /** Anybody may send StatsD under any name. A counter and a gauge would become one wrong series. */
-  #hasOtherType(known: Route | undefined): boolean {
+  #hasOtherType(known: Binding | undefined): boolean {
     const lastMillis = this.#aggregation.table.states.lastMillisAt(this.#row);
     // Routes of format 1 have no signature, and other names for types.
     return Boolean(known?.signature) && this.#sample.atMillis - lastMillis < lookbackMillis;
   }
 
   /** Takes a sample of a series that has no row. */
-  #takeFirst(type: SeriesType | undefined): Treatment {
-    const { table, router, options } = this.#aggregation;
+  #ingestFirst(type: SeriesType | undefined): Disposition {
+    const { table, binder, options } = this.#aggregation;
     const series = this.#series;
     const { atMillis, histogram } = this.#sample;
-    const selection = router.selectNew(series, type, atMillis);
+    const selection = binder.selectNew(series, type, atMillis);
     if (selection.isUntouched) this.#untouched = selection;
     if (!selection.isTracked) return selection;
     if (this.#isEcho(selection.metric.name)) return selection;
@@ -241,23 +246,23 @@ export class Intake {
       return selection;
     }
     this.#row = table.add(series);
-    const route = this.#routeOf(selection, type);
-    this.#track(route, true);
-    return route;
+    const binding = this.#bindingOf(selection, type);
+    this.#track(binding, true);
+    return binding;
   }
 
-  #routeOf(selection: Selection, type: SeriesType | undefined): Route {
-    const { router } = this.#aggregation;
-    return router.route(selection, this.#row, this.#series.tenant, type, this.#sample.atMillis);
+  #bindingOf(selection: Selection, type: SeriesType | undefined): Binding {
+    const { binder } = this.#aggregation;
+    return binder.bind(selection, this.#row, this.#series.tenant, type, this.#sample.atMillis);
   }
 
-  #track(route: Route, isNew = false): void {
+  #track(binding: Binding, isNew = false): void {
     const { tracker } = this.#aggregation;
     const sample = this.#sample;
-    const mayBeEcho = !isNew && sample.atMillis <= (route.outputs[0]?.group.closedMillis ?? 0);
-    if (mayBeEcho && this.#isEcho(route.name)) return;
+    const mayBeEcho = !isNew && sample.atMillis <= (binding.outputs[0]?.group.closedMillis ?? 0);
+    if (mayBeEcho && this.#isEcho(binding.name)) return;
     this.#isWithoutEffect = false;
-    const rejection = tracker.take(this.#row, route, sample);
+    const rejection = tracker.ingest(this.#row, binding, sample);
     if (rejection !== undefined) this.#reject(rejection, sample.histogram !== undefined);
   }
 
@@ -277,19 +282,19 @@ export class Intake {
   }
 
   /** Sends a staleness marker in place of the first sample that a new rule drops. */
-  #endOriginal({ fromMillis }: Treatment, originals: BatchSelection): void {
+  #markDroppedSeriesStale({ fromMillis }: Disposition, passThrough: BatchSelection): void {
     const { outputs, options } = this.#aggregation;
     const series = this.#series;
     const { atMillis } = this.#sample;
     const untilMillis = fromMillis + lookbackMillis;
-    if (atMillis >= untilMillis || !options.ownership.passesOn(atMillis)) return;
+    if (atMillis >= untilMillis || !options.ownership.passesThrough(atMillis)) return;
     const ended = this.#ended.get(fromMillis) ?? new SeriesIndex();
     this.#ended.set(fromMillis, ended);
     if (ended.isFull || ended.find(series) !== absent) return;
     ended.add(series);
     const key = series.key();
     // A result may go on under its labels.
-    if (outputs.sending(key, series.tenant).length === 0) originals.addMarker(key, atMillis);
+    if (outputs.sending(key, series.tenant).length === 0) passThrough.addMarker(key, atMillis);
   }
 
   #reject(cause: Rejection, isHistogram: boolean, problem: string = rejections[cause]): void {
@@ -313,10 +318,10 @@ export class Intake {
 
 const noBytes = new DataView(new ArrayBuffer(0));
 
-const dropped: Treatment = {
+const dropped: Disposition = {
   isTracked: false,
-  isPassedOn: false,
-  wasPassedOn: false,
+  isPassedThrough: false,
+  wasPassedThrough: false,
   isUnfit: false,
   fromMillis: -Infinity,
 };

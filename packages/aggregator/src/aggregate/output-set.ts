@@ -13,7 +13,7 @@ import { Output, type WindowGroup } from "./output.ts";
  * The windows of one length. Their results are sent together, in the order of their ends; those that
  * stay open longer go with a later end.
  */
-export interface Lane {
+export interface FlushSchedule {
   readonly windowMillis: number;
   closedMillis: number;
   groups: WindowGroup[];
@@ -22,7 +22,7 @@ export interface Lane {
 /** All outputs, by their labels and by their windows. */
 export class OutputSet {
   /** By the length of their windows. */
-  readonly lanes: Map<number, Lane> = new Map();
+  readonly schedules: Map<number, FlushSchedule> = new Map();
   /** How many series are made, by their names. */
   readonly counts: Map<string, number> = new Map();
   /** Outputs that differ at most in how they are made. */
@@ -31,24 +31,26 @@ export class OutputSet {
   readonly #names = new Map<string, string>();
 
   get groups(): readonly WindowGroup[] {
-    return [...this.lanes.values()].flatMap(({ groups }) => groups);
+    return [...this.schedules.values()].flatMap(({ groups }) => groups);
   }
 
-  laneOf(windowMillis: number): Lane {
-    let lane = this.lanes.get(windowMillis);
-    if (lane === undefined) {
+  scheduleOf(windowMillis: number): FlushSchedule {
+    let schedule = this.schedules.get(windowMillis);
+    if (schedule === undefined) {
       // Samples are late for a new lane, too, if they are for the others.
-      const latest = Math.max(...[...this.lanes.values()].map(({ closedMillis }) => closedMillis));
+      const latest = Math.max(
+        ...[...this.schedules.values()].map(({ closedMillis }) => closedMillis),
+      );
       const closedMillis = Math.floor(latest / windowMillis) * windowMillis;
-      lane = { windowMillis, closedMillis, groups: [] };
-      this.lanes.set(windowMillis, lane);
+      schedule = { windowMillis, closedMillis, groups: [] };
+      this.schedules.set(windowMillis, schedule);
     }
-    return lane;
+    return schedule;
   }
 
   groupOf(plan: Plan): WindowGroup {
     const { windowMillis, delayMillis, hold } = plan;
-    const { groups, closedMillis } = this.laneOf(windowMillis);
+    const { groups, closedMillis } = this.scheduleOf(windowMillis);
     let group = groups.find((each) => isSameTiming(each, plan));
     if (group === undefined) {
       group = {
@@ -107,7 +109,7 @@ export class OutputSet {
   }
 
   /** The others that send some of the same series to the same receivers. */
-  rivalsOf(output: Output): readonly Output[] {
+  overlapping(output: Output): readonly Output[] {
     const { tenant } = output.plan;
     const all = new Set(output.keys.flatMap((key) => this.sending(key, tenant)));
     all.delete(output);
@@ -121,9 +123,9 @@ export class OutputSet {
     for (const alike of this.#byPlace.values()) {
       if (++visited % 10_000 === 0) yield;
       for (const output of alike) {
-        const isRival = (other: Output): boolean =>
-          other !== output && other.routes > 0 && sharesReceivers(other.plan, output.plan);
-        if (output.routes > 1 || (output.routes > 0 && alike.some(isRival))) found.add(output);
+        const overlaps = (other: Output): boolean =>
+          other !== output && other.bindings > 0 && sharesReceivers(other.plan, output.plan);
+        if (output.bindings > 1 || (output.bindings > 0 && alike.some(overlaps))) found.add(output);
       }
     }
     return found;
@@ -144,7 +146,7 @@ export class OutputSet {
     for (const outputs of this.groups.flatMap(({ levels }) => levels)) {
       for (const output of outputs) {
         if (++visited % 10_000 === 0) yield;
-        if (output.routes > 0 || !output.isIdleSince(beforeMillis)) continue;
+        if (output.bindings > 0 || !output.isIdleSince(beforeMillis)) continue;
         const place = placeOf(output.plan);
         const others = this.#byPlace.get(place)?.filter((each) => each !== output) ?? [];
         if (others.length > 0) this.#byPlace.set(place, others);
@@ -155,8 +157,8 @@ export class OutputSet {
       }
     }
     // Each one takes a pass through all series for each window.
-    for (const lane of this.lanes.values())
-      lane.groups = lane.groups.filter(({ levels }) => levels.some(({ size }) => size > 0));
+    for (const schedule of this.schedules.values())
+      schedule.groups = schedule.groups.filter(({ levels }) => levels.some(({ size }) => size > 0));
   }
 
   #count({ name, keys }: Output, change: 1 | -1): void {

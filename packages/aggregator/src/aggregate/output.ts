@@ -65,7 +65,7 @@ const noWindow: Window = {
 export class Output {
   readonly plan: Plan;
   readonly group: WindowGroup;
-  readonly takes: OutputKind["takes"];
+  readonly consumes: OutputKind["consumes"];
   readonly firstValue: OutputKind["firstValue"];
   /** Of the metric. */
   readonly name: string;
@@ -74,7 +74,7 @@ export class Output {
   /** Decides its shard. */
   readonly lastKey: SeriesKey;
   /** How many routes in use lead here. */
-  routes = 0;
+  bindings = 0;
   /** Whether series of another name go into it. Then one with its labels is its own result. */
   isRenamed = false;
   isForgotten = false;
@@ -101,7 +101,7 @@ export class Output {
   constructor(plan: Plan, group: WindowGroup, name: string) {
     this.plan = plan;
     this.group = group;
-    this.takes = outputKinds[plan.kind].takes;
+    this.consumes = outputKinds[plan.kind].consumes;
     this.firstValue = outputKinds[plan.kind].firstValue;
     this.feeder = feederOf(plan);
     this.name = name;

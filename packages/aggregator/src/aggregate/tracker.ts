@@ -10,12 +10,20 @@
  * Both can be taken back. So a sample that comes out of order is put in its place: the stretches after
  * it are taken back, and added again with it. The results are as if all had come in order.
  */
-import type { Route, RouteTable } from "./matching/binding.ts";
-import type { Router } from "./matching/matcher.ts";
+import type { Binding, BindingTable } from "./matching/binding.ts";
+import type { Binder } from "./matching/binder.ts";
 import { absent } from "../series/interner.ts";
 import { seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { SeriesTable } from "../series/series-table.ts";
-import { growthOf, growthOfHistogram, lookbackMillis, plainGrowthOf } from "./counter.ts";
+import {
+  advanceCounter,
+  forgetCounter,
+  restartCounter,
+  increaseOf,
+  histogramIncreaseOf,
+  lookbackMillis,
+  plainIncreaseOf,
+} from "./counter.ts";
 import { seriesIdOf } from "./feeds/series-feeder.ts";
 import type { Output, WindowGroup } from "./output.ts";
 import { type Rejection, Sample } from "../model/sample.ts";
@@ -42,35 +50,35 @@ export class Tracker {
   readonly #options: TrackerOptions;
   readonly #lookbackMillis: number;
   readonly #table: SeriesTable;
-  readonly #routes: RouteTable;
-  readonly #router: Router;
+  readonly #bindings: BindingTable;
+  readonly #binder: Binder;
   readonly #state = new SeriesState();
 
-  constructor(options: TrackerOptions, table: SeriesTable, routes: RouteTable, router: Router) {
+  constructor(options: TrackerOptions, table: SeriesTable, bindings: BindingTable, binder: Binder) {
     this.#options = options;
     this.#lookbackMillis = Math.min(lookbackMillis, options.seriesTtlMillis);
     this.#table = table;
-    this.#routes = routes;
-    this.#router = router;
+    this.#bindings = bindings;
+    this.#binder = binder;
   }
 
   /** @param route - Holds at the time of the sample. */
   // Hot: test/bench/aggregator.
-  take(row: number, route: Route, sample: Sample): Rejection | undefined {
+  ingest(row: number, binding: Binding, sample: Sample): Rejection | undefined {
     const { states, histograms } = this.#table;
     const state = states.read(row, this.#state);
     const { atMillis } = sample;
     if (atMillis <= state.lastMillis && sample.canRepeat) {
       // A state of format 1 knows only the last sample, and has all before it.
-      return (state.flags & mayHaveEnded) === 0 ? this.#insert(row, route, sample) : "repeated";
+      return (state.flags & mayHaveEnded) === 0 ? this.#insert(row, binding, sample) : "repeated";
     }
-    this.#prepare(state, route, sample);
+    this.#prepare(state, binding, sample);
     if (sample.isChange && !Number.isNaN(state.lastValue)) sample.value += state.lastValue;
-    if (atMillis < state.lastMillis) this.#bridge(row, route, state, sample, 1);
-    else this.#advance(row, route, state, sample);
+    if (atMillis < state.lastMillis) this.#bridge(row, binding, state, sample, 1);
+    else this.#advance(row, binding, state, sample);
     if (sample.histogram !== undefined) histograms.set(row, sample.histogram);
-    states.write(row, state, this.#ownerAfter(state, route));
-    return this.#count(row, route, sample);
+    states.write(row, state, this.#ownerAfter(state, binding));
+    return this.#count(row, binding, sample);
   }
 
   /**
@@ -78,15 +86,15 @@ export class Tracker {
    *
    * @returns False if that was done before.
    */
-  release(row: number, route: Route, atMillis: number): boolean {
+  release(row: number, binding: Binding, atMillis: number): boolean {
     const { states } = this.#table;
     const state = states.read(row, this.#state);
     if (atMillis <= state.lastMillis) return false;
-    if (state.flags === hasEnded && state.previous === absent && state.owner === route.id)
+    if (state.flags === hasEnded && state.previous === absent && state.owner === binding.id)
       return false;
-    this.#carryOn(row, route, state, atMillis, 1);
+    this.#carryOn(row, binding, state, atMillis, 1);
     const ended = Object.assign(new SeriesState(), { lastMillis: atMillis, flags: hasEnded });
-    states.write(row, ended, this.#ownerAfter(state, route));
+    states.write(row, ended, this.#ownerAfter(state, binding));
     return true;
   }
 
@@ -94,13 +102,13 @@ export class Tracker {
    * Gives series that are live at the end of a window the routes that hold then, so that
    * {@link Tracker.carryInto} is quick also after a change of rules. Others may have a turn at each step.
    */
-  *refreshRoutes(endMillis: number): Generator<undefined> {
+  *refreshBindings(endMillis: number): Generator<undefined> {
     const { index, states } = this.#table;
     for (let row = 0, work = 0; row < index.end; row++) {
       if (++work > 200_000) work = (yield) ?? 0;
-      const route = this.#liveRoute(row, endMillis);
-      if (route === undefined || this.#router.holds(route, endMillis - 1)) continue;
-      const next = this.#routeAt(row, route, endMillis - 1);
+      const binding = this.#liveBinding(row, endMillis);
+      if (binding === undefined || this.#binder.revalidate(binding, endMillis - 1)) continue;
+      const next = this.#bindingAt(row, binding, endMillis - 1);
       states.write(row, this.#state, this.#ownerAfter(this.#state, next));
       work += 500;
     }
@@ -109,9 +117,9 @@ export class Tracker {
   /** Before a window is closed: adds the series whose last samples are before its end. */
   carryInto(group: WindowGroup, endMillis: number): void {
     for (let row = 0; row < this.#table.index.end; row++) {
-      const route = this.#liveRoute(row, endMillis);
-      if (route === undefined) continue;
-      for (const output of this.#routeAt(row, route, endMillis - 1).outputs) {
+      const binding = this.#liveBinding(row, endMillis);
+      if (binding === undefined) continue;
+      for (const output of this.#bindingAt(row, binding, endMillis - 1).outputs) {
         if (output.group !== group) continue;
         this.#carry(row, output, this.#state, endMillis - 1, endMillis, 1);
       }
@@ -124,98 +132,103 @@ export class Tracker {
   }
 
   /** Reads the state of a row if its last sample is still its value then. */
-  #liveRoute(row: number, endMillis: number): Route | undefined {
+  #liveBinding(row: number, endMillis: number): Binding | undefined {
     const { states } = this.#table;
     const ageMillis = endMillis - states.lastMillisAt(row);
     if (ageMillis <= 0 || ageMillis > this.#lookbackMillis) return undefined;
     const { flags, owner } = states.read(row, this.#state);
-    return (flags & hasEnded) === 0 ? this.#routes.get(owner) : undefined;
+    return (flags & hasEnded) === 0 ? this.#bindings.get(owner) : undefined;
   }
 
-  #ownerAfter({ owner }: SeriesState, route: Route): number {
-    return owner === route.id && route.rows > 0 ? owner : this.#routes.move(owner, route);
+  #ownerAfter({ owner }: SeriesState, binding: Binding): number {
+    return owner === binding.id && binding.rows > 0 ? owner : this.#bindings.move(owner, binding);
   }
 
-  #routeAt(row: number, route: Route, atMillis: number): Route {
-    const router = this.#router;
-    if (router.holds(route, atMillis)) return route;
+  #bindingAt(row: number, binding: Binding, atMillis: number): Binding {
+    const binder = this.#binder;
+    if (binder.revalidate(binding, atMillis)) return binding;
     const series = this.#table.index.read(row);
-    const { statedType, tenant } = route;
-    const selection = router.select(series, statedType, atMillis);
-    return router.route(selection, row, tenant, statedType, atMillis);
+    const { statedType, tenant } = binding;
+    const selection = binder.select(series, statedType, atMillis);
+    return binder.bind(selection, row, tenant, statedType, atMillis);
   }
 
   /** Lets a state know what the next sample says of the time before it. */
-  #prepare(state: SeriesState, route: Route, { atMillis, startMillis }: Sample): void {
+  #prepare(state: SeriesState, binding: Binding, { atMillis, startMillis }: Sample): void {
     if (atMillis - state.lastMillis > this.#options.seriesTtlMillis) {
-      state.baseline = state.lastValue = Number.NaN;
-      state.flags &= ~mayBeNew;
+      state.lastValue = Number.NaN;
+      forgetCounter(state);
     }
     if (!(startMillis > 0 && startMillis > state.lastMillis && startMillis < atMillis)) return;
     // What an unknown series counted before we looked may have been counted under other labels.
-    const sinceMillis = Math.max(this.beganMillis, route.fromMillis, atMillis - lookbackMillis);
+    const sinceMillis = Math.max(this.beganMillis, binding.fromMillis, atMillis - lookbackMillis);
     if (Number.isNaN(state.baseline) && startMillis < sinceMillis) return;
-    state.baseline = 0;
-    state.flags = (state.flags & ~mayBeNew) | hasRestarted;
+    restartCounter(state);
   }
 
   /** Adds the stretch from a state to the next sample, and makes it the state after that. */
-  #advance(row: number, route: Route, state: SeriesState, sample: Sample): void {
+  #advance(row: number, binding: Binding, state: SeriesState, sample: Sample): void {
     const { atMillis, value } = sample;
     if (sample.canRepeat) this.#table.history.push(row, state, atMillis, this.openMillis);
-    this.#bridge(row, route, state, sample, 1);
+    this.#bridge(row, binding, state, sample, 1);
     state.lastMillis = atMillis;
     state.lastValue = sample.isMarker ? Number.NaN : value;
     state.flags = (state.flags & mayBeNew) | (sample.isMarker ? hasEnded : 0);
     if (!Number.isFinite(value)) return;
-    state.flags = Number.isNaN(state.baseline) && this.#mayBeNew(route, sample) ? mayBeNew : 0;
-    state.baseline = value;
-  }
-
-  #mayBeNew(route: Route, { atMillis, value, startMillis }: Sample): boolean {
-    if (value === 0) return true;
-    return !(startMillis > 0) && this.isSettled(atMillis, route.fromMillis);
+    const isFirst = Number.isNaN(state.baseline) && !(sample.startMillis > 0);
+    advanceCounter(state, value, isFirst && this.isSettled(atMillis, binding.fromMillis));
   }
 
   /** Adds the stretch from a state to the next sample, or takes it back. */
-  #bridge(row: number, route: Route, before: SeriesState, sample: Sample, weight: 1 | -1): void {
+  #bridge(
+    row: number,
+    binding: Binding,
+    before: SeriesState,
+    sample: Sample,
+    weight: 1 | -1,
+  ): void {
     const { atMillis, value, histogram } = sample;
-    this.#carryOn(row, route, before, atMillis, weight);
+    this.#carryOn(row, binding, before, atMillis, weight);
     if (!Number.isFinite(value)) return;
-    const isDelta = route.type === "delta" || route.type === "delta-histogram";
-    for (const output of route.outputs) {
-      if (output.takes !== "growth") continue;
+    const isDelta = binding.type === "delta" || binding.type === "delta-histogram";
+    for (const output of binding.outputs) {
+      if (output.consumes !== "increase") continue;
       // Growth that comes late counts in the next window.
       const countedMillis = isDelta ? this.#countedMillis(output, atMillis) : atMillis;
       const { accumulator } = output.windowAt(Math.max(countedMillis, output.group.closedMillis));
       if (histogram === undefined) {
-        const growth = isDelta ? value : this.#growthFor(output, route, before, sample);
-        accumulator.add(growth, weight, row, atMillis);
+        const increase = isDelta ? value : this.#increaseFor(output, binding, before, sample);
+        accumulator.add(increase, weight, row, atMillis);
         continue;
       }
       const last = this.#table.histograms.get(row);
-      const growth = isDelta ? histogram : growthOfHistogram(before, histogram, last, atMillis);
-      accumulator.addHistogram?.(growth, this.#identityOf(row));
+      const increase = isDelta ? histogram : histogramIncreaseOf(before, histogram, last, atMillis);
+      accumulator.addHistogram?.(increase, this.#identityOf(row));
     }
   }
 
-  #growthFor(
+  #increaseFor(
     { firstValue }: Output,
-    route: Route,
+    binding: Binding,
     before: SeriesState,
     { value, atMillis }: Sample,
   ): number {
-    if (firstValue === undefined) return growthOf(before, value, atMillis);
-    const countsFirst = firstValue === "always" && this.isSettled(atMillis, route.fromMillis);
-    return plainGrowthOf(before.baseline, value, countsFirst);
+    if (firstValue === undefined) return increaseOf(before, value, atMillis);
+    return plainIncreaseOf(before, value, firstValue, this.isSettled(atMillis, binding.fromMillis));
   }
 
   /** Lets a state count at the ends of all windows up to an instant, by the rules that hold at each. */
-  #carryOn(row: number, route: Route, state: SeriesState, toMillis: number, weight: 1 | -1): void {
+  #carryOn(
+    row: number,
+    binding: Binding,
+    state: SeriesState,
+    toMillis: number,
+    weight: 1 | -1,
+  ): void {
     const { lastMillis } = state;
     if ((state.flags & hasEnded) !== 0 || lastMillis === -Infinity) return;
-    if (lastMillis >= route.fromMillis) {
-      for (const output of route.outputs) {
+    if (lastMillis >= binding.fromMillis) {
+      for (const output of binding.outputs) {
         if (output.isWithinWindow(lastMillis, toMillis)) continue;
         this.#carry(row, output, state, lastMillis, toMillis, weight);
       }
@@ -223,14 +236,14 @@ export class Tracker {
     }
     const untilMillis = Math.min(toMillis, lastMillis + this.#lookbackMillis);
     for (let fromMillis = lastMillis; fromMillis < untilMillis;) {
-      const then = this.#routeAt(row, route, fromMillis);
+      const then = this.#bindingAt(row, binding, fromMillis);
       const endMillis = Math.min(untilMillis, then.untilMillis);
       for (const output of then.outputs)
         this.#carry(row, output, state, fromMillis, endMillis, weight);
       fromMillis = endMillis;
     }
     // The route may have been checked for another stretch of time meanwhile.
-    this.#router.holds(route, toMillis);
+    this.#binder.revalidate(binding, toMillis);
   }
 
   /** Lets a state count in the open windows that end after one instant, and up to another. */
@@ -249,7 +262,7 @@ export class Tracker {
     for (let start = firstStart; start + windowMillis <= untilMillis; start += windowMillis) {
       const window = output.windowAt(start);
       window.liveSeries += weight;
-      if (output.takes !== "latest") continue;
+      if (output.consumes !== "latest") continue;
       window.accumulator.add(lastValue, weight, row, lastMillis);
       const histogram = this.#table.histograms.get(row);
       if (histogram !== undefined)
@@ -258,14 +271,14 @@ export class Tracker {
   }
 
   /** Adds a sample to the outputs that take each one. */
-  #count(row: number, route: Route, sample: Sample): "late" | undefined {
+  #count(row: number, binding: Binding, sample: Sample): "late" | undefined {
     const { atMillis, isMarker } = sample;
     let isLate = false;
-    for (const output of route.outputs) {
-      if (output.takes === "growth") continue;
+    for (const output of binding.outputs) {
+      if (output.consumes === "increase") continue;
       const { closedMillis } = output.group;
       isLate ||= atMillis < closedMillis && !isMarker;
-      if (output.takes === "series" && (atMillis >= closedMillis || isMarker)) {
+      if (output.consumes === "series" && (atMillis >= closedMillis || isMarker)) {
         // A range of PromQL includes its end.
         const { accumulator } = output.windowAt(Math.max(atMillis - 1, closedMillis));
         const series = this.#table.index.read(row);
@@ -275,8 +288,8 @@ export class Tracker {
           sample.value,
           isMarker,
         );
-      } else if (output.takes === "samples" && atMillis >= closedMillis && !isMarker) {
-        const isTimer = route.type === "timer";
+      } else if (output.consumes === "samples" && atMillis >= closedMillis && !isMarker) {
+        const isTimer = binding.type === "timer";
         const { accumulator } = output.windowAt(
           isTimer ? this.#countedMillis(output, atMillis) : atMillis,
         );
@@ -294,7 +307,7 @@ export class Tracker {
   }
 
   /** Takes a sample that is not newer than the last one of its series. */
-  #insert(row: number, route: Route, sample: Sample): Rejection | undefined {
+  #insert(row: number, binding: Binding, sample: Sample): Rejection | undefined {
     const { atMillis } = sample;
     let states = this.#statesSince(row, atMillis);
     const same = states[0]?.lastMillis === atMillis ? states[0] : undefined;
@@ -305,35 +318,32 @@ export class Tracker {
       states = this.#statesSince(row, atMillis - 1);
     }
     const [first] = states;
-    const isLate = route.outputs.some(({ group }) => atMillis < group.closedMillis);
-    const isDelta = route.type === "delta" || route.type === "delta-histogram";
-    const hasHistograms = route.type.endsWith("-histogram");
+    const isLate = binding.outputs.some(({ group }) => atMillis < group.closedMillis);
+    const isDelta = binding.type === "delta" || binding.type === "delta-histogram";
+    const hasHistograms = binding.type.endsWith("-histogram");
     // The growth up to it is part of that up to the next sample.
-    const isCovered = !isDelta && route.outputs.every(({ takes }) => takes === "growth");
+    const isCovered = !isDelta && binding.outputs.every(({ consumes }) => consumes === "increase");
     if (isCovered && (first === undefined || isLate || hasHistograms)) return "repeated";
     if (first === undefined || (hasHistograms && !isDelta)) return isLate ? "late" : "outOfOrder";
-    const isCounter = !isDelta && route.outputs.some(({ takes }) => takes === "growth");
+    const isCounter = !isDelta && binding.outputs.some(({ consumes }) => consumes === "increase");
     if (isCounter && makesReset(states, sample.value)) return "outOfOrder";
     // Each later sample with the state before it. Deltas do not depend on those before them.
     const later = states.slice(1).map((after, at) => ({
       before: states[at] ?? first,
       next: sampleOf(after, sample),
-      then: this.#routeAt(row, route, after.lastMillis),
+      then: this.#bindingAt(row, binding, after.lastMillis),
     }));
     for (const { before, next, then } of later) this.#bridge(row, then, before, next, -1);
     const state = first;
-    this.#router.holds(route, atMillis);
-    this.#prepare(state, route, sample);
-    this.#advance(row, route, state, sample);
+    this.#binder.revalidate(binding, atMillis);
+    this.#prepare(state, binding, sample);
+    this.#advance(row, binding, state, sample);
     for (const { before, next, then } of same === undefined ? later : later.slice(1)) {
-      if (before !== first && (before.flags & hasRestarted) !== 0) {
-        state.baseline = 0;
-        state.flags = (state.flags & ~mayBeNew) | hasRestarted;
-      }
+      if (before !== first && (before.flags & hasRestarted) !== 0) restartCounter(state);
       this.#advance(row, then, state, next);
     }
     this.#table.states.write(row, state, this.#table.states.ownerAt(row));
-    return this.#count(row, route, sample);
+    return this.#count(row, binding, sample);
   }
 
   /** From the last state at or before an instant to the present one; none if that is not known. */

@@ -38,10 +38,10 @@ export interface FlushBuilder {
 /**
  * The length of windows that samples are in which go on as they came. Their end says when they came.
  */
-export const originalsWindow = 0;
+export const passThroughWindow = 0;
 
 /** How far the samples are that are passed on. */
-export interface PassedOn {
+export interface PassThroughProgress {
   /** Everything until then has come in, and is in the queue or was dropped from it. */
   readonly untilMillis: number;
   /** The end of the last flush with such samples. */

@@ -9,13 +9,13 @@ export interface FormerOwner {
 }
 
 /** When a shard set passes samples on as they came. */
-interface Passing {
+interface PassThroughPeriod {
   readonly fromMillis: number;
   readonly untilMillis: number;
   readonly former?: FormerOwner;
 }
 
-const always: readonly Passing[] = [{ fromMillis: -Infinity, untilMillis: Infinity }];
+const always: readonly PassThroughPeriod[] = [{ fromMillis: -Infinity, untilMillis: Infinity }];
 
 /**
  * Which metrics an instance makes, as its placement says: those of its shard set, so that replicas
@@ -28,7 +28,7 @@ export class Ownership {
   #shards: ReadonlyMap<number, readonly Shard[]> | undefined;
   #shardSet: number | undefined = 0;
   #formerOwners: readonly FormerOwner[] = [];
-  #passing: readonly Passing[] = always;
+  #periods: readonly PassThroughPeriod[] = always;
 
   constructor(id: string) {
     this.#id = id;
@@ -51,15 +51,15 @@ export class Ownership {
   }
 
   /** Who passed samples on before us. */
-  get formerPassers(): readonly FormerOwner[] {
-    return this.#passing.flatMap(({ former }) => former ?? []);
+  get formerPassThroughOwners(): readonly FormerOwner[] {
+    return this.#periods.flatMap(({ former }) => former ?? []);
   }
 
   /** @param placement - Undefined if there is none. */
   update(placement: Placement | undefined): void {
     this.#shardCount = placement?.shardCount ?? 0;
     this.#formerOwners = [];
-    this.#passing = always;
+    this.#periods = always;
     this.#shards = undefined;
     this.#shardSet = 0;
     if (placement === undefined) return;
@@ -69,7 +69,7 @@ export class Ownership {
       .filter(({ shardSet }) => shardSet === this.#shardSet)
       .flatMap((instance) => instance.shards);
     this.#formerOwners = formerOwnersOf(shards, this.#shardSet, instances);
-    this.#passing = passingOf(this.#shardSet, instances);
+    this.#periods = passThroughPeriodsOf(this.#shardSet, instances);
     const byId = new Map<number, Shard[]>();
     for (const shard of shards) byId.set(shard.id, [...(byId.get(shard.id) ?? []), shard]);
     this.#shards = byId;
@@ -88,8 +88,8 @@ export class Ownership {
   }
 
   /** Whether samples of that time are passed on by us. */
-  passesOn(atMillis: number): boolean {
-    return this.#passing.some((each) => each.fromMillis <= atMillis && atMillis < each.untilMillis);
+  passesThrough(atMillis: number): boolean {
+    return this.#periods.some((each) => each.fromMillis <= atMillis && atMillis < each.untilMillis);
   }
 
   #shardOf(key: SeriesKey): number {
@@ -115,16 +115,16 @@ function formerOwnersOf(
  * One set does it at a time, because receivers refuse samples of a series that come out of order: the
  * one with the lowest number of those that own anything.
  */
-function passingOf(
+function passThroughPeriodsOf(
   shardSet: number | undefined,
   instances: readonly Instance[],
-): readonly Passing[] {
+): readonly PassThroughPeriod[] {
   const all = instances.flatMap((instance) => instance.shards);
   const instants = all.flatMap(({ cutoverMillis, cutoffMillis = 0 }) => [
     cutoverMillis,
     cutoffMillis,
   ]);
-  const passing: Passing[] = [];
+  const periods: PassThroughPeriod[] = [];
   let last: number | undefined;
   for (const atMillis of [...new Set(instants)].sort((one, other) => one - other)) {
     const owners = instances.filter(({ shards }) =>
@@ -132,15 +132,15 @@ function passingOf(
     );
     const next = Math.min(...owners.map((owner) => owner.shardSet));
     if (next === last) continue;
-    const ended = last === shardSet ? passing.pop() : undefined;
-    if (ended !== undefined) passing.push({ ...ended, untilMillis: atMillis });
+    const ended = last === shardSet ? periods.pop() : undefined;
+    if (ended !== undefined) periods.push({ ...ended, untilMillis: atMillis });
     if (next === shardSet) {
       const former =
         last === undefined ? {} : { former: { shardSet: last, cutoverMillis: atMillis } };
       const fromMillis = last === undefined ? -Infinity : atMillis;
-      passing.push({ fromMillis, untilMillis: Infinity, ...former });
+      periods.push({ fromMillis, untilMillis: Infinity, ...former });
     }
     last = next;
   }
-  return passing;
+  return periods;
 }

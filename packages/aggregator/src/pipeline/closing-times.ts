@@ -25,7 +25,7 @@ export class ClosingTimes {
   /** The time of the foremost sender less the monotonic time. */
   #senderBaseMillis = -Infinity;
   /** Monotonic: when a sender last told its time. */
-  #heardMillis = -Infinity;
+  #observedMillis = -Infinity;
   /** Monotonic: since when we are there without an interruption, and when we last were. */
   #awakeMillis = -Infinity;
   #seenMillis = -Infinity;
@@ -56,9 +56,9 @@ export class ClosingTimes {
   /** Notes what has arrived. @param newestMillis - Time of the newest sample */
   received(source: string, newestMillis: number): void {
     const now = this.#clock.monotonicMillis();
-    const driftMillis = maxDrift * (now - this.#heardMillis);
+    const driftMillis = maxDrift * (now - this.#observedMillis);
     this.#senderBaseMillis = Math.max(this.#senderBaseMillis - driftMillis, newestMillis - now);
-    this.#heardMillis = now;
+    this.#observedMillis = now;
     const lagMillis = this.#clock.wallMillis() - newestMillis;
     if (lagMillis <= this.#latenessMillis) {
       this.#behind.delete(source);

@@ -1,5 +1,5 @@
 import type { InputCounts, SeriesBatch, SkipReason } from "@quorate/samples";
-import type { Taken } from "../aggregate/ingester.ts";
+import type { IngestResult } from "../aggregate/ingester.ts";
 import type { Rejection } from "../model/sample.ts";
 
 /** What has come from one sender. */
@@ -34,8 +34,8 @@ export class InputTally {
   readonly sources: Map<string, SourceCounts> = new Map();
 
   /** @returns What the sender is told: a repetition counts as written, and nothing else that is rejected. */
-  add(source: string, batch: SeriesBatch, taken: Taken, atMillis: number): InputCounts {
-    const { rejected, rejectedExemplars, newSeries } = taken;
+  add(source: string, batch: SeriesBatch, ingested: IngestResult, atMillis: number): InputCounts {
+    const { rejected, rejectedExemplars, newSeries } = ingested;
     const name = this.sources.has(source) || this.sources.size < maxSources ? source : "other";
     const counts = this.sources.get(name) ?? { samples: 0, newSeries: 0 };
     this.sources.set(name, counts);

@@ -31,13 +31,13 @@ import { ClosingTimes } from "./closing-times.ts";
 import { InputTally } from "./input-tally.ts";
 import type { MetricTypes } from "../aggregate/matching/series-type.ts";
 import { filterFlush } from "../storage/filter-flush.ts";
-import { type Flush, originalsWindow, type PassedOn } from "../model/flush.ts";
+import { type Flush, passThroughWindow, type PassThroughProgress } from "../model/flush.ts";
 import type { FlushQueue } from "../storage/flush-queue.ts";
-import { Originals } from "../remote-write/pass-through/pass-through-writer.ts";
+import { PassThroughWriter } from "../remote-write/pass-through/pass-through-writer.ts";
 import type { Ownership } from "../model/ownership.ts";
 import { DiskWatch } from "../storage/disk-watch.ts";
 import { DurableAggregation } from "../storage/durable-aggregation.ts";
-import type { PassedState, SavedState } from "../storage/saved-state.ts";
+import type { TransferredState, SavedState } from "../storage/saved-state.ts";
 import { SteadyClock } from "./steady-clock.ts";
 
 /** Options of {@link Pipeline}. */
@@ -60,7 +60,7 @@ export interface PipelineDependencies extends Pick<AggregationOptions, "rules"> 
     | { offer(tenant: string, batch: SeriesBatch, types: MetricTypes): void }
     | undefined;
   /** Whether rules and shards are those that hold now. If not, senders have to wait. */
-  isInformed(): boolean;
+  hasCurrentRules(): boolean;
   /** Called when it begins to wait for its disk. */
   readonly onDiskProblem?: () => void;
 }
@@ -71,7 +71,7 @@ export class NotReadyError extends Error {
 }
 
 /** How often it is noted how far the originals are. */
-const passedOnStepMillis = 5_000;
+const passThroughStepMillis = 5_000;
 /** How often windows are looked at, at least, also several times in each lateness. */
 const tickMillis = 500;
 /** How often results with the same labels are searched for. */
@@ -86,11 +86,11 @@ export class Pipeline {
   readonly #durable: DurableAggregation;
   readonly #disk: DiskWatch;
   readonly #closingTimes: ClosingTimes;
-  readonly #originals: Originals;
+  readonly #passThrough: PassThroughWriter;
   readonly #scratch = new Scratch();
   readonly #finished = new Map<number, number>();
   readonly #latest = new Map<number, Flush>();
-  #passedOn: PassedOn = { untilMillis: -Infinity, lastEndMillis: -Infinity };
+  #passThroughProgress: PassThroughProgress = { untilMillis: -Infinity, lastEndMillis: -Infinity };
   /** Up to when everything has come in, as of the last look. */
   #closableMillis = -Infinity;
   #forgottenMillis = -Infinity;
@@ -112,7 +112,7 @@ export class Pipeline {
     this.clock = dependencies.clock ?? new SteadyClock(client.runtime.clock);
     this.#disk = new DiskWatch(options.dataDirectory ?? "", files, logger);
     this.#closingTimes = new ClosingTimes(latenessMillis, this.clock);
-    this.#originals = new Originals({ queue, clock: this.clock, timers, latenessMillis });
+    this.#passThrough = new PassThroughWriter({ queue, clock: this.clock, timers, latenessMillis });
     const push = (flush: Flush): Promise<unknown> => {
       this.#latest.set(flush.windowMillis, flush);
       return queue.push(flush);
@@ -151,8 +151,8 @@ export class Pipeline {
     return this.#collisions;
   }
 
-  get passedOn(): PassedOn {
-    return this.#passedOn;
+  get passThroughProgress(): PassThroughProgress {
+    return this.#passThroughProgress;
   }
 
   /** Restores what an earlier process knew. */
@@ -175,7 +175,7 @@ export class Pipeline {
    */
   async join(
     shardSet: number | undefined,
-    others: (hasOwn: boolean) => Promise<AsyncIterable<PassedState> | undefined>,
+    others: (hasOwn: boolean) => Promise<AsyncIterable<TransferredState> | undefined>,
   ): Promise<void> {
     const durable = this.#durable;
     const hasOwn = durable.shardSet === shardSet;
@@ -187,7 +187,7 @@ export class Pipeline {
         // What is confirmed from now on, the other one may not have yet.
         this.#isReady = false;
         const state = await others(hasOwn);
-        if (state !== undefined) await this.#takeOver(hasOwn ? await begun(state) : state);
+        if (state !== undefined) await this.#replaceState(hasOwn ? await begun(state) : state);
       }
       durable.isMigrated = false;
       durable.shardSet = shardSet;
@@ -200,7 +200,7 @@ export class Pipeline {
 
   /** Must be called when rules or shards have changed. */
   onChange(): void {
-    this.aggregation.router.invalidate();
+    this.aggregation.binder.invalidate();
   }
 
   /**
@@ -219,21 +219,21 @@ export class Pipeline {
     const batch = readBatch(steady, { scratch: this.#scratch });
     // Until a step of the clock is followed, either time may be the right one.
     const receivedMillis = Math.max(steadyMillis, input.receivedMillis);
-    let taken;
+    let ingested;
     try {
-      taken = this.#durable.take(batch, { tenant, receivedMillis, canRepeat });
+      ingested = this.#durable.ingest(batch, { tenant, receivedMillis, canRepeat });
     } catch (error) {
       throw error instanceof FileSystemError ? this.#waitForDisk(error) : error;
     }
-    const counts = this.tally.add(source, batch, taken, input.receivedMillis);
-    this.#dependencies.taps?.offer(tenant, batch, this.aggregation.router.types);
-    if (taken.newestMillis > -Infinity) {
-      if (canRepeat) this.clock.hear(taken.newestMillis, batch.sampleCount);
-      this.#closingTimes.received(source, taken.newestMillis);
+    const counts = this.tally.add(source, batch, ingested, input.receivedMillis);
+    this.#dependencies.taps?.offer(tenant, batch, this.aggregation.binder.types);
+    if (ingested.newestMillis > -Infinity) {
+      if (canRepeat) this.clock.observe(ingested.newestMillis, batch.sampleCount);
+      this.#closingTimes.received(source, ingested.newestMillis);
     }
-    const originals = taken.originals.finish(this.#scratch);
-    if (originals === undefined) return counts;
-    const saved = this.#originals.add(tenant, originals);
+    const passThrough = ingested.passThrough.finish(this.#scratch);
+    if (passThrough === undefined) return counts;
+    const saved = this.#passThrough.add(tenant, passThrough);
     try {
       await saved;
     } catch (error) {
@@ -246,7 +246,7 @@ export class Pipeline {
    * Everything another replica needs to go on from here. Senders deliver to each replica in its own
    * time, so this one first waits for all that the other one may have confirmed and lost.
    */
-  async *state(): AsyncGenerator<PassedState> {
+  async *state(): AsyncGenerator<TransferredState> {
     const { client, queue } = this.#dependencies;
     const askedMillis = this.#closingTimes.nowMillis;
     while (this.#closableMillis < askedMillis) {
@@ -267,7 +267,7 @@ export class Pipeline {
     this.#isClosed = true;
     this.#timer?.cancel();
     await this.#work;
-    await this.#originals.settled();
+    await this.#passThrough.settled();
     if (this.#isReady) await this.#durable.checkpoint();
     await this.#durable.close();
   }
@@ -276,7 +276,7 @@ export class Pipeline {
   #problem(canRepeat: boolean): string | undefined {
     if (!this.#isReady || this.#isClosed) return "this instance is starting or stopping";
     // Nobody repeats a datagram.
-    if (canRepeat && !this.#dependencies.isInformed())
+    if (canRepeat && !this.#dependencies.hasCurrentRules())
       return "this instance cannot read the store, and rules may have changed meanwhile";
     if (canRepeat && this.diskProblem !== undefined)
       return `this instance waits for its disk (${this.diskProblem})`;
@@ -296,12 +296,12 @@ export class Pipeline {
   async #leaveToOthers(): Promise<void> {
     const { ownership, queue } = this.#dependencies;
     // Samples that came before the change may still be on their way into the queue.
-    await this.#originals.settled();
+    await this.#passThrough.settled();
     for await (const flush of queue.all()) {
       const { windowMillis, endMillis } = flush;
       const isOwn = (key: SeriesKey): boolean =>
-        windowMillis === originalsWindow
-          ? ownership.passesOn(endMillis)
+        windowMillis === passThroughWindow
+          ? ownership.passesThrough(endMillis)
           : ownership.owns(key, endMillis - windowMillis);
       const own = filterFlush(flush, isOwn);
       if (own !== flush) await queue.replace(own);
@@ -309,7 +309,7 @@ export class Pipeline {
   }
 
   /** Replaces everything. What came here meanwhile is sent again, or known to the other replica. */
-  async #takeOver(state: AsyncIterable<PassedState>): Promise<void> {
+  async #replaceState(state: AsyncIterable<TransferredState>): Promise<void> {
     await this.#work;
     await this.#clear();
     try {
@@ -331,7 +331,7 @@ export class Pipeline {
   }
 
   /** Puts the results among the parts of a state into the queue, and gives the others. */
-  async *#queueResults(state: AsyncIterable<PassedState>): AsyncGenerator<SavedState> {
+  async *#queueResults(state: AsyncIterable<TransferredState>): AsyncGenerator<SavedState> {
     let requests: Uint8Array[] = [];
     for await (const part of state) {
       if (part.part === "waiting") continue;
@@ -371,7 +371,7 @@ export class Pipeline {
 
   async #tryWork(closableMillis: number): Promise<void> {
     try {
-      if (this.#options.passesOriginals) await this.#notePassedOn(closableMillis);
+      if (this.#options.passesOriginals) await this.#notePassThroughProgress(closableMillis);
       await this.#closeDue(closableMillis);
       await this.#searchCollisions(closableMillis);
       if (this.#durable.needsCheckpoint) await this.#durable.checkpoint();
@@ -386,12 +386,12 @@ export class Pipeline {
     }
   }
 
-  async #notePassedOn(closableMillis: number): Promise<void> {
+  async #notePassThroughProgress(closableMillis: number): Promise<void> {
     // After a restart, there may be some in the queue and none since.
-    const lastEndMillis = Math.max(this.#originals.lastEndMillis, this.clock.wallMillis());
-    await this.#originals.settled();
-    const untilMillis = Math.floor(closableMillis / passedOnStepMillis) * passedOnStepMillis;
-    this.#passedOn = { untilMillis, lastEndMillis };
+    const lastEndMillis = Math.max(this.#passThrough.lastEndMillis, this.clock.wallMillis());
+    await this.#passThrough.settled();
+    const untilMillis = Math.floor(closableMillis / passThroughStepMillis) * passThroughStepMillis;
+    this.#passThroughProgress = { untilMillis, lastEndMillis };
   }
 
   async #searchCollisions(closableMillis: number): Promise<void> {

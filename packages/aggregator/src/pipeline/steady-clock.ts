@@ -3,7 +3,7 @@ import type { Clock } from "@quorate/platform";
 /** Smaller differences are drift. */
 const stepMillis = 1_000;
 /** For so long senders are heard before a step is followed. */
-const hearingMillis = 5_000;
+const votingMillis = 5_000;
 /** A step that no sender says anything about is followed after so long. */
 const patienceMillis = 600_000;
 
@@ -17,7 +17,7 @@ export class SteadyClock {
   /** Our time less the monotonic one. */
   #baseMillis: number;
   /** A step that is not followed yet, by monotonic times. */
-  #step: { readonly sinceMillis: number; heardMillis: number; votes: number } | undefined;
+  #step: { readonly sinceMillis: number; observedMillis: number; votes: number } | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -44,7 +44,7 @@ export class SteadyClock {
   }
 
   /** Notes the time of the newest of some samples. */
-  hear(newestMillis: number, samples: number): void {
+  observe(newestMillis: number, samples: number): void {
     const aheadMillis = this.stepMillis();
     if (this.#step === undefined) return;
     const fromWall = newestMillis - this.#clock.wallMillis();
@@ -53,9 +53,10 @@ export class SteadyClock {
   }
 
   #isFollowed(nowMillis: number): boolean {
-    const step = (this.#step ??= { sinceMillis: nowMillis, heardMillis: nowMillis, votes: 0 });
-    if (nowMillis - step.heardMillis < hearingMillis) return false;
-    if (step.votes < 0) this.#step = { sinceMillis: nowMillis, heardMillis: nowMillis, votes: 0 };
+    const step = (this.#step ??= { sinceMillis: nowMillis, observedMillis: nowMillis, votes: 0 });
+    if (nowMillis - step.observedMillis < votingMillis) return false;
+    if (step.votes < 0)
+      this.#step = { sinceMillis: nowMillis, observedMillis: nowMillis, votes: 0 };
     return step.votes > 0 || (step.votes === 0 && nowMillis - step.sinceMillis > patienceMillis);
   }
 }

@@ -49,7 +49,7 @@ export async function warmUp(
     const ownership = new Ownership("");
     const pipeline = new Pipeline(
       { ...options, dataDirectory: undefined },
-      { client, files, logger, queue, ownership, rules: () => rules, isInformed: () => true },
+      { client, files, logger, queue, ownership, rules: () => rules, hasCurrentRules: () => true },
     );
     await pipeline.join(0, () => Promise.resolve(undefined));
     const written = [];

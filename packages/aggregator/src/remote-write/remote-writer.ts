@@ -1,5 +1,5 @@
 import { onAbort, redactUrl } from "@quorate/platform";
-import { type Flush, originalsWindow } from "../model/flush.ts";
+import { type Flush, passThroughWindow } from "../model/flush.ts";
 import {
   compressedBody,
   decodeQueued,
@@ -45,7 +45,7 @@ export interface RemoteWriterStatus extends SendResult, ReceiverHealth {
 /** One call of {@link RemoteWriter.send}. */
 interface Sending {
   readonly signal: AbortSignal;
-  readonly isOriginals: boolean;
+  readonly isPassThrough: boolean;
   readonly isRepeated: boolean;
   readonly tally: Tally;
   /** Whether version 2 is worth a try. */
@@ -118,17 +118,17 @@ export class RemoteWriter {
   ): Promise<SendResult> {
     signal.throwIfAborted();
     const { parallelRequests = 4 } = this.#receiver;
-    const isOriginals = flush.windowMillis === originalsWindow;
+    const isPassThrough = flush.windowMillis === passThroughWindow;
     const pending = flush.requests
       .map(decodeQueued)
-      .filter(({ destination }) => isMeantFor(this.#receiver, destination, isOriginals))
+      .filter(({ destination }) => isMeantFor(this.#receiver, destination, isPassThrough))
       .reverse();
     const stop = new AbortController();
     const stopWaiting = onAbort(signal, () => stop.abort(signal.reason));
     const tally = new Tally();
     const sending = {
       signal: stop.signal,
-      isOriginals,
+      isPassThrough,
       isRepeated,
       tally,
       knowsVersion2: true,
@@ -182,7 +182,7 @@ export class RemoteWriter {
     const isAhead = (point: Point): boolean =>
       point.timeMillis > this.#dependencies.clock.wallMillis() + aheadMillis;
     const isInFuture = (): boolean =>
-      sending.isOriginals && pointsOf(plainBody(request)).some(isAhead);
+      sending.isPassThrough && pointsOf(plainBody(request)).some(isAhead);
     const rejected = await this.#sender.send({ ...outgoing(request, sending), isInFuture }, signal);
     if (rejected === undefined || rejected.scope === "tenant") {
       return this.#count(sending, samplesOf(request), rejected);
@@ -263,7 +263,7 @@ export class RemoteWriter {
         // Single samples are tried in place of the last split.
         if (cause === "other") return !isPaused() && failures < splitsPerSearch - 1;
         if (failures < splitsPerSearch) return true;
-        return sending.isRepeated && (!sending.isOriginals || this.#repeatSplits.take(nowMillis));
+        return sending.isRepeated && (!sending.isPassThrough || this.#repeatSplits.take(nowMillis));
       },
     });
     if (saved === 0 && samples > 1 && rejection.cause === "other" && !isPaused())

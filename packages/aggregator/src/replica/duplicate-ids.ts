@@ -1,8 +1,8 @@
 import { type Client, EtcdError } from "@quorate/client";
 import { type Logger, parseFields, redactUrl } from "@quorate/platform";
 
-/** Options of {@link Namesakes}. */
-export interface NamesakesOptions {
+/** Options of {@link DuplicateIds}. */
+export interface DuplicateIdsOptions {
   /** Begins the keys of the candidates. */
   readonly prefix: string;
   readonly id: string;
@@ -17,15 +17,15 @@ const expiryMillis = 3_000;
  * Finds other running instances with the id of this one among the candidates of its election. They
  * would count as replicas, though a placement takes them for one instance.
  */
-export class Namesakes {
-  readonly #options: NamesakesOptions;
+export class DuplicateIds {
+  readonly #options: DuplicateIdsOptions;
   readonly #client: Client;
   readonly #logger: Logger;
   /** When each one was first seen, by its lease. */
   #seen: ReadonlyMap<bigint, number> = new Map();
   #urls: readonly string[] = [];
 
-  constructor(options: NamesakesOptions, client: Client, logger: Logger) {
+  constructor(options: DuplicateIdsOptions, client: Client, logger: Logger) {
     this.#options = options;
     this.#client = client;
     this.#logger = logger;

@@ -12,19 +12,19 @@ import { type FileSystem, type Logger, messageOf, parseFields, sleep } from "@qu
 import { type Matcher } from "@quorate/rule-store";
 import { PlacementStore, shardSetPrefix, type StoredPlacement } from "@quorate/placement";
 import type { InputCounts, PackedInput } from "@quorate/samples";
-import type { PassedState } from "../storage/saved-state.ts";
+import type { TransferredState } from "../storage/saved-state.ts";
 import type { SeriesTaps } from "../input/series-taps.ts";
 import { Pipeline, type PipelineOptions, NotReadyError } from "../pipeline/pipeline.ts";
-import { originalsWindow } from "../model/flush.ts";
+import { passThroughWindow } from "../model/flush.ts";
 import { FlushQueue } from "../storage/flush-queue.ts";
-import type { OriginalsDelays } from "../remote-write/pass-through/pass-through-feed.ts";
+import type { PassThroughDelays } from "../remote-write/pass-through/pass-through-feed.ts";
 import { SteadyClock } from "../pipeline/steady-clock.ts";
 import { warmUp } from "../pipeline/warm-up.ts";
 import { Ownership } from "../model/ownership.ts";
 import { type ResultReceiver, ShardSet } from "./shard-set.ts";
 
 /** Options of {@link Replica}. */
-export interface ReplicaOptions extends PipelineOptions, OriginalsDelays {
+export interface ReplicaOptions extends PipelineOptions, PassThroughDelays {
   /** What placements call it. */
   readonly id: string;
   /** Begins all keys in the store. */
@@ -50,7 +50,7 @@ export interface ReplicaDependencies {
   /** See `warm-up.ts`. @default false */
   readonly warmsUp?: boolean;
   /** Reads the state of another replica. */
-  fetchState(url: string, signal: AbortSignal): AsyncIterable<PassedState>;
+  fetchState(url: string, signal: AbortSignal): AsyncIterable<TransferredState>;
 }
 
 /** What the leader shows to the others. */
@@ -67,7 +67,7 @@ const retryMillis = 1_000;
  * Who has not heard from the store for so long takes no samples: changes hold ten seconds after they
  * were made at the earliest, so one may hold by now that is not known here. Senders keep the samples.
  */
-const informedMillis = 7_500;
+const storeSilenceMaxMillis = 7_500;
 /** Senders do not keep samples for ever. While the whole store is away, nobody can change anything. */
 const patienceMillis = 600_000;
 
@@ -102,20 +102,20 @@ export class Replica {
     return (
       this.#pipeline?.isReady === true &&
       this.#pipeline.diskProblem === undefined &&
-      this.#isInformed()
+      this.#hasCurrentRules()
     );
   }
 
   /** Why its rules or its placement may not be those that hold now; undefined if they are. */
   get storeProblem(): string | undefined {
-    if (this.#pipeline !== undefined && this.#isInformed()) return undefined;
+    if (this.#pipeline !== undefined && this.#hasCurrentRules()) return undefined;
     // The empty key stands for all rules.
     const rules = this.#dependencies.matcher.status.unreadable.find(({ key }) => key === "");
     const known = rules?.problem ?? this.#placementProblem;
     if (known?.endsWith("user name is empty") === true) {
       return "the store requires credentials, expected --user and --password-file, or --cert";
     }
-    return known ?? (this.#isInformed() ? undefined : "the store does not respond");
+    return known ?? (this.#hasCurrentRules() ? undefined : "the store does not respond");
   }
 
   /** Undefined until rules and placement are known, as are the queue and the shard set. */
@@ -175,7 +175,7 @@ export class Replica {
       rules: () => matcher.rules,
       ownership: this.#ownership,
       taps: this.#dependencies.taps,
-      isInformed: () => this.#isInformed(),
+      hasCurrentRules: () => this.#hasCurrentRules(),
       // A replica with a sound disk can go on sending.
       onDiskProblem: () => void this.#shardSet?.resign().catch(() => undefined),
     });
@@ -222,10 +222,10 @@ export class Replica {
   }
 
   /** Whether its rules and its placement are those that hold now. */
-  #isInformed(): boolean {
+  #hasCurrentRules(): boolean {
     const { silentMillis } = this.#dependencies.matcher;
     const millis = Math.max(silentMillis, this.#placementAge?.millis ?? 0);
-    return millis < informedMillis || millis > patienceMillis;
+    return millis < storeSilenceMaxMillis || millis > patienceMillis;
   }
 
   /** A permission can be taken away and given back while this instance runs. */
@@ -310,10 +310,10 @@ export class Replica {
         expectsDisorder,
         clock: this.#clock,
         windows: () => pipeline.finished,
-        passedOn: () => pipeline.passedOn,
+        passThroughProgress: () => pipeline.passThroughProgress,
         formerOwners: (windowMillis) => {
-          const { formerOwners, formerPassers } = this.#ownership;
-          const found = windowMillis === originalsWindow ? formerPassers : formerOwners;
+          const { formerOwners, formerPassThroughOwners } = this.#ownership;
+          const found = windowMillis === passThroughWindow ? formerPassThroughOwners : formerOwners;
           return found.map((former) => ({
             prefix: shardSetPrefix(prefix, former.shardSet),
             cutoverMillis: former.cutoverMillis,
@@ -327,7 +327,7 @@ export class Replica {
   async #stateOfLeader(
     shardSet: ShardSet | undefined,
     hasOwn: boolean,
-  ): Promise<AsyncIterable<PassedState> | undefined> {
+  ): Promise<AsyncIterable<TransferredState> | undefined> {
     const text = await shardSet?.predecessor(hasOwn);
     const leader = text === undefined ? undefined : parseCandidate(text);
     return leader && this.#dependencies.fetchState(leader.url, this.#closed.signal);

@@ -21,12 +21,17 @@ import { Election, openSession, type Leadership } from "@quorate/recipes";
 import { type Clock, type Logger, messageOf, nextTurn, redactUrl, sleep } from "@quorate/platform";
 import { inSpan } from "@quorate/platform/tracing";
 import type { FlushQueue } from "../storage/flush-queue.ts";
-import { originalsWindow, type Flush, type FlushWindow, type PassedOn } from "../model/flush.ts";
 import {
-  type OriginalsDelays,
-  OriginalsFeed,
+  passThroughWindow,
+  type Flush,
+  type FlushWindow,
+  type PassThroughProgress,
+} from "../model/flush.ts";
+import {
+  type PassThroughDelays,
+  PassThroughFeed,
 } from "../remote-write/pass-through/pass-through-feed.ts";
-import { Namesakes } from "./duplicate-ids.ts";
+import { DuplicateIds } from "./duplicate-ids.ts";
 import { Progress, progressId, type ProgressId } from "./progress.ts";
 
 /** What a {@link ShardSet} works with. */
@@ -42,7 +47,7 @@ export interface ShardSetDependencies {
    */
   windows(): readonly (readonly [windowMillis: number, finishedMillis: number])[];
   /** How far the samples are that are passed on as they came. */
-  passedOn(): PassedOn;
+  passThroughProgress(): PassThroughProgress;
   /** Other shard sets whose last windows have to arrive before ours, with where their keys are. */
   formerOwners(
     windowMillis: number,
@@ -54,14 +59,14 @@ export interface ShardSetDependencies {
 }
 
 /** How far a leader is with passing samples on to one receiver. */
-interface Passing {
-  readonly feed: OriginalsFeed;
+interface PassThroughSending {
+  readonly feed: PassThroughFeed;
   /** Flushes that end by then may have been sent by the leader before. */
   readonly repeatedUntilMillis: number;
   /** Taken from the feed, and not sent yet. */
   readonly rounds: Flush[];
   /** Recorded once all of it is sent. */
-  goal: PassedOn;
+  goal: PassThroughProgress;
 }
 
 /** Takes results. */
@@ -81,7 +86,7 @@ export interface ResultReceiver {
 }
 
 /** Options of {@link ShardSet}. */
-export interface ShardSetOptions extends OriginalsDelays {
+export interface ShardSetOptions extends PassThroughDelays {
   /** Begins its keys in the store, such as `quorate-aggregator/shard-sets/0/`. */
   readonly prefix: string;
   /** Of this instance. */
@@ -99,14 +104,14 @@ const formerOwnerMillis = 300_000;
 /** Pause after a failure, and between two looks into an empty queue. */
 const pauseMillis = 250;
 /** Between two looks for other instances with the same id. */
-const namesakesMillis = 3_000;
+const duplicateIdsMillis = 3_000;
 /** How often a failure that lasts is logged. */
 const repeatLogMillis = 60_000;
 
 /** See the head of the file. */
 export class ShardSet {
   readonly election: Election;
-  readonly namesakes: Namesakes;
+  readonly duplicateIds: DuplicateIds;
   readonly #options: ShardSetOptions;
   readonly #dependencies: ShardSetDependencies;
   readonly #progress: Progress;
@@ -126,7 +131,7 @@ export class ShardSet {
     this.#progress = new Progress(dependencies.client, options.prefix);
     this.election = new Election(dependencies.client, `${options.prefix}leader`);
     const prefix = `${this.election.name}/`;
-    this.namesakes = new Namesakes(
+    this.duplicateIds = new DuplicateIds(
       { ...options, prefix },
       dependencies.client,
       dependencies.logger,
@@ -185,7 +190,7 @@ export class ShardSet {
     this.#tasks = [
       this.#keep(() => this.#campaign()),
       this.#keep(() => this.#follow()),
-      this.#keep(() => this.#lookForNamesakes()),
+      this.#keep(() => this.#findDuplicateIds()),
     ];
   }
 
@@ -265,13 +270,15 @@ export class ShardSet {
       busy.set(id, task);
       task.catch(() => undefined);
     };
-    const passings = receivers.map((receiver) => [receiver, this.#beginPassing(receiver)] as const);
+    const sendings = receivers.map(
+      (receiver) => [receiver, this.#beginPassThrough(receiver)] as const,
+    );
     /** The leader before has recorded all windows that it sent, except for one of each length. */
     const continued = new Set<ProgressId>();
     while (leadership.isHeld()) {
-      for (const [receiver, passing] of passings) {
-        const originals = progressId(originalsWindow, receiver.name);
-        keepGoing(originals, () => this.#passOn(leadership, receiver, passing));
+      for (const [receiver, sending] of sendings) {
+        const passThrough = progressId(passThroughWindow, receiver.name);
+        keepGoing(passThrough, () => this.#sendPassThrough(leadership, receiver, sending));
         for (const [windowMillis, endMillis] of windows()) {
           const finished = { windowMillis, endMillis };
           keepGoing(progressId(windowMillis, receiver.name), () =>
@@ -289,20 +296,24 @@ export class ShardSet {
    * or later. So what is recorded is up to which of the samples' own times all were sent, and the next
    * leader repeats the last seconds.
    */
-  async #passOn(leadership: Leadership, receiver: ResultReceiver, passing: Passing): Promise<void> {
-    const id = progressId(originalsWindow, receiver.name);
-    const { feed, rounds, repeatedUntilMillis } = passing;
+  async #sendPassThrough(
+    leadership: Leadership,
+    receiver: ResultReceiver,
+    sending: PassThroughSending,
+  ): Promise<void> {
+    const id = progressId(passThroughWindow, receiver.name);
+    const { feed, rounds, repeatedUntilMillis } = sending;
     for (;;) {
       for (let [flush] = rounds; flush !== undefined; [flush] = rounds) {
         const isRepeated = flush.endMillis <= repeatedUntilMillis;
         if (!(await this.#send(leadership, receiver, flush, { isRepeated }))) return;
         rounds.shift();
       }
-      const { untilMillis, lastEndMillis } = passing.goal;
+      const { untilMillis, lastEndMillis } = sending.goal;
       if (feed.hasReturned(lastEndMillis)) {
         const isNews = untilMillis > (this.#sent.get(id) ?? 0);
         if (isNews && !(await this.#advance(leadership, id, untilMillis))) return;
-        passing.goal = this.#dependencies.passedOn();
+        sending.goal = this.#dependencies.passThroughProgress();
       }
       const next = await feed.next();
       if (next === undefined) return;
@@ -310,15 +321,15 @@ export class ShardSet {
     }
   }
 
-  #beginPassing({ name }: ResultReceiver): Passing {
-    const { client, queue, passedOn, expectsDisorder } = this.#dependencies;
+  #beginPassThrough({ name }: ResultReceiver): PassThroughSending {
+    const { client, queue, passThroughProgress, expectsDisorder } = this.#dependencies;
     const { clock } = this.#dependencies;
     const { timers } = client.runtime;
-    const sentMillis = this.#sent.get(progressId(originalsWindow, name));
-    const nowMillis = Math.max(clock.wallMillis(), queue.lastEndMillis(originalsWindow));
-    const isFirst = sentMillis === undefined && !queue.has(originalsWindow, 0);
+    const sentMillis = this.#sent.get(progressId(passThroughWindow, name));
+    const nowMillis = Math.max(clock.wallMillis(), queue.lastEndMillis(passThroughWindow));
+    const isFirst = sentMillis === undefined && !queue.has(passThroughWindow, 0);
     return {
-      feed: new OriginalsFeed(this.#options, sentMillis ?? 0, {
+      feed: new PassThroughFeed(this.#options, sentMillis ?? 0, {
         queue,
         clock,
         expectsDisorder,
@@ -327,7 +338,7 @@ export class ShardSet {
       // Senders may have delivered to that one first.
       repeatedUntilMillis: isFirst ? -Infinity : nowMillis + this.#options.latenessMillis,
       rounds: [],
-      goal: passedOn(),
+      goal: passThroughProgress(),
     };
   }
 
@@ -416,10 +427,10 @@ export class ShardSet {
     return false;
   }
 
-  async #lookForNamesakes(): Promise<void> {
+  async #findDuplicateIds(): Promise<void> {
     const { signal } = this.#closed;
-    while (await sleep(this.#dependencies.client.runtime.timers, namesakesMillis, signal)) {
-      if (this.#lease !== undefined) await this.namesakes.look(this.#lease, signal);
+    while (await sleep(this.#dependencies.client.runtime.timers, duplicateIdsMillis, signal)) {
+      if (this.#lease !== undefined) await this.duplicateIds.look(this.#lease, signal);
     }
   }
 

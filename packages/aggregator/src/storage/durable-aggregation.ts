@@ -3,7 +3,7 @@ import { readBatch, rereadBatch, Scratch, type SeriesBatch } from "@quorate/samp
 import { compressSync } from "snappy";
 import { Aggregation, type AggregationOptions } from "../aggregate/aggregation.ts";
 import { findCollisions } from "../aggregate/collisions.ts";
-import { type Arrival, Intake, type Taken } from "../aggregate/ingester.ts";
+import { type Arrival, Ingester, type IngestResult } from "../aggregate/ingester.ts";
 import type { Flush } from "../model/flush.ts";
 import { RemoteWriteFlushBuilder } from "./remote-write-flush-builder.ts";
 import { Journal } from "./journal.ts";
@@ -46,7 +46,7 @@ export class DurableAggregation {
   readonly #dependencies: DurableDependencies;
   readonly #lock = new Lock();
   #aggregation: Aggregation;
-  #intake: Intake;
+  #ingester: Ingester;
   #journal: Journal | undefined;
   #journalSamples = 0;
 
@@ -54,7 +54,7 @@ export class DurableAggregation {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#aggregation = new Aggregation(options);
-    this.#intake = new Intake(this.#aggregation);
+    this.#ingester = new Ingester(this.#aggregation);
   }
 
   /** Another one after {@link DurableAggregation.replace}. */
@@ -94,16 +94,16 @@ export class DurableAggregation {
   }
 
   /** When it returns, the batch survives this process. */
-  take(batch: SeriesBatch, arrival: Arrival): Taken {
+  ingest(batch: SeriesBatch, arrival: Arrival): IngestResult {
     const { index } = this.#aggregation.table;
     const searchedBefore = index.searchedRows;
-    const taken = this.#intake.take(batch, arrival);
-    if (taken.isWithoutEffect || this.#journal === undefined) return taken;
+    const ingested = this.#ingester.ingest(batch, arrival);
+    if (ingested.isWithoutEffect || this.#journal === undefined) return ingested;
     this.receivedMillis = arrival.receivedMillis;
     const compressed = batch.compressed ?? compressSync(batch.bytes);
     this.#journal.append({ kind: "batch", compressed, ...arrival });
     this.#journalSamples += batch.sampleCount + index.searchedRows - searchedBefore;
-    return taken;
+    return ingested;
   }
 
   /** Closes all windows of a length up to an end; each one that has results becomes a flush. */
@@ -167,7 +167,7 @@ export class DurableAggregation {
 
   #use(aggregation: Aggregation): void {
     this.#aggregation = aggregation;
-    this.#intake = new Intake(aggregation);
+    this.#ingester = new Ingester(aggregation);
   }
 
   async #replay(journal: Journal): Promise<void> {
@@ -197,14 +197,14 @@ export class DurableAggregation {
         const batch = rereadBatch(uncompress(entry.compressed, scratch), scratch);
         this.receivedMillis = entry.receivedMillis;
         this.replayedSamples += batch.sampleCount;
-        this.#intake.take(batch, entry);
+        this.#ingester.ingest(batch, entry);
         break;
       }
       case "input": {
         this.isMigrated = true;
         const { format, receivedMillis } = entry.input;
         const arrival = { tenant: "", receivedMillis, canRepeat: format !== "statsd" };
-        this.#intake.take(readBatch(entry.input, { isConfirmed: true }), arrival);
+        this.#ingester.ingest(readBatch(entry.input, { isConfirmed: true }), arrival);
         break;
       }
       case "close":

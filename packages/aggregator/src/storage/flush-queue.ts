@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import type { Clock, FileSystem, Logger } from "@quorate/platform";
-import { type Flush, type FlushWindow, originalsWindow } from "../model/flush.ts";
+import { type Flush, type FlushWindow, passThroughWindow } from "../model/flush.ts";
 import {
   flushFileName,
   parseFlushFileName,
@@ -9,7 +9,7 @@ import {
   readFlushRequests,
   writeFlush,
 } from "./flush-file.ts";
-import { type LogPlace, OriginalsLog } from "./pass-through-log.ts";
+import { type LogPlace, PassThroughLog } from "./pass-through-log.ts";
 
 /** Where and how much a {@link FlushQueue} keeps. */
 export interface FlushQueueOptions {
@@ -55,7 +55,7 @@ export class FlushQueue {
   readonly #memoryBytesMax: number;
   readonly #diskBytesMax: number;
   readonly #dependencies: FlushQueueDependencies;
-  readonly #log: OriginalsLog;
+  readonly #log: PassThroughLog;
   /** By window length; each list in the order of the ends. */
   readonly #items = new Map<number, Item[]>();
   /** The last end that was dropped, by window length. */
@@ -63,7 +63,7 @@ export class FlushQueue {
   /** Those that are not on disk, in the order in which they came. */
   readonly #unsaved = new Set<Item>();
   /** Originals that are on disk and in memory, the oldest first. */
-  readonly #recentOriginals = new Set<Item>();
+  readonly #recentPassThrough = new Set<Item>();
   #recentBytes = 0;
   /** Bytes in memory; those of flushes that are not on disk; those of flushes that are. */
   #memoryBytes = 0;
@@ -78,7 +78,7 @@ export class FlushQueue {
     this.#memoryBytesMax = options.memoryBytesMax ?? 256 * 1024 * 1024;
     this.#diskBytesMax = options.diskBytesMax ?? 4 * 1024 * 1024 * 1024;
     this.#dependencies = dependencies;
-    this.#log = new OriginalsLog(dependencies.files, options.directory ?? "");
+    this.#log = new PassThroughLog(dependencies.files, options.directory ?? "");
   }
 
   /** Opens the queue with what is in its directory. @throws FileSystemError */
@@ -338,7 +338,7 @@ export class FlushQueue {
     const { files, logger } = this.#dependencies;
     for (const item of Array.from(this.#unsaved)) {
       if (item.state !== "unsaved" || item.flush === undefined) continue;
-      const isLogged = item.windowMillis === originalsWindow;
+      const isLogged = item.windowMillis === passThroughWindow;
       try {
         if (isLogged) item.place = await this.#log.append(item.flush);
         else await writeFlush(files, this.#pathOf(item), item.flush);
@@ -363,9 +363,9 @@ export class FlushQueue {
 
   /** Originals stay in the queue long after they were sent, for the next leader. */
   #keepRecent(item: Item): void {
-    this.#recentOriginals.add(item);
+    this.#recentPassThrough.add(item);
     this.#recentBytes += item.sizeBytes;
-    for (const oldest of this.#recentOriginals) {
+    for (const oldest of this.#recentPassThrough) {
       if (this.#recentBytes <= recentBytesMax) return;
       this.#release(oldest);
     }
@@ -390,7 +390,7 @@ export class FlushQueue {
   #release(item: Item): void {
     if (item.flush === undefined) return;
     item.flush = undefined;
-    if (this.#recentOriginals.delete(item)) this.#recentBytes -= item.sizeBytes;
+    if (this.#recentPassThrough.delete(item)) this.#recentBytes -= item.sizeBytes;
     this.#memoryBytes -= item.sizeBytes;
   }
 

@@ -6,7 +6,7 @@ import type { Output, SavedWindow } from "../aggregate/output.ts";
 import type { OutputSet } from "../aggregate/output-set.ts";
 import { createStatistics } from "../aggregate/statistics.ts";
 import type { StepMemory } from "../aggregate/steps.ts";
-import { Route } from "../aggregate/matching/binding.ts";
+import { Binding } from "../aggregate/matching/binding.ts";
 import type { SeriesType } from "../aggregate/matching/series-type.ts";
 import { absent } from "../series/interner.ts";
 import { SeriesRef } from "../series/series-ref.ts";
@@ -28,7 +28,7 @@ export class Migration {
   readonly #aggregation: Aggregation;
   readonly #pending: Pending[] = [];
   /** They hold for no rules, so that each series is matched when that is needed. */
-  readonly #routes = new Map<string, Route>();
+  readonly #bindings = new Map<string, Binding>();
 
   constructor(options: AggregationOptions, outputs: OutputSet) {
     this.#aggregation = new Aggregation(options, { outputs });
@@ -58,7 +58,7 @@ export class Migration {
   }
 
   #addSeries(part: OldSeries, at: number): void {
-    const { table, routes } = this.#aggregation;
+    const { table, bindings } = this.#aggregation;
     const key = part.keys[at] ?? "";
     const histogram = part.lastHistograms?.get(key);
     const state = new SeriesState();
@@ -71,9 +71,9 @@ export class Migration {
       Number.isNaN(state.lastValue) || shares.some(([, end]) => end <= state.lastMillis);
     state.flags = seriesFlags.mayHaveEnded | (hasEnded ? seriesFlags.hasEnded : 0);
     const kind = part.kinds[at] ?? "gauge";
-    state.owner = routes.move(
+    state.owner = bindings.move(
       absent,
-      this.#routeOf(key, histogram ? `${histogram.kind}-histogram` : kind),
+      this.#bindingOf(key, histogram ? `${histogram.kind}-histogram` : kind),
     );
     const series = SeriesRef.of(key);
     if (table.index.find(series) !== absent) throw new TypeError("a series is there twice");
@@ -87,14 +87,19 @@ export class Migration {
     }
   }
 
-  #routeOf(key: string, type: SeriesType): Route {
+  #bindingOf(key: string, type: SeriesType): Binding {
     const name = nameOfKey(key);
     const id = `${type} ${name}`;
     const common = { name, hasNameLabel: true, tenant: "", statedType: type, type, signature: "" };
-    const treatment = { isTracked: true, isPassedOn: false, wasPassedOn: false, isUnfit: false };
-    const route = this.#routes.get(id) ?? new Route({ ...common, ...treatment }, []);
-    this.#routes.set(id, route);
-    return route;
+    const disposition = {
+      isTracked: true,
+      isPassedThrough: false,
+      wasPassedThrough: false,
+      isUnfit: false,
+    };
+    const binding = this.#bindings.get(id) ?? new Binding({ ...common, ...disposition }, []);
+    this.#bindings.set(id, binding);
+    return binding;
   }
 
   #fill(output: Output, { old, rows }: Pending): void {
@@ -123,8 +128,8 @@ export class Migration {
       for (const [slot, value] of values.entries()) {
         const row = rows.get(`${endMillis} ${slot}`);
         // The last value of a series is added when the window closes, unless another one comes.
-        if (output.takes === "latest" && row !== undefined) continue;
-        if (output.takes === "latest") window.liveSeries += 1;
+        if (output.consumes === "latest" && row !== undefined) continue;
+        if (output.consumes === "latest") window.liveSeries += 1;
         window.accumulator.add(value, 1, row ?? -1 - slot, endMillis);
       }
     }

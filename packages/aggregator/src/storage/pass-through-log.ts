@@ -12,7 +12,7 @@
  */
 import type { FileSystem, Logger } from "@quorate/platform";
 import { readRecord, readRecords, recordBytesOf, RecordWriter, type Rest } from "./record-file.ts";
-import { type Flush, originalsWindow } from "../model/flush.ts";
+import { type Flush, passThroughWindow } from "../model/flush.ts";
 
 /** Where a flush is. */
 export interface LogPlace {
@@ -35,7 +35,7 @@ const magic = 0x31524f51;
 const headBytes = 24;
 
 /** See the head of the file. Only reads may overlap other calls. */
-export class OriginalsLog {
+export class PassThroughLog {
   readonly #files: FileSystem;
   readonly #directory: string;
   #number = 0;
@@ -176,5 +176,5 @@ function decode(record: Uint8Array): Flush | undefined {
     return new Uint8Array(record.buffer, record.byteOffset + end - sizeBytes, sizeBytes);
   });
   const [endMillis, samples] = [head.readDoubleLE(8), head.readDoubleLE(16)];
-  return { windowMillis: originalsWindow, endMillis, requests, samples };
+  return { windowMillis: passThroughWindow, endMillis, requests, samples };
 }

@@ -3,7 +3,7 @@ import type { NativeHistogram } from "@quorate/samples";
 import { Aggregation, type AggregationOptions } from "../aggregate/aggregation.ts";
 import type { Output } from "../aggregate/output.ts";
 import { OutputSet } from "../aggregate/output-set.ts";
-import { Route } from "../aggregate/matching/binding.ts";
+import { Binding } from "../aggregate/matching/binding.ts";
 import { absent } from "../series/interner.ts";
 import { SeriesState } from "../series/series-state.ts";
 import { SeriesTable } from "../series/series-table.ts";
@@ -18,7 +18,7 @@ export class Restorer {
   readonly #options: AggregationOptions;
   readonly #outputSet = new OutputSet();
   readonly #outputs: Output[] = [];
-  readonly #routes = new Map<number, Route>();
+  readonly #bindings = new Map<number, Binding>();
   readonly #blocks = new Map<string, { readonly bytes: Uint8Array; filled: number }>();
   readonly #histograms = new Map<number, NativeHistogram>();
   #head: Part<"head"> | undefined;
@@ -55,7 +55,7 @@ export class Restorer {
       case "head":
         this.#head = part;
         for (const [windowMillis, closedMillis] of part.closed)
-          this.#outputSet.laneOf(windowMillis).closedMillis = closedMillis;
+          this.#outputSet.scheduleOf(windowMillis).closedMillis = closedMillis;
         break;
       case "outputs":
         for (const saved of part.outputs) {
@@ -65,11 +65,11 @@ export class Restorer {
         }
         break;
       case "routes":
-        for (const saved of part.routes) {
+        for (const saved of part.bindings) {
           const outputs = saved.outputs.map(
             (place) => this.#outputs[place] ?? missing("an output"),
           );
-          this.#routes.set(saved.id, new Route(saved.definition, outputs));
+          this.#bindings.set(saved.id, new Binding(saved.definition, outputs));
         }
         break;
       case "block": {
@@ -112,12 +112,12 @@ export class Restorer {
       histograms: this.#histograms,
     });
     const aggregation = new Aggregation(this.#options, { table, outputs: this.#outputSet });
-    aggregation.router.types.restore(this.#tail?.typeExceptions ?? []);
+    aggregation.binder.types.restore(this.#tail?.typeExceptions ?? []);
     const state = new SeriesState();
     for (let row = 0; row < table.index.end; row++) {
       if (!table.index.has(row)) continue;
-      const route = this.#routes.get(table.states.read(row, state).owner) ?? missing("a route");
-      table.states.write(row, state, aggregation.routes.move(absent, route));
+      const binding = this.#bindings.get(table.states.read(row, state).owner) ?? missing("a route");
+      table.states.write(row, state, aggregation.bindings.move(absent, binding));
     }
     return aggregation;
   }

@@ -1,7 +1,7 @@
 import type { NativeHistogram } from "@quorate/samples";
 import type { SavedOutput } from "../aggregate/output.ts";
 import type { Flush } from "../model/flush.ts";
-import type { RouteDefinition } from "../aggregate/matching/binding.ts";
+import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import type { TypeException } from "../aggregate/matching/series-type.ts";
 import type { OldPart } from "./format-1.ts";
 
@@ -18,7 +18,7 @@ export type SavedState =
       readonly receivedMillis?: number | undefined;
     }
   | { readonly part: "outputs"; readonly level: number; readonly outputs: readonly SavedOutput[] }
-  | { readonly part: "routes"; readonly routes: readonly SavedRoute[] }
+  | { readonly part: "routes"; readonly bindings: readonly SavedBinding[] }
   /** The next bytes of one of the table's arrays, whose numbers are little-endian. */
   | {
       readonly part: "block";
@@ -36,7 +36,7 @@ export type SavedState =
   | { readonly part: "format-1"; readonly old: OldPart };
 
 /** What another instance needs to take the place of this one. */
-export type PassedState =
+export type TransferredState =
   | SavedState
   /** One request of a closed window that no receiver has accepted yet; it may have more. */
   | { readonly part: "results"; readonly results: Flush; readonly hasMore: boolean }
@@ -44,8 +44,8 @@ export type PassedState =
   | { readonly part: "waiting" };
 
 /** A route as plain data. */
-export interface SavedRoute {
-  readonly definition: RouteDefinition;
+export interface SavedBinding {
+  readonly definition: BindingDefinition;
   /** What rows call it. */
   readonly id: number;
   /** By their places in the state. */

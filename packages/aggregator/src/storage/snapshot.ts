@@ -1,6 +1,6 @@
 import type { Aggregation } from "../aggregate/aggregation.ts";
 import type { Output } from "../aggregate/output.ts";
-import type { Route } from "../aggregate/matching/binding.ts";
+import type { Binding } from "../aggregate/matching/binding.ts";
 import type { TableImage } from "../series/series-table.ts";
 import { free } from "../series/short-lived.ts";
 import { blockNames, type SavedState } from "./saved-state.ts";
@@ -21,7 +21,7 @@ export function snapshotOf(
     receivedMillis,
   }: Pick<Extract<SavedState, { part: "head" }>, "shardSet" | "receivedMillis">,
 ): Iterable<SavedState> {
-  const { closed, tracker, router } = aggregation;
+  const { closed, tracker, binder } = aggregation;
   const head = {
     part: "head",
     beganMillis: tracker.beganMillis,
@@ -33,9 +33,9 @@ export function snapshotOf(
     group.levels.map((outputs, level) => ({ level, outputs: [...outputs] })),
   );
   for (const { outputs } of levels) for (const output of outputs) output.markUnsaved();
-  const routes = aggregation.routes.all;
+  const bindings = aggregation.bindings.all;
   const table = aggregation.table.image();
-  const typeExceptions = router.types.exceptions;
+  const typeExceptions = binder.types.exceptions;
   function* parts(): Generator<SavedState> {
     yield head;
     yield* tableParts(table);
@@ -46,23 +46,23 @@ export function snapshotOf(
         yield { part: "outputs", level, outputs: part.map((output) => output.takeSaved()) };
       }
     }
-    yield* routeParts(routes, places);
+    yield* bindingParts(bindings, places);
     yield { part: "tail", historyNext: table.history.next, typeExceptions };
   }
   return parts();
 }
 
-function* routeParts(
-  routes: readonly (Route | undefined)[],
+function* bindingParts(
+  bindings: readonly (Binding | undefined)[],
   places: ReadonlyMap<Output, number>,
 ): Generator<SavedState> {
-  for (const part of partsOf(routes.entries())) {
-    const saved = part.flatMap(([id, route]) => {
-      if (route === undefined) return [];
-      const outputs = route.outputs.map((output) => places.get(output) ?? -1);
-      return [{ id, definition: route, outputs }];
+  for (const part of partsOf(bindings.entries())) {
+    const saved = part.flatMap(([id, binding]) => {
+      if (binding === undefined) return [];
+      const outputs = binding.outputs.map((output) => places.get(output) ?? -1);
+      return [{ id, definition: binding, outputs }];
     });
-    yield { part: "routes", routes: saved };
+    yield { part: "routes", bindings: saved };
   }
 }
 

@@ -16,7 +16,7 @@ import { compressSync } from "snappy";
 import type { Arrival } from "../aggregate/ingester.ts";
 import type { SavedOutput, SavedWindow } from "../aggregate/output.ts";
 import type { Flush } from "../model/flush.ts";
-import type { RouteDefinition } from "../aggregate/matching/binding.ts";
+import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import { seriesTypes } from "../aggregate/matching/series-type.ts";
 import { oldPartCodec } from "./format-1.ts";
 import { planCodec } from "./plan-codec.ts";
@@ -37,7 +37,7 @@ import {
   text,
   union,
 } from "../model/record-codec.ts";
-import { blockNames, type PassedState, type SavedRoute } from "./saved-state.ts";
+import { blockNames, type TransferredState, type SavedBinding } from "./saved-state.ts";
 import { histogramCodec, levelCodec, memoriesCodec } from "../aggregate/value-codecs.ts";
 
 /** One step in the life of an instance. */
@@ -73,12 +73,12 @@ export class StateFormatError extends Error {
 const version = 2;
 
 /** Encodes one part of a state. */
-export function encodeState(state: PassedState): Uint8Array {
+export function encodeState(state: TransferredState): Uint8Array {
   return compressSync(encode(statePart, state));
 }
 
 /** The opposite of {@link encodeState}. @throws {@link StateFormatError} */
-export function decodeState(encoded: Uint8Array): PassedState {
+export function decodeState(encoded: Uint8Array): TransferredState {
   return decode(
     () => uncompress(encoded),
     (stored, found) => {
@@ -151,7 +151,7 @@ const output = record<SavedOutput>({
   feeder: ["feeder", optional(checkedLater)],
 });
 
-const definition = record<RouteDefinition>({
+const definition = record<BindingDefinition>({
   name: ["name", text],
   hasNameLabel: ["hasNameLabel", boolean],
   tenant: ["tenant", text],
@@ -159,12 +159,12 @@ const definition = record<RouteDefinition>({
   type: ["type", oneOf(...seriesTypes)],
   signature: ["signature", text],
   isTracked: ["isTracked", boolean],
-  isPassedOn: ["isPassedOn", boolean],
-  wasPassedOn: ["wasPassedOn", boolean],
+  isPassedThrough: ["isPassedOn", boolean],
+  wasPassedThrough: ["wasPassedOn", boolean],
   isUnfit: ["isUnfit", boolean],
 });
 
-const route = record<SavedRoute>({
+const binding = record<SavedBinding>({
   id: ["id", number],
   definition: ["definition", shared(definition)],
   outputs: ["outputs", list(number)],
@@ -177,7 +177,7 @@ const flush = record<Flush>({
   samples: ["samples", number],
 });
 
-const statePart = union<"part", PassedState>("part", {
+const statePart = union<"part", TransferredState>("part", {
   head: record({
     part: ["part", oneOf("head")],
     beganMillis: ["beganMillis", number],
@@ -190,7 +190,7 @@ const statePart = union<"part", PassedState>("part", {
     level: ["level", levelCodec],
     outputs: ["outputs", list(output)],
   }),
-  routes: record({ part: ["part", oneOf("routes")], routes: ["routes", list(route)] }),
+  routes: record({ part: ["part", oneOf("routes")], bindings: ["routes", list(binding)] }),
   block: record({
     part: ["part", oneOf("block")],
     name: ["name", oneOf(...blockNames)],

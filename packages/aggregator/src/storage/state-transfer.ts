@@ -10,7 +10,7 @@
 import http from "node:http";
 import https from "node:https";
 import type { ConnectionOptions } from "node:tls";
-import type { PassedState } from "./saved-state.ts";
+import type { TransferredState } from "./saved-state.ts";
 import { decodeState, encodeState } from "./state-format.ts";
 
 /** Where an instance serves its state. */
@@ -20,7 +20,9 @@ export const statePath = "/api/v1/state";
 export const transferSilenceMillis = 30_000;
 
 /** Encodes a state for another instance. */
-export async function* encodeTransfer(state: AsyncIterable<PassedState>): AsyncGenerator<Buffer> {
+export async function* encodeTransfer(
+  state: AsyncIterable<TransferredState>,
+): AsyncGenerator<Buffer> {
   for await (const part of state) {
     const bytes = encodeState(part);
     yield Buffer.concat([lengthOf(bytes.length), bytes]);
@@ -40,7 +42,7 @@ export async function* fetchState(
   signal: AbortSignal,
   authorization?: string,
   tls?: ConnectionOptions,
-): AsyncGenerator<PassedState> {
+): AsyncGenerator<TransferredState> {
   const chunks = await open(new URL(statePath, url), signal, authorization, tls);
   if (yield* decodeTransfer(chunks)) return;
   throw new Error(`Cannot take over the state of ${new URL(url).origin}: the response was cut`);
@@ -54,7 +56,7 @@ export async function* fetchState(
  */
 export async function* decodeTransfer(
   chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
-): AsyncGenerator<PassedState, boolean> {
+): AsyncGenerator<TransferredState, boolean> {
   let pending: Buffer[] = [];
   let missingBytes = 4;
   for await (const chunk of chunks) {

@@ -6,7 +6,7 @@ import { BatchWriter } from "../../../samples/src/batch-writer.ts";
 import { InputBudget } from "../../../samples/src/input-limits.ts";
 import type { NativeHistogram } from "../../../samples/src/native-histogram.ts";
 import { observe } from "../../../samples/test/observe.ts";
-import { Intake } from "../../src/aggregate/ingester.ts";
+import { Ingester } from "../../src/aggregate/ingester.ts";
 import { type Given, Harness, rollup } from "./harness.ts";
 
 const pod = (name: string | number, metric = "requests") => `${metric}{route="/a",pod="${name}"}`;
@@ -56,22 +56,22 @@ suite("sums of counters", () => {
   });
 
   test("count a first value only if the counter is seen to have just begun", () => {
-    const growthOf = (...samples: Given[]) => {
+    const increaseOf = (...samples: Given[]) => {
       const it = new Harness(rollup());
       it.add(samples);
       return Object.values(it.close(60 * Math.ceil((samples[0]?.[1] ?? 0) / 60))).at(-1);
     };
-    assert.equal(growthOf([countA, 500, 30], [countA, 515, 55]), 55);
-    assert.equal(growthOf([countA, 500, 81_000], [countA, 515, 81_025]), 25);
+    assert.equal(increaseOf([countA, 500, 30], [countA, 515, 55]), 55);
+    assert.equal(increaseOf([countA, 500, 81_000], [countA, 515, 81_025]), 25);
     // Too soon after the first sample ever.
-    assert.equal(growthOf([countA, 200, 30], [countA, 215, 55]), 25);
+    assert.equal(increaseOf([countA, 200, 30], [countA, 215, 55]), 25);
     // A start time that comes as a sample.
-    assert.equal(growthOf([countA, 515, 55], [countA, 500, 50], [countA, 400, 0]), 55);
-    assert.equal(growthOf([countA, 515, 55], [countA, 500, 50], [countA, 100, 0]), 5);
+    assert.equal(increaseOf([countA, 515, 55], [countA, 500, 50], [countA, 400, 0]), 55);
+    assert.equal(increaseOf([countA, 515, 55], [countA, 500, 50], [countA, 100, 0]), 5);
     const since = (seconds: number) => ({ kind: "counter", startMillis: seconds * 1_000 }) as const;
-    assert.equal(growthOf([countA, 500, 900, since(470)]), 900);
-    assert.equal(growthOf([countA, 500, 30, since(1)], [countA, 515, 55, since(1)]), 25);
-    assert.equal(growthOf([countA, 500, 5, since(1)], [countA, 515, 8, since(510)]), 8);
+    assert.equal(increaseOf([countA, 500, 900, since(470)]), 900);
+    assert.equal(increaseOf([countA, 500, 30, since(1)], [countA, 515, 55, since(1)]), 25);
+    assert.equal(increaseOf([countA, 500, 5, since(1)], [countA, 515, 8, since(510)]), 8);
   });
 
   test("keep streams with equal labels apart, and tenants' results too", () => {
@@ -352,8 +352,11 @@ suite("native histograms", () => {
       writer.histogram(400_000, { ...observe([1]), schema: -53 });
       writer.endSeries();
       const arrival = { tenant: "", receivedMillis: 400_000, canRepeat: true };
-      const { originals } = new Intake(it.aggregation).take(rereadBatch(writer.finish()), arrival);
-      return originals.finish() !== undefined;
+      const { passThrough } = new Ingester(it.aggregation).ingest(
+        rereadBatch(writer.finish()),
+        arrival,
+      );
+      return passThrough.finish() !== undefined;
     };
     assert.equal(passedOf("storagePolicies: [1m:40d]"), true);
     assert.equal(passedOf("dropPolicy: drop_must"), false);

@@ -87,8 +87,8 @@ fuzz(
 
 function plansOf(harness: Harness, id: string, tenant: string): readonly Plan[] {
   harness.add([[id, 10, 1]], { tenant });
-  const { table, routes } = harness.aggregation;
+  const { table, bindings } = harness.aggregation;
   const row = table.index.find(SeriesRef.of(encodeLabels(parseMetric(id).labels), tenant));
-  const route = row < 0 ? undefined : routes.get(table.states.ownerAt(row));
-  return route?.outputs.map(({ plan }) => plan) ?? [];
+  const binding = row < 0 ? undefined : bindings.get(table.states.ownerAt(row));
+  return binding?.outputs.map(({ plan }) => plan) ?? [];
 }

@@ -44,7 +44,7 @@ test("findCollisions takes a change of a rule for no collision", () => {
   const it = new Harness(rule("min"));
   it.add([['x{pod="1"}', 50, 1]]);
   it.rules = rulesOf(rule("max"), it.rules, 60);
-  it.aggregation.router.invalidate();
+  it.aggregation.binder.invalidate();
   it.add([['x{pod="2"}', 70, 1]]);
   assert.deepEqual([warningsOf(it, 55), warningsOf(it, 75)], ["", ""]);
 });

@@ -11,7 +11,7 @@ import { InputBudget } from "../../../samples/src/input-limits.ts";
 import type { NativeHistogram } from "../../../samples/src/native-histogram.ts";
 import { staleMarker } from "../../../samples/src/stale-marker.ts";
 import { Aggregation, type AggregationOptions } from "../../src/aggregate/aggregation.ts";
-import { type Arrival, Intake } from "../../src/aggregate/ingester.ts";
+import { type Arrival, Ingester } from "../../src/aggregate/ingester.ts";
 import { Restorer } from "../../src/storage/restorer.ts";
 import type { SavedState } from "../../src/storage/saved-state.ts";
 import { snapshotOf } from "../../src/storage/snapshot.ts";
@@ -41,13 +41,13 @@ export class Harness {
   aggregation: Aggregation;
   /** What was passed on, as the results are. */
   readonly passed: Record<string, Value> = {};
-  #intake: Intake;
+  #ingester: Ingester;
 
   constructor(rules: string | CompiledRules, options: Partial<AggregationOptions> = {}) {
     this.rules = typeof rules === "string" ? rulesOf(rules) : rules;
     this.aggregation = new Aggregation({
       rules: () => new Map([["default", this.rules]]),
-      ownership: { has: () => true, owns: () => true, passesOn: () => true, signature: "" },
+      ownership: { has: () => true, owns: () => true, passesThrough: () => true, signature: "" },
       passesOriginals: false,
       latenessMillis: 15_000,
       maxSeries: 1_000,
@@ -55,7 +55,7 @@ export class Harness {
       settlingMillis: 300_000,
       ...options,
     });
-    this.#intake = new Intake(this.aggregation);
+    this.#ingester = new Ingester(this.aggregation);
     // Of the window in which the first sample came, nothing would be emitted.
     this.aggregation.tracker.beganMillis = 0;
   }
@@ -74,11 +74,11 @@ export class Harness {
     if (metadata !== undefined) writer.field(0x1a, metadata);
     const receivedMillis = 1_000 * Math.max(0, ...samples.map(([, seconds]) => seconds));
     const all = { tenant: "", receivedMillis, canRepeat: true, ...arrival };
-    const { rejected, originals } = this.#intake.take(rereadBatch(writer.finish()), all);
+    const { rejected, passThrough } = this.#ingester.ingest(rereadBatch(writer.finish()), all);
     let key = "";
     const note = (millis: number, value: number | NativeHistogram) =>
       put(this.passed, key, millis, value);
-    const bytes = originals.finish()?.bytes ?? new Uint8Array();
+    const bytes = passThrough.finish()?.bytes ?? new Uint8Array();
     readInput(
       { format: "prometheus-1", source: "", receivedMillis, bytes },
       { series: (each) => (key = each), sample: note, histogram: note },
@@ -110,7 +110,7 @@ export class Harness {
     const restorer = new Restorer(this.aggregation.options);
     for (const part of parts) restorer.add(decodeState(encodeState(part)) as SavedState);
     this.aggregation = restorer.finish();
-    this.#intake = new Intake(this.aggregation);
+    this.#ingester = new Ingester(this.aggregation);
   }
 }
 

@@ -120,7 +120,7 @@ test("a changed rule holds from its cut-over, also for series without a sample s
     [pod(2), 5, 4],
   ]);
   it.rules = rulesOf(rollup().replace("newName: by_route", "newName: renamed"), it.rules, 120);
-  it.aggregation.router.invalidate();
+  it.aggregation.binder.invalidate();
   it.add([[pod(1), 190, 5]]);
   assert.deepEqual(it.close(240), {
     "by_route{route=/a} @60": 7,
@@ -135,7 +135,7 @@ test("a result ends with a marker also where a changed rule could have gone on w
   const it = new Harness(rollup());
   it.add([[pod(1), 5, 3]]);
   it.rules = rulesOf(rollup({ aggregation: "[Max]" }), it.rules, 60);
-  it.aggregation.router.invalidate();
+  it.aggregation.binder.invalidate();
   it.add([
     [pod(1), 70, "stale"],
     [pod(2), 130, 4],
@@ -149,7 +149,7 @@ test("a result ends with a marker also where a changed rule could have gone on w
 
 test("the new owner of a shard ends a result that only the former one has sent", () => {
   const owns = (_: string, startMillis: number): boolean => startMillis >= 60_000;
-  const ownership = { has: () => true, owns, passesOn: () => true, signature: "" };
+  const ownership = { has: () => true, owns, passesThrough: () => true, signature: "" };
   const it = new Harness(rollup(), { ownership });
   it.add([
     [pod(1), 5, 3],
@@ -178,7 +178,7 @@ test("rules are not matched for a new pod, a restart, or a change of another met
     it.rules,
     4,
   );
-  it.aggregation.router.invalidate();
+  it.aggregation.binder.invalidate();
   // Filters on `name` also see a label of that name, so they concern all metrics that have one.
   it.add([[pod("web-2"), 5, 2]]);
   assert.deepEqual(it.close(60), { "by_route{route=/a} @60": 4 });

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readBatch } from "@quorate/samples";
 import { encode } from "../../../samples/test/messages.ts";
-import { Intake } from "../../src/aggregate/ingester.ts";
+import { Ingester } from "../../src/aggregate/ingester.ts";
 import { InputTally } from "../../src/pipeline/input-tally.ts";
 import { Harness, rollup } from "../aggregate/harness.ts";
 
@@ -23,7 +23,7 @@ test("a sender is told of what was taken or repeated, and of no exemplar of a re
   const batch = readBatch({ format: "prometheus-1", bytes, source: "", receivedMillis: 1_000 });
   const arrival = { tenant: "", receivedMillis: 1_000, canRepeat: true };
   const tally = new InputTally();
-  const counts = tally.add("", batch, new Intake(aggregation).take(batch, arrival), 7);
+  const counts = tally.add("", batch, new Ingester(aggregation).ingest(batch, arrival), 7);
   assert.deepEqual(tally.lastRejectedMillis, { repeated: 7, tooManySeries: 7 });
   assert.deepEqual([counts.samples, counts.exemplars, counts.skipped[0]?.count], [2, 3, 1]);
 });

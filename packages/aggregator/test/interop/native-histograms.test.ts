@@ -10,7 +10,7 @@ import { parseMetric } from "@quorate/rules";
 import { ChildProgram } from "../../../../test/support/child-program.ts";
 import { until, within } from "../../../../test/support/deadline.ts";
 import { freePorts } from "../../../../test/support/free-port.ts";
-import { Intake } from "../../src/aggregate/ingester.ts";
+import { Ingester } from "../../src/aggregate/ingester.ts";
 import {
   encodeLabels,
   type Flush,
@@ -33,7 +33,7 @@ rollupRules:
         storagePolicies: [1m:40d]
 `);
 const { aggregation } = new Harness(rules, { settlingMillis: Infinity });
-const intake = new Intake(aggregation);
+const ingester = new Ingester(aggregation);
 let histograms = 0;
 
 /** Takes what Prometheus sends. */
@@ -43,7 +43,7 @@ const server = createServer((request, response) => {
     const body = Buffer.concat(chunks);
     const input = httpInput({ method, path, headers, body, source: "", receivedMillis: 0 });
     const batch = readBatch(input);
-    intake.take(batch, { tenant: "", receivedMillis: Date.now(), canRepeat: true });
+    ingester.ingest(batch, { tenant: "", receivedMillis: Date.now(), canRepeat: true });
     histograms += batch.histograms.size;
     response.writeHead(204).end();
   });

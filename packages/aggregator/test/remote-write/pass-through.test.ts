@@ -12,10 +12,10 @@ import { rereadBatch } from "@quorate/samples";
 import fc from "fast-check";
 import { compressSync } from "snappy";
 import { filterFlush } from "../../src/storage/filter-flush.ts";
-import { type Flush, originalsWindow } from "../../src/model/flush.ts";
+import { type Flush, passThroughWindow } from "../../src/model/flush.ts";
 import { FlushQueue } from "../../src/storage/flush-queue.ts";
-import { Originals } from "../../src/remote-write/pass-through/pass-through-writer.ts";
-import { OriginalsFeed } from "../../src/remote-write/pass-through/pass-through-feed.ts";
+import { PassThroughWriter } from "../../src/remote-write/pass-through/pass-through-writer.ts";
+import { PassThroughFeed } from "../../src/remote-write/pass-through/pass-through-feed.ts";
 import { decodeQueued, plainBody } from "../../src/model/queued-request.ts";
 import { flushOf, key, rowsOf } from "./harness.ts";
 import { decodeRequest, encodeRequest, type Series } from "./messages.ts";
@@ -26,13 +26,13 @@ async function createSetting(files = new SimFileSystem(), isDisorderExpected = f
   const scheduler = new SimScheduler();
   const clock = new SimClock(scheduler, { wallMillis: 1_800_000_000_000 });
   const queue = await FlushQueue.open({ directory: "/q" }, { files, clock, logger: noopLogger });
-  const originals = new Originals({
+  const originals = new PassThroughWriter({
     queue,
     clock,
     timers: new SimTimers(scheduler),
     latenessMillis,
   });
-  const feed = new OriginalsFeed({ latenessMillis }, 0, {
+  const feed = new PassThroughFeed({ latenessMillis }, 0, {
     queue,
     clock,
     expectsDisorder: () => isDisorderExpected,
@@ -211,7 +211,7 @@ test("originals are confirmed only when they are on disk", async () => {
   const endMillis = again.originals.lastEndMillis + 1;
   await again.queue.push({
     ...flushOf(2, new Map([["a", 7]])),
-    windowMillis: originalsWindow,
+    windowMillis: passThroughWindow,
     endMillis,
   });
   void again.add([sample("a", 3)]);

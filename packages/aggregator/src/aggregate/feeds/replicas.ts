@@ -47,7 +47,7 @@ export function mergeCopies(
   { endMillis, dedupMillis }: { readonly endMillis: number; readonly dedupMillis: number },
 ): readonly Copy[] {
   const { lastMillis } = replicas;
-  const taken: Copy[] = [];
+  const ingested: Copy[] = [];
   for (const copy of copies.toSorted(compareCopies)) {
     const { replica, atMillis } = copy;
     const beforeMillis = lastMillis.get(replica) ?? -Infinity;
@@ -56,7 +56,7 @@ export function mergeCopies(
       // Another one is alive if it has scraped since this one last did.
       const othersMillis = Math.max(...lastMillis.values());
       const isOtherAlive = lastMillis.size > 0 && othersMillis >= beforeMillis;
-      if (!isOtherAlive) taken.push(copy);
+      if (!isOtherAlive) ingested.push(copy);
       replicas.endingMillis = isOtherAlive
         ? Math.max(atMillis, othersMillis + patienceOf(atMillis - beforeMillis))
         : undefined;
@@ -66,8 +66,8 @@ export function mergeCopies(
     lastMillis.set(replica, atMillis);
     if (dedupMillis > 0) {
       const slotOf = (millis: number): number => Math.ceil(millis / dedupMillis);
-      const last = taken.findLastIndex(({ isMarker }) => !isMarker);
-      if (slotOf(taken[last]?.atMillis ?? -Infinity) === slotOf(atMillis)) taken.splice(last);
+      const last = ingested.findLastIndex(({ isMarker }) => !isMarker);
+      if (slotOf(ingested[last]?.atMillis ?? -Infinity) === slotOf(atMillis)) ingested.splice(last);
     } else if (replica !== replicas.followed) {
       const silentMillis = atMillis - replicas.takenMillis;
       const patienceMillis = patienceOf(atMillis - beforeMillis);
@@ -75,18 +75,18 @@ export function mergeCopies(
     }
     replicas.followed = replica;
     replicas.takenMillis = atMillis;
-    taken.push(copy);
+    ingested.push(copy);
   }
   const { followed, endingMillis = Infinity } = replicas;
   if (endingMillis < endMillis) {
     // A replica that has died sends no marker.
-    taken.push({ replica: followed, atMillis: endingMillis, value: Number.NaN, isMarker: true });
+    ingested.push({ replica: followed, atMillis: endingMillis, value: Number.NaN, isMarker: true });
     replicas.endingMillis = undefined;
     lastMillis.clear();
   }
   for (const [replica, millis] of lastMillis)
     if (millis < replicas.takenMillis - lookbackMillis) lastMillis.delete(replica);
-  return taken;
+  return ingested;
 }
 
 /** How long a replica may be silent, given another one's interval. */

@@ -2,7 +2,7 @@ import type { SeriesFeed } from "@quorate/planner";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 import { seriesFlags } from "../../series/series-state.ts";
 import { boolean, list, map, number, optional, record, text } from "../../model/record-codec.ts";
-import { growthOf, lookbackMillis, plainGrowthOf } from "../counter.ts";
+import { advanceCounter, increaseOf, lookbackMillis, plainIncreaseOf } from "../counter.ts";
 import { outputKinds } from "../kinds/index.ts";
 import { SeriesSamples } from "../kinds/series-samples.ts";
 import type { Window } from "../kinds/accumulator.ts";
@@ -118,9 +118,9 @@ export class SeriesFeeder implements Feeder {
   #counts(value: number): boolean {
     if (Number.isFinite(value)) return true;
     const { quantity, rangeMillis, kind } = this.#feed;
-    const { takes } = outputKinds[kind];
-    if (rangeMillis > 0 || (quantity === "samples" && takes === "latest")) return true;
-    return !Number.isNaN(value) && takes !== "growth" && quantity !== "window-rate";
+    const { consumes } = outputKinds[kind];
+    if (rangeMillis > 0 || (quantity === "samples" && consumes === "latest")) return true;
+    return !Number.isNaN(value) && consumes !== "increase" && quantity !== "window-rate";
   }
 
   /** Takes the samples of a window. @returns The one number that they make, if the feed wants one. */
@@ -131,10 +131,10 @@ export class SeriesFeeder implements Feeder {
     context: FeedContext,
   ): number | undefined {
     const { quantity, rangeMillis, kind, isDelta } = this.#feed;
-    const { takes } = outputKinds[kind];
+    const { consumes } = outputKinds[kind];
     const isCounter =
-      takes === "growth" || ["window-rate", "rate", "irate", "increase"].includes(quantity);
-    let [fromMillis, grown, count] = [track.lastMillis, 0, 0];
+      consumes === "increase" || ["window-rate", "rate", "irate", "increase"].includes(quantity);
+    let [fromMillis, increase, count] = [track.lastMillis, 0, 0];
     for (const { replica, atMillis, value: given, isMarker } of samples) {
       const hadEnded = (track.flags & seriesFlags.hasEnded) !== 0;
       track.flags = (track.flags & ~seriesFlags.hasEnded) | (isMarker ? seriesFlags.hasEnded : 0);
@@ -153,33 +153,33 @@ export class SeriesFeeder implements Feeder {
         track.times.push(atMillis);
         track.values.push(value);
       }
-      if (takes === "samples") context.target().accumulator.add(value, 1, 0, atMillis);
-      if (isCounter && Number.isFinite(value)) grown += this.#grow(track, value, atMillis, context);
+      if (consumes === "samples") context.target().accumulator.add(value, 1, 0, atMillis);
+      if (isCounter && Number.isFinite(value))
+        increase += this.#increase(track, value, atMillis, context);
       track.lastMillis = atMillis;
       track.lastValue = value;
     }
     if (quantity === "presence") return count > 0 ? 1 : undefined;
     if (quantity === "window-rate") {
       const seconds = (track.lastMillis - fromMillis) / 1_000;
-      return seconds > 0 ? grown / seconds : undefined;
+      return seconds > 0 ? increase / seconds : undefined;
     }
-    if (takes === "growth") return count > 0 ? grown : undefined;
-    return takes === "latest" && isLive(track, endMillis) ? track.lastValue : undefined;
+    if (consumes === "increase") return count > 0 ? increase : undefined;
+    return consumes === "latest" && isLive(track, endMillis) ? track.lastValue : undefined;
   }
 
-  /** @returns What a counter has grown by with a sample. */
-  #grow(track: Track, value: number, atMillis: number, context: FeedContext): number {
+  /** @returns What a counter has increase by with a sample. */
+  #increase(track: Track, value: number, atMillis: number, context: FeedContext): number {
     const { kind, sinceMillis } = this.#feed;
     const { firstValue = kind === "growth-sum" ? undefined : "never" } = outputKinds[kind];
     const isFirst = Number.isNaN(track.baseline);
     const isSettled = isFirst && context.isSettled(atMillis, sinceMillis);
-    const growth =
+    const increase =
       firstValue === undefined
-        ? growthOf(track, value, atMillis)
-        : plainGrowthOf(track.baseline, value, firstValue === "always" && isSettled);
-    track.flags = isSettled || (isFirst && value === 0) ? seriesFlags.mayBeNew : 0;
-    track.baseline = value;
-    return growth;
+        ? increaseOf(track, value, atMillis)
+        : plainIncreaseOf(track, value, firstValue, isSettled);
+    advanceCounter(track, value, isSettled);
+    return increase;
   }
 
   #evaluate(track: Track, startMillis: number, endMillis: number): number | undefined {

@@ -26,12 +26,12 @@ export interface OutputKind {
   /**
    * What it gets of each series:
    *
-   * - `growth`: with each sample, what the series has grown by.
+   * - `increase`: with each sample, what the series has grown by.
    * - `latest`: once, the value that the series has at the end of the window.
    * - `samples`: each sample.
    * - `series`: each sample and staleness marker, with the series that it is of.
    */
-  readonly takes: "growth" | "latest" | "samples" | "series";
+  readonly consumes: "increase" | "latest" | "samples" | "series";
   /** Whether the first value of a new counter is growth. Absent: if it is seen to have just begun. */
   readonly firstValue?: "always" | "never";
   /** @param saved - From {@link Accumulator.save}. @throws TypeError if it has another shape. */

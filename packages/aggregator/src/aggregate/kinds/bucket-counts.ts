@@ -8,7 +8,7 @@ const bucketCount = (greatestPower - leastPower) * bucketsPerPower;
 
 /** Counts samples in the buckets of VictoriaMetrics' histograms, which leave out what is negative. */
 export class BucketCounts implements Accumulator {
-  static readonly takes = "samples";
+  static readonly consumes = "samples";
   /** By bucket. -1 is below all bounds, and the last one above. */
   readonly counts: Map<number, number>;
 

@@ -6,7 +6,7 @@ const maxMembers = 8_000_000;
 
 /** How many different members StatsD's sets have had in the window, whatever the aggregation. */
 export class DistinctCount implements Accumulator {
-  static readonly takes = "samples";
+  static readonly consumes = "samples";
   readonly #members: Set<number>;
 
   constructor(_types: unknown, saved?: unknown) {

@@ -6,9 +6,9 @@ import type { Accumulator, OutputKind } from "./accumulator.ts";
 const codec = map(text, histogramCodec);
 
 /** The sum of native histograms. Nothing else that rules can ask for has a meaning for them. */
-export function histogramSum(takes: OutputKind["takes"]): OutputKind {
+export function histogramSum(consumes: OutputKind["consumes"]): OutputKind {
   return class HistogramSum implements Accumulator {
-    static readonly takes = takes;
+    static readonly consumes = consumes;
     readonly #bySeries: Map<SeriesKey, NativeHistogram>;
 
     constructor(_types: unknown, saved?: unknown) {
@@ -20,7 +20,7 @@ export function histogramSum(takes: OutputKind["takes"]): OutputKind {
     }
 
     addHistogram(histogram: NativeHistogram, series: SeriesKey): void {
-      const before = takes === "growth" ? this.#bySeries.get(series) : undefined;
+      const before = consumes === "increase" ? this.#bySeries.get(series) : undefined;
       const sum = before === undefined ? histogram : sumOfHistograms([before, histogram]);
       this.#bySeries.set(series, sum);
     }
@@ -31,7 +31,7 @@ export function histogramSum(takes: OutputKind["takes"]): OutputKind {
       const inOrder = [...this.#bySeries].sort(([a], [b]) => (a < b ? -1 : 1));
       // A source that has observed NaN or Inf no longer says what it adds to the sum. The others do.
       const known = inOrder.map(([, each]) =>
-        takes === "growth" && !Number.isFinite(each.sum) ? { ...each, sum: 0 } : each,
+        consumes === "increase" && !Number.isFinite(each.sum) ? { ...each, sum: 0 } : each,
       );
       return sumOfHistograms(known);
     }

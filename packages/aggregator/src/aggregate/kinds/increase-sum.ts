@@ -5,8 +5,8 @@ import type { Accumulator } from "./accumulator.ts";
 type Saved = readonly [high: number, low: number, count: number];
 
 /** What all counters have grown by. With the step `Add` behind it, that is a counter again. */
-export class GrowthSum implements Accumulator, ExactSum {
-  static readonly takes = "growth";
+export class IncreaseSum implements Accumulator, ExactSum {
+  static readonly consumes = "increase";
   high = 0;
   low = 0;
   #count = 0;
@@ -16,9 +16,9 @@ export class GrowthSum implements Accumulator, ExactSum {
     [this.high, this.low, this.#count] = numbers<Saved>(3).read(saved);
   }
 
-  add(growth: number, weight: number): void {
+  add(increase: number, weight: number): void {
     // Many counters stand still, and each number of the sum is an object elsewhere in memory.
-    if (growth !== 0) addTo(this, growth * weight);
+    if (increase !== 0) addTo(this, increase * weight);
     this.#count += weight;
   }
 
@@ -32,18 +32,18 @@ export class GrowthSum implements Accumulator, ExactSum {
 }
 
 /** As vmagent's `increase`, it has no result for a window without samples. Its totals go on. */
-class SampledGrowthSum extends GrowthSum {
+class SampledIncreaseSum extends IncreaseSum {
   override result(type: unknown): number | undefined {
     return super.result(type, false);
   }
 }
 
 /** As vmagent's `total`: a new series counts with all of its first value. */
-export class GrowthSumWithFirst extends SampledGrowthSum {
+export class IncreaseSumWithFirst extends SampledIncreaseSum {
   static readonly firstValue = "always";
 }
 
 /** As vmagent's `total_prometheus`: a new series counts from its first value on. */
-export class GrowthSumWithoutFirst extends SampledGrowthSum {
+export class IncreaseSumWithoutFirst extends SampledIncreaseSum {
   static readonly firstValue = "never";
 }

@@ -2,8 +2,8 @@ import type { OutputKindName } from "@quorate/planner";
 import type { OutputKind } from "./accumulator.ts";
 import { BucketCounts } from "./bucket-counts.ts";
 import { DistinctCount } from "./distinct-count.ts";
-import { GrowthStatistics } from "./increase-statistics.ts";
-import { GrowthSum, GrowthSumWithFirst, GrowthSumWithoutFirst } from "./increase-sum.ts";
+import { IncreaseStatistics } from "./increase-statistics.ts";
+import { IncreaseSum, IncreaseSumWithFirst, IncreaseSumWithoutFirst } from "./increase-sum.ts";
 import { histogramSum } from "./histogram-sum.ts";
 import { LatestSum } from "./latest-sum.ts";
 import { SampleQuantiles } from "./sample-quantiles.ts";
@@ -13,10 +13,10 @@ import { values } from "./values.ts";
 
 /** The kinds by their names. */
 export const outputKinds: Readonly<Record<OutputKindName, OutputKind>> = {
-  "growth-sum": GrowthSum,
-  "growth-sum-with-first": GrowthSumWithFirst,
-  "growth-sum-without-first": GrowthSumWithoutFirst,
-  "growth-statistics": GrowthStatistics,
+  "growth-sum": IncreaseSum,
+  "growth-sum-with-first": IncreaseSumWithFirst,
+  "growth-sum-without-first": IncreaseSumWithoutFirst,
+  "growth-statistics": IncreaseStatistics,
   "latest-sum": LatestSum,
   "latest-values": values("latest"),
   "sample-statistics": SampleStatistics,
@@ -24,7 +24,7 @@ export const outputKinds: Readonly<Record<OutputKindName, OutputKind>> = {
   "sample-quantiles": SampleQuantiles,
   "number-statistics": NumberStatistics,
   "distinct-count": DistinctCount,
-  "histogram-growth": histogramSum("growth"),
+  "histogram-growth": histogramSum("increase"),
   "histogram-latest": histogramSum("latest"),
   "series-samples": SeriesSamples,
   "bucket-counts": BucketCounts,

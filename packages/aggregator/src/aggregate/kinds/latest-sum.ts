@@ -6,7 +6,7 @@ type Saved = readonly [high: number, low: number, nans: number, above: number, b
 
 /** PromQL's `sum()` of gauges at the end of the window. */
 export class LatestSum implements Accumulator {
-  static readonly takes = "latest";
+  static readonly consumes = "latest";
   readonly #sum = { high: 0, low: 0 };
   /** Values that are not finite are counted, because they could not be taken out of a sum again. */
   #nans = 0;

@@ -8,7 +8,7 @@ const maxExactValues = 1_000;
 
 /** Quantiles of the samples in the window as vmagent has them: the sample nearest to the rank. */
 export class SampleQuantiles implements Accumulator {
-  static readonly takes = "samples";
+  static readonly consumes = "samples";
   readonly #sketch: QuantileSketch;
 
   constructor(_types: unknown, saved?: unknown) {

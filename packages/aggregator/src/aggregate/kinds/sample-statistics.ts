@@ -5,7 +5,7 @@ import type { Accumulator } from "./accumulator.ts";
 
 /** Statistics of all samples in the window: `max(max_over_time())`, quantiles of timers. */
 export class SampleStatistics implements Accumulator {
-  static readonly takes = "samples";
+  static readonly consumes = "samples";
   readonly #statistics: Statistics;
 
   constructor(types: readonly Statistic[], saved?: unknown) {

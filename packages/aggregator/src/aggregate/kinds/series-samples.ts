@@ -5,7 +5,7 @@ const codec = map(text, list(number));
 
 /** Keeps the samples of each series, for a feed that needs them in order. */
 export class SeriesSamples implements Accumulator {
-  static readonly takes = "series";
+  static readonly consumes = "series";
   /** For each sample, in the order of arrival: its time, its value, and 1 if it is a staleness marker. */
   readonly bySeries: Map<string, number[]>;
 

@@ -12,9 +12,9 @@ const maxValues = 8_000_000;
  * Statistics that need each value, because values may be taken back, or their mean must be known first.
  * Latest values count as in PromQL; of samples, NaN is left out, as in vmagent.
  */
-export function values(takes: "latest" | "samples"): OutputKind {
+export function values(consumes: "latest" | "samples"): OutputKind {
   return class Values implements Accumulator {
-    static readonly takes = takes;
+    static readonly consumes = consumes;
     /** How often each value counts. */
     readonly #counts: Map<number, number>;
 
@@ -23,7 +23,7 @@ export function values(takes: "latest" | "samples"): OutputKind {
     }
 
     add(value: number, weight: number): void {
-      if ((takes === "samples" && Number.isNaN(value)) || this.#counts.size > maxValues) return;
+      if ((consumes === "samples" && Number.isNaN(value)) || this.#counts.size > maxValues) return;
       const count = (this.#counts.get(value) ?? 0) + weight;
       if (count === 0) this.#counts.delete(value);
       else this.#counts.set(value, count);

@@ -1,11 +1,11 @@
 import type { Output } from "../output.ts";
 import { absent } from "../../series/interner.ts";
 import type { Scope } from "./rule-index.ts";
-import type { Treatment } from "./selector.ts";
+import type { Disposition } from "./selector.ts";
 import type { SeriesType } from "./series-type.ts";
 
 /** What a route follows from, and what it says. It is stored. */
-export interface RouteDefinition extends Omit<Treatment, "fromMillis"> {
+export interface BindingDefinition extends Omit<Disposition, "fromMillis"> {
   /** Of the metric. */
   readonly name: string;
   readonly hasNameLabel: boolean;
@@ -26,7 +26,7 @@ const never: Scope = {
 };
 
 /** Where the samples of some series go. All pods that are summed into the same outputs share one. */
-export class Route implements Treatment, RouteDefinition {
+export class Binding implements Disposition, BindingDefinition {
   readonly name: string;
   readonly hasNameLabel: boolean;
   readonly tenant: string;
@@ -34,8 +34,8 @@ export class Route implements Treatment, RouteDefinition {
   readonly type: SeriesType;
   readonly signature: string;
   readonly isTracked: boolean;
-  readonly isPassedOn: boolean;
-  readonly wasPassedOn: boolean;
+  readonly isPassedThrough: boolean;
+  readonly wasPassedThrough: boolean;
   readonly isUnfit: boolean;
   /** Those that this instance makes. */
   outputs: readonly Output[];
@@ -46,7 +46,7 @@ export class Route implements Treatment, RouteDefinition {
   id: number = absent;
   rows = 0;
 
-  constructor(definition: RouteDefinition, outputs: readonly Output[]) {
+  constructor(definition: BindingDefinition, outputs: readonly Output[]) {
     this.name = definition.name;
     this.hasNameLabel = definition.hasNameLabel;
     this.tenant = definition.tenant;
@@ -54,8 +54,8 @@ export class Route implements Treatment, RouteDefinition {
     this.type = definition.type;
     this.signature = definition.signature;
     this.isTracked = definition.isTracked;
-    this.isPassedOn = definition.isPassedOn;
-    this.wasPassedOn = definition.wasPassedOn;
+    this.isPassedThrough = definition.isPassedThrough;
+    this.wasPassedThrough = definition.wasPassedThrough;
     this.isUnfit = definition.isUnfit;
     this.outputs = outputs;
   }
@@ -70,32 +70,32 @@ export class Route implements Treatment, RouteDefinition {
 }
 
 /** The routes that series have, by the numbers that stand in their rows. */
-export class RouteTable {
-  readonly #routes: (Route | undefined)[] = [];
+export class BindingTable {
+  readonly #bindings: (Binding | undefined)[] = [];
   readonly #free: number[] = [];
 
   /** A copy, by number. */
-  get all(): readonly (Route | undefined)[] {
-    return [...this.#routes];
+  get all(): readonly (Binding | undefined)[] {
+    return [...this.#bindings];
   }
 
-  get(id: number): Route | undefined {
-    return id === absent ? undefined : this.#routes[id];
+  get(id: number): Binding | undefined {
+    return id === absent ? undefined : this.#bindings[id];
   }
 
   /** Moves a row from the route with a number, if any, to another one, if any. @returns Its number. */
-  move(id: number, to: Route | undefined): number {
+  move(id: number, to: Binding | undefined): number {
     if (to !== undefined && to.rows++ === 0) {
-      to.id = this.#free.pop() ?? this.#routes.length;
-      this.#routes[to.id] = to;
-      for (const output of to.outputs) output.routes += 1;
+      to.id = this.#free.pop() ?? this.#bindings.length;
+      this.#bindings[to.id] = to;
+      for (const output of to.outputs) output.bindings += 1;
     }
     const from = this.get(id);
     if (from !== undefined && --from.rows === 0) {
-      this.#routes[id] = undefined;
+      this.#bindings[id] = undefined;
       this.#free.push(id);
       from.id = absent;
-      for (const output of from.outputs) output.routes -= 1;
+      for (const output of from.outputs) output.bindings -= 1;
     }
     return to?.id ?? absent;
   }

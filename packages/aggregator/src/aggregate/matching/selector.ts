@@ -33,12 +33,12 @@ import type { AnyVersion, RuleIndex, Scope } from "./rule-index.ts";
 import { type SeriesType, seriesTypes } from "./series-type.ts";
 
 /** What happens to the samples of a series, apart from its outputs. */
-export interface Treatment {
+export interface Disposition {
   /** Whether it has outputs, on this instance or on others. Only then it takes a row. */
   readonly isTracked: boolean;
-  readonly isPassedOn: boolean;
+  readonly isPassedThrough: boolean;
   /** Whether it was passed on until the last cut-over, and so needs a staleness marker. */
-  readonly wasPassedOn: boolean;
+  readonly wasPassedThrough: boolean;
   /** Whether rules ask for something that cannot be made of its native histograms. */
   readonly isUnfit: boolean;
   /** The cut-over from which this holds. */
@@ -46,7 +46,7 @@ export interface Treatment {
 }
 
 /** Series that the same rules match, and that have labels of the same names. */
-export interface Selection extends Treatment {
+export interface Selection extends Disposition {
   readonly id: number;
   /** Whether receivers get originals, and no rule drops these without aggregating them. */
   readonly isKept: boolean;
@@ -253,20 +253,21 @@ export class Selector {
       return { ...made, staysAsItIs: isWanted && keepsSamples(matched.result) };
     };
     const matched = this.#rules.match(metric, atMillis);
-    const { plans, isPassedOn, isOwn, isUnfit, staysAsItIs } = planOf(matched);
+    const { plans, isPassedOn: isPassedThrough, isOwn, isUnfit, staysAsItIs } = planOf(matched);
     const { fromMillis } = scope;
     const isDropped = this.#options.passesOriginals && !staysAsItIs;
-    const wasPassedOn = isDropped && planOf(this.#rules.match(metric, fromMillis - 1)).staysAsItIs;
+    const wasPassedThrough =
+      isDropped && planOf(this.#rules.match(metric, fromMillis - 1)).staysAsItIs;
     return {
       id: ++this.#lastId,
       metric: rules,
       scope,
       fromMillis,
       isTracked: plans.length > 0,
-      isPassedOn,
+      isPassedThrough,
       isKept: this.#options.passesOriginals && !dropsSamples(matched),
-      wasPassedOn,
-      isUntouched: scope.isEmpty && !this.#asksForName && plans.length === 0 && !wasPassedOn,
+      wasPassedThrough,
+      isUntouched: scope.isEmpty && !this.#asksForName && plans.length === 0 && !wasPassedThrough,
       isUnfit,
       keeps: isOwn ? undefined : plans.length > 0 ? this.#rules.keptBy(metric, atMillis) : [],
     };

@@ -10,7 +10,7 @@
  * - A backlog of small rounds is merged into one, since each round takes a trip to the receiver.
  */
 import type { Clock } from "@quorate/platform";
-import { type Flush, originalsWindow } from "../../model/flush.ts";
+import { type Flush, passThroughWindow } from "../../model/flush.ts";
 import type { FlushQueue } from "../../storage/flush-queue.ts";
 import {
   decodeQueued,
@@ -24,15 +24,15 @@ import { ReorderBuffer } from "./reorder-buffer.ts";
 import { requestSeriesMax } from "../../model/write-request.ts";
 
 /** How long originals wait for requests that they may have overtaken. */
-export interface OriginalsDelays {
+export interface PassThroughDelays {
   /** While no request is late. @default 500, or the lateness if disorder is expected */
   readonly originalsDelayMillis?: number | undefined;
   /** Once one was. */
   readonly latenessMillis: number;
 }
 
-/** What an {@link OriginalsFeed} works with. */
-export interface OriginalsFeedDependencies {
+/** What an {@link PassThroughFeed} works with. */
+export interface PassThroughFeedDependencies {
   readonly queue: FlushQueue;
   readonly clock: Clock;
   /** Whether a sender is of a kind that reorders requests. */
@@ -67,8 +67,8 @@ const joinedSamplesMax = 10_000;
 const joinedBytesMax = 4 * 1024 * 1024;
 
 /** See the head of the file. */
-export class OriginalsFeed {
-  readonly #delays: OriginalsDelays;
+export class PassThroughFeed {
+  readonly #delays: PassThroughDelays;
   readonly #queue: FlushQueue;
   readonly #clock: Clock;
   readonly #nextTurn: () => Promise<void>;
@@ -83,9 +83,9 @@ export class OriginalsFeed {
 
   /** @param afterMillis - Flushes that end by then are left out. */
   constructor(
-    delays: OriginalsDelays,
+    delays: PassThroughDelays,
     afterMillis: number,
-    { queue, clock, nextTurn, expectsDisorder }: OriginalsFeedDependencies,
+    { queue, clock, nextTurn, expectsDisorder }: PassThroughFeedDependencies,
   ) {
     this.#delays = delays;
     this.#readEndMillis = afterMillis;
@@ -100,7 +100,7 @@ export class OriginalsFeed {
     const [first] = this.#waiting;
     if (first !== undefined) return first.endMillis > endMillis;
     return (
-      this.#readEndMillis >= endMillis || !this.#queue.has(originalsWindow, this.#readEndMillis)
+      this.#readEndMillis >= endMillis || !this.#queue.has(passThroughWindow, this.#readEndMillis)
     );
   }
 
@@ -132,7 +132,7 @@ export class OriginalsFeed {
     return rounds
       .filter(({ length }) => length > 0)
       .map((requests) => ({
-        windowMillis: originalsWindow,
+        windowMillis: passThroughWindow,
         endMillis,
         requests: requests.map(encodeQueued),
         samples: requests.reduce((sum, request) => sum + samplesOf(request), 0),
@@ -146,7 +146,7 @@ export class OriginalsFeed {
     for (let at = 0; !this.#isFull(); at += 1) {
       if (at === this.#waiting.length) {
         if (this.#readEndMillis - batchEndMillis > this.#delayMillis() + backlogMillis) return;
-        const flush = await this.#queue.next(originalsWindow, this.#readEndMillis);
+        const flush = await this.#queue.next(passThroughWindow, this.#readEndMillis);
         if (flush === undefined) return;
         this.#add(flush);
       }

@@ -1,13 +1,13 @@
 import { type Clock, deferred, type Timers } from "@quorate/platform";
 import type { SeriesBatch } from "@quorate/samples";
 import { defaultDestination } from "../../model/destination.ts";
-import { originalsWindow } from "../../model/flush.ts";
+import { passThroughWindow } from "../../model/flush.ts";
 import type { FlushQueue } from "../../storage/flush-queue.ts";
 import { compressedBody, encodeQueued } from "../../model/queued-request.ts";
 import { SeriesOrder } from "./series-order.ts";
 
-/** What {@link Originals} works with. */
-export interface OriginalsDependencies {
+/** What {@link PassThroughWriter} works with. */
+export interface PassThroughWriterDependencies {
   readonly queue: FlushQueue;
   readonly clock: Pick<Clock, "wallMillis">;
   readonly timers: Timers;
@@ -29,8 +29,8 @@ const groupMillis = 25;
 const memoryMillisMin = 60_000;
 
 /** Puts samples that are passed on as they came into the queue, compressed. */
-export class Originals {
-  readonly #dependencies: OriginalsDependencies;
+export class PassThroughWriter {
+  readonly #dependencies: PassThroughWriterDependencies;
   readonly #order: SeriesOrder;
   #group: Group | undefined;
   #endMillis = -Infinity;
@@ -38,14 +38,14 @@ export class Originals {
   /** Never rejects. */
   #settled: Promise<unknown> = Promise.resolve();
 
-  constructor(dependencies: OriginalsDependencies) {
+  constructor(dependencies: PassThroughWriterDependencies) {
     this.#dependencies = dependencies;
     this.#order = new SeriesOrder(Math.max(dependencies.latenessMillis, memoryMillisMin));
   }
 
   /** The end of the last flush with originals, also if it is not in the queue yet; else -Infinity. */
   get lastEndMillis(): number {
-    return Math.max(this.#endMillis, this.#dependencies.queue.lastEndMillis(originalsWindow));
+    return Math.max(this.#endMillis, this.#dependencies.queue.lastEndMillis(passThroughWindow));
   }
 
   /**
@@ -97,7 +97,7 @@ export class Originals {
     const { queue } = this.#dependencies;
     this.#group = undefined;
     const isSaved = await queue.push({
-      windowMillis: originalsWindow,
+      windowMillis: passThroughWindow,
       endMillis,
       requests,
       samples,

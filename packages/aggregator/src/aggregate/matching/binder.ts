@@ -14,13 +14,13 @@ import { maxLabelBytes, type SeriesIndex } from "../../series/series-index.ts";
 import type { SeriesRef } from "../../series/series-ref.ts";
 import { ByteCache } from "./byte-cache.ts";
 import { PlanTemplate } from "./plan-template.ts";
-import { Route } from "./binding.ts";
+import { Binding } from "./binding.ts";
 import { RuleIndex, type Scope } from "./rule-index.ts";
 import { type Selection, Selector, typeNumber } from "./selector.ts";
 import { MetricTypes, type SeriesType } from "./series-type.ts";
 
-/** Options of {@link Router}. */
-export interface RouterOptions extends PlanOptions {
+/** Options of {@link Binder}. */
+export interface BinderOptions extends PlanOptions {
   /** The rules that are known now, by namespace. */
   rules(): ReadonlyMap<string, CompiledRules>;
   /** Which metrics this instance makes, and not one with other shards. */
@@ -32,7 +32,7 @@ interface Caches {
   readonly rules: RuleIndex;
   readonly selector: Selector;
   /** By the numbers of labels. */
-  routes: ByteCache<Route>;
+  bindings: ByteCache<Binding>;
   removedLabels: number;
   /** By selection and type; undefined where there can be none. */
   readonly templates: Map<Selection, Map<SeriesType, PlanTemplate | undefined>>;
@@ -52,16 +52,16 @@ const keyBytes = viewOf(key);
  * are matched at most once for each output, not for each pod. A route stays valid as long as the rules that can
  * concern its metric stay the same, also through a restart.
  */
-export class Router {
+export class Binder {
   readonly types: MetricTypes = new MetricTypes();
-  readonly #options: RouterOptions;
+  readonly #options: BinderOptions;
   readonly #index: SeriesIndex;
   readonly #outputs: OutputSet;
   #caches: Caches | undefined;
   /** Grows whenever routes may have become invalid. */
   #generation = 0;
 
-  constructor(options: RouterOptions, index: SeriesIndex, outputs: OutputSet) {
+  constructor(options: BinderOptions, index: SeriesIndex, outputs: OutputSet) {
     this.#index = index;
     this.#options = options;
     this.#outputs = outputs;
@@ -76,7 +76,7 @@ export class Router {
   /** Must be called before each input. @returns Whether its metadata has changed a type. */
   begin(tenant: string, metadata: readonly FamilyMetadata[]): boolean {
     const caches = this.#current();
-    if (caches.selector.sizeBytes + caches.routes.sizeBytes > maxCacheBytes) {
+    if (caches.selector.sizeBytes + caches.bindings.sizeBytes > maxCacheBytes) {
       this.#caches = this.#createCaches(caches.rules);
     }
     const isChanged = metadata.filter((each) => this.types.learn(tenant, each)).length > 0;
@@ -86,19 +86,19 @@ export class Router {
 
   /** Whether a route holds for samples of an instant. */
   // Hot: test/bench/aggregator.
-  holds(route: Route, atMillis: number): boolean {
-    const isChecked = route.generation === this.#generation;
-    if (isChecked && route.fromMillis <= atMillis && atMillis < route.untilMillis) return true;
-    const scope = this.#scopeOf(route, atMillis);
+  revalidate(binding: Binding, atMillis: number): boolean {
+    const isChecked = binding.generation === this.#generation;
+    if (isChecked && binding.fromMillis <= atMillis && atMillis < binding.untilMillis) return true;
+    const scope = this.#scopeOf(binding, atMillis);
     if (scope === undefined) return false;
-    route.scope = scope;
-    route.generation = this.#generation;
+    binding.scope = scope;
+    binding.generation = this.#generation;
     return true;
   }
 
-  /** As {@link Router.holds}, but leaves the route as it is. */
-  isCurrent(route: Route, atMillis: number): boolean {
-    return this.#scopeOf(route, atMillis) !== undefined;
+  /** As {@link Binder.revalidate}, but leaves the route as it is. */
+  isCurrent(binding: Binding, atMillis: number): boolean {
+    return this.#scopeOf(binding, atMillis) !== undefined;
   }
 
   /** The aggregation rules that match a series. */
@@ -122,39 +122,40 @@ export class Router {
   }
 
   /** The route of the series in a row, whose outputs are made if they are missing. */
-  route(
+  bind(
     selection: Selection,
     row: number,
     tenant: string,
     statedType: SeriesType | undefined,
     atMillis: number,
-  ): Route {
+  ): Binding {
     const { id, keeps, metric } = selection;
     const type = statedType ?? this.types.typeOf(tenant, metric.name);
     if (keeps === undefined) return this.#create(selection, row, tenant, statedType, atMillis);
     const caches = this.#current();
     // The number of a label that is gone may stand for another one.
-    if (caches.removedLabels !== this.#index.removedLabels) caches.routes = new ByteCache();
+    if (caches.removedLabels !== this.#index.removedLabels) caches.bindings = new ByteCache();
     caches.removedLabels = this.#index.removedLabels;
     key[0] = id;
     key[1] = typeNumber(type);
     const end = 4 * this.#index.project(row, keeps, tenant !== "", key, 2);
-    const route = caches.routes.get(keyBytes, 0, end);
-    if (route === undefined) {
+    const binding = caches.bindings.get(keyBytes, 0, end);
+    if (binding === undefined) {
       const created = this.#create(selection, row, tenant, statedType, atMillis);
-      return caches.routes.add(keyBytes, 0, end, created);
+      return caches.bindings.add(keyBytes, 0, end, created);
     }
     // Outputs may have been forgotten while no series had the route.
-    if (route.rows === 0) route.outputs = route.outputs.map((each) => this.#outputs.revive(each));
-    return route;
+    if (binding.rows === 0)
+      binding.outputs = binding.outputs.map((each) => this.#outputs.revive(each));
+    return binding;
   }
 
   /** Undefined if the route does not hold. */
-  #scopeOf(route: Route, atMillis: number): Scope | undefined {
-    const { name, hasNameLabel, tenant, statedType } = route;
+  #scopeOf(binding: Binding, atMillis: number): Scope | undefined {
+    const { name, hasNameLabel, tenant, statedType } = binding;
     const scope = this.#current().selector.scopeAt(name, hasNameLabel, atMillis);
-    if (scope.signature !== route.signature) return undefined;
-    return route.type === (statedType ?? this.types.typeOf(tenant, name)) ? scope : undefined;
+    if (scope.signature !== binding.signature) return undefined;
+    return binding.type === (statedType ?? this.types.typeOf(tenant, name)) ? scope : undefined;
   }
 
   #create(
@@ -163,8 +164,8 @@ export class Router {
     tenant: string,
     statedType: SeriesType | undefined,
     atMillis: number,
-  ): Route {
-    const { metric, scope, isTracked, isPassedOn, wasPassedOn, isUnfit } = selection;
+  ): Binding {
+    const { metric, scope, isTracked, isPassedThrough, wasPassedThrough, isUnfit } = selection;
     const { name, hasNameLabel } = metric;
     const type = statedType ?? this.types.typeOf(tenant, name);
     const template = this.#current().templates.get(selection)?.get(type);
@@ -184,7 +185,7 @@ export class Router {
       if (!outputs.includes(output)) outputs = outputs.concat(output);
     }
     const { signature } = scope;
-    const route = new Route(
+    const binding = new Binding(
       {
         name,
         hasNameLabel,
@@ -193,15 +194,15 @@ export class Router {
         type,
         signature,
         isTracked,
-        isPassedOn,
-        wasPassedOn,
+        isPassedThrough,
+        wasPassedThrough,
         isUnfit,
       },
       outputs,
     );
-    route.scope = scope;
-    route.generation = this.#generation;
-    return route;
+    binding.scope = scope;
+    binding.generation = this.#generation;
+    return binding;
   }
 
   /** The plans of a series by the rules themselves. They become a template if they can. */
@@ -246,6 +247,6 @@ export class Router {
     const selector = new Selector(rules, this.#index, this.#options, (name) => {
       if (this.types.notice(name)) this.#generation += 1;
     });
-    return { rules, selector, routes: new ByteCache(), removedLabels: 0, templates: new Map() };
+    return { rules, selector, bindings: new ByteCache(), removedLabels: 0, templates: new Map() };
   }
 }
