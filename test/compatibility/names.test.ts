@@ -1,7 +1,10 @@
-/** The names that commits c800079, bcf8506 and 6e51696a offered go on working. The lists only grow. */
+/**
+ * The lists hold the names that commits c800079, bcf8506 and 6e51696a offered, and the exports that were
+ * made public since. All of them go on working, so the lists only grow.
+ */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
@@ -56,6 +59,49 @@ test("every entry point exports the names that programs import, with their membe
   const compiler = join(root, "node_modules/typescript/bin/tsc");
   await run(process.execPath, [compiler, "-p", folder]).catch(({ stdout }) => assert.fail(stdout));
 });
+
+/** Entry points that promise nothing. */
+const internalEntry = /\/internal$|^@quorate\/(operations|console\/server)(\/|$)/;
+
+test("a public entry point exports only the names that names.txt lists", () => {
+  const unlisted = [...entryPoints()]
+    .filter(([place]) => !internalEntry.test(place))
+    .flatMap(([place, file]) =>
+      exportsOf(readFileSync(file, "utf8"))
+        .filter((name) => !names.get(place)?.includes(name))
+        .map((name) => `  ${place}: ${name}`),
+    );
+  assert.ok(
+    unlisted.length === 0,
+    `These exports are public but not listed:\n${unlisted.join("\n")}\n` +
+      "If only other packages or tests need a name, export it from the package's src/internal.ts " +
+      "and import it from @quorate/NAME/internal. If it is for users, add it to " +
+      "test/compatibility/names.txt: it must then keep working. Replace export * by the names.",
+  );
+});
+
+/** Yields each entry point of each package, with its source file. */
+function* entryPoints(): Generator<readonly [string, string]> {
+  for (const name of readdirSync(join(root, "packages"))) {
+    const folder = join(root, "packages", name);
+    if (!existsSync(join(folder, "package.json"))) continue;
+    const { exports = {} } = JSON.parse(readFileSync(join(folder, "package.json"), "utf8")) as {
+      readonly exports?: Record<string, { readonly "@quorate/source": string }>;
+    };
+    for (const [path, files] of Object.entries(exports))
+      yield [`@quorate/${name}${path.slice(1)}`, join(folder, files["@quorate/source"])];
+  }
+}
+
+/** The values and types that a formatted source file exports; `export *` gives the name `*`. */
+function exportsOf(source: string): readonly string[] {
+  const code = source.replace(/^\s*(\/\*.*?\*\/|\/\/[^\n]*)/gms, "");
+  const keywords = "(?:(?:abstract|async|class|const|declare|function\\*?|interface|let|type) )*";
+  const statement = new RegExp(`^export ${keywords}(?:\\{([^}]*)\\}|(\\w+|\\*))`, "gm");
+  return [...code.matchAll(statement)].flatMap(
+    ([, list, name]) => (list ?? name)?.match(/[\w*]+(?=\s*(,|$))/g) ?? [],
+  );
+}
 
 /**
  * A program that compiles if the types have their members. A union has those of all its types.

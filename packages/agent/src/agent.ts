@@ -1,5 +1,6 @@
 import type { Client } from "@quorate/client";
-import { ConsulApi, findsOn, notServed } from "@quorate/consul-api";
+import { ConsulApi, notServed } from "@quorate/consul-api";
+import { findsOn } from "@quorate/consul-api/internal";
 import { DnsServer } from "@quorate/dns";
 import {
   anyone,
@@ -16,11 +17,11 @@ import type { Environment } from "@quorate/program";
 import {
   Catalog,
   type CheckDefinition,
-  followHistory,
   HistoryRecorder,
   LocalNode,
   type NodeDirectory,
 } from "@quorate/registry";
+import { followHistory } from "@quorate/registry/internal";
 import {
   collectProcessMetrics,
   createMetricsHandler,

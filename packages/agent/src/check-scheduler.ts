@@ -1,12 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import { LinkedSignal, messageOf, randomMillis, sleep } from "@quorate/platform";
-import {
-  type Check,
-  type CheckDefinition,
-  type LocalNode,
-  maxCheckMillis,
-  type Status,
-} from "@quorate/registry";
+import { LinkedSignal, messageOf, sleep } from "@quorate/platform";
+import { randomMillis } from "@quorate/platform/internal";
+import type { Check, CheckDefinition, LocalNode, Status } from "@quorate/registry";
+import { maxCheckMillis } from "@quorate/registry/internal";
 import { type ProbeResult, Thresholds } from "@quorate/registry/probes";
 import { ProbeDeadline } from "./probe-deadline.ts";
 import { probeOf, type Prober } from "./prober.ts";

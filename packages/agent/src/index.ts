@@ -1,3 +1,5 @@
-export { Agent, type AgentHost } from "./agent.ts";
-export { openDataDirectory } from "./data-directory.ts";
-export { type AgentOptions, commandLine } from "./options.ts";
+export { Agent } from "./agent.ts";
+export type { AgentOptions } from "./options.ts";
+
+// For other packages only. These stay because they were released; new ones go into internal.ts.
+export { commandLine } from "./options.ts";

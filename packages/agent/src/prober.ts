@@ -5,8 +5,8 @@ import {
   type AllowedTargets,
   type ProbeResult,
   runProbe,
-  runScript,
 } from "@quorate/registry/probes";
+import { runScript } from "@quorate/registry/internal";
 
 /** A script check as a service file declares it. Its command is never stored. */
 export interface Script {

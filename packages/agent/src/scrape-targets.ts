@@ -1,4 +1,5 @@
-import { type Caller, finds } from "@quorate/consul-api";
+import type { Caller } from "@quorate/consul-api";
+import { finds } from "@quorate/consul-api/internal";
 import { type Call, HttpError, respondWithText } from "@quorate/http";
 import {
   type Catalog,

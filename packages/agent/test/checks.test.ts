@@ -16,9 +16,9 @@ import {
   AllowedTargets,
   type ProbeResult,
   runProbe,
-  runScript,
   Thresholds,
 } from "@quorate/registry/probes";
+import { runScript } from "@quorate/registry/internal";
 import { probeOf as runProbeOf } from "../src/prober.ts";
 
 const probeOf = (check: object) =>

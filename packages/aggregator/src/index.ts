@@ -1,3 +1,4 @@
+// For other packages only. These stay because they were released; new ones go into internal.ts.
 export {
   decodeLabels,
   encodeLabels,

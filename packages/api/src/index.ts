@@ -17,29 +17,11 @@ export {
   type WireErrorCode,
   type WireStatusCode,
 } from "./errors.ts";
-export { isHistoryGrowing, type HistoryFacts } from "./history-growth.ts";
 export type { MessageField } from "./message-field.ts";
 export type { ProtoFile } from "./proto-file.ts";
 export type { Method, MethodKind } from "./method.ts";
 
-// For other packages: to read and compose messages without decoding them.
-export { varintSize as uint32Size } from "@quorate/encoding";
-export { emptyBytes, messageDepthMax, Reader, WireType } from "./reader.ts";
-export {
-  bytesSize,
-  checkedUint32Size,
-  int32Size,
-  int64ExactSize,
-  int64Size,
-  stringSize,
-  uint64ExactSize,
-  uint64Size,
-  Writer,
-} from "./writer.ts";
-export { readUtf8 } from "./reader.ts";
-export { utf8Size, writeUtf8 } from "@quorate/encoding";
-
-// Generated from packages/api/proto, up to the end: `npm run generate -w @quorate/api`.
+// Generated from packages/api/proto, up to the next comment: `npm run generate -w @quorate/api`.
 export {
   PermissionType,
   decodeUserAddOptions,
@@ -596,3 +578,20 @@ export {
 export { messageFields } from "./gen/message-fields.ts";
 export { protoFiles } from "./gen/proto-files.ts";
 export { services } from "./gen/services.ts";
+
+// For other packages only. These stay because they were released; new ones go into internal.ts.
+export { varintSize as uint32Size } from "@quorate/encoding";
+export { emptyBytes, messageDepthMax, Reader, WireType } from "./reader.ts";
+export {
+  bytesSize,
+  checkedUint32Size,
+  int32Size,
+  int64ExactSize,
+  int64Size,
+  stringSize,
+  uint64ExactSize,
+  uint64Size,
+  Writer,
+} from "./writer.ts";
+export { readUtf8 } from "./reader.ts";
+export { utf8Size, writeUtf8 } from "@quorate/encoding";

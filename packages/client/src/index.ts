@@ -66,16 +66,14 @@ export {
   type TransportErrorCode,
 } from "./errors.ts";
 export { toBytes, toText } from "./bytes.ts";
-// For other packages: the checks of options, the age of a watch, and the rows of the service registry.
+export { callOptionsOf } from "./options.ts";
+
+// For other packages only. These stay because they were released; new ones go into internal.ts.
 export {
   /** @deprecated Import it from `@quorate/platform`. */
   onAbort,
 } from "@quorate/platform";
 export { createHttp2Channel } from "./http2/http2-channel.ts";
-export { withJsonForm } from "./json-form.ts";
-export { holdOptionNames } from "./lease.ts";
-export { checkChoice, checkOptions, optionProblems, type OptionNames } from "./option-names.ts";
-export { callOptionNames, callOptionsOf } from "./options.ts";
 export { WatchAge } from "./watch-age.ts";
 export {
   formatInstance,

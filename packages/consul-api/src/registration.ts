@@ -1,15 +1,15 @@
 /** Services and checks as Consul's clients and files describe them. */
 import { HttpError } from "@quorate/http";
-import {
-  type AgentProbe,
-  type CheckDefinition,
-  type Locality,
-  type NamedPort,
-  type Probe,
-  type ServiceDefinition,
-  type Status,
-  maxCheckMillis,
+import type {
+  AgentProbe,
+  CheckDefinition,
+  Locality,
+  NamedPort,
+  Probe,
+  ServiceDefinition,
+  Status,
 } from "@quorate/registry";
+import { maxCheckMillis } from "@quorate/registry/internal";
 import { z } from "zod";
 import { duration, fields, flag, parseWith, text } from "./consul-json.ts";
 

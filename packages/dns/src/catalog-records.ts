@@ -1,5 +1,6 @@
 /** The records of services and nodes, encoded once for each immutable view of the catalog. */
-import { weightOf, zoneOf, type Instance, type Node, type Service } from "@quorate/registry";
+import { weightOf, type Instance, type Node, type Service } from "@quorate/registry";
+import { zoneOf } from "@quorate/registry/internal";
 import {
   encodeRecord,
   isHostName,

@@ -1,4 +1,3 @@
-export { removeAbandonedSocket } from "./abandoned-socket.ts";
 export { Http2RpcServer } from "./http2-rpc-server.ts";
 export {
   type ListenAddress,
@@ -32,3 +31,6 @@ export {
   ListenError,
   UnsupportedLibraryError,
 } from "./errors.ts";
+
+// For other packages only. These stay because they were released; new ones go into internal.ts.
+export { removeAbandonedSocket } from "./abandoned-socket.ts";

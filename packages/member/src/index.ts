@@ -3,29 +3,35 @@
  */
 export { Member } from "./member.ts";
 export type { MemberDependencies, MemberObserver } from "./member-dependencies.ts";
-export { type AutoCompaction, AutoCompactor } from "./auto-compactor.ts";
-export { FrameKind } from "./frame-kind.ts";
-export { LeaseRenewal, type RenewalOwner } from "./leases/lease-renewal.ts";
-export { appendRestoreEntry } from "./log/log-start.ts";
 export type { MemberMeter, SnapshotMeter } from "./member-meter.ts";
-export type { Feature } from "./comparison/report-exchange.ts";
-export {
-  type CorruptionCheckTiming,
-  defaultMemberLimits,
-  type MemberLimits,
-  type MemberTiming,
-} from "./member-timing.ts";
-export { forceNewCluster } from "./membership/force-new-cluster.ts";
-export type { MemberChangeEnd, WantedMemberChange } from "./membership/membership.ts";
+export { defaultMemberLimits, type MemberLimits, type MemberTiming } from "./member-timing.ts";
 export type {
-  ClusterDescription,
-  DescribedMember,
   IncomingSnapshot,
   OutgoingSnapshot,
   PeerAddress,
   PeerHandler,
   PeerTransport,
 } from "./peer-transport.ts";
+export {
+  type Bootstrap,
+  DirectoryInUseError,
+  type OpenedStorage,
+  openStorage,
+  type StorageDependencies,
+  StorageError,
+  type StorageOptions,
+} from "./storage.ts";
+
+// For other packages only. These stay because they were released; new ones go into internal.ts.
+export { type AutoCompaction, AutoCompactor } from "./auto-compactor.ts";
+export { FrameKind } from "./frame-kind.ts";
+export { LeaseRenewal, type RenewalOwner } from "./leases/lease-renewal.ts";
+export { appendRestoreEntry } from "./log/log-start.ts";
+export type { Feature } from "./comparison/report-exchange.ts";
+export type { CorruptionCheckTiming } from "./member-timing.ts";
+export { forceNewCluster } from "./membership/force-new-cluster.ts";
+export type { MemberChangeEnd, WantedMemberChange } from "./membership/membership.ts";
+export type { ClusterDescription, DescribedMember } from "./peer-transport.ts";
 export {
   type MemberProposal,
   type SettleListener,
@@ -38,16 +44,7 @@ export {
   type ReadFailure,
   type ReadListener,
 } from "./reads/read-queue.ts";
-export {
-  type Bootstrap,
-  DirectoryInUseError,
-  type OpenedStorage,
-  openStorage,
-  restoringName,
-  type StorageDependencies,
-  StorageError,
-  type StorageOptions,
-} from "./storage.ts";
+export { restoringName } from "./storage.ts";
 export {
   bootstrapOf,
   checkInitialCluster,
@@ -56,16 +53,4 @@ export {
   splitInitialCluster,
   urlShapeProblem,
 } from "./first-start.ts";
-export { StaleDirectoryError } from "./consensus/stale-data-check.ts";
-export { Admission } from "./joining/admission.ts";
-export type { AskPeer, JoinRequest, JoinResponse } from "./joining/join-messages.ts";
-export { JoinRecord } from "./joining/join-record.ts";
-export { Joiner } from "./joining/joiner.ts";
-export {
-  checkRoomAside,
-  findSuccessor,
-  isRebuildDue,
-  isUnusableData,
-  moveDataAside,
-} from "./joining/rebuild.ts";
 export { type NodeStorageOptions, openNodeStorage } from "./node-storage.ts";

@@ -8,13 +8,8 @@ import {
   SimScheduler,
   SimTimers,
 } from "@quorate/platform/sim";
-import {
-  type AskPeer,
-  type Bootstrap,
-  Joiner,
-  JoinRecord,
-  type JoinResponse,
-} from "../src/index.ts";
+import type { Bootstrap } from "../src/index.ts";
+import { type AskPeer, Joiner, JoinRecord, type JoinResponse } from "../src/internal.ts";
 
 const [a, b] = ["http://a:2380", "http://b:2380"];
 

@@ -1,8 +1,6 @@
 export {
-  asBuffer,
   isInRange,
   keyFromBytes,
-  keyFromPart,
   keyToBytes,
   prefixRangeEnd,
   rangeEndAll,
@@ -20,23 +18,17 @@ export {
   FutureRevisionError,
   MvccError,
   RevisionExhaustedError,
-  SnapshotEndedError,
   StoreCorruptError,
   type MvccErrorCode,
 } from "./errors.ts";
-export {
-  bucketNames,
-  metaKeys,
-  type Backend,
-  type BackendSnapshot,
-  type BucketName,
-  type OpenSnapshot,
-  type RowSpace,
-  type RowVisitor,
-  type ScanRange,
-  type SnapshotRow,
+export type {
+  Backend,
+  BackendSnapshot,
+  BucketName,
+  RowSpace,
+  RowVisitor,
+  ScanRange,
 } from "./backend/backend.ts";
-export { isTombstoneKey, isVersionKey, mainOf, subOf } from "./revision-key.ts";
 export { decodeStored, type StoredKeyValue } from "./key-value.ts";
 export type {
   KeyVersion,
@@ -58,12 +50,7 @@ export type {
   WatchSink,
   WatchStream,
 } from "./watch/watch-stream.ts";
-export {
-  MvccStore,
-  type HashKvResult,
-  type HistoryHashes,
-  type StoreDependencies,
-} from "./store.ts";
+export { MvccStore, type HashKvResult, type StoreDependencies } from "./store.ts";
 export { defaultStoreOptions, type StoreOptions } from "./store-options.ts";
 export { defaultBackendOptions, type BackendOptions } from "./backend/backend-options.ts";
 export type { BackendMeter, FileBackend } from "./backend/file-backend.ts";
@@ -73,5 +60,9 @@ export {
   type MemoryBackendDependencies,
   type MemoryBackendOptions,
 } from "./backend/memory-backend.ts";
-export { maxReserveBytes, requireFreeSpace, type SpaceClaim } from "./backend/free-space.ts";
+
+// For other packages only. These stay because they were released; new ones go into internal.ts.
+export { asBuffer, keyFromPart } from "./key.ts";
+export { bucketNames, metaKeys } from "./backend/backend.ts";
+export { isTombstoneKey, isVersionKey, mainOf, subOf } from "./revision-key.ts";
 export { maxRowKeyBytes } from "./backend/memory-rows.ts";

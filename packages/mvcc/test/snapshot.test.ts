@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
-import { LmdbBackend, type Backend, type OpenSnapshot } from "@quorate/mvcc";
+import { LmdbBackend, type Backend } from "@quorate/mvcc";
+import type { OpenSnapshot } from "@quorate/mvcc/internal";
 import { NodeFileSystem } from "@quorate/platform";
 import { SimScheduler, SimTimers } from "@quorate/platform/sim";
 import { fc } from "../../../test/support/property.ts";

@@ -36,7 +36,8 @@ export {
   PlacementVersionNotFoundError,
   UnreadablePlacementError,
 } from "./errors.ts";
-// For other packages.
+
+// For other packages only. These stay because they were released; new ones go into internal.ts.
 export { createTicket } from "./ticket.ts";
 export { groupShards, type ShardGroup } from "./group-shards.ts";
 export { sentPart } from "./placement-store.ts";

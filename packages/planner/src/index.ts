@@ -1,6 +1,6 @@
 export { predict, type PredictedResult, type Prediction, type PredictOptions } from "./predict.ts";
 
-// For the aggregator
+// For other packages only. These stay because they were released; new ones go into internal.ts.
 export { matchSeries, type Matched } from "./match.ts";
 export {
   convertedPolicy,

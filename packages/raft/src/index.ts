@@ -29,7 +29,7 @@ export {
   RaftStateError,
 } from "./errors.ts";
 
-// For other packages.
+// For other packages only. These stay because they were released; new ones go into internal.ts.
 export {
   entryBytes,
   toLogIndex,
@@ -84,4 +84,3 @@ export {
   entryHeadBytes,
   writeEntry,
 } from "./codec-records.ts";
-export { voteResult } from "./quorum.ts";

@@ -1,5 +1,6 @@
 /** Checks of arguments, for callers in plain JavaScript. */
-import { checkOptions, InvalidArgumentError } from "@quorate/client";
+import { InvalidArgumentError } from "@quorate/client";
+import { checkOptions } from "@quorate/client/internal";
 
 import type { Session } from "./session.ts";
 

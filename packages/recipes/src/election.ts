@@ -1,6 +1,4 @@
 import {
-  callOptionNames,
-  checkOptions,
   op,
   WatchCompactedError,
   type Bytes,
@@ -8,6 +6,7 @@ import {
   type Client,
   type KeyValue,
 } from "@quorate/client";
+import { callOptionNames, checkOptions } from "@quorate/client/internal";
 
 import { checkName, checkWait, waitOptionNames } from "./arguments.ts";
 import { NotOwnerError, WaitCancelledError } from "./errors.ts";

@@ -1,4 +1,5 @@
-import { instanceProblems, optionProblems, type Instance, type OptionNames } from "@quorate/client";
+import { instanceProblems, type Instance } from "@quorate/client";
+import { optionProblems, type OptionNames } from "@quorate/client/internal";
 import { InvalidInstanceError } from "./errors.ts";
 
 /** The instance to register. */

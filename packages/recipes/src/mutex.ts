@@ -1,4 +1,5 @@
-import { callOptionNames, type CallOptions, type RangeResult } from "@quorate/client";
+import type { CallOptions, RangeResult } from "@quorate/client";
+import { callOptionNames } from "@quorate/client/internal";
 
 import { checkName, checkWait } from "./arguments.ts";
 import { Ownership } from "./ownership.ts";

@@ -1,14 +1,7 @@
 import { setMaxListeners } from "node:events";
 
-import {
-  callOptionNames,
-  checkOptions,
-  compare,
-  type CallOptions,
-  type Client,
-  type Comparison,
-  type Txn,
-} from "@quorate/client";
+import { compare, type CallOptions, type Client, type Comparison, type Txn } from "@quorate/client";
+import { callOptionNames, checkOptions } from "@quorate/client/internal";
 import { LinkedSignal, sleep } from "@quorate/platform";
 
 import { OwnershipLostError, type OwnershipLoss } from "./errors.ts";

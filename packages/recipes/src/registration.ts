@@ -14,8 +14,6 @@
 import { setMaxListeners } from "node:events";
 
 import {
-  checkChoice,
-  checkOptions,
   compare,
   EtcdError,
   formatInstance,
@@ -27,9 +25,9 @@ import {
   type Comparison,
   type Instance,
   type KeyValue,
-  type OptionNames,
   type Txn,
 } from "@quorate/client";
+import { checkChoice, checkOptions, type OptionNames } from "@quorate/client/internal";
 import { Backoff, sleep, LinkedSignal } from "@quorate/platform";
 
 import { InstanceConflictError, InvalidInstanceError, SessionLostError } from "./errors.ts";

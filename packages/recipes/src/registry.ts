@@ -1,13 +1,12 @@
 import {
-  checkOptions,
   isServiceName,
   parseInstance,
-  withJsonForm,
   type CallOptions,
   type Client,
   type Instance,
   type KeyValue,
 } from "@quorate/client";
+import { checkOptions, withJsonForm } from "@quorate/client/internal";
 
 import { waitOptionNames } from "./arguments.ts";
 import { InvalidInstanceError } from "./errors.ts";

@@ -1,13 +1,5 @@
-import {
-  checkOptions,
-  holdOptionNames,
-  type CallOptions,
-  type Client,
-  type HoldOptions,
-  type Lease,
-  type LeaseReference,
-  type OptionNames,
-} from "@quorate/client";
+import type { CallOptions, Client, HoldOptions, Lease, LeaseReference } from "@quorate/client";
+import { checkOptions, holdOptionNames, type OptionNames } from "@quorate/client/internal";
 
 /** Options of {@link openSession}. */
 export interface SessionOptions extends HoldOptions {

@@ -20,7 +20,8 @@ export type { RuleCount } from "./rule-counts.ts";
 export type { MirroredRuleSet, RuleView, UnreadableKey } from "./rule-mirror.ts";
 export { ruleApi, ruleRoutes, type RequestHandler, type RuleApiOptions } from "./http/rule-api.ts";
 export type { SimpleAuth } from "./http/authorize.ts";
-// For other packages: to check a change without making it.
+
+// For other packages only. These stay because they were released; new ones go into internal.ts.
 export { checkRules } from "./check-rules.ts";
 export { usualMaxRuleBytes } from "./commit.ts";
 export { pause } from "./pause.ts";

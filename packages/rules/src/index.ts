@@ -184,7 +184,7 @@ export {
   type StageJson,
 } from "./match/match-json.ts";
 
-// For other packages
+// For other packages only. These stay because they were released; new ones go into internal.ts.
 export { parseText } from "./document/parse-rules.ts";
 export type { Tree } from "./document/tree.ts";
 export { plainRuleOptions } from "./document/rule-options.ts";

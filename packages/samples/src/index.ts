@@ -6,7 +6,8 @@ export { readInput } from "./read-input.ts";
 export { decodeLabels, type SeriesKey } from "./labels.ts";
 // Deprecated.
 export { answerFailure, answerTaken, type HttpAnswer } from "./http-response.ts";
-// For other packages.
+
+// For other packages only. These stay because they were released; new ones go into internal.ts.
 export { inputPaths, parseTenant } from "./http-input.ts";
 export { InputError } from "./input-error.ts";
 export { type SkipReason, type InputCounts } from "./input-counts.ts";

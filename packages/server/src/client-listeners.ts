@@ -8,7 +8,8 @@ import {
   type RpcMethod,
 } from "@quorate/grpc";
 import type { GrpcJsServer } from "@quorate/grpc/grpc-js";
-import { type GuardOptions, pageGuardOf } from "@quorate/http";
+import type { GuardOptions } from "@quorate/http";
+import { pageGuardOf } from "@quorate/http/internal";
 import { RefusalLog } from "@quorate/platform/tls";
 import type { ServerOptions } from "./config/options.ts";
 import { ConsoleProcess } from "./console-process.ts";

@@ -14,12 +14,10 @@ import {
   type Bootstrap,
   bootstrapOf,
   checkInitialCluster,
-  findSuccessor,
-  Joiner,
   JoinError,
-  JoinRecord,
   type OpenedStorage,
 } from "@quorate/member";
+import { findSuccessor, Joiner, JoinRecord } from "@quorate/member/internal";
 import {
   type Logger,
   NodeClock,

@@ -10,18 +10,16 @@
  * A successor is another member with this one's peer URL. Without one, a removal is final.
  */
 import { resolve } from "node:path";
+import { bootstrapOf, type ClusterDescription, StorageError } from "@quorate/member";
 import {
-  bootstrapOf,
   checkRoomAside,
-  type ClusterDescription,
   findSuccessor,
   isRebuildDue,
   isUnusableData,
   JoinRecord,
   moveDataAside,
   StaleDirectoryError,
-  StorageError,
-} from "@quorate/member";
+} from "@quorate/member/internal";
 import {
   messageOf,
   NodeClock,

@@ -2,7 +2,6 @@
 import { services } from "@quorate/api";
 import type { RpcMethodName } from "@quorate/telemetry";
 import {
-  Admission,
   AutoCompactor,
   forceNewCluster,
   Member,
@@ -10,6 +9,7 @@ import {
   type OpenedStorage,
   openNodeStorage,
 } from "@quorate/member";
+import { Admission } from "@quorate/member/internal";
 import {
   deferred,
   type Logger,

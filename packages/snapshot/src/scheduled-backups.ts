@@ -17,19 +17,18 @@
 import { stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { Member } from "@quorate/member";
-import { maxReserveBytes, requireFreeSpace } from "@quorate/mvcc";
-import {
-  type Clock,
-  type Counter,
-  type FileHandle,
-  type FileSystem,
-  type Gauge,
-  type Logger,
-  readText,
-  replaceFile,
-  type Timer,
-  type Timers,
+import { maxReserveBytes, requireFreeSpace } from "@quorate/mvcc/internal";
+import type {
+  Clock,
+  Counter,
+  FileHandle,
+  FileSystem,
+  Gauge,
+  Logger,
+  Timer,
+  Timers,
 } from "@quorate/platform";
+import { readText, replaceFile } from "@quorate/platform/internal";
 import {
   BackupCommand,
   type BackupCommandMeter,

@@ -11,24 +11,38 @@ export {
   type NormalEntry,
   type StateMachineOptions,
   type StateMachineSnapshot,
-  type OpenStateSnapshot,
 } from "./state-machine.ts";
-export { digestParts, type DigestSteps, type KeyOrigin, type StateDigest } from "./state-digest.ts";
 export {
-  checkBatch,
   decodeBatch,
   encodeBatch,
-  firstSequence,
-  joinBatches,
-  maxRequestOverheadBytes,
-  requestOverheadMaxBytes,
   type BatchRequest,
   type ProposedRequest,
   type RequestId,
 } from "./batch.ts";
+export type { RequestKind } from "./request-kind.ts";
+export type { RequestOutcome, RequestRefusal } from "./outcome.ts";
+export type { MemberView } from "./member-table.ts";
+export {
+  ApplyFailedError,
+  MalformedBatchError,
+  MalformedRequestError,
+  RequestError,
+  StateMachineError,
+  type RequestErrorCode,
+  type StateMachineErrorCode,
+} from "./errors.ts";
+
+// For other packages only. These stay because they were released; new ones go into internal.ts.
+export { digestParts, type DigestSteps, type StateDigest } from "./state-digest.ts";
+export {
+  checkBatch,
+  firstSequence,
+  joinBatches,
+  maxRequestOverheadBytes,
+  requestOverheadMaxBytes,
+} from "./batch.ts";
 export { BatchReader } from "./batch-reader.ts";
 export type { BatchPosition, HeldBatch, HeldBatches } from "./held-batch.ts";
-export type { RequestKind } from "./request-kind.ts";
 export {
   decodeRequest,
   minLeaseTtlSeconds,
@@ -46,8 +60,6 @@ export type {
   AppliedTxn,
   LeaseExpireResponse,
   MemberAttributesResponse,
-  RequestOutcome,
-  RequestRefusal,
   ResponseMessages,
 } from "./outcome.ts";
 export {
@@ -100,11 +112,10 @@ export {
   leaseTtlMaxSeconds,
   maxLeaseTtlSeconds,
   type LeaseRecord,
-  decodeLeaseRow,
 } from "./lease-table.ts";
 export { toDowngradeVersion } from "./cluster-version.ts";
 export type { Alarm } from "./alarm-table.ts";
-export type { MemberAttributes, MemberRecord, MemberView } from "./member-table.ts";
+export type { MemberAttributes, MemberRecord } from "./member-table.ts";
 export type { MemberConfiguration } from "./configuration.ts";
 export {
   decodeMemberChange,
@@ -126,17 +137,9 @@ export { parseInitialCluster, type InitialCluster, type InitialMember } from "./
 export { computeClusterId, computeMemberId } from "./member-id.ts";
 export { normalizePeerUrls } from "./peer-urls.ts";
 export {
-  ApplyFailedError,
-  MalformedBatchError,
-  MalformedRequestError,
   MemberChangeError,
-  RequestError,
-  StateMachineError,
   toMemberErrorCode,
   type MemberErrorCode,
   type RefusedError,
-  type RequestErrorCode,
-  type StateMachineErrorCode,
 } from "./errors.ts";
 export { toRangeResponse } from "./range-query.ts";
-export type { KeyChange, KeyChangeListener, RequestOrigin } from "./key-changes.ts";

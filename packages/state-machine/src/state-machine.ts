@@ -16,12 +16,12 @@ import {
   MvccStore,
   type Backend,
   type Key,
-  type OpenSnapshot,
   type RangeCursor,
   type RangeResult,
   type StoreDependencies,
   type StoreOptions,
 } from "@quorate/mvcc";
+import type { OpenSnapshot } from "@quorate/mvcc/internal";
 import { AlarmTable } from "./alarm-table.ts";
 import { AuthTable } from "./auth-table.ts";
 import type { RequestId } from "./batch.ts";

@@ -1,4 +1,4 @@
-export type { MemberInstruments, RpcHandlingInstruments } from "./member-instruments.ts";
+export type { MemberInstruments } from "./member-instruments.ts";
 export {
   createMemberMetrics,
   type MemberMetrics,
@@ -20,6 +20,9 @@ export type {
   MetricType,
 } from "./catalogue/definition.ts";
 export { type MemberCatalogue, memberCatalogue } from "./catalogue/member-catalogue.ts";
-export type { RpcMethodName, RpcMetricsObserver } from "./rpc-metrics-observer.ts";
 export { type ExpositionFormat, negotiateFormat, renderMetrics } from "./exposition.ts";
 export { collectProcessMetrics } from "./process-metrics.ts";
+
+// For other packages only. These stay because they were released; new ones go into internal.ts.
+export type { RpcHandlingInstruments } from "./member-instruments.ts";
+export type { RpcMethodName, RpcMetricsObserver } from "./rpc-metrics-observer.ts";

@@ -38,7 +38,7 @@ export {
   type SnapshotFile,
 } from "./snapshot-files.ts";
 
-// For other packages.
+// For other packages only. These stay because they were released; new ones go into internal.ts.
 export { crc32c } from "@quorate/encoding";
 export { inspectSegment, type RecordSummary, type SegmentSummary } from "./inspect.ts";
 export { decodeAppend, decodeSegmentHead, type SegmentHead } from "./payloads.ts";

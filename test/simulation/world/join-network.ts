@@ -3,6 +3,7 @@
  * paths of the peer network. A simulated machine is one disk with one id, so a member that loses its
  * disk, or moves its data aside, returns as another machine with the same name and address.
  */
+import type { Bootstrap, Member } from "@quorate/member";
 import {
   Admission,
   type AskPeer,
@@ -11,9 +12,7 @@ import {
   JoinRecord,
   type JoinRequest,
   type JoinResponse,
-  type Bootstrap,
-  type Member,
-} from "@quorate/member";
+} from "@quorate/member/internal";
 import type { FileSystem } from "@quorate/platform";
 import { check } from "../checkers/check-failure.ts";
 import { drawDelay } from "./link-faults.ts";

@@ -1,3 +1,4 @@
+// For other packages only. These stay because they were released; new ones go into ../internal.ts.
 // For simulated networks: what `ClientOptions.runtime.createChannel` takes and returns.
 export {
   CallError,

@@ -1,6 +1,7 @@
 /** `/v1/health` and `/v1/catalog`: the whole catalog. What a caller may not read is left out. */
 import { HttpError, respondWithJson, type Route } from "@quorate/http";
-import { hasTags, serviceTopic, type Instance, type Node, zoneOf } from "@quorate/registry";
+import { hasTags, serviceTopic, type Instance, type Node } from "@quorate/registry";
+import { zoneOf } from "@quorate/registry/internal";
 import { type Caller, finds } from "../acl/caller.ts";
 import { shownTo } from "../acl/shown-instance.ts";
 import { compileFilter } from "../filter.ts";

@@ -8,7 +8,8 @@ import { type Client, compare, type KeyValue, op, toText } from "@quorate/client
 import type { LeaseView, Page, Queue, QueueEntry } from "@quorate/console";
 import { defaultKvRoot, type Lock, readLocks } from "@quorate/consul-api/locks";
 import type { Route } from "@quorate/http";
-import { codeOf, keyText } from "@quorate/platform";
+import { codeOf } from "@quorate/platform";
+import { keyText } from "@quorate/platform/internal";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
 import {
   mayRead,

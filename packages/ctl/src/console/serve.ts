@@ -3,7 +3,7 @@ import { rm } from "node:fs/promises";
 import { createServer, type IncomingMessage } from "node:http";
 import { dirname } from "node:path";
 import { type Client, connect, createHttp2Channel } from "@quorate/client";
-import { pageGuardOf } from "@quorate/http";
+import { pageGuardOf } from "@quorate/http/internal";
 import type { Context } from "../program/context.ts";
 import { type ListenFlags, serveRoutes } from "../program/serve-routes.ts";
 import { createConsole } from "./routes.ts";

@@ -6,24 +6,23 @@ import type {
   Health,
   HealthCounts,
   InstanceView,
-  ServicePage,
   ServiceSummary,
 } from "@quorate/console";
+import type { ServicePage } from "@quorate/console/internal";
 import type { Route } from "@quorate/http";
 import { redactUrls, within } from "@quorate/platform";
 import {
   agentCheckId,
   type Catalog,
   type Check,
-  defaultHistoryRoot,
   hostPortOf,
   type Instance,
   isInMaintenance,
-  isProgram,
   readHistory,
   readService,
   type Service,
 } from "@quorate/registry";
+import { defaultHistoryRoot, isProgram } from "@quorate/registry/internal";
 import { z } from "zod";
 import { outputOf } from "../services/instance-text.ts";
 import { changeMaintenance } from "../services/node-change.ts";

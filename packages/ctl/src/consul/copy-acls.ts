@@ -16,7 +16,7 @@ import {
   roleBody,
   tokenBody,
   userNameOf,
-} from "@quorate/consul-api";
+} from "@quorate/consul-api/internal";
 import { HttpError } from "@quorate/http";
 import { messageOf } from "@quorate/platform";
 import { z } from "zod";

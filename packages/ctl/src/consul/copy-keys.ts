@@ -1,6 +1,6 @@
 /** Copies keys. It holds all their names in memory, but only a few batches of values. */
 import { compare, op } from "@quorate/client";
-import { decodeEntry, encodeEntry, parseWith } from "@quorate/consul-api";
+import { decodeEntry, encodeEntry, parseWith } from "@quorate/consul-api/internal";
 import { counted } from "@quorate/operations/text";
 import { z } from "zod";
 import { Failure } from "../program/failure.ts";

@@ -1,6 +1,7 @@
 /** Copies the nodes that have no agent, with their services and checks. */
 import { isDeepStrictEqual } from "node:util";
-import { type CheckRegistration, parseCheck, parseService, parseWith } from "@quorate/consul-api";
+import { type CheckRegistration, parseCheck, parseService } from "@quorate/consul-api";
+import { parseWith } from "@quorate/consul-api/internal";
 import { HttpError } from "@quorate/http";
 import { counted } from "@quorate/operations/text";
 import {

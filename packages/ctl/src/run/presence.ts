@@ -14,15 +14,12 @@ import {
   sleep,
   within,
 } from "@quorate/platform";
+import { type CheckState, HistoryRecorder, type Instance, type Status } from "@quorate/registry";
 import {
-  type CheckState,
-  HistoryRecorder,
-  type Instance,
   type ProgramOutcome,
   ProgramRows,
   type ProgramRowsOptions,
-  type Status,
-} from "@quorate/registry";
+} from "@quorate/registry/internal";
 import { type ActiveProbe, AllowedTargets, runProbe, Thresholds } from "@quorate/registry/probes";
 import { oneLine } from "../services/instance-text.ts";
 

@@ -1,13 +1,13 @@
 import { compare } from "@quorate/client";
 import { CommandLineError } from "@quorate/program";
-import {
-  type Catalog,
-  type CatalogWriter,
-  type CheckDefinition,
-  type Instance,
-  isProgram,
-  type Maintenance,
+import type {
+  Catalog,
+  CatalogWriter,
+  CheckDefinition,
+  Instance,
+  Maintenance,
 } from "@quorate/registry";
+import { isProgram } from "@quorate/registry/internal";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { definitionOf, type DescribedInstance, describeInstance } from "./described-instance.ts";

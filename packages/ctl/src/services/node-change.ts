@@ -4,12 +4,14 @@ import {
   CatalogWriter,
   HistoryRecorder,
   type Instance,
+  type Maintenance,
+} from "@quorate/registry";
+import {
   isDenied,
   isProgram,
-  type Maintenance,
   setProgramMaintenance,
   updateRegistryCopies,
-} from "@quorate/registry";
+} from "@quorate/registry/internal";
 
 /**
  * Makes a change of one node. Unless the node's agent runs, it also updates the copies that `Registry`

@@ -15,8 +15,10 @@
  * comparison clears it.
  */
 import { AlarmRequestAlarmAction, AlarmType, encodeAlarmRequest } from "@quorate/api";
-import { CompactedError, type HistoryHashes } from "@quorate/mvcc";
-import { toMemberId, voteResult } from "@quorate/raft";
+import { CompactedError } from "@quorate/mvcc";
+import type { HistoryHashes } from "@quorate/mvcc/internal";
+import { toMemberId } from "@quorate/raft";
+import { voteResult } from "@quorate/raft/internal";
 import type { DecodedRequest, DigestSteps, StateDigest } from "@quorate/state-machine";
 import type { MemberContext } from "../member-context.ts";
 import type { MemberPart } from "../member-part.ts";

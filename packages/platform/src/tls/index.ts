@@ -1,3 +1,4 @@
+// For other packages only. These stay because they were released; new ones go into ../internal.ts.
 export { Alert, type TlsRefusal } from "./alert.ts";
 export { CertificateError } from "./certificate-error.ts";
 export { readCertificateFields, type CertificateFields } from "./certificate-fields.ts";

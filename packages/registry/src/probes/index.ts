@@ -1,6 +1,6 @@
+// For other packages only. These stay because they were released; new ones go into ../internal.ts.
 export { AllowedTargets } from "./allowed-targets.ts";
 export { firstAddress } from "./first-address.ts";
 export type { ProbeResult } from "./probe-result.ts";
-export { type ActiveProbe, type NetworkProbe, runProbe } from "./probes.ts";
-export { runScript } from "./script-probe.ts";
+export { type ActiveProbe, runProbe } from "./probes.ts";
 export { Thresholds } from "./thresholds.ts";

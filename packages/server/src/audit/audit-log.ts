@@ -8,13 +8,8 @@
 import type { RpcCall } from "@quorate/grpc";
 import type { MemberProposal } from "@quorate/member";
 import { type Clock, systemReason } from "@quorate/platform";
-import type {
-  KeyChange,
-  KeyChangeListener,
-  MembershipView,
-  RequestOrigin,
-  StateMachine,
-} from "@quorate/state-machine";
+import type { MembershipView, StateMachine } from "@quorate/state-machine";
+import type { KeyChange, KeyChangeListener, RequestOrigin } from "@quorate/state-machine/internal";
 import { browserOf } from "../console-process.ts";
 import type { NodeRuntime } from "../node/node-runtime.ts";
 import { AuditFile } from "./audit-file.ts";

@@ -4,6 +4,8 @@
  *
  * @internal
  */
+
+// For other packages only. These stay because they were released; new ones go into ../internal.ts.
 export {
   AutoCompactor,
   defaultMemberLimits,

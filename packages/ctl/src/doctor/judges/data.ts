@@ -1,5 +1,5 @@
 /** The data of the store: alarms, space, deletions and backups. */
-import { isHistoryGrowing } from "@quorate/api";
+import { isHistoryGrowing } from "@quorate/api/internal";
 import { counted } from "@quorate/operations/text";
 import { sizeText } from "../../program/readable.ts";
 import type { DeletionFacts } from "../deletion-facts.ts";

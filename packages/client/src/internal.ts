@@ -1,0 +1,5 @@
+// For other packages and for tests. These names may change or go in any release.
+export { withJsonForm } from "./json-form.ts";
+export { holdOptionNames } from "./lease.ts";
+export { checkChoice, checkOptions, optionProblems, type OptionNames } from "./option-names.ts";
+export { callOptionNames } from "./options.ts";

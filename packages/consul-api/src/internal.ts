@@ -1,0 +1,10 @@
+// For other packages and for tests. These names may change or go in any release.
+export { finds, findsOn } from "./acl/caller.ts";
+export { policyBody, roleBody, tokenBody, type LinksBody } from "./acl/acl-bodies.ts";
+export { AclRows } from "./acl/acl-rows.ts";
+export { AclWriter, type Change as AclChange } from "./acl/acl-writer.ts";
+export { anonymousId, builtinPolicies, managementId } from "./acl/records.ts";
+export { parseRules } from "./acl/rules.ts";
+export { userNameOf } from "./acl/token-users.ts";
+export { parseWith } from "./consul-json.ts";
+export { decodeEntry, encodeEntry } from "./kv/kv-rows.ts";

@@ -1,0 +1,13 @@
+// For other packages and for tests. These names may change or go in any release.
+export { StaleDirectoryError } from "./consensus/stale-data-check.ts";
+export { Admission } from "./joining/admission.ts";
+export type { AskPeer, JoinRequest, JoinResponse } from "./joining/join-messages.ts";
+export { JoinRecord } from "./joining/join-record.ts";
+export { Joiner } from "./joining/joiner.ts";
+export {
+  checkRoomAside,
+  findSuccessor,
+  isRebuildDue,
+  isUnusableData,
+  moveDataAside,
+} from "./joining/rebuild.ts";

@@ -1,0 +1,5 @@
+// For other packages and for tests. These names may change or go in any release.
+export { SnapshotEndedError } from "./errors.ts";
+export type { OpenSnapshot, SnapshotRow } from "./backend/backend.ts";
+export type { HistoryHashes } from "./store.ts";
+export { maxReserveBytes, requireFreeSpace, type SpaceClaim } from "./backend/free-space.ts";

@@ -1,0 +1,4 @@
+// For other packages and for tests. These names may change or go in any release.
+export { readText, replaceFile } from "./small-files.ts";
+export { keyBytes, keyText } from "./key-text.ts";
+export { randomMillis } from "./waiting/random-millis.ts";

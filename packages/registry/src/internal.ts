@@ -1,0 +1,18 @@
+// For other packages and for tests. These names may change or go in any release.
+export type { StandIn } from "./catalog.ts";
+export { maxCheckMillis } from "./definitions.ts";
+export { isDenied } from "./errors.ts";
+export { followHistory } from "./history/follow-history.ts";
+export { defaultHistoryRoot } from "./history/history-rows.ts";
+export {
+  type ProgramOutcome,
+  ProgramRows,
+  type ProgramRowsOptions,
+  setProgramMaintenance,
+} from "./program-rows.ts";
+export { isProgram } from "./programs.ts";
+export { updateRegistryCopies } from "./registry-copies.ts";
+export { unescape } from "./rows.ts";
+export { zoneOf } from "./views.ts";
+export type { NetworkProbe } from "./probes/probes.ts";
+export { runScript } from "./probes/script-probe.ts";
