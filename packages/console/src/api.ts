@@ -1,17 +1,17 @@
 /**
- * What the routes below `/console/api/` respond with. Times are milliseconds since 1970.
+ * The response types of the routes below `/console/api/`. Timestamps are Unix milliseconds.
  *
  * A key is written as text. `\xNN` stands for a byte that is not part of a visible character, and `\\`
  * for a backslash.
  */
 
-/** A part of a long list. */
+/** One page of a long list. */
 export interface Page<Item> {
   readonly items: readonly Item[];
   readonly offset: number;
-  /** How many items a page has at most. */
+  /** The maximum number of items on a page. */
   readonly size: number;
-  /** Of all pages. */
+  /** The number of items on all pages. */
   readonly total: number;
 }
 
@@ -23,21 +23,21 @@ export type HealthCounts = Readonly<Record<Health, number>>;
 
 /** A page of the catalog. */
 export interface CatalogPage<Item> extends Page<Item>, CatalogState {
-  /** Of all instances, whatever is searched for. */
+  /** Counts of all instances, regardless of the search. */
   readonly counts: HealthCounts;
 }
 
-/** How far a catalog can be relied on. */
+/** How fresh and how complete a catalog is. */
 export interface CatalogState {
-  /** How long ago a quorum confirmed it. */
+  /** How long ago a quorum last confirmed the catalog. */
   readonly ageMillis: number;
   /** A prefix with instances that the user may not read. */
   readonly leftOut: string | undefined;
 }
 
-/** What the keys alone tell of a large catalog, while its values are being read. */
+/** The services of a large catalog, listed from their keys while the values are still being read. */
 export interface ServiceNames extends Page<{ readonly name: string; readonly instances: number }> {
-  /** Of all services. */
+  /** The number of instances of all services. */
   readonly unreadInstances: number;
 }
 
@@ -46,7 +46,7 @@ export interface ServiceSummary {
   readonly name: string;
   readonly counts: HealthCounts;
   readonly tags: readonly string[];
-  /** How many are left out. */
+  /** The number of tags that `tags` omits. */
   readonly moreTags: number;
   /** The worst check of its instances, unless all pass. */
   readonly problem?: CheckView | undefined;
@@ -60,19 +60,19 @@ export interface InstanceView {
   readonly health: Health;
   readonly tags: readonly string[];
   readonly meta: Readonly<Record<string, string>>;
-  /** With those of its node, the worst first. */
+  /** The health checks of the instance and of its node, the worst first. */
   readonly checks: readonly CheckView[];
-  /** `catalog`, or the format of another registry. */
+  /** Where the instance is registered: `catalog`, or the format of another registry. */
   readonly source: string;
-  /** False if another program's registration, which cannot be changed here. */
+  /** False for another program's registration, which the console cannot change. */
   readonly takesMaintenance: boolean;
-  /** What is out of service, if anything. */
+  /** Whether the instance itself or its whole node is in maintenance, if either is. */
   readonly maintenanceOf?: "instance" | "node" | undefined;
 }
 
 /** The page of one service. */
 export interface ServicePage extends CatalogPage<InstanceView> {
-  /** The last changes, the newest first; also of instances that are gone. */
+  /** The last changes, the newest first, including those of deregistered instances. */
   readonly history: readonly ChangeView[];
   /** The prefix of the history, if the user may not read it. */
   readonly historyLeftOut?: string;
@@ -82,9 +82,9 @@ export interface ServicePage extends CatalogPage<InstanceView> {
 export interface ChangeView {
   readonly atMillis: number;
   readonly node: string;
-  /** Of the instance; empty for a change of the node. */
+  /** The instance's id; empty for a change of the node. */
   readonly id: string;
-  /** Empty for the removal of the instance. */
+  /** The check that changed; empty if the instance was removed. */
   readonly check: string;
   readonly status: Health | "removed";
   readonly output: string;
@@ -94,10 +94,10 @@ export interface ChangeView {
 export interface CheckView {
   readonly name: string;
   readonly health: Health;
-  /** What it probes, such as `HTTP http://10.0.0.7/health`. */
+  /** What the check probes, such as `http://10.0.0.7/health every 10 s`. */
   readonly probe: string;
   readonly output: string;
-  /** 0 if unknown. */
+  /** When the check entered its status; 0 if unknown. */
   readonly sinceMillis: number;
   readonly by: string;
 }
@@ -112,28 +112,28 @@ export interface Queue {
     | "lock or semaphore"
     | "Consul lock"
     | `Consul semaphore of ${number}`;
-  /** Its keys begin with this, or it is this one key. */
+  /** Where the queue is stored: under a prefix, or in the single `key`. */
   readonly keys: { readonly prefix: string; readonly key?: string };
-  /** The first ones, in the order of their arrival. */
+  /** The first entries, in the order of their arrival. */
   readonly entries: readonly QueueEntry[];
   readonly total: number;
 }
 
 /** A session in a {@link Queue}. */
 export interface QueueEntry {
-  /** `may hold`: it does if the queue is a semaphore's, which its keys do not tell. */
+  /** `may hold`: the entry holds if the queue is a semaphore, which the keys alone do not reveal. */
   readonly role: "holds" | "may hold" | "waits";
   readonly value: string;
   /** The name of a Consul session, the start of its id, and its node. */
   readonly session?: string;
   readonly fencingToken: number;
-  /** A Consul session without a TTL has none. */
+  /** The entry's lease; undefined for a Consul session without a TTL. */
   readonly lease: LeaseView | undefined;
 }
 
 /** A lease, with its time left if the user may know that. */
 export interface LeaseView {
-  /** In hex. */
+  /** The lease ID in hexadecimal. */
   readonly id: string;
   readonly ttlSeconds?: number;
   readonly grantedSeconds?: number;
@@ -148,7 +148,7 @@ export interface KeyList {
   readonly isRestricted: boolean;
 }
 
-/** A folder has a count, and a key a revision. */
+/** A folder, which has a `count` of keys, or a key, which has a `modRevision`. */
 export interface KeyEntry {
   readonly key: string;
   readonly count?: number;
@@ -157,9 +157,9 @@ export interface KeyEntry {
 
 /** A key as it is, or as it was at a revision. */
 export interface KeyVersion {
-  /** In base64. */
+  /** The value in base64. */
   readonly value: string;
-  /** What Consul's clients see of a value that has flags or was ever locked; in base64 as well. */
+  /** The entry as Consul's clients see it, if it has flags or was ever locked. Its value is in base64 too. */
   readonly consul?:
     | { readonly value: string; readonly flags: string; readonly session: string | undefined }
     | undefined;
@@ -172,7 +172,7 @@ export interface KeyVersion {
 /** The versions of a key, the newest first. */
 export interface KeyHistory {
   readonly versions: readonly Pick<KeyVersion, "modRevision" | "version">[];
-  /** Why there are no more. */
+  /** Why the list ends. */
   readonly end: "created" | "compacted" | "limit";
 }
 
@@ -185,11 +185,11 @@ export interface NamespaceSummary {
 /** The rules of a namespace as a file. */
 export interface RuleText {
   readonly text: string;
-  /** 0 if there is no such namespace. */
+  /** The namespace's version; 0 if it does not exist. */
   readonly version: number;
 }
 
-/** What is wrong with a file of rules. */
+/** An error or warning in a rule file. */
 export interface RuleProblem {
   readonly severity: "error" | "warning";
   readonly message: string;
@@ -208,26 +208,26 @@ export interface RuleChange {
   readonly rules: readonly { readonly op: "add" | "change" | "delete"; readonly name: string }[];
 }
 
-/** What a command of `quoratectl` has printed. */
+/** A report as text, in the words that `quoratectl` prints. */
 export interface Printed {
   readonly output: string;
   readonly notes: string;
   readonly isFailed: boolean;
 }
 
-/** What the series cost that arrive at an aggregator, and what rules save of them. */
+/** The cardinality of the series that arrive at an aggregator, and how much the rules reduce it. */
 export interface Costs {
-  /** When listening began, and when it ends or has ended. */
+  /** When sampling the arriving series began, and when it ends or has ended. */
   readonly fromMillis: number;
   readonly untilMillis: number;
   readonly isListening: boolean;
   readonly series: number;
-  /** Why series are missing. */
+  /** Why the sample of series is incomplete. */
   readonly problem?: string | undefined;
   readonly metrics: readonly {
     readonly name: string;
     readonly series: number;
-    /** The greatest saving first. */
+    /** Labels that could be aggregated away, the greatest saving first. */
     readonly removals: readonly { readonly without: readonly string[]; readonly saved: number }[];
   }[];
   /** How many series are stored with the present rules. */
@@ -239,7 +239,7 @@ export interface Costs {
   }[];
 }
 
-/** An aggregator, and what it says or why it says nothing. */
+/** An aggregator instance with its status, or with the reason why that could not be read. */
 export interface AggregatorView {
   readonly url: string;
   readonly id?: string;
@@ -256,7 +256,7 @@ export interface AggregatorView {
   }[];
 }
 
-/** Users and roles: all for root, and otherwise one's own. */
+/** Users and roles. Root sees all of them; other users see only their own. */
 export interface AccessView {
   readonly isEnabled: boolean;
   readonly users: readonly { readonly name: string; readonly roles: readonly string[] }[];
@@ -286,7 +286,7 @@ export interface MemberView {
   readonly metrics?: MemberFigures | undefined;
 }
 
-/** What a member's metrics say. An etcd does not report all of it. */
+/** The values from a member's metrics. etcd does not report all of them. */
 export interface MemberFigures {
   readonly version: string | undefined;
   readonly revision: number | undefined;
@@ -309,7 +309,7 @@ export interface MemberFigures {
   }[];
 }
 
-/** What `quoratectl doctor` says. */
+/** The doctor's result. */
 export interface Diagnosis {
   readonly findings: readonly {
     readonly severity: "critical" | "warning" | "notice";

@@ -38,7 +38,7 @@ function printScript({ output }: Context, _flags: object, [shell = ""]: readonly
   output.write(script);
 }
 
-/** All that `quoratectl` can do. */
+/** The command tree of `quoratectl`. */
 export const program: Group<Context> = {
   name: "quoratectl",
   summary: "the command line of Quorate; it works with any etcd v3 store",

@@ -13,9 +13,9 @@ import { runProgram } from "./program/program.ts";
 const interruption = new AbortController();
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
   process.on(signal, () => {
-    // A command that passes signals on to another program has a listener of its own.
+    // A command that forwards signals to a child program has its own listener, and handles them itself.
     if (process.listenerCount(signal) > 1) return;
-    // A command that has something to finish listens; if it takes too long, a second Ctrl-C ends it.
+    // A command that has to clean up listens for the abort. A second Ctrl-C exits at once.
     const isHeard = getEventListeners(interruption.signal, "abort").length > 0;
     if (interruption.signal.aborted || !isHeard) process.exit(exitCodes.interrupted);
     interruption.abort();
@@ -23,7 +23,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
 }
 for (const stream of [process.stdout, process.stderr]) {
   stream.on("error", (error: NodeJS.ErrnoException) => {
-    // Whoever reads, such as "head", has read enough.
+    // The reader of the pipe, such as "head", has exited. That is no error.
     if (error.code === "EPIPE") process.exit(0);
     process.exit(exitCodes.io);
   });
@@ -34,7 +34,7 @@ if (words[0] === completeWord) {
   for (const word of completions(program, globalFlags, words.slice(1)))
     process.stdout.write(`${word}\n`);
 } else {
-  // Without "await", which a bundle in one file cannot have at its top.
+  // The bundle is CommonJS, which has no top-level "await".
   const end = runProgram(program, words, {
     stdout: process.stdout,
     stderr: process.stderr,
@@ -56,7 +56,7 @@ function userName(): string {
   try {
     return userInfo().username;
   } catch {
-    // Containers run under numbers that no file gives a name.
+    // A container may run under a user id that has no entry in /etc/passwd.
     return hostname();
   }
 }

@@ -54,7 +54,7 @@ export async function remove(
   await change(context, flags, (present, times) => removeInstances(present, ids, times));
 }
 
-/** Replaces instances by others, in the order in which both are given. */
+/** Replaces instances: the first id by the first `--with`, and so on. */
 export async function replace(
   context: Context,
   flags: ChangeFlags & { readonly with: readonly string[] },

@@ -8,11 +8,11 @@ export interface Move {
   readonly to: string;
   readonly atMillis: number;
   readonly count: number;
-  /** Such as `0-7,12`. */
+  /** The shard numbers as ranges, such as `0-7,12`. */
   readonly shards: string;
 }
 
-/** What is going to move, the next first. */
+/** The pending moves of a placement, the earliest first. */
 export function movesOf({ instances }: Placement): readonly Move[] {
   const moves = instances.flatMap(({ id, shards }) =>
     groupShards(shards)
@@ -24,7 +24,7 @@ export function movesOf({ instances }: Placement): readonly Move[] {
   return moves.sort((one, other) => one.atMillis - other.atMillis);
 }
 
-/** A table for people; empty if nothing moves. */
+/** Formats moves as a table; returns an empty string if there are none. */
 export function moveTable(moves: readonly Move[]): string {
   if (moves.length === 0) return "";
   return formatTable(
@@ -35,7 +35,7 @@ export function moveTable(moves: readonly Move[]): string {
   );
 }
 
-/** Where every other shard moves, the list is longer than any line. */
+/** Truncates a list of shards, which can hold hundreds of ranges. */
 function shorten(shards: string): string {
   return shards.length <= 40 ? shards : `${shards.slice(0, 40).replace(/,[^,]*$/, "")},...`;
 }

@@ -8,7 +8,7 @@ export interface PlacementFlags {
   readonly window?: number | undefined;
 }
 
-/** Opens the placement whose keys have the prefix that a flag names. */
+/** Opens the placement store under `--prefix`. */
 export async function openPlacement(
   context: Context,
   { prefix, window }: PlacementFlags,
@@ -21,9 +21,9 @@ export async function openPlacement(
 }
 
 /**
- * Reads instances such as `a=http://10.0.0.7:7206,group=rack-1,weight=2`.
+ * Parses operands such as `a=http://10.0.0.7:7206,group=rack-1,weight=2`.
  *
- * @throws {@link CommandLineError} with everything that is wrong.
+ * @throws {@link CommandLineError} with one problem for each invalid operand.
  */
 export function readInstances(words: readonly string[]): readonly NewInstance[] {
   const problems: string[] = [];

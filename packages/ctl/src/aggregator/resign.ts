@@ -13,7 +13,7 @@ export interface ResignFlags {
 
 const pauseMillis = 100;
 
-/** Makes an instance give up the leadership, and waits until the store has another leader. */
+/** Makes an instance resign as leader, and waits until another replica has been elected. */
 export async function resign(context: Context, { url, prefix }: ResignFlags): Promise<void> {
   if (url === undefined) {
     throw new CommandLineError(["--url is missing: expected that of an instance"]);
@@ -51,8 +51,9 @@ export async function resign(context: Context, { url, prefix }: ResignFlags): Pr
 }
 
 /**
- * Instances may speak plain HTTP. Where the store has TLS, they get a ticket, so that no password goes
- * unencrypted and a certificate counts as well.
+ * The `Authorization` header for `POST /resign`. An instance may serve plain HTTP, so if the store uses
+ * TLS the header carries a ticket: no password is sent unencrypted, and users who sign in by certificate
+ * are covered too.
  */
 async function authorizationOf(
   context: Context,

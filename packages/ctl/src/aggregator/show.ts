@@ -6,7 +6,7 @@ import { formatTable } from "../program/table.ts";
 import { movesOf, moveTable } from "./moves.ts";
 import { openPlacement, type PlacementFlags } from "./placement-access.ts";
 
-/** Lists instances, their shards and what is going to move. */
+/** Prints the placement: its instances, their shards and the pending moves. */
 export async function show(
   context: Context,
   flags: PlacementFlags,

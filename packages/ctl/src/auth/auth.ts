@@ -12,7 +12,7 @@ export async function status({ output, client }: Context): Promise<void> {
   ]);
 }
 
-/** Makes clients sign in. */
+/** Enables authentication. Grants the user root the role root first if that is missing. */
 export async function enable(context: Context, flags: { readonly yes: boolean }): Promise<void> {
   const { auth } = await context.client();
   await confirm(context, flags, {
@@ -30,7 +30,7 @@ export async function enable(context: Context, flags: { readonly yes: boolean })
   context.output.write("Authentication Enabled\n");
 }
 
-/** Lets everybody in. */
+/** Disables authentication. */
 export async function disable(context: Context, flags: { readonly yes: boolean }): Promise<void> {
   const { auth } = await context.client();
   await confirm(context, flags, {

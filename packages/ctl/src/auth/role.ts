@@ -66,7 +66,7 @@ export async function grant(
   ]);
 }
 
-/** Takes a permission from a role. */
+/** Revokes a permission from a role. */
 export async function revoke(
   { output, client }: Context,
   flags: RangeFlags,
@@ -106,7 +106,7 @@ function permissionLine({ key, rangeEnd: end }: Permission): Uint8Array {
 function spanText(span: Span): Uint8Array {
   const { key, end } = span;
   if (end.length === 0) return key;
-  // The protocol spells "from the first key" with a zero byte.
+  // In etcd's protocol, a key of one zero byte means "from the first key".
   const begin = key.length === 1 && key[0] === 0 ? "" : key;
   return isOpen(span) ? join("[", begin, ", <open ended>") : join("[", begin, ", ", end, ")");
 }

@@ -74,7 +74,7 @@ export async function changePassword(
   ]);
 }
 
-/** Gives a user a role. */
+/** Grants a role to a user. */
 export async function grantRole(
   { output, client }: Context,
   _flags: object,
@@ -86,7 +86,7 @@ export async function grantRole(
   ]);
 }
 
-/** Takes a role from a user. */
+/** Revokes a role from a user. */
 export async function revokeRole(
   { output, client }: Context,
   _flags: object,

@@ -4,7 +4,10 @@ import { within } from "@quorate/platform";
 import { Catalog, defaultCatalogRoot, foreignFormats } from "@quorate/registry";
 import { mayRead, type Visitor } from "./visitor.ts";
 
-/** In place of what a user may not read stands a prefix without keys. */
+/**
+ * The key prefixes of a user's catalog. A prefix that the user may not read is replaced by one without
+ * keys.
+ */
 interface Roots {
   readonly root: string;
   readonly registryRoot: string;
@@ -24,20 +27,23 @@ interface Kept {
 const idleMillis = 600_000;
 const readMillis = 20_000;
 const maxKept = 8;
-/** From so many on, a catalog takes long enough to read that a first view should not wait for it. */
+/** With this many instances or more, the first page is served without waiting for the whole catalog. */
 export const largeInstances = 2_000;
 
-/** The catalog in memory for each user who looks at it, followed with that user's token. */
+/** An in-memory catalog for each signed-in user, kept current by a watch with that user's token. */
 export class Catalogs implements Disposable {
   readonly #own: Client;
-  /** By view; the one that was used last is the last. */
+  /** The catalogs by serialized view, the least recently used first. */
   readonly #kept = new Map<string, Kept>();
 
   constructor(own: Client) {
     this.#own = own;
   }
 
-  /** @throws {@link HttpError} 403 unless the user may read the catalog or the registry now. */
+  /**
+   * The visitor's catalog. @throws {@link HttpError} 403 unless the user may read the catalog or the
+   * registry now.
+   */
   async of(visitor: Visitor): Promise<Catalog> {
     const { catalog, started } = this.#keep(await viewOf(visitor));
     await within(this.#own.runtime.timers, readMillis, started);
@@ -47,9 +53,10 @@ export class Catalogs implements Disposable {
   }
 
   /**
-   * Reads the part of a large catalog that a first view needs, and then begins to read all of it.
+   * Serves a first page of a large catalog quickly: calls `read` for that part, then starts loading the
+   * whole.
    *
-   * @returns Undefined if the catalog is small, or in memory, or being read.
+   * @returns Undefined if the catalog is small, already in memory, or being loaded.
    */
   async ahead<Part>(
     visitor: Visitor,
@@ -94,7 +101,7 @@ export class Catalogs implements Disposable {
   }
 }
 
-/** The prefix with instances that a user may not read, if there is one. */
+/** The prefix whose instances are missing because the user may not read it, if any. */
 export function leftOutOf({ root, registryRoot }: Roots): string | undefined {
   if (root !== defaultCatalogRoot) return defaultCatalogRoot;
   return registryRoot === foreignFormats.registry ? undefined : foreignFormats.registry;

@@ -1,4 +1,4 @@
-/** Routes of the console's API: a function from a user's request to a value in JSON. */
+/** Helpers for the routes of the console's API, which map a user's request to a JSON value. */
 import type { Page } from "@quorate/console";
 import {
   type Access,
@@ -10,7 +10,7 @@ import {
 } from "@quorate/http";
 import type { Visitor } from "./visitor.ts";
 
-/** Makes routes behind one rule of access. */
+/** Creates routes that share one access rule. */
 export interface Endpoints {
   get(path: string, read: (visitor: Visitor, query: Query) => Promise<unknown>): Route;
   post<Body>(
@@ -20,15 +20,15 @@ export interface Endpoints {
   ): Route;
 }
 
-/** A parameter of the URL; empty if it is absent. */
+/** Gets a query parameter; empty if it is absent. */
 export type Query = (name: string) => string;
 
-/** Of a request's body: a rule file with dashboards, or a value in base64. */
+/** Limits on a request body, which may hold a rule file with dashboards, or a value in base64. */
 const bodyLimits = { maxBytes: 16 * 1024 * 1024, maxDepth: 8, maxValues: 10_000 } as const;
 
 const pageSize = 50;
 
-/** See {@link Endpoints}. */
+/** The route factory for an access rule. */
 export function endpoints(access: Access<Visitor>): Endpoints {
   return {
     get: (path, read) =>
@@ -52,7 +52,7 @@ export function endpoints(access: Access<Visitor>): Endpoints {
   };
 }
 
-/** The page that `offset` asks for; the last one if the list has become shorter. */
+/** The page of `items` at the parameter `offset`; the last page if the list has become shorter. */
 export function pageOf<Item>(items: readonly Item[], query: Query): Page<Item> {
   const lastOffset = Math.floor(Math.max(0, items.length - 1) / pageSize) * pageSize;
   const offset = Math.min(wholeNumber(query("offset")), lastOffset);
@@ -64,13 +64,13 @@ export function pageOf<Item>(items: readonly Item[], query: Query): Page<Item> {
   };
 }
 
-/** Whether one of some texts has what `search` asks for, without regard to case. */
+/** A predicate for the parameter `search`: whether any of its arguments contains that text, ignoring case. */
 export function searchOf(query: Query): (...texts: readonly string[]) => boolean {
   const wanted = query("search").trim().toLowerCase();
   return (...texts) => wanted === "" || texts.some((text) => text.toLowerCase().includes(wanted));
 }
 
-/** 0 for anything else. */
+/** Parses a non-negative integer; returns 0 for any other text. */
 export function wholeNumber(text: string): number {
   return /^\d{1,15}$/.test(text) ? Number(text) : 0;
 }

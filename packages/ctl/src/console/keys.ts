@@ -1,4 +1,4 @@
-/** The page "Keys". Folders are what keys share up to a slash. */
+/** The API of the page "Keys". A folder is a key prefix that ends with a slash. */
 import { type Client, compare, type KeyValue, op } from "@quorate/client";
 import type { KeyEntry, KeyHistory, KeyList, KeyVersion } from "@quorate/console";
 import { decodeEntry, defaultKvRoot } from "@quorate/consul-api/locks";
@@ -20,18 +20,18 @@ import {
 
 const maxEntries = 100;
 const maxVersions = 50;
-/** A list that takes longer ends where it is, and the user can ask for the rest. */
+/** Time budget for a listing. After it, the entries so far are returned with a cursor for the rest. */
 const listMillis = 700;
 const slash = 0x2f;
 
-/** `modRevision` is that of the version which the user has seen; 0 for a new key. */
+/** The body of a write. `modRevision` is that of the version that the user has seen; 0 for a new key. */
 const change = z.object({
   key: z.string().min(1),
   modRevision: z.int().min(0),
   value: z.base64().nullable(),
 });
 
-/** Its routes. */
+/** The routes of the page "Keys". */
 export function keyRoutes({ get, post }: Endpoints): readonly Route[] {
   return [
     get("/keys", list),
@@ -57,7 +57,7 @@ async function list(visitor: Visitor, query: Query): Promise<KeyList> {
   const beginMillis = performance.now();
   let untilMillis: number | undefined;
   for await (const { key, entry } of found) {
-    // The first key shows how far away the store is.
+    // The time to the first key measures the latency to the store. A distant store gets a longer budget.
     untilMillis ??= beginMillis + Math.max(listMillis, 3 * (performance.now() - beginMillis));
     const isLate = performance.now() > untilMillis && keyText(key) !== query("from");
     if (entries.length === maxEntries || isLate)
@@ -67,13 +67,16 @@ async function list(visitor: Visitor, query: Query): Promise<KeyList> {
   return { entries, isRestricted };
 }
 
-/** A key that was reached, with its entry if it has one. */
+/** A key that the scan has reached, with its entry if it is to be listed. */
 interface Found {
   readonly key: Uint8Array;
   readonly entry?: KeyEntry;
 }
 
-/** Of a folder it reads the first keys and the count, and goes on behind it. */
+/**
+ * Yields the keys and folders directly below a prefix. The keys inside a folder are counted and then
+ * skipped.
+ */
 async function* children(
   client: Client,
   prefix: Buffer,
@@ -157,7 +160,7 @@ async function history({ client }: Visitor, query: Query): Promise<KeyHistory> {
   return { versions, end: "limit" };
 }
 
-/** A key keeps its lease. A value of null deletes it. */
+/** Writes a key, which keeps its lease. A value of null deletes the key. */
 async function write(
   { client }: Visitor,
   { key: text, modRevision, value }: z.infer<typeof change>,

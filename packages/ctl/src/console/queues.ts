@@ -1,7 +1,7 @@
 /**
- * The page "Leaders and locks". Etcd's recipes and ours queue in keys that end with their own lease,
- * `<name>/<lease in hex>`, so they are found without their names. Those of Consul's clients
- * are found by their sessions.
+ * The API of the page "Leaders and locks". The locks and elections of etcd's recipes and ours are found
+ * by the form of their keys, `<name>/<lease in hex>`, which end with their own lease. Consul's locks are
+ * found through their sessions.
  */
 import { isUtf8 } from "node:buffer";
 import { type Client, compare, type KeyValue, op, toText } from "@quorate/client";
@@ -28,15 +28,18 @@ const reader = "read";
 const consulPrefix = `${defaultKvRoot}kv/`;
 const keysPerTransaction = 100;
 const slash = 0x2f;
-/** Precedes the lease in the keys of further tasks of a session. */
+/** If a session queues more than once, its further keys have `@` before the lease. */
 const atSign = 0x40;
 
-/** Its routes. */
+/** The routes of the page "Leaders and locks". */
 export function queueRoutes({ get }: Endpoints): readonly Route[] {
   return [get("/queues", list)];
 }
 
-/** A lease with its time left. Users may ask for that of any lease, except on some versions of etcd. */
+/**
+ * A lease with its remaining TTL. Some versions of etcd deny that to ordinary users; then only the ID is
+ * returned.
+ */
 export async function leaseView(client: Client, lease: bigint): Promise<LeaseView> {
   const id = hexOf(lease);
   try {
@@ -69,7 +72,10 @@ async function list(visitor: Visitor, query: Query): Promise<Page<Queue>> {
   return { ...page, items: items.filter(({ entries }) => entries.length > 0) };
 }
 
-/** The keys of each queue, by its name. A read of keys alone does not tell their leases. */
+/**
+ * Finds the keys of each queue, by queue name. A keys-only read omits leases, so key suffixes are
+ * matched against them.
+ */
 async function findQueues(
   client: Client,
   parts: readonly Span[],
@@ -93,7 +99,7 @@ async function findQueues(
   return queues;
 }
 
-/** In hex; undefined if the user may not list them. */
+/** The IDs of all leases in hexadecimal; undefined if the user may not list them. */
 async function leasesOf(client: Client): Promise<ReadonlySet<string> | undefined> {
   try {
     return new Set((await client.lease.list()).map(hexOf));
@@ -103,7 +109,10 @@ async function leasesOf(client: Client): Promise<ReadonlySet<string> | undefined
   }
 }
 
-/** A key may as well end with a hash. The store compares the leases, so that no value is read. */
+/**
+ * Keeps the keys whose hexadecimal suffix is really their lease, and not a hash. The store compares, so
+ * no value is read.
+ */
 async function underOwnLease(client: Client, kvs: readonly KeyValue[]): Promise<KeyValue[]> {
   const found: KeyValue[] = [];
   for (let first = 0; first < kvs.length; first += keysPerTransaction) {
@@ -123,7 +132,7 @@ async function underOwnLease(client: Client, kvs: readonly KeyValue[]): Promise<
   return found;
 }
 
-/** The part after the last slash or @, if that could be a lease; else empty. */
+/** The hexadecimal suffix after a key's last slash or `@`; empty if it cannot be a lease ID. */
 // Hot: once for every key of the store.
 function lastHexOf({ key }: KeyValue): string {
   let end = key.length - 1;
@@ -142,7 +151,8 @@ async function describe(client: Client, name: string, all: readonly KeyValue[]):
     .txn()
     .then(...first.map(({ key }) => op.get(key)))
     .commit();
-  // One that has left and come back since is at the end.
+  // A key that was deleted and created again since the scan is now at the end of the queue, and is left
+  // out.
   const kvs = results
     .flatMap((result) => result.kvs)
     .filter((kv) => kv.keyText().endsWith(`/${hexOf(kv.lease)}`))
@@ -194,7 +204,7 @@ function kindOf(name: string, values: readonly string[]): Queue["kind"] {
   return limitOf(name) > 1 ? "lock or semaphore" : "lock";
 }
 
-/** A semaphore's name ends with its limit. */
+/** The limit of a semaphore, which is the last segment of its name; 1 for other queues. */
 function limitOf(name: string): number {
   return Number(/\/([1-9]\d*)$/.exec(name)?.[1] ?? 1);
 }

@@ -1,4 +1,4 @@
-/** The page "Services". What fails comes first. */
+/** The API of the page "Services". Lists are sorted with the worst health first. */
 import type {
   CatalogPage,
   CatalogState,
@@ -31,7 +31,10 @@ import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
 import { readServiceNames } from "./service-names.ts";
 import { userOf, type Visitor } from "./visitor.ts";
 
-/** An empty id is the whole node, and a reason of null ends the maintenance. */
+/**
+ * The body of a maintenance request. An empty id means the whole node; a reason of null ends the
+ * maintenance.
+ */
 const maintenance = z.object({
   node: z.string(),
   id: z.string(),
@@ -43,7 +46,7 @@ const shownTags = 4;
 const shownChanges = 50;
 const historyMillis = 5_000;
 
-/** Its routes. */
+/** The routes of the page "Services". */
 export function serviceRoutes({ get, post }: Endpoints, catalogs: Catalogs): readonly Route[] {
   return [
     get("/services", async (visitor, query) => {
@@ -65,7 +68,8 @@ export function serviceRoutes({ get, post }: Endpoints, catalogs: Catalogs): rea
         return { service: catalog.service(name), ...stateOf(catalog) };
       };
       const { service, ...state } = alone ?? (await whole());
-      // The instances come from memory, and must show while the store is away.
+      // The history gets a time limit, so that the instances, which come from memory, show even while
+      // the store is down.
       const reading = historyOf(visitor, service, query).catch(() => undefined);
       const history = await within(visitor.client.runtime.timers, historyMillis, reading);
       return { ...instances(service, query), ...state, history: [], ...history };
@@ -141,7 +145,8 @@ async function historyOf(
   const history = await readHistory(client, name, {
     instances: service.instances,
     limit: shownChanges,
-    // An instance that is gone has no health, address or tags.
+    // A deregistered instance can be matched only by service, id and node: it has no health, address or
+    // tags.
     isWanted: ({ node, id }) =>
       found.has(`${node}/${id}`) || (query("health") === "" && isFound(name, id, node)),
   });
@@ -169,7 +174,7 @@ function checksOf({ checks, node }: Instance): readonly CheckView[] {
       const output = outputOf(check);
       if (definition === undefined && id !== agentCheckId)
         return { name, health: "maintenance", probe: "", output, sinceMillis, by };
-      // The store does not say since when an agent lives.
+      // The store does not record since when an agent has been alive.
       const isAgent = id === agentCheckId;
       if (isAgent && status === "passing")
         return { name: "Agent", health: status, probe: "", output, sinceMillis: 0, by };

@@ -1,4 +1,7 @@
-/** Who uses the console, and which keys they may read. The store decides; this only avoids asking in vain. */
+/**
+ * Identifies the console's user, and the keys that the user may read. The store enforces permissions;
+ * this only avoids requests that it would deny.
+ */
 import type { IncomingMessage } from "node:http";
 import { PermissionType } from "@quorate/api";
 import { type Client, type KeyRange, op, prefixEnd } from "@quorate/client";
@@ -7,18 +10,21 @@ import { codeOf } from "@quorate/platform";
 
 /** A user of the console during one request. */
 export interface Visitor {
-  /** Acts as the user. */
+  /** A client with the user's credentials. */
   readonly client: Client;
   readonly request: IncomingMessage;
 }
 
-/** Keys from one up to another; without that, to the last one. */
+/** The half-open key range `[begin, end)`. Without `end`, it has no upper bound. */
 export interface Span {
   readonly begin: Buffer;
   readonly end: Buffer | undefined;
 }
 
-/** Admits the store's users. The check needs no quorum, so that a broken cluster can be looked at. */
+/**
+ * The access rule that admits the store's users. It needs no quorum, so that a broken cluster can be
+ * inspected.
+ */
 export function visitors(
   own: Client,
   connectFor?: (request: IncomingMessage) => Client,
@@ -34,19 +40,20 @@ export function visitors(
   };
 }
 
-/** Whether the store has users. */
+/** Whether authentication is enabled in the store. */
 async function hasUsers(client: Client): Promise<boolean> {
   try {
     return (await client.auth.authStatus({})).enabled;
   } catch (error) {
-    // Some versions of etcd tell only root.
+    // Some versions of etcd give the status only to root, so a denial means that authentication is
+    // enabled.
     if (codeOf(error) === "permission-denied") return true;
     if (codeOf(error) === "unimplemented") return await rejectsAnonymous(client);
     throw error;
   }
 }
 
-/** Etcd 3.4 has no status of authentication. */
+/** Detects authentication by an anonymous call, for etcd 3.4, which has no AuthStatus. */
 async function rejectsAnonymous(client: Client): Promise<boolean> {
   await using anonymous = client.withToken(undefined);
   try {
@@ -59,8 +66,9 @@ async function rejectsAnonymous(client: Client): Promise<boolean> {
 }
 
 /**
- * The user that a request names; undefined while the store has none. A token does not tell its user,
- * but the store shows a user only to itself and to root.
+ * The user of a request; undefined while authentication is disabled. A token does not reveal its user,
+ * so the page sends the name in a header. The store verifies it: UserGet succeeds only for that user and
+ * for root.
  */
 export async function userOf({
   client,
@@ -75,7 +83,7 @@ export async function userOf({
   return { name, roles: (await client.auth.userGet({ name })).roles };
 }
 
-/** What the user may read, in order and without overlaps; undefined if everything. */
+/** The key ranges that the user may read, sorted and merged; undefined if the user may read everything. */
 export async function readableSpans(visitor: Visitor): Promise<readonly Span[] | undefined> {
   const user = await userOf(visitor);
   if (user === undefined || user.roles.includes("root")) return undefined;
@@ -94,13 +102,13 @@ export async function readableSpans(visitor: Visitor): Promise<readonly Span[] |
   return spans;
 }
 
-/** The keys with a prefix, from one on. */
+/** The range of the keys with a prefix, starting at `from`. */
 export function spanBelow(prefix: Buffer, from: Buffer = prefix): Span {
   const begin = from.compare(prefix) > 0 ? from : prefix;
   return spanOf(begin.length === 0 ? Buffer.of(0) : begin, prefixEnd(prefix));
 }
 
-/** The parts of a span that may be read. */
+/** The intersections of `wanted` with the readable spans. */
 export function readableParts(wanted: Span, spans: readonly Span[] = [wanted]): readonly Span[] {
   return spans
     .map(({ begin, end }) => ({
@@ -110,17 +118,20 @@ export function readableParts(wanted: Span, spans: readonly Span[] = [wanted]): 
     .filter(({ begin, end }) => isBefore(begin, end));
 }
 
-/** A span as the client takes it. */
+/** Converts a span into the client's `KeyRange`. */
 export function rangeOf({ begin, end }: Span): KeyRange {
   return end === undefined ? { from: begin } : { begin, end };
 }
 
-/** The first key after one. */
+/** The smallest key that sorts after `key`. */
 export function keyAfter(key: Uint8Array): Buffer {
   return Buffer.concat([key, Buffer.of(0)]);
 }
 
-/** Whether the user may read all keys with a prefix. The store checks a branch that it does not run. */
+/**
+ * Whether the user may read all keys with a prefix. Reads nothing: the store also checks a branch that
+ * it does not run.
+ */
 export async function mayRead(client: Client, prefix: string): Promise<boolean> {
   try {
     await client
@@ -140,7 +151,7 @@ function spanOf(key: Uint8Array, rangeEnd: Uint8Array): Span {
   return { begin: Buffer.from(key), end: isOpen ? undefined : end };
 }
 
-/** Undefined is after every key. */
+/** Compares two bounds, where undefined sorts after every key. */
 function isBefore(one: Buffer | undefined, other: Buffer | undefined): boolean {
   return one !== undefined && (other === undefined || one.compare(other) < 0);
 }

@@ -1,6 +1,6 @@
 /**
- * Copies policies, roles and tokens, with their ids and secrets. What links to something that was left
- * out is left out too: without that one's `deny` rules it could do more than it can in Consul.
+ * Copies policies, roles and tokens, with their ids and secrets. A role or token that links to a skipped
+ * policy or role is skipped too: without those `deny` rules it could do more than it can in Consul.
  */
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -53,7 +53,10 @@ export async function copyAcls(job: Job): Promise<void> {
     roles: new Set<string>(),
     tokens: new Set([anonymousId]),
   };
-  /** Roles, then policies. They go last: a token must not lose a `deny` before it has the new one. */
+  /**
+   * Roles and policies to prune, roles first. They are deleted after everything is copied, so that a
+   * token never loses a `deny` rule before it has the replacement.
+   */
   const unwanted: { readonly kind: "policies" | "roles"; readonly id: string }[] = [];
   for (const kind of ["policies", "roles", "tokens"] as const) {
     const listed = parseWith(listing, await source.get(`acl/${kind}`))
@@ -67,7 +70,7 @@ export async function copyAcls(job: Job): Promise<void> {
       if (kind === "tokens") await apply({ kind, id });
       else unwanted.unshift({ kind, id });
     }
-    // One that is gone may have the name of a new one.
+    // A policy or role that will be pruned may have the name of a new one, so it is renamed first.
     for (const { name = "" } of listed) {
       const id = kind === "tokens" ? undefined : rows.idOf(kind, name);
       if (job.isPruning && id !== undefined && !ids.has(id)) await apply(renamed(rows, kind, id));
@@ -120,7 +123,11 @@ function renamed(rows: AclRows, kind: Kind, id: string): AclChange {
   );
 }
 
-/** @throws HttpError 400 or SyntaxError for what cannot be copied. */
+/**
+ * Converts Consul's JSON of a policy, role or token into a change of the store's ACLs.
+ *
+ * @throws HttpError 400 or SyntaxError if the record cannot be copied.
+ */
 function toChange(
   kind: Kind,
   given: unknown,

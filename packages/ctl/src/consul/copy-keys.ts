@@ -7,9 +7,12 @@ import { Failure } from "../program/failure.ts";
 import type { Counts, Job } from "./job.ts";
 import { jsonOf, refusal } from "./source.ts";
 
-/** The most operations in a transaction of Consul. */
+/** Consul's limit on the operations in one transaction. */
 const batchKeys = 64;
-/** With one more value of 512 KiB, a transaction stays below the store's default limit. */
+/**
+ * Target size of a write. Even with one more value of 512 KiB, it stays below the store's default
+ * request limit.
+ */
 const batchBytes = 768 * 1024;
 const parallelBatches = 4;
 
@@ -66,7 +69,10 @@ export async function copyKeys(job: Job): Promise<void> {
   }
 }
 
-/** A key that is locked here stays: without it, the next contender would get the lock at once. */
+/**
+ * Deletes a key that Consul does not have. A key that a session has locked in this store stays: deleting
+ * it would hand the lock to the next contender.
+ */
 async function prune(job: Job, key: string, root: string, counts: Counts): Promise<void> {
   const row = await job.client.get(key, { signal: job.signal });
   if (row === undefined) return;
@@ -79,7 +85,10 @@ async function prune(job: Job, key: string, root: string, counts: Counts): Promi
   if (!job.isDryRun) await job.client.txn().if(isUnchanged).then(op.delete(key)).commit();
 }
 
-/** By a transaction, because a URL cannot name every key. Keys that have gone meanwhile are left out. */
+/**
+ * Reads keys from Consul in a transaction, because not every key can be written in a URL. Keys that were
+ * deleted since they were listed are skipped.
+ */
 async function readPairs(job: Job, names: readonly string[]): Promise<Pair[]> {
   if (names.length === 0) return [];
   const reply = await job.source.send(

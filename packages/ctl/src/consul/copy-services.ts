@@ -91,7 +91,8 @@ export async function copyServices(job: Job): Promise<void> {
   }
   const known = new Set(all.map(({ Node }) => Node));
   for (const { name, definition } of catalog.nodes()) {
-    // Nodes that only stand for the rows of other programs have no row of their own.
+    // The catalog also lists nodes that it derives from other programs' registrations. Those have no
+    // node key, and are not pruned.
     if (
       !definition.isExternal ||
       known.has(name) ||
@@ -118,7 +119,7 @@ function partOf<Definition extends NodeDefinition | ServiceDefinition>(
   };
 }
 
-/** Copies the instance, or without one the node. */
+/** Copies `instance` if it is given, and otherwise the node. */
 async function copyPart(
   job: Job,
   catalog: Catalog,
@@ -160,7 +161,7 @@ async function copyPart(
   counts[isSame ? "same" : present === undefined ? "added" : "changed"] += 1;
 }
 
-/** Why something is not accepted. @throws Errors that say nothing about it. */
+/** The reason why a node or instance is invalid or conflicts with another. Rethrows any other error. */
 function reasonOf(error: unknown): string {
   if (error instanceof HttpError || (error instanceof CatalogError && error.code === "conflict"))
     return error.message;

@@ -12,7 +12,7 @@ import { copyServices } from "./copy-services.ts";
 import type { Counts, Job } from "./job.ts";
 import { jsonOf, openSource, refusal, type Source } from "./source.ts";
 
-/** Flags of the command. */
+/** Flags of `quoratectl consul import`. */
 export interface ImportFlags {
   readonly tokenFile: string | undefined;
   readonly only: readonly string[];
@@ -21,7 +21,10 @@ export interface ImportFlags {
   readonly prefix: string;
 }
 
-/** ACLs come first, so that keys are never there without the rules that deny them. */
+/**
+ * The steps in order. ACLs come first, so that keys are never readable without the rules that protect
+ * them.
+ */
 const steps = { acls: copyAcls, services: copyServices, keys: copyKeys };
 const notCopied = {
   "acl/auth-methods": "auth methods, with their binding rules",
@@ -40,7 +43,7 @@ const agentSelf = z.object({
     .default({}),
 });
 
-/** Copies a running Consul, and says what it has done. */
+/** Copies a running Consul into the store, and prints a summary. */
 export async function importConsul(
   context: Context,
   flags: ImportFlags,
@@ -113,9 +116,10 @@ export async function importConsul(
 }
 
 /**
- * Consul hides what a token may not read, so any other token would give a part and call it all.
+ * Requires a management token if Consul has ACLs. Consul silently omits what a token may not read, so
+ * with any other token the copy would be incomplete without an error.
  *
- * @returns Whether ACLs are on.
+ * @returns Whether ACLs are enabled.
  */
 async function checkToken(source: Source): Promise<boolean> {
   const reply = await source.send("acl/token/self");

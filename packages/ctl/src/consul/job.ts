@@ -1,7 +1,10 @@
 import type { Client } from "@quorate/client";
 import type { Source } from "./source.ts";
 
-/** What has become of the things of one kind. `extra` ones are not in Consul, and stay without `--prune`. */
+/**
+ * Counts of the copied items of one kind. `extra` items exist only in the store, and stay without
+ * `--prune`.
+ */
 export type Counts = Record<"added" | "changed" | "same" | "extra", number>;
 
 /** One run of `consul import`. */
@@ -10,12 +13,15 @@ export interface Job {
   readonly client: Client;
   readonly signal: AbortSignal;
   readonly prefix: string;
-  /** Of the Consul. */
+  /** The datacenter of the Consul that is copied. */
   readonly datacenter: string;
   readonly isDryRun: boolean;
   readonly isPruning: boolean;
-  /** The counts of a kind, to add to. Progress shows those that were asked for last. */
+  /**
+   * Starts the counts of a kind, which the caller increments. The progress line shows the kind started
+   * last.
+   */
   countsOf(kind: string, total: number): Counts;
-  /** Notes what was not copied, and why. */
+  /** Records something that was not copied, with the reason. */
   leaveOut(what: string): void;
 }

@@ -15,9 +15,12 @@ export interface Reply {
 /** The HTTP API of a Consul. */
 export interface Source {
   readonly origin: string;
-  /** Sends a GET, or with a body a PUT. It tries again while Consul has no leader or limits the rate. */
+  /** Sends a GET, or a PUT if there is a body. Retries while Consul has no leader or limits the rate. */
   send(path: string, body?: unknown): Promise<Reply>;
-  /** The JSON of a GET; undefined for what does not exist. @throws {@link Failure} for other errors. */
+  /**
+   * Gets a path and parses its JSON; undefined if it does not exist. @throws {@link Failure} for other
+   * errors.
+   */
   get(path: string): Promise<unknown>;
 }
 
@@ -41,7 +44,7 @@ export async function openSource(
   const token = (
     path ? decodeSecret(await readBytes(path)) : (environment["CONSUL_HTTP_TOKEN"] ?? "")
   ).trim();
-  // The error of an invalid header would show it.
+  // Checked here, because the error for an invalid header value would print the token.
   if (/[^ -~]/.test(token))
     throw new Failure("invalidInput", "Cannot use the token: expected one line of ASCII");
   const tls: ConnectionOptions = {};
@@ -58,7 +61,7 @@ export async function openSource(
         url: new URL(`${base.pathname.replace(/\/$/, "")}/v1/${rest}`, base.origin),
         headers: token === "" ? {} : { "X-Consul-Token": token },
         ...(body !== undefined && { method: "PUT", body: JSON.stringify(body) }),
-        // A redirect would take the token to another host.
+        // Following a redirect would send the token to another host.
         redirect: "manual",
         signal: AbortSignal.any([signal, AbortSignal.timeout(requestMillis)]),
         tls: base.protocol === "https:" ? tls : undefined,
@@ -69,7 +72,7 @@ export async function openSource(
   };
   const get = async (rest: string): Promise<unknown> => {
     const reply = await send(rest);
-    // Consul says 403 of a token or a policy that was deleted after it was listed.
+    // Consul responds with 403 for a token or policy that was deleted after it was listed.
     const isGone =
       reply.status === 403 &&
       /^acl\/\w+\/[\da-f-]{36}$/.test(rest) &&
@@ -81,7 +84,7 @@ export async function openSource(
   return { origin: base.origin, send, get };
 }
 
-/** Parses a body. `Flags` become texts, because they have 64 bits. */
+/** Parses a JSON body. `Flags` fields become strings, because they are 64-bit integers. */
 export function jsonOf({ body }: Reply): unknown {
   try {
     return JSON.parse(body.replace(/(?<!\\)("Flags":\s*)(\d+)/g, '$1"$2"'));
@@ -94,7 +97,7 @@ export function jsonOf({ body }: Reply): unknown {
   }
 }
 
-/** The failure for a response with an error. */
+/** The failure to throw for an error response of Consul. */
 export function refusal(origin: string, path: string, { status, body }: Reply): Failure {
   const hint =
     status === 403 ? "; expected a management token in --token-file or CONSUL_HTTP_TOKEN" : "";

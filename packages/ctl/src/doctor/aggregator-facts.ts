@@ -8,13 +8,13 @@ import { type InstanceStatus, toStatus } from "../aggregator/instance-status.ts"
 import { toMillis } from "../rules/rule-access.ts";
 import { callOf, get, type Reach, whyNot } from "./reach.ts";
 
-/** The aggregators that the store knows, or that were named. */
+/** The aggregator instances that are registered in the store, or that were given by URL. */
 export interface AggregatorFacts extends Omit<FoundInstances, "instances"> {
-  /** Of their keys. */
+  /** The key prefix of the aggregators. */
   readonly prefix: string;
   readonly instances: readonly {
     readonly url: string;
-    /** Absent if it was named by its URL. */
+    /** The instance's id in the store; absent if the instance was given by URL. */
     readonly id?: string;
     readonly status?: InstanceStatus;
     readonly error?: string;
@@ -24,19 +24,22 @@ export interface AggregatorFacts extends Omit<FoundInstances, "instances"> {
 /** The last change of the rules of a namespace. */
 export interface RuleChange {
   readonly namespace: string;
-  /** The version that it made. */
+  /** The version of the namespace that the change created. */
   readonly version: number;
   readonly atMillis: number;
   readonly cutoverMillis: number;
   readonly author: string;
   readonly reason: string;
   readonly rules: readonly { readonly op: "add" | "change" | "delete"; readonly name: string }[];
-  /** How many other changes of rules the time in question has. */
+  /** Number of earlier changes to the namespace's rules within the reported period. */
   readonly earlierChanges: number;
   readonly isNamespaceDeleted: boolean;
 }
 
-/** @throws Errors of the store, unless URLs are given. */
+/**
+ * Finds the aggregator instances, and reads the status of each. @throws Errors of the store, unless URLs
+ * are given.
+ */
 export async function readAggregatorFacts(
   client: Client,
   options: Reach & {
@@ -67,7 +70,12 @@ export async function readAggregatorFacts(
   return { ...found, prefix: store.prefix, instances };
 }
 
-/** Changes that were made, or take effect, after an instant, unless all were taken back. @throws Errors of the store. */
+/**
+ * The last change of each namespace that was made, or takes effect, after `afterMillis`. A namespace
+ * whose changes cancel each other out is skipped.
+ *
+ * @throws Errors of the store.
+ */
 export async function readRuleChanges(
   client: Client,
   afterMillis: number,
@@ -86,7 +94,7 @@ export async function readRuleChanges(
     if (earlier.length > 0 && version !== undefined) {
       const before = await store.getAt(namespace, { version }, call);
       const { ruleSet } = await store.get(namespace, call);
-      // Advice to take a rollback back would bring the bad rule in again.
+      // The changes were rolled back. Advising to undo the rollback would restore the bad rule.
       if (diffRules(definitionsOf(before), definitionsOf(ruleSet)).length === 0) continue;
     }
     changes.push({

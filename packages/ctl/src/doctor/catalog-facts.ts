@@ -3,7 +3,7 @@ import { isInMaintenance } from "@quorate/registry";
 import { openCatalog } from "../services/catalog-access.ts";
 import { describeCheck, failingChecks } from "../services/instance-text.ts";
 
-/** What the catalog says of agents and services. */
+/** The state of agents and services, from the catalog. */
 export interface CatalogFacts {
   /** Nodes that have, or had, an agent. */
   readonly nodes: readonly {
@@ -14,18 +14,18 @@ export interface CatalogFacts {
   }[];
   readonly services: readonly {
     readonly name: string;
-    /** Instances that get traffic. */
+    /** Number of instances that get traffic. */
     readonly available: number;
     /** Critical instances that are not in maintenance, each with a check that fails. */
     readonly failing: readonly { readonly id: string; readonly why: string }[];
   }[];
-  /** Keys that readers skip. */
+  /** Keys of the catalog that cannot be parsed, and that readers therefore skip. */
   readonly invalidRows: readonly { readonly key: string; readonly problem: string }[];
   /** A prefix whose instances are missing, because the user may not read it. */
   readonly deniedPrefix: string | undefined;
 }
 
-/** @throws Errors of the store. */
+/** Reads the catalog under `prefix`. @throws Errors of the store. */
 export async function readCatalogFacts(
   client: Client,
   prefix: string,

@@ -6,24 +6,27 @@ import { callOf, type Reach, timeoutOf } from "./reach.ts";
 
 /** A recent mass deletion. */
 export interface DeletionFacts extends MassDeletion {
-  /** Whether the revision before it can still be read. */
+  /** Whether the revision before the deletion can still be read. */
   readonly isInHistory: boolean;
-  /** Absent if the history is compacted or too large, or the user may not read all keys. */
+  /**
+   * The deleted range; absent if the history is compacted, the deletion too large, or the user may not
+   * read all keys.
+   */
   readonly range?: {
-    /** What all the keys begin with. */
+    /** The common prefix of the deleted keys. */
     readonly prefix: string;
     readonly firstKey: string;
     readonly lastKey: string;
-    /** Whether there are as many keys from the first to the last as before. */
+    /** Whether the range has at least as many keys again as before the deletion. */
     readonly isBack: boolean;
   };
 }
 
-/** All events of a revision come in one response. */
+/** Larger deletions are not looked up, because all events of a revision arrive in one watch response. */
 const maxKeysRead = 200_000;
 
 /**
- * Takes the deletions from the members' metrics, and looks their keys up in the history.
+ * Takes the recent mass deletions from the members' metrics, and looks their keys up in the history.
  *
  * @param client - Undefined if the store serves no reads.
  */

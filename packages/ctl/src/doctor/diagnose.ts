@@ -26,17 +26,18 @@ const judges: readonly ((facts: Facts) => readonly Finding[])[] = [
 const severities: readonly Finding["severity"][] = ["critical", "warning", "notice"];
 
 /**
- * Looks at a cluster as the client's user, and changes nothing.
+ * Examines a cluster with the permissions of the client's user. Changes nothing.
  *
- * @throws Only the reason of `options.signal`: what fails is a finding, or is listed as unchecked.
+ * @throws Only the reason of `options.signal`. Any other failure becomes a finding, or is listed as
+ *   unchecked.
  */
 export async function diagnose(client: Client, options: DoctorOptions = {}): Promise<Diagnosis> {
   return judge(await gatherFacts(client, options));
 }
 
-/** Says what the facts mean, without I/O. */
+/** Runs all checks on the facts. Does no I/O. */
 export function judge(facts: Facts): Diagnosis {
-  // A line break in a name or an error could pass for a command of ours.
+  // Texts are made single lines: a line break in a name or an error could pose as a suggested command.
   const findings = judges
     .flatMap((each) => each(facts))
     .map(({ code, severity, summary, details, steps }) => ({

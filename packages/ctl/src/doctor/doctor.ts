@@ -16,7 +16,7 @@ export interface DoctorFlags {
   readonly "agent-prefix": string;
 }
 
-/** Prints the findings; fails afterwards if one is more than a notice. */
+/** Prints the doctor's findings, and fails if any is a warning or critical. */
 export async function doctor(context: Context, flags: DoctorFlags): Promise<void> {
   const { globals, output, signal, now } = context;
   const diagnosis = await diagnose(await context.client(), {
@@ -44,7 +44,7 @@ export async function doctor(context: Context, flags: DoctorFlags): Promise<void
 function describe(output: Output, diagnosis: Diagnosis): string {
   const { findings, tolerance, checked, unchecked } = diagnosis;
   const isWell = findings.every(({ severity }) => severity === "notice");
-  // Backups that are not scheduled hide no fault.
+  // Unscheduled backups are listed as unchecked, but cannot hide a fault.
   const isWhole = unchecked.every(({ what }) => what === "backups");
   const lines = [
     ...findings.flatMap((finding) => [...describeFinding(output, finding), ""]),

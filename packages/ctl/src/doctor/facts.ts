@@ -1,4 +1,4 @@
-/** Gathers all that the doctor judges. A part that cannot be read has the reason in its place. */
+/** Gathers the facts that the doctor checks. A part that cannot be read is replaced by the error. */
 import { X509Certificate } from "node:crypto";
 import { type Client, EtcdError } from "@quorate/client";
 import { NodeFileSystem } from "@quorate/platform";
@@ -13,49 +13,52 @@ import { type DeletionFacts, readDeletionFacts } from "./deletion-facts.ts";
 import { type ClusterFacts, readMemberFacts } from "./member-facts.ts";
 import { askAny, callOf, type Reach, whyNot } from "./reach.ts";
 
-/** What to look at, and how to reach it. */
+/** What the doctor examines, and how it connects. */
 export interface DoctorOptions extends Reach {
-  /** How far back deletions and changes of rules count. @default an hour */
+  /** How far back deletions and changes of rules are reported. @default an hour */
   readonly sinceMillis?: number;
-  /** Of a member on this host. @default none */
+  /** The data directory of a member on this host, whose disk is then checked. @default none */
   readonly dataDirectory?: string | undefined;
-  /** Further places where members serve `/metrics`. @default none */
+  /** Further URLs at which members serve `/metrics`. @default none */
   readonly metricsUrls?: readonly string[];
-  /** @default those in the store */
+  /** The URLs of the aggregator instances. @default those in the store */
   readonly aggregatorUrls?: readonly string[];
-  /** @default "quorate-aggregator/" */
+  /** The key prefix of the aggregators. @default "quorate-aggregator/" */
   readonly aggregatorPrefix?: string;
-  /** @default "/quorate/" */
+  /** The key prefix of the agents. @default "/quorate/" */
   readonly agentPrefix?: string;
 }
 
-/** Why something could not be read. */
+/** Stands in for a part of the facts that could not be read. */
 export interface Unread {
   readonly error: string;
 }
 
-/** All that is known of a cluster, as plain data. */
+/** Everything that the doctor has read about a cluster, as plain data. */
 export interface Facts {
-  /** By this host's clock. */
+  /** The time of the examination, by this host's clock. */
   readonly nowMillis: number;
   readonly cluster: ClusterFacts;
-  /** Whether a majority has just confirmed a read; undefined if the store refused it. */
+  /**
+   * Whether a linearizable read has just succeeded; undefined if the store rejected the request, as for
+   * a wrong password.
+   */
   readonly hasQuorum: boolean | undefined;
   readonly deletions: readonly DeletionFacts[];
   readonly catalog: CatalogFacts | Unread;
   readonly aggregators: AggregatorFacts | Unread;
   readonly ruleChanges: readonly RuleChange[] | Unread;
   readonly localDisk: { readonly path: string; readonly freeBytes: number } | Unread | undefined;
-  /** Of the certificate with which this program signs in. */
+  /** When the caller's own client certificate expires. */
   readonly ownExpiresAtMillis: number | undefined;
 }
 
-/** @throws Only the reason of `options.signal`. */
+/** Reads all facts about a cluster. @throws Only the reason of `options.signal`. */
 export async function gatherFacts(client: Client, options: DoctorOptions): Promise<Facts> {
   const { now = Date.now, sinceMillis = 3_600_000, aggregatorUrls = [], dataDirectory } = options;
   const call = callOf(options);
   const cluster = await readMemberFacts(client, options, options.metricsUrls);
-  // Only now, so that connecting and logging in do not count against its time.
+  // The quorum is tested second, so that connecting and signing in do not count against its time limit.
   const hasQuorum = await askQuorum(client, options);
   const nowMillis = now();
   const store = hasQuorum === false ? undefined : client;
@@ -89,7 +92,7 @@ function unread(error: unknown): Unread {
   return { error: whyNot(error) };
 }
 
-/** The one linearizable read that every user may make. */
+/** Tests the quorum with MemberList, the only linearizable read that every user may make. */
 async function askQuorum(client: Client, reach: Reach): Promise<boolean | undefined> {
   const asked = await askAny(client, reach, (call) =>
     client.cluster.memberList({ linearizable: true }, call),
@@ -108,7 +111,7 @@ function expiryOf(certificate: unknown): number | undefined {
   try {
     return Date.parse(new X509Certificate(certificate).validTo);
   } catch {
-    // Each connection has failed with a better message.
+    // An invalid certificate has already failed each connection with a better message.
     return undefined;
   }
 }

@@ -1,8 +1,8 @@
 import type { Tolerance } from "../status/tolerance.ts";
 
-/** Something that is wrong, and what to do. All texts are single lines, and may quote other people. */
+/** A problem and its remedy. All texts are single lines, and may quote untrusted names and errors. */
 export interface Finding {
-  /** Stays the same across releases, for scripts: `no-quorum`. */
+  /** An identifier for scripts, such as `no-quorum`. Stable across releases. */
   readonly code: string;
   /** `critical`: something does not work. `warning`: it may stop. `notice`: it may explain a problem. */
   readonly severity: "critical" | "warning" | "notice";
@@ -11,7 +11,7 @@ export interface Finding {
   readonly steps: readonly Step[];
 }
 
-/** What to do, with the commands for it. */
+/** One step of a remedy, with the commands to run. */
 export interface Step {
   readonly text: string;
   readonly commands: readonly string[];
@@ -23,12 +23,12 @@ export interface Gap {
   readonly why: string;
 }
 
-/** What the doctor says, as plain data. */
+/** The doctor's result, as plain data. */
 export interface Diagnosis {
-  /** The most severe first. */
+  /** The findings, the most severe first. */
   readonly findings: readonly Finding[];
   readonly tolerance: Tolerance;
-  /** Such as `3 members`. */
+  /** What was examined, such as `3 members`. */
   readonly checked: readonly string[];
   readonly unchecked: readonly Gap[];
 }

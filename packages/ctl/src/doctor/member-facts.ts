@@ -1,9 +1,9 @@
 /**
- * What can be learned about the members of a cluster, as plain data.
+ * Gathers the facts about the members of a cluster.
  *
- * The member list gives names and URLs; all else comes from each member's `/metrics`, which needs
- * neither a quorum nor a user. Without the list, as when nobody can sign in for want of a quorum, the
- * client's endpoints are asked, and their metrics name the ids of the others.
+ * The member list gives names and URLs. Everything else comes from each member's `/metrics`, which needs
+ * neither a quorum nor a user. If the list cannot be read (without a quorum nobody can sign in), the
+ * client's endpoints are scraped, and their metrics give the IDs of the other members.
  */
 import type { Client } from "@quorate/client";
 import { redactUrl } from "@quorate/platform";
@@ -11,40 +11,40 @@ import { type MemberMetrics, toMemberMetrics } from "./member-metrics.ts";
 import { MetricsPage } from "./metrics-page.ts";
 import { askAny, callOf, get, type Reach, whyNot } from "./reach.ts";
 
-/** A member, and what it says or why it says nothing. */
+/** A member with its metrics, or with the reason why they could not be read. */
 export interface MemberFacts {
-  /** In hex. */
+  /** The member ID in hexadecimal. */
   readonly id: string;
-  /** Empty if it has never started, or if there is no member list. */
+  /** The member's name; empty if it has never started, or if the member list could not be read. */
   readonly name: string;
   readonly clientUrls: readonly string[];
   readonly peerUrls: readonly string[];
   readonly isLearner: boolean;
   readonly isLeader: boolean;
-  /** Whether its metrics could be read from here. */
+  /** Whether the member's metrics could be read from this host. */
   readonly isReachable: boolean;
-  /** Why they could not. */
+  /** Why the metrics could not be read. */
   readonly error?: string;
-  /** Whether it is known to run: it has responded, or one that has is connected to it. */
+  /** Whether the member is known to run: it has responded, or a member that responded is connected to it. */
   readonly isRunning: boolean;
-  /** Where its metrics were read. */
+  /** The URL at which the metrics were read. */
   readonly url?: string;
   readonly metrics?: MemberMetrics;
-  /** Entries that another member knows to be committed, and this one has not applied. */
+  /** Number of entries that some member knows to be committed, and this one has not applied. */
   readonly lagEntries?: number;
-  /** How far its clock is ahead of this host's, give or take `errorMillis`. */
+  /** How far the member's clock is ahead of this host's, give or take `errorMillis`. */
   readonly clock?: { readonly offsetMillis: number; readonly errorMillis: number };
 }
 
 /** The members of a cluster. */
 export interface ClusterFacts {
-  /** In the order of their names. Empty if no endpoint responds. */
+  /** The members, sorted by name. Empty if no endpoint responds. */
   readonly members: readonly MemberFacts[];
   /** Why the member list could not be read. */
   readonly listError?: string;
   /** Endpoints of the client whose metrics could not be read. */
   readonly silentEndpoints: readonly { readonly url: string; readonly error: string }[];
-  /** Endpoints whose members know none of the listed ones. @default none */
+  /** Endpoints that belong to another cluster: they know none of the listed members. @default none */
   readonly foreignEndpoints?: readonly string[];
 }
 
@@ -56,19 +56,20 @@ interface Scrape extends Pick<MemberFacts, "metrics" | "clock" | "error"> {
 
 interface MemberList {
   readonly members: readonly Listed[];
-  /** The member that has sent it. */
+  /** The ID of the member that sent the list. */
   readonly senderId?: string;
   readonly error?: string;
 }
 
-/** Of those that a member advertises; further ones are not tried. */
+/** At most this many of a member's advertised client URLs are scraped. */
 const maxUrlsOfMember = 4;
 
 /**
- * Asks all members. With `timeoutMillis`, it takes at most twice that.
+ * Reads the member list, and scrapes every member. Takes at most twice `timeoutMillis`, if that is
+ * given.
  *
- * @param metricsUrls - Further places where members serve `/metrics`.
- * @throws Only the reason of `reach.signal`.
+ * @param metricsUrls - Further URLs at which members serve `/metrics`.
+ * @throws Only the reason of `options.signal`.
  */
 export async function readMemberFacts(
   client: Client,
@@ -79,7 +80,7 @@ export async function readMemberFacts(
   const endpoints = client.endpoints.map((endpoint) => toUrl(endpoint, isSecure));
   const list = await readList(client, reach);
   const advertised = list.members.flatMap(({ clientUrls }) => clientUrls.slice(0, maxUrlsOfMember));
-  // All at the same moment, so that their indexes can be compared.
+  // All members are scraped at the same moment, so that their Raft indexes can be compared.
   const urls = [...new Set([...endpoints, ...advertised, ...metricsUrls])];
   const scrapes = await Promise.all(urls.map((url) => scrape(url, reach)));
   reach.signal?.throwIfAborted();
@@ -103,9 +104,9 @@ export async function readMemberFacts(
 }
 
 /**
- * The metrics of the members that serve them at these endpoints or URLs.
+ * Scrapes members. Endpoints that fail are left out of the result.
  *
- * @param endpoints - Without a scheme, `reach.tls` decides about it.
+ * @param endpoints - URLs, or `host:port`, which means HTTPS if `options.tls` is set.
  */
 export async function readMetrics(
   endpoints: readonly string[],
@@ -122,7 +123,7 @@ function toUrl(endpoint: string, isSecure: boolean): string {
 }
 
 async function readList(client: Client, reach: Reach): Promise<MemberList> {
-  // As the first call, it also connects and logs in. The client's own limits allow for that.
+  // This first call also connects and signs in, so by default it keeps the client's own, longer limits.
   const asked = await askAny(client, reach, ({ deadlineMillis: _limit, ...call }) =>
     client.cluster.memberList(
       { linearizable: false },

@@ -1,30 +1,33 @@
 import type { MetricsPage } from "./metrics-page.ts";
 
-/** What a member's metrics say. A field is absent if the member does not report it, as etcd. */
+/**
+ * The values from a member's `/metrics`. A field is undefined if the member does not report it; etcd
+ * lacks several.
+ */
 export interface MemberMetrics {
-  /** In hex, as all ids. */
+  /** The member ID in hexadecimal, as are all IDs here. */
   readonly id: string;
   readonly isLeader: boolean;
   readonly isLearner: boolean;
   readonly hasLeader: boolean;
-  /** All members of its cluster, as far as it knows. */
+  /** All members of the cluster, as far as this member knows. */
   readonly knownMemberIds: readonly string[];
-  /** The other members to which it has a connection. */
+  /** The peers to which this member has a connection. */
   readonly connectedMemberIds: readonly string[];
-  /** Whether it serves no clients, because its data differ from the others'. */
+  /** Whether the member has stopped serving clients, because its data differ from the others'. */
   readonly isQuarantined: boolean;
   /** Members that were added as voters, and have no vote until they have caught up. */
   readonly awaitedVoterIds: readonly string[];
-  /** Such as `0.1.0 (commit 1a2b3c4)` for Quorate, or `etcd 3.7.1`. */
+  /** The program's version, such as `0.1.0 (commit 1a2b3c4)` for Quorate, or `etcd 3.7.1`. */
   readonly version: string | undefined;
-  /** Absent for etcd, and for releases of Quorate that do not report it. */
+  /** Quorate's version and commit; absent for etcd, and for releases that do not report them. */
   readonly release: { readonly version: string; readonly commit: string } | undefined;
   readonly commitIndex: number | undefined;
   readonly appliedIndex: number | undefined;
   readonly revision: number | undefined;
-  /** 0 if the history was never compacted. */
+  /** The revision of the last compaction; 0 if there was none. */
   readonly compactRevision: number;
-  /** Absent if there was none since the member started. */
+  /** The time of the last compaction; absent if there was none since the member started. */
   readonly compactedAtMillis: number | undefined;
   /** Whether the member reports the time of compactions; etcd 3.4 does not. */
   readonly hasCompactionTime: boolean;
@@ -32,32 +35,32 @@ export interface MemberMetrics {
   readonly keys: number | undefined;
   readonly sizeBytes: number | undefined;
   readonly sizeInUseBytes: number | undefined;
-  /** Absent if there is no limit. */
+  /** The backend quota; absent if there is no limit. */
   readonly quotaBytes: number | undefined;
-  /** Those raised for this member: `NOSPACE`, `CORRUPT`. */
+  /** The alarms raised for this member: `NOSPACE`, `CORRUPT`. */
   readonly alarms: readonly string[];
-  /** `directory` is `data`, `wal` or `backup`. */
+  /** The free space for each directory: `data`, `wal` or `backup`. */
   readonly disks: readonly { readonly directory: string; readonly freeBytes: number }[];
-  /** Of the log in the last five minutes; a slow one took more than 100 ms. */
+  /** The WAL syncs of the last five minutes. A slow one took more than 100 ms. */
   readonly syncs: { readonly count: number; readonly slowCount: number } | undefined;
-  /** Absent if the member saves none. */
+  /** The scheduled backups; absent if the member saves none. */
   readonly backups: BackupFacts | undefined;
   readonly certificates: readonly CertificateFacts[];
   /** Listeners whose certificate files have changed and cannot be used. */
   readonly failedCertificateReloads: readonly string[];
-  /** The last ten since it started. */
+  /** The last ten mass deletions since the member started. */
   readonly massDeletions: readonly MassDeletion[];
   readonly startedAtMillis: number | undefined;
-  /** Its clock at the scrape. All other times of a member are by this clock. */
+  /** The member's clock at the scrape. All its other timestamps are by this clock. */
   readonly nowMillis: number | undefined;
 }
 
 /** The scheduled backups of a member. */
 export interface BackupFacts {
   readonly intervalMillis: number;
-  /** Absent if there is none. */
+  /** The time of the last successful backup; absent if there is none. */
   readonly lastAtMillis: number | undefined;
-  /** Since the member started. */
+  /** Number of failed backups since the member started. */
   readonly failures: number;
   /** Whether the last run of `--backup-command` failed. */
   readonly isCommandFailing?: boolean;
@@ -65,9 +68,9 @@ export interface BackupFacts {
 
 /** A certificate file in use. */
 export interface CertificateFacts {
-  /** `client` or `peer`. */
+  /** The listener that uses the certificate: `client` or `peer`. */
   readonly listener: string;
-  /** `server`, `client` or `ca`. */
+  /** The certificate's role: `server`, `client` or `ca`. */
   readonly usage: string;
   readonly expiresAtMillis: number;
 }
@@ -79,7 +82,7 @@ export interface MassDeletion {
   readonly atMillis: number;
 }
 
-/** @returns Undefined if the page is not that of a member. */
+/** Extracts a member's values from a page of metrics; returns undefined if the page is not a member's. */
 export function toMemberMetrics(page: MetricsPage): MemberMetrics | undefined {
   const [id] = page.labels("etcd_server_id", "server_id");
   if (id === undefined) return undefined;
@@ -135,7 +138,7 @@ function versionsOf(page: MetricsPage): Pick<MemberMetrics, "version" | "release
   const { version, commit } = page.samples("quorate_build_info")[0]?.labels ?? {};
   if (version !== undefined && commit !== undefined)
     return { version: `${version} (commit ${commit})`, release: { version, commit } };
-  // Every release of Quorate has this metric, and gives etcd's version as its own.
+  // Every release of Quorate has this metric. Its `etcd_server_version` is only the version of the API.
   if (page.value("quorate_grpc_connections") !== undefined)
     return { version: "an earlier Quorate", release: undefined };
   const [etcd] = page.labels("etcd_server_version", "server_version");
@@ -176,7 +179,7 @@ function massDeletionsOf(page: MetricsPage): readonly MassDeletion[] {
   });
 }
 
-/** In these metrics 0 means none. */
+/** Converts seconds to milliseconds. These metrics use 0 for "none", which becomes undefined. */
 function millisOf(seconds: number | undefined): number | undefined {
   return seconds === undefined || seconds === 0 ? undefined : Math.round(seconds * 1_000);
 }

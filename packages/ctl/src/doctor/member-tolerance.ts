@@ -18,7 +18,7 @@ export function toleranceOfMembers(members: readonly MemberFacts[]): Tolerance {
       isLearner,
       isRunning,
       isAwaited: awaited.includes(id),
-      // Without the member list, no member has a name or a peer URL.
+      // If the member list could not be read, names and peer URLs are all empty, and say nothing.
       hasStarted: name !== "" || peerUrls.length === 0,
       own: metrics && { ...metrics, lagEntries },
     })),

@@ -3,12 +3,12 @@ import type { MemberFacts } from "./member-facts.ts";
 
 const maxListed = 10;
 
-/** `"one" (8e9e05c52164694d)`, or the id alone. */
+/** A member's name in findings: `"one" (8e9e05c52164694d)`, or the ID alone. */
 export function nameOf({ name, id }: Pick<MemberFacts, "name" | "id">): string {
   return name === "" ? id : `${JSON.stringify(name)} (${id})`;
 }
 
-/** About how long, whatever its sign: `1.5s`, `12m`, `3h`, `9d`. */
+/** Formats the absolute value of a duration, rounded: `1.5s`, `12m`, `3h`, `9d`. */
 export function spanOf(millis: number): string {
   const seconds = Math.abs(millis) / 1_000;
   if (seconds < 120) return `${Number(seconds.toFixed(seconds < 10 ? 1 : 0))}s`;
@@ -16,7 +16,7 @@ export function spanOf(millis: number): string {
   return seconds < 172_800 ? `${Math.round(seconds / 3_600)}h` : `${Math.round(seconds / 86_400)}d`;
 }
 
-/** An instant to the second. */
+/** Formats a timestamp to the second. */
 export function timeOf(millis: number): string {
   return formatInstant(Math.floor(millis / 1_000) * 1_000);
 }
@@ -28,9 +28,9 @@ export function firstOf(lines: readonly string[]): readonly string[] {
 }
 
 /**
- * Somebody else's text as one word of a command that is pasted into a shell.
+ * Quotes untrusted text as one word of a command that the user will paste into a shell.
  *
- * @param placeholder - Stands for a text that would not survive that, or would be taken for a flag.
+ * @param placeholder - Returned instead if the text cannot be quoted safely, or looks like a flag.
  */
 export function shellWord(text: string, placeholder: string): string {
   if (/^-|[\\\p{C}\ufffd]|[^\S ]| {2}/u.test(text)) return placeholder;

@@ -3,7 +3,7 @@ import { yes } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 import { delFlags, getFlags, hex, putFlags, revision } from "./flags.ts";
 
-/** The commands for keys. They stand at the top, as those of etcdctl do. */
+/** The commands for keys. They are top-level commands, as in etcdctl. */
 export const keyCommands: ReadonlyArray<Node<Context>> = [
   command({
     name: "get",

@@ -17,7 +17,7 @@ export async function del(
   const span = spanOf(flags, operands);
   const client = await context.client();
   if (span.end.length > 0) {
-    // An empty key is what a variable that was not set leaves in a script.
+    // An empty key often comes from an unset variable in a script, so it needs `--yes`.
     const isEverything = operands[0] === "";
     await confirm(context, flags, {
       describe: () => describe(client, span, isEverything),
@@ -51,7 +51,7 @@ async function describe(
       ...lines,
     ].join("\n");
   } catch (error) {
-    // A user may write what it cannot read.
+    // A user may have the permission to delete keys but not to read them.
     if (!(error instanceof ServerError) || error.code !== "permission-denied") throw error;
     return "This deletes all keys of the range, which you may not list.";
   }

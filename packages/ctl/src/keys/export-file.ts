@@ -17,28 +17,28 @@ import { Failure } from "../program/failure.ts";
 export interface Pair {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** 0n for none. */
+  /** The key's lease ID; 0n if it has none. */
   readonly lease: bigint;
 }
 
-/** What a file holds. */
+/** A parsed export file. */
 export interface Export {
   readonly prefix: Buffer;
-  /** By {@link idOf} their keys. */
+  /** The pairs, indexed by {@link idOf} their key. */
   readonly pairs: ReadonlyMap<string, Pair>;
 }
 
-/** A text that stands for a key in a map. */
+/** A key's bytes as a string, for use as the key of a `Map`. */
 export function idOf(key: Uint8Array): string {
   return Buffer.from(key).toString("latin1");
 }
 
-/** The line before the pairs. */
+/** The header line of an export. */
 export function firstLine(prefix: string, revision: number): string {
   return line({ export: 1, prefix, revision });
 }
 
-/** The line of a pair. */
+/** The line for one key and its value. */
 export function pairLine({ key, value, lease }: Pair): string {
   return line({
     ...field("key", key),
@@ -47,12 +47,12 @@ export function pairLine({ key, value, lease }: Pair): string {
   });
 }
 
-/** The line after the pairs. */
+/** The last line of an export, with the number of keys. */
 export function lastLine(count: number): string {
   return line({ count });
 }
 
-/** Reads a whole file. @throws {@link Failure} with the line of the first mistake. */
+/** Parses a whole export file. @throws {@link Failure} with the number of the first invalid line. */
 export function parseExport(name: string, bytes: Uint8Array): Export {
   const pairs = new Map<string, Pair>();
   let prefix: Buffer | undefined;
@@ -87,7 +87,7 @@ export function parseExport(name: string, bytes: Uint8Array): Export {
   return { prefix, pairs };
 }
 
-/** @returns The pair, or what is wrong with it. */
+/** Reads the pair in one line; returns an error message if the line is invalid. */
 function pairIn(fields: Fields, prefix: Buffer): Pair | string {
   const [key, value] = [bytesIn(fields, "key"), bytesIn(fields, "value")];
   const { lease: id = "0" } = fields;
@@ -106,12 +106,12 @@ function bytesIn(fields: Fields, name: string): Buffer | undefined {
   const [given, encoding] =
     base64 === undefined ? ([text, "utf8"] as const) : ([base64, "base64"] as const);
   if (typeof given !== "string" || (text !== undefined && base64 !== undefined)) return undefined;
-  // Node passes over what it cannot decode.
+  // Node silently skips invalid input when it decodes, so the result is checked by encoding it again.
   const bytes = Buffer.from(given, encoding);
   return bytes.toString(encoding) === given ? bytes : undefined;
 }
 
-/** Yields undefined for a line that is not UTF-8. */
+/** Splits a file into lines. Yields undefined for a line that is not UTF-8. */
 function* linesOf(bytes: Uint8Array): Generator<string | undefined> {
   const data = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   for (let begin = 0; begin < data.length;) {

@@ -36,26 +36,26 @@ export interface DelFlags extends Required<RangeFlags> {
   readonly hex: boolean;
 }
 
-/** A flag whose value is a revision; 0 is as if it were not given. */
+/** A flag whose value is a revision. 0 means the same as leaving the flag out. */
 export function revision(help: string): Setting<number | undefined> {
   return count({ min: 0, placeholder: "REVISION", help });
 }
 
-/** `--hex` */
+/** The flag `--hex`. */
 export const hex: Setting<boolean> = toggle({ help: "print keys and values as \\x66\\x6f" });
 
-/** `--consistency` */
+/** The flag `--consistency`. */
 export const consistency: Setting<"l" | "s" | undefined> = choice(["l", "s"], {
   help: "s reads one member's state, which may be behind, and needs no majority",
 });
 
-/** `--prefix` and `--from-key` */
+/** The flags `--prefix` and `--from-key`. */
 export const rangeFlags: Settings<Required<RangeFlags>> = {
   prefix: toggle({ help: "all keys that begin with KEY" }),
   fromKey: toggle({ help: "all keys from KEY on" }),
 };
 
-/** See {@link GetFlags}. */
+/** The flags of `get`. */
 export const getFlags: Settings<GetFlags> = {
   ...rangeFlags,
   rev: revision("as the keys were at this revision"),
@@ -77,7 +77,7 @@ export const getFlags: Settings<GetFlags> = {
   maxCreateRev: revision("only keys created at or before it"),
 };
 
-/** See {@link PutFlags}. */
+/** The flags of `put`. */
 export const putFlags: Settings<PutFlags> = {
   lease: parsed(parseLeaseId, "a lease's ID in hexadecimal", {
     placeholder: "ID",
@@ -89,7 +89,7 @@ export const putFlags: Settings<PutFlags> = {
   hex,
 };
 
-/** See {@link DelFlags}. */
+/** The flags of `del`. */
 export const delFlags: Settings<DelFlags> = {
   ...rangeFlags,
   prevKv: toggle({ help: "print the deleted keys and values" }),

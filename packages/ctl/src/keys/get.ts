@@ -51,7 +51,7 @@ export async function get(
   }
 }
 
-/** What the flags ask of the store. @throws {@link CommandLineError} */
+/** Converts the flags of `get` into range options. @throws {@link CommandLineError} if flags conflict. */
 export function rangeOptionsOf(flags: GetFlags): RangeOptions {
   const { keysOnly, countOnly, sortBy = "key", order = "ascend" } = flags;
   if ([keysOnly, countOnly, flags.raw].filter(Boolean).length > 1) {
@@ -85,7 +85,7 @@ export function rangeOptionsOf(flags: GetFlags): RangeOptions {
 
 async function read(client: Client, span: Span, options: RangeOptions): Promise<Read> {
   const { limit = 0, keysOnly = false, serializable = false } = options;
-  // To sort or filter, a store reads the whole range for each request, so it gets only one.
+  // A sorted or filtered read is not paged: the store would scan the whole range again for each page.
   const isPaged = !(
     options.sort ||
     options.minModRevision ||
@@ -127,7 +127,7 @@ async function printRaw({ output, client }: Context, span: Span, flags: GetFlags
   output.writeData([pair.value]);
 }
 
-/** One object, as if there had been one response, without holding it in memory. */
+/** Streams the pages as one JSON object, as if the store had sent a single response. */
 async function printJson({ output }: Context, { header, pages, more, count }: Read): Promise<void> {
   output.write(`{"header":${jsonLine(wireForm("ResponseHeader", header))}`);
   let hasPairs = false;

@@ -4,7 +4,7 @@ import { isUtf8 } from "node:buffer";
 const letters = 'abfnrtv\\"';
 const escaped = '\u0007\b\f\n\r\t\v\\"';
 
-/** As Go's `%q`. */
+/** Quotes bytes as Go's `%q` does. */
 export function quote(bytes: Uint8Array): string {
   const characters =
     /[\xc0-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf7][\x80-\xbf]{3}|[^ -~]|["\\]/g;
@@ -22,12 +22,12 @@ export function quote(bytes: Uint8Array): string {
   return `"${text}"`;
 }
 
-/** Every byte as `\x66`. */
+/** Escapes every byte in the form `\x66`. */
 export function hexEscapes(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex").replace(/../g, "\\x$&");
 }
 
-/** Reads a string in double quotes; undefined if it is none, or has an unknown escape. */
+/** Parses a double-quoted Go string; returns undefined if the quotes are missing or an escape is unknown. */
 export function unquote(quoted: string): Buffer | undefined {
   const piece =
     /\\x([0-9a-fA-F]{2})|\\([0-3][0-7]{2})|\\(u[0-9a-fA-F]{4}|U00(?:0[0-9a-fA-F]|10)[0-9a-fA-F]{4})|\\([abfnrtv\\"])|[^"\\]+/gy;

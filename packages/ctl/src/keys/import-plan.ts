@@ -8,28 +8,28 @@ export interface PlanFlags {
   readonly withoutLeases: boolean;
 }
 
-/** What happens to one key. */
+/** The change that an import makes to one key. */
 export interface Change extends Pair {
   readonly kind: "create" | "replace" | "delete";
-  /** Of the key as it was compared; 0 if it did not exist. */
+  /** The key's mod revision when it was compared; 0 if it did not exist. */
   readonly modRevision: number;
 }
 
-/** How a store differs from an export. */
+/** The differences between the store and an export. */
 export interface Plan {
-  /** In the order of their keys. */
+  /** The changes, sorted by key. */
   readonly changes: readonly Change[];
   readonly unchanged: number;
-  /** Keys that differ, and stay because of `--keep-existing`. */
+  /** Number of keys that differ, but stay because of `--keep-existing`. */
   readonly kept: number;
-  /** Keys whose lease does not exist. */
+  /** Number of keys that are skipped because their lease does not exist. */
   readonly leftOut: number;
 }
 
 /**
  * Compares an export with the store at one revision.
  *
- * @param onProgress - Gets the number of stored keys that were compared.
+ * @param onProgress - Called with the number of stored keys compared so far.
  */
 export async function planImport(
   client: Client,
@@ -56,7 +56,7 @@ export async function planImport(
       missing.delete(idOf(key));
       if (wanted === undefined) {
         if (!flags.prune) continue;
-        // A copy, so that the page need not stay in memory.
+        // The key is copied, so that it does not keep the whole page in memory.
         changes.push({
           kind: "delete",
           key: Uint8Array.from(key),

@@ -11,7 +11,7 @@ import { quote } from "./go-string.ts";
 import { type Change, type Plan, type PlanFlags, planImport } from "./import-plan.ts";
 import { bytesOf } from "./key-range.ts";
 
-/** Within the default limits of a transaction, which are 128 operations and 1.5 MiB. */
+/** A batch stays within the default limits of a transaction: 128 operations and 1.5 MiB. */
 const maxBatchKeys = 128;
 const maxBatchBytes = 1024 * 1024;
 const previewKeys = 20;
@@ -83,7 +83,7 @@ function untouched({ unchanged, kept }: Plan): string {
 
 function preview(plan: Plan, maxKeys: number): string {
   const { created, replaced, deleted } = countsOf(plan);
-  // What is lost comes first.
+  // Deletions and replacements are listed first, since they lose data.
   const lines = (["delete", "replace", "create"] as const)
     .flatMap((wanted) => plan.changes.filter(({ kind }) => kind === wanted))
     .slice(0, maxKeys)
@@ -108,7 +108,7 @@ async function apply(
         await commit(client, batch, signal);
         done += batch.length;
       } catch (error) {
-        // This store has lower limits.
+        // The store may be configured with lower limits. Then the batch is halved.
         const isTooLarge =
           error instanceof ServerError &&
           (error.code === "too-many-operations" || error.code === "request-too-large");

@@ -1,27 +1,28 @@
 import { type KeyRange, prefixEnd } from "@quorate/client";
 import { CommandLineError } from "@quorate/program";
 
-/** The flags that make a range of a key. */
+/** The flags that widen a key into a range. */
 export interface RangeFlags {
   readonly prefix: boolean;
   readonly fromKey?: boolean;
 }
 
-/** A range as the protocol has it: an empty `end` means one key, a zero byte "to the end". */
+/** A range in etcd's wire form: an empty `end` means one key, and a zero byte means "to the last key". */
 export interface Span {
   readonly key: Uint8Array;
   readonly end: Uint8Array;
 }
 
-/** A key or value, as it was typed or as a transaction spells it. */
+/** A key or value: a string from the command line, or bytes from a line of a transaction. */
 export type Word = string | Uint8Array;
 
 const zero = Uint8Array.of(0);
 
-/** The bytes of an operand. @throws {@link CommandLineError} if some of them were lost. */
+/** The bytes of an operand. @throws {@link CommandLineError} if the operand was not valid UTF-8. */
 export function bytesOf(word: Word): Uint8Array {
   if (typeof word !== "string") return word;
-  // Node has put this in place of what was no UTF-8, so another key or value would be used.
+  // Node replaces invalid UTF-8 in arguments with U+FFFD, so the command would use the wrong key or
+  // value.
   if (word.includes("\ufffd")) {
     throw new CommandLineError([
       'an argument is not UTF-8: give such a value on standard input, and such a key to txn, as "\\xff"',
@@ -43,12 +44,12 @@ export function spanOf(flags: RangeFlags, [first = "", second = ""]: readonly Wo
   return { key: key.length === 0 ? zero : key, end: flags.prefix ? prefixEnd(key) : zero };
 }
 
-/** Whether it goes on to the last key. */
+/** Whether the range has no upper bound. */
 export function isOpen({ end }: Span): boolean {
   return end.length === 1 && end[0] === 0;
 }
 
-/** The same range as the client takes it. */
+/** Converts a span into the client's `KeyRange`. */
 export function rangeOf(span: Span): KeyRange {
   if (span.end.length === 0) return span.key;
   return isOpen(span) ? { from: span.key } : { begin: span.key, end: span.end };

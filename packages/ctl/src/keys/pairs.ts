@@ -1,7 +1,7 @@
 import type { KeyValue } from "@quorate/client";
 import { hexEscapes } from "./go-string.ts";
 
-/** How pairs are printed. */
+/** The flags that control how keys and values are printed. */
 export interface PairFlags {
   readonly hex: boolean;
   readonly printValueOnly?: boolean;

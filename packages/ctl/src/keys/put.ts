@@ -21,7 +21,7 @@ export async function put(
   await printResult(context.output, form, ["OK", ...pairLines([previous], flags)]);
 }
 
-/** What the flags ask of the store. */
+/** Converts the flags of `put` into put options. */
 export function putOptionsOf({
   lease = 0n,
   prevKv,
@@ -34,7 +34,7 @@ export function putOptionsOf({
 async function readValue({ input, output }: Context): Promise<Uint8Array> {
   if (input.isTTY === true) output.note("Type the value, and end it with Ctrl-D.");
   const value = await readInput("-", input);
-  // Most likely a variable was not set, or the command before this one has failed.
+  // Empty input usually means an unset variable, or a failed command earlier in the pipeline.
   if (value.length === 0) {
     throw new CommandLineError([
       'VALUE is missing and standard input is empty: for an empty value, give ""',

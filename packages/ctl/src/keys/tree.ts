@@ -7,7 +7,7 @@ import { bytesOf } from "./key-range.ts";
 /** A key, or a folder, whose name ends with a slash. */
 interface Entry {
   readonly name: string;
-  /** In it and below. */
+  /** Number of keys at or below this entry. */
   keys: number;
   children?: Entry[];
 }
@@ -42,7 +42,7 @@ export async function tree(
   );
 }
 
-/** Keys arrive in order, so those of a folder follow one another. */
+/** Adds a key to the tree. Keys arrive sorted, so only a folder's last child can match. */
 function add(root: Entry, key: Uint8Array, depth: number): void {
   let entry = root;
   root.keys += 1;

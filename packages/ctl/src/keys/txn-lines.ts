@@ -16,7 +16,7 @@ import { rangeOf, spanOf } from "./key-range.ts";
 import { pairLines } from "./pairs.ts";
 import { putOptionsOf } from "./put.ts";
 
-/** What a step has done, ready to be printed. */
+/** The result of a step, as JSON (`form`) and as lines of text. */
 export interface StepResult {
   readonly form: object;
   readonly lines: ReadonlyArray<string | Uint8Array>;
@@ -106,7 +106,10 @@ export function parseStep(line: string, hex: boolean): Step {
   }
 }
 
-/** Each word has one character for each of its bytes, so that flags can be parsed among them. */
+/**
+ * Splits a line into words. Each word is decoded as Latin-1, one character per byte, so that binary keys
+ * pass through the flag parser unchanged.
+ */
 function wordsOf(line: string): string[] {
   const found = [
     ...line.matchAll(new RegExp(`(?:(${quoted})|'([^']*)'|([^\\s"']\\S*))(?:\\s+|$)`, "gy")),

@@ -25,11 +25,11 @@ const prompts = [
   "failure requests (get, put, del):",
 ];
 
-/** Runs the transaction of standard input. */
+/** Reads a transaction from standard input, and runs it. */
 export async function txn(context: Context, flags: TxnFlags): Promise<void> {
   const { comparisons, success, failure } = await read(context, flags);
   if ([...success, ...failure].some((step) => step.deletesAll)) {
-    // Standard input has held the transaction, so nobody can respond there.
+    // Standard input was used for the transaction, so the user cannot be asked.
     await confirm({ ...context, terminal: undefined }, flags, {
       describe: () => "A step with an empty KEY deletes all keys of the store.",
       needsYes: true,

@@ -29,7 +29,7 @@ export async function watch(
     throw new CommandLineError(["expected KEY [END], and -- before a COMMAND"]);
   const span = spanOf(flags, keys);
   const client = await context.client();
-  // A watch would wait for ever at a wrong address.
+  // One read first, to fail at once at a wrong endpoint, where a watch would retry for ever.
   const { header } = await client.range(span.key, { countOnly: true, serializable: true });
   const watcher = client.watch(rangeOf(span), {
     startRevision: flags.rev ?? 0,

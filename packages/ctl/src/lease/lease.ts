@@ -36,7 +36,7 @@ export async function keepAlive(
         `lease ${leaseIdText(id)} keepalived with TTL(${ttlSeconds})`,
       ]);
       if (flags.once) return;
-      // Timers do not take the longest TTLs.
+      // The TTL is capped at a day, because Node's timers overflow on very long delays.
       const ttlMillis = Math.min(ttlSeconds, 86_400) * 1000;
       await delay(ttlMillis / 3, undefined, { signal });
       ttlSeconds = await lease.keepAliveOnce(id, {
@@ -51,7 +51,7 @@ export async function keepAlive(
   }
 }
 
-/** Prints what is left of a lease. */
+/** Prints the remaining TTL of a lease. */
 export async function timeToLive(
   { output, client }: Context,
   flags: { readonly keys: boolean },
@@ -89,7 +89,7 @@ export async function list({ output, client }: Context): Promise<void> {
   ]);
 }
 
-/** Ends a lease. */
+/** Revokes a lease. */
 export async function revoke(
   { output, client }: Context,
   _flags: object,
@@ -97,7 +97,7 @@ export async function revoke(
 ): Promise<void> {
   const id = idOf(word);
   const { lease } = await client();
-  // The client takes a lease that does not exist for revoked, which would hide a wrong ID.
+  // The client's `revoke` succeeds for an unknown lease, which would hide a mistyped ID.
   if ((await lease.timeToLive(id)).grantedTtlSeconds === 0) throw notFound(id);
   await lease.revoke(id);
   const header = output.format === "table" ? undefined : (await lease.timeToLive(id)).header;
@@ -120,7 +120,7 @@ function notFound(id: bigint): Failure {
   );
 }
 
-/** etcdctl puts the fields of the header beside those of a lease. */
+/** The response header as JSON fields. For leases, etcdctl prints them at the top level. */
 function flat(header: Header): object {
   return wireForm("ResponseHeader", header);
 }

@@ -1,4 +1,4 @@
-/** `lock` and `elect`: both own a name, for as long as a command runs or until Ctrl-C. */
+/** `lock` and `elect`. Both hold a lock or leadership while a command runs, or until Ctrl-C. */
 import { once } from "node:events";
 import type { Header, KeyValue } from "@quorate/client";
 import { LinkedSignal } from "@quorate/platform";
@@ -11,7 +11,7 @@ import { printResult, wireForm } from "../program/etcdctl-output.ts";
 import { Failure } from "../program/failure.ts";
 
 interface Claim {
-  /** Such as `the lock "jobs/nightly"`. */
+  /** The claim's name in messages, such as `the lock "jobs/nightly"`. */
   readonly what: string;
   readonly ttlSeconds: number;
   readonly command: readonly string[];
@@ -33,7 +33,7 @@ export function lock(
   });
 }
 
-/** Leads, or observes who does. */
+/** Campaigns in an election, or with `--listen` prints each leader. */
 export async function elect(
   context: Context,
   flags: { readonly ttl: number; readonly listen: boolean },
@@ -43,7 +43,7 @@ export async function elect(
   const { signal, afterDashes } = context;
   checkName(name);
   if (flags.listen && value !== undefined) throw new CommandLineError(["--listen takes no VALUE"]);
-  // In "elect NAME -- COMMAND", the program would be taken for the value.
+  // In "elect NAME -- COMMAND", the command's first word must not be mistaken for VALUE.
   if (!flags.listen && (value === undefined || afterDashes.length > command.length)) {
     throw new CommandLineError([
       "VALUE is missing: expected NAME VALUE [-- COMMAND], or NAME --listen",
@@ -61,7 +61,7 @@ export async function elect(
       acquire,
     });
   }
-  // To observe would wait for ever at a wrong address.
+  // One read first, to fail at once at a wrong endpoint, where `observe` would retry for ever.
   await election.leader();
   try {
     for await (const leader of election.observe({ signal }))
@@ -78,7 +78,8 @@ function checkName(name: string): void {
 async function own(context: Context, { what, ttlSeconds, command, acquire }: Claim): Promise<void> {
   const { output, signal } = context;
   const client = await context.client();
-  // The loss is reported a quarter of the TTL early, so the command is dead before another starts.
+  // The session counts as lost a quarter of the TTL early, and the command is killed a fifth of the TTL
+  // after that. So it is dead before the next owner starts.
   const [marginMillis, graceMillis] = [ttlSeconds * 250, ttlSeconds * 200];
   const session = await openSession(client, { ttlSeconds, marginMillis });
   try {
@@ -111,7 +112,7 @@ async function own(context: Context, { what, ttlSeconds, command, acquire }: Cla
     checkHeld("; the command was ended");
     if (code !== 0) throw new Failure(code, `The command ended with ${code}`);
   } finally {
-    // If this fails, the lease expires by itself.
+    // If closing the session fails, its lease expires by itself.
     await session
       .close({
         deadlineMillis: context.globals["command-timeout"] ?? 2000 + 2 * client.responseMillis,

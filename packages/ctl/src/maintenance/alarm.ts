@@ -14,7 +14,7 @@ export async function list(context: Context): Promise<void> {
   await print(context, await maintenance.alarm({ action: AlarmRequestAlarmAction.GET }));
 }
 
-/** Ends all alarms. */
+/** Disarms all alarms. */
 export async function disarm(context: Context, flags: { readonly yes: boolean }): Promise<void> {
   const { maintenance } = await context.client();
   const { header, alarms } = await maintenance.alarm({ action: AlarmRequestAlarmAction.GET });
@@ -33,7 +33,7 @@ export async function disarm(context: Context, flags: { readonly yes: boolean })
   await print(context, { header, alarms: ended });
 }
 
-/** Such as `NOSPACE`. */
+/** The name of an alarm's type, such as `NOSPACE`. */
 export function alarmName({ alarm }: AlarmMember): string {
   return Object.entries(AlarmType).find(([, type]) => type === alarm)?.[0] ?? String(alarm);
 }

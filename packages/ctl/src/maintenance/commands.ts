@@ -17,7 +17,7 @@ const compact: Command<Context> = command({
   load: async () => (await import("./compact.ts")).compact,
 });
 
-/** The commands that free space and end alarms. */
+/** The commands `compact`, `defrag` and `alarm`. */
 export const maintenanceCommands: ReadonlyArray<Node<Context>> = [
   compact,
   { ...compact, name: "compaction", summary: "the same as compact" },

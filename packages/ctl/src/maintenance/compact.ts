@@ -31,7 +31,7 @@ export async function compact(
         }),
     );
   } catch (error) {
-    // Without a revision, what was asked for is the case already.
+    // Without REVISION, "already compacted" means that there is nothing left to do.
     if (given !== undefined || !(error instanceof ServerError) || error.code !== "compacted")
       throw error;
   }

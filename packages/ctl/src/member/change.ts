@@ -1,4 +1,4 @@
-/** The commands that change who is a member. */
+/** The commands that change the cluster's membership. */
 import type { Member, ResponseHeader } from "@quorate/api";
 import { confirm } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
@@ -29,7 +29,7 @@ export async function add(
   ]);
 }
 
-/** The variables that a new member starts with. */
+/** The environment variables to start a new member with. */
 export function settingsOf(
   name: string,
   added: { readonly id: bigint; readonly peerUrls: readonly string[] } | undefined,
@@ -83,7 +83,7 @@ export async function update(
   ]);
 }
 
-/** Makes a voter of a learner. */
+/** Promotes a learner to a voter. */
 export async function promote(
   context: Context,
   _flags: object,

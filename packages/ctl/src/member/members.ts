@@ -4,16 +4,16 @@ import { codeOf, messageOf } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 
-/** What an endpoint says of itself, or why it says nothing. */
+/** The status response of an endpoint, or the error that the call failed with. */
 export type Report =
   | { readonly endpoint: string; readonly status: StatusResponse }
   | { readonly endpoint: string; readonly status?: undefined; readonly error: unknown };
 
-/** The members as one of them knows them. Needs no majority. */
+/** The member list from the first endpoint that responds. Needs no quorum. */
 export async function listMembers(context: Context): Promise<readonly Member[]> {
   const { cluster, endpoints } = await context.client();
   const done = new AbortController();
-  // Any one of them may hang, be a learner or have stopped serving.
+  // All endpoints are asked at once, since any of them may hang, be a learner or have stopped serving.
   const asked = endpoints.map((endpoint) =>
     cluster.memberList({ linearizable: false }, { endpoint, signal: done.signal }),
   );
@@ -40,12 +40,12 @@ export function findMember(members: readonly Member[], word: string): Member {
   );
 }
 
-/** What messages call a member: `one (8e9e05c52164694d)`. */
+/** A member's name in messages: `one (8e9e05c52164694d)`. */
 export function memberText({ id, name }: Member): string {
   return name === "" ? id.toString(16) : `${name} (${id.toString(16)})`;
 }
 
-/** Those of `--endpoints`, or with `--cluster` the client URLs of all members. */
+/** The endpoints to work on: `--endpoints`, or with `--cluster` the client URLs of all members. */
 export async function endpointsOf(
   context: Context,
   flags: { readonly cluster: boolean },
@@ -55,20 +55,27 @@ export async function endpointsOf(
 }
 
 /**
- * Limits a call to a member that may hang. Unlike a deadline, it does not wait for one that is down.
- * Without `--command-timeout` the client's own limits do that, and allow for a distant member.
+ * Call options for a quick call to one member, which may hang. The limit is a signal, because with a
+ * deadline the client would keep waiting for a member that is down. Without `--command-timeout`, the
+ * client's own limits apply, which allow for a distant member.
  */
 export function briefly({ globals }: Context): CallOptions {
   const limitMillis = globals["command-timeout"];
   return limitMillis === undefined ? {} : { signal: AbortSignal.timeout(limitMillis) };
 }
 
-/** Limits a call whose time grows with the data. */
+/**
+ * Call options for a call whose duration grows with the data: an hour, unless `--command-timeout` is
+ * given.
+ */
 export function patiently({ globals }: Context): CallOptions {
   return { deadlineMillis: globals["command-timeout"] ?? 3_600_000 };
 }
 
-/** A client of an endpoint that has just responded, so that a long deadline is not spent on a dead one. */
+/**
+ * Connects to an endpoint after checking that it responds, so that a long deadline is not spent on a
+ * dead one.
+ */
 export async function reach(context: Context, endpoint: string): Promise<Client> {
   const report = await askStatus(context, endpoint);
   if (report.status === undefined) throw report.error;
@@ -77,7 +84,7 @@ export async function reach(context: Context, endpoint: string): Promise<Client>
 
 /** Asks an endpoint for its status. */
 export async function askStatus(context: Context, endpoint: string): Promise<Report> {
-  // The time that somebody takes to type a password does not count.
+  // The password is asked for first, so that typing it does not count against the time limit.
   await context.credentials();
   try {
     const client = await context.memberClient(endpoint);
@@ -87,12 +94,16 @@ export async function askStatus(context: Context, endpoint: string): Promise<Rep
   }
 }
 
-/** A report of each member, in their order; undefined for one that has never started. */
+/**
+ * Asks each member for its status. The results are in the order of `members`; undefined for one that has
+ * never started.
+ */
 export async function askMembers(
   context: Context,
   members: readonly Member[],
 ): Promise<ReadonlyArray<Report | undefined>> {
-  // Behind a tunnel or in a container, only the given endpoints can be reached.
+  // `--endpoints` are asked too: behind a tunnel or in a container, the advertised URLs may be
+  // unreachable.
   const endpoints = new Set([
     ...context.globals.endpoints,
     ...members.flatMap(({ clientUrls }) => clientUrls),

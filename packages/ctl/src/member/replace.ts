@@ -15,7 +15,10 @@ export interface ReplaceFlags {
   readonly yes: boolean;
 }
 
-/** A leader refuses changes until it has been connected to the others for 5 s. */
+/**
+ * Time limit for retrying a membership change. A leader rejects one until it has been connected to the
+ * others for 5 s.
+ */
 const changeMillis = 30_000;
 const retryMillis = 500;
 
@@ -68,7 +71,7 @@ export async function replace(
   );
 }
 
-/** Refuses before anything is changed if the new member could not be added after the removal. */
+/** Fails before anything is changed if the new member could not be added after the removal. */
 async function checkReplaceable(
   context: Context,
   old: Member,
@@ -92,7 +95,7 @@ async function checkReplaceable(
   );
 }
 
-/** Repeats a change whose outcome may be unknown until the list of members shows it. */
+/** Retries a membership change, whose outcome may be unknown, until the member list shows it. */
 async function persist(
   context: Context,
   failure: string,
@@ -118,7 +121,10 @@ async function persist(
   }
 }
 
-/** Waits until the successor has published its name, and has applied what the others had then. */
+/**
+ * Waits until the new member has published its name, and has applied all entries that the others had at
+ * that time.
+ */
 function awaitStart(
   context: Context,
   isSuccessor: (member: Member) => boolean,

@@ -1,9 +1,10 @@
 /**
- * Runs a program that must not outlive its reason.
+ * Runs a child program that must not outlive this process.
  *
- * It gets a process group of its own, so that a signal also reaches what it has started. A shell
- * waits on a pipe from this process, and kills the group if the pipe closes without a word: that is,
- * if this process ends first, even by SIGKILL, unless that comes in the instant in which the program starts.
+ * The child gets a process group of its own, so that a signal also reaches the processes that it starts.
+ * A guard shell waits on a pipe from this process, and kills the group if the pipe closes before a final
+ * line arrives. That covers even a SIGKILL of this process, except in the moment in which the child
+ * starts.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -14,20 +15,20 @@ import { codeOf, onAbort } from "@quorate/platform";
 import type { Context } from "./context.ts";
 import { Failure } from "./failure.ts";
 
-/** Ends a program early: SIGTERM at once, and SIGKILL after the grace. */
+/** Stops a child when `signal` aborts: SIGTERM at once, and SIGKILL after `graceMillis`. */
 export interface Stop {
   readonly signal: AbortSignal;
   readonly graceMillis: number;
-  /** Asked when the time has come. @default SIGTERM */
+  /** Chooses the first signal; called when the child is to be stopped. @default SIGTERM */
   readonly signalName?: () => NodeJS.Signals;
 }
 
 /**
- * See the head of the file. Ctrl-C sends the program SIGTERM.
+ * Runs a program in a process group of its own, and waits for it to exit. Ctrl-C sends it SIGTERM.
  *
- * @param onStart - Gets a function that sends a signal to the program alone, while it runs.
- * @returns Its exit code, as a shell reports it.
- * @throws {@link Failure} if it cannot be started.
+ * @param onStart - Called with a function that sends a signal to the program alone, not to its group.
+ * @returns The program's exit code, as a shell reports it.
+ * @throws {@link Failure} if the program cannot be started.
  */
 export async function runChild(
   { environment, signal }: Context,
@@ -78,7 +79,8 @@ export async function runChild(
       );
     });
     if (signal.aborted || stop?.signal.aborted === true) {
-      // A shell ends at once, while what it has started may still tidy up.
+      // A shell exits at once on a signal, while its children may still be cleaning up. They get the
+      // grace period too.
       const untilMillis = performance.now() + (stop?.graceMillis ?? 2000);
       while (!isKilled && signalGroup(child.pid, 0) && performance.now() < untilMillis)
         await delay(20);
@@ -97,7 +99,7 @@ export async function runChild(
   }
 }
 
-/** @returns Whether the group has any process left. */
+/** Sends a signal to a process group; returns whether the group has any process left. */
 function signalGroup(id: number | undefined, name: NodeJS.Signals | 0): boolean {
   try {
     return id !== undefined && process.kill(-id, name);

@@ -2,19 +2,22 @@ import { type Setting, toggle } from "@quorate/program";
 import type { Context } from "./context.ts";
 import { Failure } from "./failure.ts";
 
-/** The flag of commands that ask first. */
+/** The flag `--yes` of commands that ask for confirmation. */
 export const yes: Setting<boolean> = toggle({ short: "y", help: "do not ask first" });
 
 /** What a dangerous command is about to do. */
 export interface Danger {
-  /** Whole sentences. Called only if somebody will read them; undefined if nothing is at stake. */
+  /**
+   * Describes the danger in whole sentences, or returns undefined if there is none. Called only if the
+   * text would be shown.
+   */
   readonly describe: () => Promise<string | undefined> | string | undefined;
-  /** Whether a script must say `--yes`. Otherwise it goes ahead, as with etcdctl. @default false */
+  /** Whether a script must pass `--yes`. Otherwise a script goes ahead, as with etcdctl. @default false */
   readonly needsYes?: boolean;
 }
 
 /**
- * Asks on the terminal, unless `--yes` was given.
+ * Asks for confirmation on the terminal, unless `--yes` was given.
  *
  * @throws {@link Failure} if the command must not go ahead.
  */

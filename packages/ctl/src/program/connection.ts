@@ -5,12 +5,12 @@ import type { Context, Host } from "./context.ts";
 import { Failure } from "./failure.ts";
 import type { GlobalValues } from "./global-flags.ts";
 
-/** Makes a client of the store that the flags name. */
+/** Connects to the store that the global flags name. */
 export async function connectTo(
   globals: GlobalValues,
   credentials: Context["credentials"],
 ): Promise<Client> {
-  // Only commands that use a store wait for gRPC to be loaded.
+  // Imported here, so that commands without a store do not pay for loading gRPC.
   const { connectToStore, InvalidOptionsError } = await import("@quorate/client");
   const auth = await credentials();
   const { endpoints, cacert: caFile, cert: certFile, key: keyFile } = globals;
@@ -20,7 +20,7 @@ export async function connectTo(
       { endpoints, caFile, certFile, keyFile },
       {
         connectMillis: globals["dial-timeout"],
-        // Without it, a store that is not there is reported after a second.
+        // Without a deadline, the client reports an unreachable store after one second.
         ...(deadlineMillis !== undefined && { defaultDeadlineMillis: deadlineMillis }),
         ...(auth && { auth }),
       },
@@ -32,7 +32,7 @@ export async function connectTo(
   }
 }
 
-/** The user that the flags name, with the password. */
+/** The user and password from the flags. Prompts for the password if none is given. */
 export async function credentialsOf(
   globals: GlobalValues,
   host: Host,

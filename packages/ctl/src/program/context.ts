@@ -3,14 +3,14 @@ import type { Environment } from "@quorate/program";
 import type { GlobalValues } from "./global-flags.ts";
 import type { Output, TextSink } from "./output.ts";
 
-/** What a command may use. */
+/** The environment in which a command runs: its I/O, global flags and clients. */
 export interface Context {
   readonly output: Output;
   readonly input: Input;
-  /** Fires on Ctrl-C. */
+  /** Aborts on Ctrl-C. */
   readonly signal: AbortSignal;
   readonly globals: GlobalValues;
-  /** For the programs that a command starts. */
+  /** The environment variables, which child programs inherit. */
   readonly environment: Environment;
   /** Unix time in milliseconds. */
   readonly now: () => number;
@@ -18,17 +18,17 @@ export interface Context {
   readonly client: () => Promise<Client>;
   /** Connects to one member, and does not wait for one that is down. The program closes the client. */
   readonly memberClient: (endpoint: string) => Promise<Client>;
-  /** Absent unless somebody can see a question and respond to it. */
+  /** Prompts the user; undefined unless standard input and standard error are terminals. */
   readonly terminal: Terminal | undefined;
-  /** The operands that stood after `--`. */
+  /** The operands after `--`. */
   readonly afterDashes: readonly string[];
-  /** The user of the store, if flags name one. It may ask for the password. */
+  /** The store's user and password, if flags name a user. May prompt for the password. */
   readonly credentials: () => Promise<ClientOptions["auth"]>;
-  /** Who changes something, unless a flag names somebody else. */
+  /** The default author of a change: the store's user, or else the login name. */
   readonly userName: string;
 }
 
-/** Asks the person who typed the command. */
+/** The prompts of an interactive terminal. */
 export type Terminal = Pick<Host, "ask" | "askSecret">;
 
 /** Standard input. */
@@ -36,7 +36,7 @@ export interface Input extends AsyncIterable<string | Uint8Array> {
   readonly isTTY?: boolean;
 }
 
-/** The process around the program. */
+/** What the program needs from its process. Tests supply their own. */
 export interface Host {
   readonly stdout: TextSink;
   readonly stderr: TextSink;
@@ -44,7 +44,7 @@ export interface Host {
   readonly environment: Environment;
   readonly signal: AbortSignal;
   readonly now: () => number;
-  /** Name under which the user is logged in. */
+  /** The user's login name. */
   readonly userName: () => string;
   /** Asks a question on the terminal. */
   readonly ask: (question: string) => Promise<string>;

@@ -6,10 +6,10 @@ import type { Output } from "./output.ts";
 import { formatTable } from "./table.ts";
 
 /**
- * A message as Go writes it in JSON: with the names of the .proto file, bytes in base64, and without
- * fields that are zero or empty.
+ * Converts a protobuf message into the JSON that Go writes: field names from the .proto file, bytes in
+ * base64, and no fields that are zero or empty.
  *
- * @param type - Such as `RangeResponse`.
+ * @param type - The message's name, such as `RangeResponse`.
  */
 export function wireForm(type: string, message: object): Record<string, unknown> {
   const form: Record<string, unknown> = {};
@@ -38,7 +38,7 @@ export function jsonLine(value: unknown): string {
   return `{${entries.map(([name, each]) => `${JSON.stringify(name)}:${jsonLine(each)}`).join(",")}}`;
 }
 
-/** Prints a result: `value` as JSON or YAML, or else the lines. Lines of bytes stay exact in a pipe. */
+/** Prints `value` as JSON or YAML, or else `lines`. Lines of bytes are written unchanged to a pipe. */
 export async function printResult(
   output: Output,
   value: unknown,
@@ -49,7 +49,7 @@ export async function printResult(
   else output.writeData(lines.flatMap((line) => [line, "\n"]));
 }
 
-/** Prints a table for people, and etcdctl's lines with commas for programs. */
+/** Prints rows as a table on a terminal, and otherwise as etcdctl's comma-separated lines. */
 export async function printRows(
   { output, globals }: Context,
   value: unknown,

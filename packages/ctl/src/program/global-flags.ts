@@ -16,7 +16,7 @@ import type { OutputFormat } from "./output.ts";
 /** Values of the flags that every command understands; absent ones are undefined. */
 export interface GlobalValues {
   readonly endpoints: readonly string[];
-  /** `simple` and `fields` are etcdctl's; where it has no such command, `simple` is `table`. */
+  /** `simple` and `fields` are etcdctl's formats. For commands that etcdctl lacks, `simple` means `table`. */
   readonly output: OutputFormat | "simple" | "fields" | undefined;
   readonly user: string | undefined;
   readonly password: string | undefined;
@@ -24,7 +24,7 @@ export interface GlobalValues {
   readonly cacert: string | undefined;
   readonly cert: string | undefined;
   readonly key: string | undefined;
-  /** In milliseconds, as the next one. */
+  /** Both timeouts are in milliseconds. */
   readonly "dial-timeout": number;
   readonly "command-timeout": number | undefined;
 }
@@ -35,7 +35,7 @@ function parseFormat(typed: string): GlobalValues["output"] {
   return ([...formats, "simple", "fields"] as const).find((each) => each === typed.toLowerCase());
 }
 
-/** Those that etcdctl has as well, with variables of its own. */
+/** The global flags that etcdctl has too. They also obey its `ETCDCTL_` variables. */
 const etcdctlFlags = {
   endpoints: storeSettings.endpoints,
   user: text({
@@ -70,9 +70,10 @@ const settings: Settings<GlobalValues> = {
 /** Flags that every command understands. */
 export const globalFlags: Settings = { ...settings, "config-file": configFile };
 
-/** Adds what the environment says to the flags that were not given. */
+/** Fills in the flags that were not given from `QUORATECTL_` and `ETCDCTL_` variables. */
 export function withEnvironment(given: Source, environment: Environment): Source {
-  // Environment files leave white space around values. In a password it may be meant.
+  // Values are trimmed, since environment files leave white space around them. Users and passwords are
+  // not.
   const tidy = Object.fromEntries(
     Object.entries(environment).map(([name, value]) => [
       name,
@@ -87,7 +88,7 @@ export function withEnvironment(given: Source, environment: Environment): Source
 }
 
 /**
- * Reads flags, variables and the configuration file; each overrides those after it.
+ * Reads the global flags. Flags override variables, and variables override the configuration file.
  *
  * @throws {@link CommandLineError} with every problem.
  */

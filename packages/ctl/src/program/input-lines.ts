@@ -2,7 +2,10 @@ import { isUtf8 } from "node:buffer";
 import type { Input } from "./context.ts";
 import { Failure } from "./failure.ts";
 
-/** The lines of standard input as they arrive, without their ends. @throws {@link Failure} unless it is UTF-8. */
+/**
+ * Yields the lines of standard input as they arrive, without line ends. @throws {@link Failure} for
+ * invalid UTF-8.
+ */
 export async function* inputLines(input: Input): AsyncGenerator<string, void> {
   let parts: Uint8Array[] = [];
   const take = (): string => {

@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { escapeControls } from "@quorate/platform";
 import { readable } from "./readable.ts";
 
-/** Where a program writes, as far as this package needs to know it. */
+/** A writable stream, such as standard output. */
 export interface TextSink {
   readonly write: (data: string | Uint8Array) => unknown;
   readonly isTTY?: boolean;
@@ -18,16 +18,20 @@ export interface OutputOptions {
 }
 
 /**
- * Results go to standard output; everything that is said about them to standard error.
+ * The output of a command: results go to standard output, notes and progress to standard error.
  *
- * Names, reasons and errors are texts of other people, so control characters are escaped in both.
+ * Names, reasons and errors come from other users and programs, so control characters are escaped in
+ * both.
  */
 export class Output {
   readonly format: OutputFormat;
   readonly #isColored: boolean;
   readonly #stdout: TextSink;
   readonly #stderr: TextSink;
-  /** Stands for the escape character of our own colours until they are written. No text can guess it. */
+  /**
+   * Random placeholder for the escape character in our own colour codes, so that they survive the
+   * escaping and no other text can forge them.
+   */
   readonly #escape: string = randomUUID();
   #hasProgressLine = false;
 
@@ -39,10 +43,10 @@ export class Output {
   }
 
   /**
-   * Prints a result in the form that was asked for.
+   * Prints a result in the format of `--output`.
    *
-   * @param value - For JSON and YAML.
-   * @param toText - For people.
+   * @param value - Printed for JSON and YAML.
+   * @param toText - Formats the result for `table`.
    */
   async print(value: unknown, toText: () => string): Promise<void> {
     switch (this.format) {
@@ -61,7 +65,7 @@ export class Output {
     if (text !== "") this.#stdout.write(this.#printable(text));
   }
 
-  /** Whether a person reads the results, not a program. */
+  /** Whether standard output is a terminal. */
   get isTerminal(): boolean {
     return this.#stdout.isTTY === true;
   }
@@ -75,7 +79,10 @@ export class Output {
     else if (data.length > 0) this.#stdout.write(data);
   }
 
-  /** Says how far work is while it lasts: on a terminal in one line, else every ten seconds. */
+  /**
+   * Shows progress while `work` runs: on a terminal in one updating line, and otherwise every ten
+   * seconds.
+   */
   async withProgress<Result>(describe: () => string, work: () => Promise<Result>): Promise<Result> {
     const isTerminal = this.#stderr.isTTY === true;
     let noted = "";
@@ -95,13 +102,13 @@ export class Output {
     }
   }
 
-  /** Says something that is not the result. */
+  /** Writes a line to standard error. */
   note(line: string): void {
     this.#endProgress();
     this.#stderr.write(this.#printable(`${line}\n`));
   }
 
-  /** Text in a colour, where colours are shown. Only this output can print it. */
+  /** Colours a text if colours are enabled. The result must be printed through this same `Output`. */
   paint(colour: keyof typeof colours, text: string): string {
     const escape = this.#escape;
     return this.#isColored ? `${escape}[${colours[colour]}m${text}${escape}[39m` : text;
@@ -119,7 +126,7 @@ export class Output {
 
 const colours = { red: 31, green: 32, yellow: 33 } as const;
 
-/** Whether to write colours: FORCE_COLOR and NO_COLOR decide, else whether it is a terminal. */
+/** Whether to use colours. FORCE_COLOR and NO_COLOR decide; without them, only on a terminal. */
 export function isColored(
   sink: TextSink,
   environment: Readonly<Record<string, string | undefined>>,

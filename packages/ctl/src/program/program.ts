@@ -21,7 +21,7 @@ import { isColored, Output } from "./output.ts";
 /**
  * Runs one command line.
  *
- * @param words - Without the name of the program.
+ * @param words - The arguments, without the name of the program.
  * @returns The exit code.
  */
 export async function runProgram(

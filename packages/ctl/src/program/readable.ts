@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 
-/** Bytes as text. Those that are no UTF-8 become `\xff`; control characters stay. */
+/** Decodes bytes as text. Invalid UTF-8 is escaped as `\xff`; control characters stay. */
 export function readable(bytes: Uint8Array): string {
   const data = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   if (isUtf8(data)) return data.toString();

@@ -4,9 +4,10 @@ import { reasonOf } from "@quorate/operations/io";
 import { Failure } from "./failure.ts";
 
 /**
- * Writes a file that only its owner can read. It gets its name once it is complete and on disk.
+ * Replaces a file atomically: writes a temporary file that only its owner can read, syncs it, and
+ * renames it.
  *
- * @throws {@link Failure}, and what `chunks` throws.
+ * @throws {@link Failure} for errors of the file system, and whatever `chunks` throws.
  */
 export async function replaceFile(
   path: string,

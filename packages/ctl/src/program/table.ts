@@ -29,7 +29,7 @@ export function formatTable(
 }
 
 function splitRow(row: readonly string[]): ReadonlyArray<readonly string[]> {
-  // Escaped here already, since that changes the widths.
+  // Control characters are escaped here, not by `Output`, since escaping changes the column widths.
   const cells = row.map((cell) => escapeControls(cell).split(/\r?\n/));
   const height = Math.max(...cells.map(({ length }) => length));
   return Array.from({ length: height }, (_, line) => cells.map((cell) => cell[line] ?? ""));

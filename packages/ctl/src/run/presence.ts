@@ -1,8 +1,10 @@
 /**
- * Checks a program, and keeps its rows in the store as its health requires, whatever fails meanwhile.
+ * Runs the health check of a program, and keeps its registration in the store in line with the result,
+ * through any failure of the store.
  *
- * It never takes an id from another process. A second copy of a server that cannot get its port
- * passes the check, because the first responds; it must not take the first one's row with it.
+ * It never takes over an instance id from another process. A second copy of a server that cannot bind
+ * its port still passes the check, because the first copy responds. When it exits, it must not remove
+ * the first copy's registration.
  */
 import { type Client, EtcdError, type Lease, Mirror } from "@quorate/client";
 import {
@@ -25,38 +27,38 @@ import { oneLine } from "../services/instance-text.ts";
 
 /** Options of a {@link Presence}. */
 export interface PresenceOptions extends Omit<ProgramRowsOptions, "onView"> {
-  /** Undefined: it is healthy until {@link Presence.end}. */
+  /** The health check. Without one, the program is healthy until {@link Presence.end}. */
   readonly probe: ActiveProbe | undefined;
   readonly intervalMillis: number;
   readonly timeoutMillis: number;
-  /** Failed probes in a row that take it out. */
+  /** Number of consecutive failed probes after which the instance is critical. */
   readonly failures: number;
   readonly ttlSeconds: number;
-  /** Gets each change, as a sentence. */
+  /** Called with a sentence for the user at each change of the registration. */
   readonly note: (sentence: string) => void;
 }
 
-/** A program that starts is probed this often until it first passes. */
+/** Probe interval while the program starts, until a probe first succeeds. */
 const startupMillis = 250;
 const retryMillis = 500;
 const maxOutputLength = 4_096;
 
-/** The presence of one program in the store, from its start to its end. */
+/** The registration of one program in the store, from its start to its end. */
 export class Presence {
   readonly #client: Client;
   readonly #options: PresenceOptions;
   readonly #rows: ProgramRows;
   readonly #history: HistoryRecorder;
   readonly #ended = new AbortController();
-  /** Undefined before the first result. */
+  /** The state of the health check; undefined before the first result. */
   #state: CheckState | undefined;
-  /** When the output of the state was taken. */
+  /** When `#state.output` was last updated. */
   #outputMillis = 0;
-  /** Aborts when the state or a row changes. */
+  /** Aborted to wake the update loop when the check's state or a stored row changes. */
   #changed = new AbortController();
-  /** The program as the store last showed it. */
+  /** The instance as it was last read from the store. */
   #view: Instance | undefined;
-  /** Whether it has had a row since it last said that it has none. */
+  /** Whether the last update left a row in the store. */
   #hasRow = false;
   #keeping: Promise<void> | undefined;
   #lastNote = "";
@@ -68,26 +70,29 @@ export class Presence {
     this.#rows = new ProgramRows(client, { ...options, onView: (view) => this.#record(view) });
   }
 
-  /** Call it once, when the program has started. */
+  /** Starts checking and registering. Call it once, when the program has started. */
   begin(): void {
     const { probe } = this.#options;
     if (probe === undefined) this.#report("passing", "The program runs");
     else void this.#check(probe);
   }
 
-  /** Deregisters for good. It waits for about the TTL, after which the store does it. Idempotent. */
+  /**
+   * Deregisters the program for good. Waits for about the TTL at most, after which the lease expires
+   * anyway. Idempotent.
+   */
   async end(): Promise<void> {
     this.#ended.abort();
     if (this.#keeping !== undefined)
       await within(this.#client.runtime.timers, this.#leaveMillis, this.#keeping);
   }
 
-  /** Writes what its history lacks. Call it after {@link Presence.end}. */
+  /** Writes the pending entries of the health history. Call it after {@link Presence.end}. */
   async close(): Promise<void> {
     await this.#history.close();
   }
 
-  /** The TTL, and the time that a distant store takes to revoke the lease. */
+  /** Time limit for deregistering: the TTL, plus the round trips that revoking the lease takes. */
   get #leaveMillis(): number {
     return this.#options.ttlSeconds * 1_000 + 3 * this.#client.responseMillis;
   }
@@ -96,7 +101,7 @@ export class Presence {
     const { intervalMillis, timeoutMillis, failures } = this.#options;
     const { timers } = this.#client.runtime;
     const { signal } = this.#ended;
-    // The user has chosen the target, and could call it anyway.
+    // Every target is allowed: the user has chosen it, and could call it directly anyway.
     const targets = new AllowedTargets(["0.0.0.0/0", "::/0"]);
     const thresholds = new Thresholds({ passing: 1, warning: failures, critical: failures });
     let waitMillis = Math.min(startupMillis, intervalMillis);
@@ -120,8 +125,9 @@ export class Presence {
     const nowMillis = this.#client.runtime.clock.wallMillis();
     const state = this.#state;
     if (state?.status === status) {
-      // A program that starts refuses connections before it says what is wrong. Each new reason
-      // waits twice as long, since an output may differ every time.
+      // The output of a critical check is updated, because a starting program first refuses connections
+      // and only later reports the real problem. The delay doubles with each update, since the output
+      // may differ on every probe.
       const isDue = nowMillis - this.#outputMillis > this.#outputMillis - state.sinceMillis;
       if (status !== "critical" || output === state.output || !isDue) return;
       this.#state = { ...state, output };
@@ -134,14 +140,18 @@ export class Presence {
     this.#keeping ??= this.#keep();
   }
 
-  /** Holds one lease after the other, until the end. */
+  /**
+   * Keeps the registration under a lease, and gets a new lease whenever one is lost, until the program
+   * ends.
+   */
   async #keep(): Promise<void> {
     const { signal } = this.#ended;
     let lease: Lease | undefined;
     do {
       try {
         if (lease?.isAlive() !== true) {
-          // Its rows stay until the next lease has taken them over.
+          // The old lease is released, not revoked, so that its rows stay until the new lease takes them
+          // over.
           lease?.release();
           lease = await this.#client.lease.hold(this.#options.ttlSeconds, { signal });
         }

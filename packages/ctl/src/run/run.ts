@@ -33,7 +33,7 @@ export async function run(
   flags: RunFlags,
   [service = "", ...command]: readonly string[],
 ): Promise<void> {
-  // Otherwise flags that are meant for the program would be taken for ours.
+  // `--` is required, or flags that are meant for the program would be parsed as ours.
   if (command.length !== context.afterDashes.length)
     throw new CommandLineError([
       "expected SERVICE, then -- and the command: run web --port 80 -- nginx",
@@ -60,10 +60,14 @@ export async function run(
   if (code !== 0) throw new Failure(code, `The command ended with ${code}`);
 }
 
-/** Fails for what will not mend by itself. A store that is away does not keep a service from starting. */
+/**
+ * Fails if the user may not register. Temporary errors are ignored: an unavailable store must not keep a
+ * service from starting.
+ */
 async function checkPermission(client: Client, key: string): Promise<void> {
   try {
-    // The store checks the permissions for both branches. This one is never taken.
+    // The store checks the permissions of both branches, so a put that never runs tests the permission
+    // to write.
     await client
       .txn()
       .if(compare.version(key, "<", 0))
@@ -76,7 +80,7 @@ async function checkPermission(client: Client, key: string): Promise<void> {
   }
 }
 
-/** @returns The exit code of the program, once it is deregistered. */
+/** Runs the program, forwards signals to it, and returns its exit code once it is deregistered. */
 async function supervise(
   context: Context,
   flags: RunFlags,
@@ -94,7 +98,7 @@ async function supervise(
     stop.abort();
   };
   const beginStop = (name: NodeJS.Signals): void => {
-    // Until then a repetition changes nothing: npx sends Ctrl-C a second time.
+    // A repeated signal is forwarded only after the drain, because npx sends Ctrl-C twice.
     if (stop.signal.aborted) return pass(name);
     if (received !== undefined) return;
     received = name;

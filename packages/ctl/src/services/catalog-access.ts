@@ -6,18 +6,19 @@ import { Failure } from "../program/failure.ts";
 /** A catalog that has been read, and follows the store until it is closed. */
 export interface OpenCatalog {
   readonly catalog: Catalog;
-  /** A prefix that the user may not read, so that its instances are missing. */
+  /** A prefix that the user may not read; the instances below it are missing from the catalog. */
   readonly deniedPrefix: string | undefined;
 }
 
-/** For all pages of a large catalog. */
+/** Time limit for the first read of the whole catalog. */
 const readMillis = 30_000;
 
 /**
  * Reads the catalog.
  *
- * @param prefix - Where `catalog/` and `registry/` are.
- * @throws Errors of the store; {@link Failure} if the user may not read it, or it takes too long.
+ * @param prefix - The key prefix under which `catalog/` and `registry/` are stored.
+ * @throws Errors of the store; {@link Failure} if the user may not read the catalog, or it takes too
+ *   long.
  */
 export async function openCatalog(
   client: Client,
@@ -25,7 +26,7 @@ export async function openCatalog(
   options: CallOptions,
 ): Promise<OpenCatalog> {
   const [root, registryRoot] = [`${prefix}catalog/`, `${prefix}registry/`];
-  // A catalog tries again for ever, whatever the error.
+  // Permissions are checked first, because a `Catalog` retries for ever, whatever the error.
   const [hasCatalog, hasRegistry] = await Promise.all([
     mayRead(client, root, options),
     mayRead(client, registryRoot, options),
@@ -35,7 +36,7 @@ export async function openCatalog(
       "serverError",
       `Cannot read the catalog: the user may not read all of "${root}"`,
     );
-  // In place of the registry, a prefix that the user may read and that has no keys.
+  // If the user may not read the registry, an empty prefix inside the catalog stands in for it.
   const catalog = new Catalog(client, {
     root,
     registryRoot: hasRegistry ? registryRoot : `${root}-/`,

@@ -73,12 +73,15 @@ function checksOf(
   if (intervalMillis < 1_000)
     throw new CommandLineError(["--interval is too short for an agent: expected at least 1s"]);
   const thresholds = { passing: 0, warning: failures, critical: failures };
-  // The names that Consul's API gives.
+  // The check gets the id and name that Consul's API would give it.
   const names = { id: `service:${id}`, name: `Service '${service}' check`, notes: "" };
   return [{ ...names, probe, intervalMillis, timeoutMillis, thresholds, deregisterAfterMillis: 0 }];
 }
 
-/** Removes an instance, and an external node of which nothing else is left. */
+/**
+ * Deregisters an instance, and its node too if that is external and now empty. Without an ID, removes
+ * `--node`.
+ */
 export async function deregister(
   context: Context,
   flags: TargetFlags,
@@ -114,7 +117,7 @@ async function removeIfEmpty(catalog: Catalog, writer: CatalogWriter, name: stri
     if (isExternal !== true || maintenance !== undefined || held > 0)
       return { conditions: [], operations: [] };
     const { conditions, operations } = writer.planNodeRemoval(name);
-    // Each registration on the node writes this key.
+    // Every registration on the node writes this key, so a concurrent one makes the removal fail.
     const revision = catalog.writesOf(name)?.modRevision ?? 0;
     const isUnchanged = compare.modRevision(catalog.keys.writes(name), "==", revision);
     return { conditions: [...conditions, isUnchanged], operations };
@@ -129,7 +132,8 @@ async function deregisterNode(
   using catalog = await catalogOf(context, prefix);
   const node = catalog.node(name);
   if (node === undefined) throw new Failure("error", `Cannot find ${describe(name, undefined)}`);
-  // An external node always lives, and an id that is missing by mistake must not empty it.
+  // An external node always counts as alive. It is removed only if empty, so that a forgotten ID cannot
+  // delete all its instances.
   if (node.isAlive && (!node.definition.isExternal || catalog.instancesOf(name).size > 0))
     throw new Failure(
       "error",
@@ -157,7 +161,7 @@ export async function beginMaintenance(
   await setMaintenance(context, flags, id, maintenance);
 }
 
-/** Lets the checks of an instance or a node decide again. */
+/** Ends the maintenance of an instance or a node, so that its health checks decide its status again. */
 export async function endMaintenance(
   context: Context,
   flags: TargetFlags,
@@ -180,7 +184,7 @@ async function setMaintenance(
   if (!(await changeMaintenance(catalog, node, id ?? "", wanted)))
     noteMissingCopies(context, flags);
   const ofNode = catalog.node(node)?.definition.maintenance;
-  // One that had begun keeps its reason.
+  // The stored maintenance is printed, since one that was already on keeps its original reason.
   const maintenance =
     id === undefined ? ofNode : instancesWith(catalog, id, node)[0]?.definition.maintenance;
   await context.output.print({ id, node, maintenance: maintenance ?? null }, () =>

@@ -7,9 +7,9 @@ import type { InstanceFlags } from "./flags.ts";
 /** The instance that flags describe. */
 export interface DescribedInstance {
   readonly id: string;
-  /** An IPv6 address has no brackets. */
+  /** A host name or an IP address; IPv6 without brackets. */
   readonly host: string;
-  /** 0 if it has none. */
+  /** The port; 0 if the instance has none. */
   readonly port: number;
   readonly hostPort: string;
   readonly meta: Readonly<Record<string, string>>;
@@ -17,9 +17,9 @@ export interface DescribedInstance {
 }
 
 /**
- * Reads the flags of an instance. Its checks call the address that clients get.
+ * Reads the flags of an instance. Its health check calls the same address that clients get.
  *
- * @param defaultHost - Without `--address`.
+ * @param defaultHost - The host to use if `--address` is not given.
  * @throws {@link CommandLineError} with every problem.
  */
 export function describeInstance(

@@ -30,7 +30,7 @@ export interface InstanceFlags {
 const parsePort = (typed: string): number | undefined =>
   /^[1-9]\d*$/.test(typed) && Number(typed) < 65_536 ? Number(typed) : undefined;
 
-/** What an instance is, and how it is checked. */
+/** The flags that describe an instance and its health check. */
 export const instanceFlags: Settings<InstanceFlags> = {
   id: text({ placeholder: "ID", help: "of the instance (default SERVICE:HOST:PORT)" }),
   address: text({
@@ -51,7 +51,7 @@ export const instanceFlags: Settings<InstanceFlags> = {
   failures: count({ default: "2", help: "failed checks in a row that take it out of service" }),
 };
 
-/** As the flag of the agent. */
+/** The flag `--prefix`, which must match that of the agents. */
 export const prefix: Setting<string> = keyPrefix({
   default: "/quorate/",
   help: "where catalog/, history/ and registry/ are in the store",

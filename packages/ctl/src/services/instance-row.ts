@@ -9,13 +9,13 @@ export interface InstanceRow {
   readonly node: string;
   readonly address: string;
   readonly status: Instance["status"] | "maintenance";
-  /** What each check says that does not pass, in one line. */
+  /** One line for each health check that is not passing. */
   readonly problems: readonly string[];
-  /** When the first of the worst of those changed last; null if that is not known. */
+  /** The earliest time at which a check entered the instance's current status; null if passing or unknown. */
   readonly sinceMillis: number | null;
   readonly tags: readonly string[];
   readonly meta: Readonly<Record<string, string>>;
-  /** `catalog`, or `registry` if its own process keeps it registered. */
+  /** Where the instance is stored: `catalog`, or `registry` if its own process keeps it registered. */
   readonly source: string;
   readonly checks: readonly {
     readonly id: string;
@@ -28,7 +28,7 @@ export interface InstanceRow {
   }[];
 }
 
-/** See {@link InstanceRow}. */
+/** Converts an instance of the catalog into its printed form. */
 export function toRow(instance: Instance): InstanceRow {
   const { definition, node, source } = instance;
   const failing = failingChecks(instance);
@@ -55,7 +55,7 @@ export function toRow(instance: Instance): InstanceRow {
   };
 }
 
-/** A status in its colour. */
+/** Colours a status green, yellow or red. */
 export function paintStatus(output: Output, status: InstanceRow["status"]): string {
   return output.paint(
     status === "passing" ? "green" : status === "critical" ? "red" : "yellow",

@@ -5,21 +5,21 @@ export function failingChecks({ node, checks }: Instance): readonly Check[] {
   return [...node.checks, ...checks].filter(({ status }) => status !== "passing");
 }
 
-/** What a check says, in one line, so that its output cannot pass for further lines of ours. */
+/** A check's name and output on one line, so that the output cannot pose as further lines of a report. */
 export function describeCheck(check: Check): string {
   const [name, said] = [check.name, outputOf(check)];
   return shortened(oneLine(said === "" ? name : `${name}: ${said}`));
 }
 
-/** Why a check has its status. */
+/** The text that explains a check's status. */
 export function outputOf({ notes, output, definition, status, by }: Check): string {
-  // Maintenance has its reason in the notes.
+  // A maintenance check has no definition, and keeps its reason in the notes.
   if (definition === undefined) return output || notes;
   if (output !== "" || by !== "" || status !== "critical") return output;
   return definition.probe.kind === "ttl" ? "no heartbeat within its TTL" : "it has no result";
 }
 
-/** A text of somebody else, without line breaks. */
+/** Collapses all white space in a text, including line breaks, into single spaces. */
 export function oneLine(text: string): string {
   return text.replace(/\s+/g, " ").trim();
 }

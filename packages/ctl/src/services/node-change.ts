@@ -1,4 +1,4 @@
-/** Changes of the catalog by an operator, with all that an agent would do after them. */
+/** An operator's changes to the catalog, including the follow-up writes that an agent would make. */
 import {
   type Catalog,
   CatalogWriter,
@@ -14,10 +14,11 @@ import {
 } from "@quorate/registry/internal";
 
 /**
- * Makes a change of one node. Unless the node's agent runs, it also updates the copies that `Registry`
- * and the exporter read, and the history.
+ * Changes one node. Unless the node's agent runs, this also updates the health history, and the copies
+ * of the instances that `Registry` and the exporter read.
  *
- * @returns False if the user may not update the copies, so that they wait for an agent.
+ * @returns False if the user may not update those copies, so that they stay outdated until an agent
+ *   does.
  */
 export async function changeNode(
   catalog: Catalog,
@@ -33,7 +34,7 @@ export async function changeNode(
   if (node !== undefined && changed !== undefined) history.recordNode(node, changed);
   for (const [id, previous] of instances)
     history.recordInstance(previous, catalog.instancesOf(name).get(id));
-  // For a user who may not read the registry, an empty prefix of the catalog stands in its place.
+  // If the user may not read the registry, `registryRoot` is an empty stand-in inside the catalog.
   if (registryRoot.startsWith(keys.root)) return false;
   try {
     await updateRegistryCopies(catalog, name);
@@ -45,10 +46,10 @@ export async function changeNode(
 }
 
 /**
- * Begins or ends maintenance.
+ * Begins maintenance, or ends it if `maintenance` is undefined.
  *
- * @param id - Of an instance or a program; empty for the whole node.
- * @returns As {@link changeNode}.
+ * @param id - The id of an instance; empty for the whole node.
+ * @returns False if the registry's copies could not be updated, as for {@link changeNode}.
  */
 export async function changeMaintenance(
   catalog: Catalog,

@@ -2,7 +2,7 @@ import type { Catalog } from "@quorate/registry";
 import type { Context } from "../program/context.ts";
 import { openCatalog } from "./catalog-access.ts";
 
-/** Reads the catalog for a command, and says what the user cannot see of it. */
+/** Reads the catalog for a command, and prints a note if the user may not read all of it. */
 export async function catalogOf({ client, output }: Context, prefix: string): Promise<Catalog> {
   const { catalog, deniedPrefix } = await openCatalog(await client(), prefix, {});
   if (deniedPrefix !== undefined)

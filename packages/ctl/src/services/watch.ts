@@ -8,7 +8,7 @@ import { catalogOf } from "./open.ts";
 
 type Instances = ReadonlyMap<string, Instance>;
 
-/** The catalog has the store confirm it every two seconds. */
+/** A catalog of this age is reported as stale. A healthy one is confirmed by the store every two seconds. */
 const staleMillis = 10_000;
 
 /** Prints instances as they come, change and go, until it is interrupted. */
@@ -21,7 +21,7 @@ export async function watch(
   let known: ReadonlySet<Service> = new Set();
   const update = (): void => {
     const present = new Set(name === undefined ? catalog.services() : [catalog.service(name)]);
-    // A service that has not changed keeps its view.
+    // An unchanged service keeps the same object, so only new objects are compared.
     printChanges(context, instancesOf(known, present), instancesOf(present, known));
     known = present;
   };
@@ -64,7 +64,7 @@ function print(
 ): void {
   const atMillis = now();
   if (output.format !== "table") {
-    // JSON is YAML, too.
+    // A line of JSON is also valid YAML.
     const start = output.format === "yaml" ? "--- " : "";
     return output.write(`${start}${JSON.stringify({ event, atMillis, ...row })}\n`);
   }

@@ -39,7 +39,7 @@ async function newest(
   const reports = await Promise.all(
     context.globals.endpoints.map((each) => askStatus(context, each)),
   );
-  // A member whose data differ from the others' is the last choice.
+  // A member with a CORRUPT alarm is the last choice.
   const rank = ({ errors, header, raftAppliedIndex }: StatusResponse): number =>
     errors.some(
       (text) => text.startsWith(`memberID:${header?.memberId} `) && text.includes("CORRUPT"),

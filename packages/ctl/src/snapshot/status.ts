@@ -4,7 +4,7 @@ import { printRows } from "../program/etcdctl-output.ts";
 import { Failure } from "../program/failure.ts";
 import { sizeText } from "../program/readable.ts";
 
-/** Checks a snapshot, and prints what etcdutl does. */
+/** Verifies a snapshot file, and prints the same summary as etcdutl. */
 export async function status(
   context: Context,
   _flags: object,

@@ -124,7 +124,7 @@ async function healthProblem(context: Context, endpoint: string): Promise<string
   try {
     await client.get("health", limit);
   } catch (error) {
-    // To reject it, the member has done all that a read takes.
+    // "Permission denied" counts as healthy: the member had to reach a quorum to give that response.
     if (!(error instanceof ServerError) || error.code !== "permission-denied") throw error;
   }
   const { alarms } = await client.maintenance.alarm({ action: AlarmRequestAlarmAction.GET }, limit);

@@ -17,28 +17,28 @@ import { sizeText } from "../program/readable.ts";
 import { formatTable } from "../program/table.ts";
 import { type Standing, toleranceOf, unknownTolerance } from "./tolerance.ts";
 
-/** A member; the numbers are absent if it does not respond. */
+/** One row of `quoratectl status`. The numbers are absent if the member does not respond. */
 interface MemberStatus {
   readonly name: string;
   readonly id: string;
   readonly endpoint: string | undefined;
   readonly state: "leader" | "follower" | "learner" | "no leader" | "unreachable" | "unstarted";
-  /** As etcd's clients see it. */
+  /** The version of etcd's API that the member reports. */
   readonly version?: string;
-  /** What runs, in words; absent if the member's metrics cannot be read. */
+  /** The program and its version, such as `etcd 3.7.1`; absent if the member's metrics cannot be read. */
   readonly software?: string | undefined;
-  /** Of Quorate. */
+  /** Quorate's version and commit; absent for etcd. */
   readonly release?: MemberMetrics["release"];
   readonly revision?: number;
   readonly lagEntries?: number;
   readonly sizeBytes?: number;
   readonly inUseBytes?: number;
-  /** Absent before etcd 3.6. */
+  /** The backend quota, which etcd reports only since 3.6. */
   readonly quotaBytes?: number | undefined;
   readonly alarms: readonly string[];
 }
 
-/** Of the quota; from here on it is time to act. */
+/** A database that uses this share of its quota is reported as a problem. */
 const fullShare = 0.8;
 const heading = "name,id,endpoint,state,version,revision,lag,size,in use,quota,alarms".split(",");
 
@@ -52,14 +52,15 @@ export async function status(
   const reports = await askMembers(context, listed);
   const heard = await askMetrics(context, reports, flags["metrics-url"]);
   const statuses = reports.flatMap((report) => report?.status ?? []);
-  // Asked for by themselves, alarms would need a majority. Each member lists them among its errors.
+  // Alarms are taken from each member's status errors, because the Alarm call needs a quorum.
   const errors = [...new Set(statuses.flatMap((each) => each.errors))];
   const alarms = errors.flatMap((text) => {
     const [, id = "0", type] = /^(?:memberID:(\d+)\s+)?alarm:(\w+)/.exec(text) ?? [];
     return type === undefined ? [] : [{ id: BigInt(id), type }];
   });
   const committed = Math.max(0, ...statuses.map(({ raftIndex }) => raftIndex));
-  // Without pre-vote, a member that is cut off counts its term up.
+  // The newest term that has a leader. Without pre-vote, a partitioned member keeps raising its own
+  // term.
   const term = Math.max(0, ...statuses.map((each) => (each.leader === 0n ? 0 : each.raftTerm)));
   const members = listed.map((member, index) => {
     const metrics = heard.find(({ id }) => id === member.id.toString(16));
@@ -107,7 +108,10 @@ function differentClusters(reports: readonly Report[]): readonly string[] {
   return [`The endpoints lead to different clusters, and only one is shown: ${which}.`];
 }
 
-/** etcd's API tells neither Quorate's version, nor who is quarantined or awaited. The metrics do. */
+/**
+ * Scrapes the members' metrics. They have what etcd's API lacks: Quorate's version, and which members
+ * are quarantined or awaited.
+ */
 async function askMetrics(
   { globals, signal }: Context,
   reports: ReadonlyArray<Report | undefined>,
@@ -137,7 +141,10 @@ function standingOf(
   };
 }
 
-/** A member is replaced only if a majority has other data: its own may be the right ones. */
+/**
+ * Advice for an alarm. Replacing a corrupt member is advised only if a majority is sound; otherwise its
+ * data may be the right copy.
+ */
 function remedyOf(alarm: string, id: string, members: readonly Standing[]): string {
   if (alarm === "NOSPACE")
     return "writes are rejected until compact, defrag and alarm disarm have made room";
@@ -154,13 +161,16 @@ function remedyOf(alarm: string, id: string, members: readonly Standing[]): stri
   return `its data differ, and writes are rejected; ${remedy}`;
 }
 
-/** Learners and quarantined members report their status, but not the member list. */
+/**
+ * The member list, or else the members behind `--endpoints`: learners and quarantined members report
+ * their status, but no list.
+ */
 async function knownMembers(
   context: Context,
   asked: Promise<readonly Report[]>,
 ): Promise<{ readonly listed: readonly Member[]; readonly listProblem?: string }> {
   const listing = listMembers(context);
-  // The client would ask a learner until its deadline.
+  // If all endpoints are learners, give up at once: the client would retry until its deadline.
   const unlessLearners = asked.then((reports) => {
     if (reports.every((each) => each.status?.isLearner)) throw new Error("they are learners");
     return listing;
@@ -198,7 +208,7 @@ function describe(
   const own = report?.status;
   if (own === undefined)
     return { ...known, state: report === undefined ? "unstarted" : "unreachable" };
-  // A leader that is cut off may not know yet that there is a later one.
+  // A partitioned leader may not know yet that a later term has another leader.
   const leads = own.leader === member.id && own.raftTerm === newest.term;
   return {
     ...known,
@@ -224,7 +234,11 @@ function noLeader(members: readonly Standing[]): string {
   return `No member that responds leads: ${running} of ${voters.length} voters respond, and a majority is ${Math.floor(voters.length / 2) + 1}.`;
 }
 
-/** @param led - All members; undefined if none leads, so that none can be replaced. */
+/**
+ * The problems of one member, as sentences.
+ *
+ * @param led - All members; undefined if the cluster has no leader, so that no member can be replaced.
+ */
 function problemsOf(
   member: Member,
   report: Report | undefined,

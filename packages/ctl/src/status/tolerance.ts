@@ -1,28 +1,28 @@
-/** How many members may fail now before the cluster stops. `status`, `doctor` and the console say it. */
+/** Fault tolerance: how many more members may fail before the cluster loses its quorum. */
 import { counted } from "@quorate/operations/text";
 
-/** As far as etcd lets a member fall behind before it refuses requests. */
+/** A member that lags by more entries does not count as working. etcd rejects requests at the same lag. */
 export const maxLagEntries = 5_000;
 
-/** What is known of a member. */
+/** The state of a member, as far as fault tolerance depends on it. */
 export interface Standing {
-  /** In hex. */
+  /** The member ID in hexadecimal. */
   readonly id: string;
   readonly name: string;
   readonly isLearner: boolean;
-  /** Added as a voter, but without a vote and outside every majority until it has caught up. */
+  /** Whether the member was added as a voter, but has no vote until it has caught up. */
   readonly isAwaited: boolean;
-  /** Whether it has told the cluster its name. */
+  /** Whether the member has ever started, and so published its name. */
   readonly hasStarted: boolean;
-  /** Whether it responds, or a member that does is connected to it. */
+  /** Whether the member responds, or one that responds is connected to it. */
   readonly isRunning: boolean;
-  /** What it says; undefined if it does not respond. */
+  /** What the member reports about itself; undefined if it does not respond. */
   readonly own:
     | { readonly hasLeader: boolean; readonly isQuarantined: boolean; readonly lagEntries: number }
     | undefined;
 }
 
-/** Why a voter does not count. One that is `not reached` runs, but does not respond from here. */
+/** Why a voter does not count as working. `not reached`: it runs, but does not respond to this host. */
 export type Hindrance =
   | "unstarted"
   | "down"
@@ -31,13 +31,13 @@ export type Hindrance =
   | "no leader"
   | "catching up";
 
-/** The tolerance of a cluster, as plain data. */
+/** The fault tolerance of a cluster. */
 export interface Tolerance {
-  /** Members that may fail now; 0 too if the cluster has stopped, and null if that is unknown. */
+  /** How many more members may fail. 0 also if the cluster has stopped; null if unknown. */
   readonly failures: number | null;
-  /** Members with a vote. */
+  /** Number of members with a vote. */
   readonly voters: number;
-  /** Voters that are known to vote and to serve. */
+  /** Number of voters that are known to vote and to serve clients. */
   readonly working: number;
   readonly majority: number;
   /** The voters, present and awaited, that are not among `working`. */
@@ -46,11 +46,11 @@ export interface Tolerance {
     readonly name: string;
     readonly why: Hindrance;
   }[];
-  /** All of it in a sentence or two. */
+  /** The result in one or two sentences. */
   readonly summary: string;
 }
 
-/** For a cluster whose members are not known, or none of which responds. */
+/** The result if the members are unknown, or none of them responds. */
 export const unknownTolerance: Tolerance = {
   failures: null,
   voters: 0,
@@ -60,7 +60,7 @@ export const unknownTolerance: Tolerance = {
   summary: "How many failures the cluster tolerates is unknown: its members cannot be asked.",
 };
 
-/** @param members - All members of the cluster. */
+/** Computes the fault tolerance from the states of all members of a cluster. */
 export function toleranceOf(members: readonly Standing[]): Tolerance {
   if (members.every(({ own }) => own === undefined)) return unknownTolerance;
   const wanted = members.filter(({ isLearner }) => !isLearner);

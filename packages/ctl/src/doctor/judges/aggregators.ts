@@ -1,4 +1,4 @@
-/** Whether aggregators run and their results arrive, and what has changed in their rules. */
+/** Checks that aggregators run and that their results arrive, and reports recent changes of rules. */
 import { counted } from "@quorate/operations/text";
 import { parseDuration } from "@quorate/platform";
 import type { InstanceStatus } from "../../aggregator/instance-status.ts";
@@ -8,7 +8,7 @@ import { type Finding, step } from "../finding.ts";
 import { firstOf, shellWord, spanOf, timeOf } from "../wording.ts";
 import { ifAny } from "./heard.ts";
 
-/** Rejections before that are over. */
+/** Rejections older than this are no longer reported. */
 const recentMillis = 10 * 60_000;
 const minLagSeconds = 30;
 
@@ -192,7 +192,7 @@ function problemsOf(status: InstanceStatus): readonly string[] {
   ].map((problem) => `${JSON.stringify(id)}: ${problem}`);
 }
 
-/** Notices of recent changes of rules. Only their author can tell whether they are wrong. */
+/** Reports recent changes of rules as notices, since only their author can tell whether they are mistakes. */
 export function judgeRuleChanges({ ruleChanges, nowMillis }: Facts): readonly Finding[] {
   return "error" in ruleChanges ? [] : ruleChanges.map((change) => toNotice(change, nowMillis));
 }

@@ -4,7 +4,7 @@ import { type Finding, step } from "../finding.ts";
 import { shellWord } from "../wording.ts";
 import { ifAny } from "./heard.ts";
 
-/** Findings about agents and services. What is in maintenance is out of service on purpose. */
+/** Findings about agents and services. Nodes and instances in maintenance are not reported. */
 export function judgeCatalog({ catalog }: Facts): readonly Finding[] {
   if ("error" in catalog) return [];
   const dead = catalog.nodes.filter(({ isAlive, isInMaintenance }) => !isAlive && !isInMaintenance);

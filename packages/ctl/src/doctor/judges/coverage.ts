@@ -4,7 +4,7 @@ import type { Diagnosis, Gap } from "../finding.ts";
 import { nameOf } from "../wording.ts";
 import { type HeardMember, heardMembers } from "./heard.ts";
 
-/** What was looked at, and what could not be. */
+/** Lists what the doctor examined, and what it could not examine and why. */
 export function coverageOf(facts: Facts): Pick<Diagnosis, "checked" | "unchecked"> {
   const { cluster, catalog, aggregators, ruleChanges, localDisk } = facts;
   if (cluster.members.length === 0)

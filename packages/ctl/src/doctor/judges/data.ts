@@ -1,4 +1,4 @@
-/** The data of the store: alarms, space, deletions and backups. */
+/** Checks the store's data: alarms, space, deletions and backups. */
 import { isHistoryGrowing } from "@quorate/api/internal";
 import { counted } from "@quorate/operations/text";
 import { sizeText } from "../../program/readable.ts";
@@ -27,7 +27,8 @@ export function judgeSpace(facts: Facts): readonly Finding[] {
   const history = judgeHistory(members, facts.nowMillis);
   return [
     ...judgeCorruption(facts.cluster.members),
-    // Its remedy includes those of the others.
+    // The remedy for the quota includes compacting and defragmenting, so those findings are then left
+    // out.
     ...(quota.length > 0 ? quota : [...history, ...judgeFragmentation(members)]),
   ];
 }
@@ -132,12 +133,15 @@ function judgeFragmentation(members: readonly HeardMember[]): readonly Finding[]
   });
 }
 
-/** With `--physical`, or the defragmentation after it would copy history that is not removed yet. */
+/**
+ * The compact command. It needs `--physical`, or the following defragmentation would copy history that
+ * is not yet removed.
+ */
 function compact(members: readonly HeardMember[]): string {
   return `quoratectl compact ${Math.max(...members.map(({ revision = 0 }) => revision))} --physical`;
 }
 
-/** Findings about mass deletions whose keys are not known to be back. */
+/** Findings about mass deletions, except those whose keys have been restored. */
 export function judgeDeletions({ deletions }: Facts): readonly Finding[] {
   return deletions
     .filter(({ range }) => range?.isBack !== true)
@@ -174,7 +178,7 @@ function undelete({ revision, isInHistory, range }: DeletionFacts): readonly Ste
   ];
 }
 
-/** Findings about scheduled backups. Each member is judged by its own clock. */
+/** Findings about scheduled backups. A backup's age is measured by its member's own clock. */
 export function judgeBackups(facts: Facts): readonly Finding[] {
   const failing: string[] = [];
   const overdue: string[] = [];
@@ -192,7 +196,8 @@ export function judgeBackups(facts: Facts): readonly Finding[] {
     const last =
       lastAtMillis === undefined ? "it has none" : `its last is ${spanOf(ageMillis)} old`;
     const line = `${name} should save one every ${spanOf(intervalMillis)}; ${last}`;
-    // Failures may be long past, and a backup takes time.
+    // The failure count may be old, so it matters only if a backup is due. A running backup gets up to
+    // five minutes.
     const isDue =
       lastAtMillis === undefined || ageMillis > intervalMillis + Math.min(intervalMillis, 300_000);
     if (failures > 0 && isDue) failing.push(`${line}, after ${counted(failures, "failure")}`);

@@ -6,7 +6,7 @@ import { firstOf, nameOf } from "../wording.ts";
 
 /** A member whose metrics were read. */
 export interface HeardMember extends MemberMetrics, Pick<MemberFacts, "clock"> {
-  /** As findings call it. */
+  /** The member's name and ID, formatted for findings. */
   readonly name: string;
 }
 
@@ -17,7 +17,7 @@ export function heardMembers({ cluster }: Facts): readonly HeardMember[] {
   );
 }
 
-/** One finding for all cases of a problem; none if there is no case. */
+/** One finding whose details list the cases; no finding if there are no cases. */
 export function ifAny(
   cases: readonly string[],
   finding: Omit<Finding, "details">,

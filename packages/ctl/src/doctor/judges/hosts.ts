@@ -1,11 +1,14 @@
-/** What members need of their hosts: disks, clocks and certificates. */
+/** Checks the members' hosts: disks, clocks and certificates. */
 import { sizeText } from "../../program/readable.ts";
 import type { Facts } from "../facts.ts";
 import { type Finding, step } from "../finding.ts";
 import { spanOf, timeOf } from "../wording.ts";
 import { heardMembers, ifAny } from "./heard.ts";
 
-/** The log takes its space in segments of 64 MB, and prepares one ahead. */
+/**
+ * A disk with less free space counts as full: the WAL allocates segments of 64 MB, and prepares one
+ * ahead.
+ */
 const fullBytes = 128 * 1024 * 1024;
 const spareBytes = 512 * 1024 * 1024;
 const minSlowSyncs = 5;
@@ -72,7 +75,10 @@ export function judgeDisks(facts: Facts): readonly Finding[] {
   ];
 }
 
-/** Findings about clocks that certainly differ by more than a second. */
+/**
+ * Findings about clocks that differ by more than a second, even allowing for the error of the
+ * measurement.
+ */
 export function judgeClocks(facts: Facts): readonly Finding[] {
   const clocks = heardMembers(facts).flatMap(({ name, clock }) =>
     clock ? [{ name, ...clock }] : [],

@@ -1,4 +1,4 @@
-/** Whether the members run, agree on a leader, and can lose one more. */
+/** Checks that the members run, agree on a leader, and can tolerate one more failure. */
 import { counted } from "@quorate/operations/text";
 import { maxLagEntries } from "../../status/tolerance.ts";
 import type { Facts } from "../facts.ts";
@@ -16,9 +16,10 @@ export function judgeMembers(facts: Facts): readonly Finding[] {
     return [
       facts.hasQuorum === false ? unreachable(errors) : refused([listError ?? "", ...errors]),
     ];
-  // Any advice on a member that seems to be down could then cost the wrong cluster its data.
+  // With two clusters, report nothing else: advice to replace a member could destroy data of the wrong
+  // one.
   if (foreignEndpoints.length > 0) return [twoClusters(foreignEndpoints, members)];
-  // Without any metrics, nothing is known of the members that were not asked for the list.
+  // Without any metrics, nothing is known about the single members.
   if (!members.some(({ isReachable }) => isReachable))
     return facts.hasQuorum === false ? [noLeader([])] : [];
   const outage = outageOf(facts);
@@ -72,13 +73,13 @@ function refused(details: readonly string[]): Finding {
 
 function outageOf(facts: Facts): Finding | undefined {
   const { members, listError } = facts.cluster;
-  // etcd 3.4 lists its members without asking a majority, so its response confirms nothing.
+  // etcd 3.4 lists its members without asking a quorum, so its response proves nothing.
   const isOld = members.some(({ metrics }) => metrics?.version?.startsWith("etcd 3.4."));
   const hasQuorum = isOld && facts.hasQuorum === true ? undefined : facts.hasQuorum;
   if (hasQuorum === true) return undefined;
   const voters = votersOf(members);
   const hasLeader = members.some(({ metrics }) => metrics?.hasLeader === true);
-  // Without the list, a learner that is down looks like a voter.
+  // Without the member list, a learner that is down looks like a voter.
   const isSure = hasQuorum === false || listError === undefined || !hasLeader;
   const running = voters.filter(({ isRunning }) => isRunning);
   if (isSure && running.length < majorityOf(voters)) return noQuorum(voters, running);
@@ -174,7 +175,7 @@ function judgeMember(member: MemberFacts, all: readonly MemberFacts[]): readonly
     return warn("member-down", `Member ${name} is down.`, start("Start it again."), replace);
   }
   if (metrics === undefined) {
-    // Without the list its URLs are not known, which says nothing about it.
+    // Without the member list, this member's URLs are unknown, so it was never scraped.
     if (member.clientUrls.length === 0) return [];
     return warn(
       "member-unreachable",
@@ -206,7 +207,8 @@ function judgeMember(member: MemberFacts, all: readonly MemberFacts[]): readonly
 
 function judgeTolerance(members: readonly MemberFacts[]): readonly Finding[] {
   const { voters, majority, notCounted, working: sure } = toleranceOfMembers(members);
-  // A member that is connected to the others has a finding of its own, and probably works.
+  // A voter that is "not reached" is connected to the others, so it probably works. It has its own
+  // finding.
   const working = sure + notCounted.filter(({ why }) => why === "not reached").length;
   if (voters < 2 || working !== majority) return [];
   return [
