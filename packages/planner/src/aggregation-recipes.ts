@@ -1,6 +1,6 @@
 /**
- * The recipes of aggregation rules. Most outputs take the samples of their series directly. The others
- * are fed:
+ * Turns the outputs of aggregation rules into output specs. Most outputs ingest the samples of their
+ * input series directly. Some need stages in front, and each stage feeds the next:
  *
  * ```text
  * sum without (pod)                        growth-sum, Add
@@ -28,7 +28,10 @@ import {
   type Statistic,
 } from "./recipe.ts";
 
-/** The recipe of one output for a series; undefined if it has no meaning for the type of that. */
+/**
+ * Returns the spec by which an input series goes into one output of an aggregation rule. Returns
+ * undefined if that output is not defined for the series' type, such as `max` of a native histogram.
+ */
 export function aggregationRecipe(
   { uuid, snapshot, fromMillis }: AggregationVersion,
   output: AggregateOutput,
@@ -79,7 +82,7 @@ export function aggregationRecipe(
 }
 
 interface Method extends Collecting {
-  /** Whether results are added up from window to window. */
+  /** Whether the output is a running total: each window's result is added to the previous one. */
   readonly isTotal?: boolean;
   readonly quantity?: SeriesFeed["quantity"];
 }
@@ -169,13 +172,16 @@ function operatorOf(
     return over === "values" && statistic === "Count"
       ? collecting("latest-values", statistic)
       : undefined;
-  // Deltas and timings are events, and leave no value behind.
+  // Deltas, timers and sets are events without a current value, so all their samples are aggregated.
   if (over === "values" && type !== "delta" && type !== "timer" && type !== "set")
     return collecting("latest-values", statistic);
   return collecting(statistic.startsWith("Std") ? "sample-values" : "number-statistics", statistic);
 }
 
-/** How results of several outputs become one. */
+/**
+ * Returns how the stage after a `maxSeries` cap merges several results into the overflow series: minimum
+ * for `min`, maximum for `max`, and otherwise the sum.
+ */
 function mergingOf({ kind, aggregations, isTotal = false }: Method): Collecting {
   if (kind.startsWith("histogram")) return { kind, aggregations };
   const [statistic] = aggregations;

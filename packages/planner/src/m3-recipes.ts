@@ -1,13 +1,19 @@
-/** The recipes of M3's pipelines, and of what cannot be passed on as it came. */
+/**
+ * Makes the output specs for M3's mapping and rollup rules, and for input series that Prometheus cannot
+ * store unconverted: deltas, and StatsD's gauges, sets and timers.
+ */
 import { type AggregationType, type AppliedOp, defaultAggregationTypes } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 import { keyOfId } from "./plan.ts";
 import { addStep, type OutputKindName, type Recipe, type SeriesType } from "./recipe.ts";
 
 /**
- * Sums follow the type of the series; all other aggregations take every sample.
+ * Returns the output specs that compute M3's aggregation `types`, and then `steps`, for an input series.
+ * `Sum` depends on the series' type: a running total of increases for counters, the sum of the latest
+ * values for gauges. The other aggregations are computed over all samples of the window.
  *
- * @param isAlone - Whether the output has this one series. Then only deltas have a sum of their own.
+ * @param isAlone - Whether this is the output's only input series. `Sum` then adds up the window's
+ *   samples, except that deltas still become a running total.
  */
 export function recipesOf(
   key: SeriesKey,
@@ -22,7 +28,8 @@ export function recipesOf(
   if (type === "set") return recipe("distinct-count");
   const isDelta = type === "delta" || type === "delta-histogram";
   const sum = types.filter((each) => each === "Sum");
-  // Rules for M3 make their own counter of deltas.
+  // An M3 pipeline with an `Add` or `Reset` step already turns deltas into a counter: add no second
+  // `Add`.
   const hasTotal = isDelta && steps.some((step) => isStep(step, "Add") || isStep(step, "Reset"));
   const totalSteps = hasTotal ? steps : [addStep, ...steps];
   if (type.endsWith("-histogram")) {
@@ -43,7 +50,8 @@ export function recipesOf(
   );
   if (type === "gauge" || type === "level") return [...recipe("latest-sum", sum), ...others];
   const [next, ...rest] = steps;
-  // A sum of totals would fall when one of them ends. The total of all series does not.
+  // Merge two sums in a row into one. A sum of intermediate totals would drop when one of them goes
+  // stale, and look like a counter reset. A single total over all input series never drops.
   if (
     types.join() === "Sum" &&
     next?.type === "rollup" &&
@@ -53,7 +61,10 @@ export function recipesOf(
   return [...recipe("growth-sum", sum, totalSteps), ...others];
 }
 
-/** For the step `Increase` before a rollup: each series counts with what it has grown by. */
+/**
+ * Returns the output specs for an M3 pipeline that has `Increase` before a rollup. The rollup aggregates
+ * the increase of each input series.
+ */
 export function increasesOf(
   key: SeriesKey,
   type: SeriesType,
@@ -74,7 +85,10 @@ export function increasesOf(
   return recipes;
 }
 
-/** What Prometheus has no type for becomes what statsd_exporter would show. */
+/**
+ * Returns the output specs that convert deltas and StatsD's gauges, sets and timers into series that
+ * Prometheus can store: counters, gauges and summaries. Returns none for types that need no conversion.
+ */
 export function conversionOf(key: SeriesKey, type: SeriesType): readonly Recipe[] {
   if (type === "level") return recipesOf(key, type, ["Sum"], [], false);
   if (type === "delta" || type === "delta-histogram" || type === "set")
@@ -96,9 +110,10 @@ export function conversionOf(key: SeriesKey, type: SeriesType): readonly Recipe[
 }
 
 /**
- * What a rule without an aggregation makes.
+ * Returns the default aggregation types for an M3 rule that names none.
  *
- * @param isAlone - A counter that is kept by itself keeps its last value.
+ * @param isAlone - Whether this is the output's only input series. A counter then defaults to `Last`,
+ *   not to `Sum`.
  */
 export function defaultsOf(type: SeriesType, isAlone: boolean): readonly AggregationType[] {
   if (type === "timer") return defaultAggregationTypes.timer;
@@ -106,7 +121,7 @@ export function defaultsOf(type: SeriesType, isAlone: boolean): readonly Aggrega
   return defaultAggregationTypes[isSummed ? "counter" : "gauge"];
 }
 
-/** The defaults if a rule names no types. */
+/** Returns the aggregation types that a rule names, or `defaults` if it names none. */
 export function orDefault(
   types: readonly AggregationType[],
   defaults: readonly AggregationType[],
@@ -114,7 +129,7 @@ export function orDefault(
   return types.length > 0 ? types : defaults;
 }
 
-/** Whether a step is the transformation of that name. */
+/** Whether a pipeline step is the M3 transformation called `name`, such as `Add`. */
 export function isStep(step: AppliedOp | undefined, name: string): boolean {
   return step?.type === "transformation" && step.transformation === name;
 }

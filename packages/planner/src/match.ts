@@ -7,11 +7,11 @@ import {
   namespaceOf,
 } from "@quorate/rules";
 
-/** What the rules of all namespaces say of a series. */
+/** The rules that match one input series. */
 export interface Matched {
-  /** Of M3's rules in the namespace of the series. */
+  /** The matching M3 mapping and rollup rules, from the series' own namespace. */
   readonly result: MatchResult;
-  /** Those of `default`, and of the namespace of the series. */
+  /** The matching aggregation rules, from the namespace `default` and from the series' own namespace. */
   readonly aggregations: readonly AggregationVersion[];
 }
 
@@ -22,7 +22,7 @@ const noMatch: MatchResult = {
   expiresMillis: undefined,
 };
 
-/** Matches a series with the rules that hold at an instant. */
+/** Finds the rules that match an input series and are in force at `atMillis`. */
 export function matchSeries(
   namespaces: ReadonlyMap<string, CompiledRules>,
   metric: Metric,

@@ -2,14 +2,14 @@ import { formatMillis, type Metric } from "@quorate/rules";
 import type { Plan } from "./plan.ts";
 import type { OutputKindName, SeriesFeed, Statistic } from "./recipe.ts";
 
-/** What the values of a result are. */
+/** Describes what the values of an output series mean, for the reports of `quoratectl rules`. */
 export interface Meaning {
-  /** Such as `Sum of values every 1m`. Results that are made in different ways have different texts. */
+  /** A description such as `Sum of values, every 1m`. Outputs computed differently have different texts. */
   readonly text: string;
   readonly intervalMillis: number;
-  /** How much later than others it is sent. */
+  /** How much later the output is sent than outputs with the aggregator's default lateness. */
   readonly delayMillis: number;
-  /** The output of an aggregation rule that gives the same; undefined if it is none of these. */
+  /** The equivalent plain aggregation, such as `sum` over a counter's values; undefined if there is none. */
   readonly simple:
     | {
         readonly output: "sum" | "min" | "max" | "avg" | "last";
@@ -45,7 +45,12 @@ const outputs = new Map<Statistic, NonNullable<Meaning["simple"]>["output"]>([
   ["Last", "last"],
 ]);
 
-/** @param plans - From the output that takes the input to the one that has the result. */
+/**
+ * Describes the output series that a chain of plans computes from an input series.
+ *
+ * @param plans - The chain: first the plan that ingests the input series, last the one whose results are
+ *   sent.
+ */
 export function meaningOf(
   input: Metric,
   [first, ...others]: readonly [Plan, ...Plan[]],
@@ -54,7 +59,8 @@ export function meaningOf(
   const feed = first.feeds?.find((each) => each.type === "series");
   const cap = first.feeds?.find((each) => each.type === "cap");
   const main = feed === undefined ? first : (others[0] ?? first);
-  // Only M3's pipelines have outputs that work on the results of others.
+  // An M3 pipeline is described stage by stage. An aggregation rule is described by its main stage
+  // alone.
   const stages = first.feeds === undefined ? [first, ...others] : [main];
   const statisticOf = ({ aggregations: [only = statistic, other] }: Plan): Statistic =>
     other === undefined ? only : statistic;
@@ -89,7 +95,7 @@ function quantityOf(feed: SeriesFeed | undefined): string | undefined {
     : feed.quantity;
 }
 
-/** The transformations before the next rollup. */
+/** Lists the names of a plan's transformations up to its first rollup, such as `PerSecond, Add`. */
 function stepsOf({ steps }: Plan): string {
   const names = [];
   for (const step of steps) {

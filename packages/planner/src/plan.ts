@@ -3,43 +3,53 @@ import { overflowLabel, parseMetric, type Tag } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey, withType } from "@quorate/samples";
 import { type CapFeed, type Recipe, shareOf } from "./recipe.ts";
 
-/** What decides which receivers get a sample. Compared by value. */
+/** The properties of a sample that decide which receivers get it. Destinations are compared by value. */
 export interface Destination {
-  /** Empty for none. */
+  /** The tenant, from the header `X-Scope-OrgID`; empty if there is none. */
   readonly tenant: string;
-  /** As `formatStoragePolicy` prints them. */
+  /** M3 storage policies such as `1m:40d`, in the form that `formatStoragePolicy` prints. */
   readonly storagePolicies: readonly string[];
-  /** Whether no shorter window is made of the same pipeline. */
+  /** Whether this is the shortest of the window lengths that the rule asks for. */
   readonly isFinest: boolean;
 }
 
-/** Stands among the storage policies of results that go in place of originals, such as totals of deltas. */
+/**
+ * A pseudo storage policy. It marks output series that are sent in place of pass-through samples, such
+ * as the running total of a StatsD counter.
+ */
 export const convertedPolicy = "originals";
 
-/** How an output is made. Series with equal plans share one output. */
+/** A plan says how one output is computed. Input series with equal plans go into the same output. */
 export interface Plan extends Recipe, Destination {
-  /** Not empty where series with equal labels each need an output of their own. */
+  /**
+   * Separates the outputs of input series that have equal labels, such as those of two OTLP resources.
+   * Empty if such series may share the output.
+   */
   readonly stream: string;
   readonly windowMillis: number;
-  /** How much longer than others its windows stay open: a multiple of their length. */
+  /** How long the windows stay open beyond the default lateness. Always a multiple of `windowMillis`. */
   readonly delayMillis: number;
-  /** Only after the lateness of a rule was shortened. */
+  /** Delays the first windows after a rule's lateness was shortened; undefined at all other times. */
   readonly hold: Hold | undefined;
 }
 
 /**
- * Windows after a cut-over must not overtake those before it that wait longer, since receivers reject
- * what is out of order. They are held from the first instant, until flushes reach the second.
+ * A period in which flushes are held back after a rule's lateness was shortened. Otherwise new windows
+ * would be sent before older ones that are still open, and receivers reject samples that are out of
+ * order. Windows from `fromMillis` on wait until flushing has reached `untilMillis`.
  */
 export type Hold = readonly [fromMillis: number, untilMillis: number];
 
-/** When the windows of a plan end, and who gets them. */
+/** The fields of a plan that say when its windows close and which receivers get the results. */
 export type Timing = Pick<
   Plan,
   "windowMillis" | "delayMillis" | "hold" | "storagePolicies" | "isFinest"
 >;
 
-/** A plan of its parts. Without a spread, all plans have one shape, which keeps outputs fast. */
+/**
+ * Builds a plan from an output spec and a timing. The fields are listed instead of spread, so that all
+ * plans have the same hidden class in V8, which keeps property access fast.
+ */
 export function planOf(
   key: SeriesKey,
   stream: string,
@@ -65,22 +75,28 @@ export function planOf(
   };
 }
 
-/** Whether two plans with the same key, stream and tenant are the same. */
+/** Whether two plans are equal. The caller has already compared their key, stream and tenant. */
 export function isSamePlan(one: Plan, other: Plan): boolean {
   return one === other || (isSameTiming(one, other) && isAlike(one, other));
 }
 
-/** Whether the windows of two plans or groups of one length close at the same times. */
+/** Whether two plans have the same delay and hold, so that windows of equal length close together. */
 export function isSameTiming(one: Pick<Plan, "delayMillis" | "hold">, other: typeof one): boolean {
   return one.delayMillis === other.delayMillis && one.hold?.join() === other.hold?.join();
 }
 
-/** Whether two such plans give the same results, if at other times. */
+/**
+ * Whether two plans compute the same results, ignoring their delay and hold. The caller has already
+ * compared their key, stream and tenant.
+ */
 export function isAlike(one: Plan, other: Plan): boolean {
   return shapeOf(one) === shapeOf(other);
 }
 
-/** What is sent, by aggregation; nothing if the results only become part of another output. */
+/**
+ * Returns the series keys of the output series that a plan sends, one for each aggregation. Returns none
+ * for an intermediate stage, whose results only feed another output.
+ */
 export function resultKeysOf({
   key,
   aggregations,
@@ -95,14 +111,22 @@ export function resultKeysOf({
   );
 }
 
-/** The metric at the end of all steps. Whoever makes that one makes everything on the way to it. */
+/**
+ * Returns the series key that decides which shard computes a plan: the key of the final output series,
+ * so that all stages of a pipeline run on one shard. With `isShardedByName`, it is the metric name
+ * alone.
+ */
 export function lastKeyOf({ key, steps, isShardedByName }: Plan): SeriesKey {
   if (isShardedByName) return encodeLabels([{ name: "__name__", value: nameOfKey(key) }]);
   const last = steps.findLast((step) => step.type === "rollup");
   return last === undefined ? key : keyOfId(last.id);
 }
 
-/** The plan of an output that another one feeds. @param key - Unless it has the same labels. */
+/**
+ * Returns the plan of the next stage, which `plan` feeds; undefined if `plan` has no feeds.
+ *
+ * @param key - The series key of the next stage, if it differs from that of `plan`.
+ */
 export function fedPlanOf(plan: Plan, key: SeriesKey = plan.key): Plan | undefined {
   const [feed, ...rest] = plan.feeds ?? [];
   if (feed === undefined) return undefined;
@@ -111,7 +135,7 @@ export function fedPlanOf(plan: Plan, key: SeriesKey = plan.key): Plan | undefin
   return planOf(key, "", plan.tenant, recipe, plan);
 }
 
-/** The series that takes a result for which there is no room. */
+/** Returns the key of the overflow series, which collects the results that exceed a rule's `maxSeries`. */
 export function overflowKeyOf(key: SeriesKey, { labels }: CapFeed): SeriesKey {
   const kept = decodeLabels(key).filter(
     ({ name }) => name === "__name__" || name === "le" || labels.includes(name),
@@ -119,12 +143,12 @@ export function overflowKeyOf(key: SeriesKey, { labels }: CapFeed): SeriesKey {
   return withLabel(encodeLabels(kept), overflowLabel, "true");
 }
 
-/** Adds a label. One of that name is renamed first. */
+/** Adds a label to a series key. An existing label of that name is renamed to `exported_<name>`. */
 export function withLabel(key: SeriesKey, name: string, value: string): SeriesKey {
   return sortedKey([...decodeLabels(withRoomFor(name, key)), { name, value }]);
 }
 
-/** The plan for what the first rollup among the steps makes; undefined if there is none. */
+/** Returns the plan of the next rollup stage in an M3 pipeline; undefined if no rollup step is left. */
 export function nextPlanOf(plan: Plan): Plan | undefined {
   const index = plan.steps.findIndex(({ type }) => type === "rollup");
   const step = plan.steps[index];
@@ -136,15 +160,15 @@ export function nextPlanOf(plan: Plan): Plan | undefined {
   return planOf(keyOfId(step.id), "", plan.tenant, made, plan);
 }
 
-/** The label by which M3 marks its rollups is left out: Prometheus' users would see it. */
+/** Converts an M3 metric id into a series key, without M3's internal label that marks rollups. */
 export function keyOfId(id: string): SeriesKey {
   const { labels, scheme } = parseMetric(id);
   return encodeLabels(labels.filter(({ name }) => name !== scheme.rollupTag));
 }
 
-/** The name of the metric. */
+/** Returns the metric name (`__name__`) in a series key; empty if there is none. */
 export function nameOfKey(key: SeriesKey): string {
-  // It is mostly the first label, and so short that its length has one byte.
+  // Fast path: `__name__` is usually the first label and under 128 bytes, so only that label is decoded.
   const isFirst = key.charCodeAt(1) < 0x80 && key.startsWith("\n\b__name__", 2);
   const labels = decodeLabels(isFirst ? key.slice(0, 2 + key.charCodeAt(1)) : key);
   return labels.find(({ name }) => name === "__name__")?.value ?? "";
@@ -155,7 +179,7 @@ function shapeOf(plan: Plan): string {
   const steps = plan.steps.map((step) =>
     step.type === "rollup" ? [step.id, step.aggregations] : step.transformation,
   );
-  // Fields are in another order after a restart.
+  // Sort the fields, because a plan restored from a checkpoint has them in a different order.
   const feeds = plan.feeds?.map((feed) =>
     Object.entries(feed).sort(([a], [b]) => (a < b ? -1 : 1)),
   );
@@ -172,7 +196,7 @@ function shapeOf(plan: Plan): string {
   ]);
 }
 
-/** Renames a label that results get, as Prometheus does with the labels of a target. */
+/** Frees a label name by renaming an existing label to `exported_<name>`, as Prometheus does in a scrape. */
 function withRoomFor(label: string, key: SeriesKey): SeriesKey {
   if (!key.includes(label)) return key;
   const labels = decodeLabels(key);

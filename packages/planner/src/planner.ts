@@ -24,46 +24,61 @@ import type { Matched } from "./match.ts";
 import { convertedPolicy, keyOfId, type Plan, planOf, type Timing } from "./plan.ts";
 import type { Recipe, SeriesType } from "./recipe.ts";
 
-/** The settings that plans depend on. */
+/** The aggregator's settings that affect planning. */
 export interface PlanOptions {
-  /** Whether receivers also get the samples that come in, unless a mapping rule says otherwise. */
+  /** Whether input series pass through to the receivers, unless a rule drops or replaces them. */
   readonly passesOriginals: boolean;
-  /** How long after their end windows are closed, unless a rule asks for longer. */
+  /** The default lateness: how long a window stays open after its end. A rule can ask for more. */
   readonly latenessMillis: number;
-  /** Those that receivers ask for. Of the others, only a pipeline's finest is made. */
+  /**
+   * The storage policies that receivers ask for. An M3 rule is computed at their resolutions, and always
+   * at its own finest resolution.
+   */
   readonly storagePolicies?: readonly string[] | undefined;
 }
 
-/** A series that plans are made for. */
+/** An input series, with everything about it that planning needs. */
 export interface PlannedSeries {
   readonly metric: Metric;
-  /** Of the same labels. */
+  /** The labels of `metric`, encoded as a series key. */
   readonly key: SeriesKey;
   readonly stream: string;
   readonly tenant: string;
   readonly type: SeriesType;
-  /** The last cut-over of the rules that can concern it, and until when windows before that wait. */
+  /**
+   * `fromMillis` is the latest cut-over of the rules that can apply to the series. `waitedMillis` is the
+   * time until which the windows from before that cut-over stay open.
+   */
   readonly scope: { readonly fromMillis: number; readonly waitedMillis: number };
 }
 
-/** What becomes of a series. */
+/** The outcome of planning one input series: the outputs it goes into, and whether it passes through. */
 export interface Planned {
   readonly plans: readonly Plan[];
-  /** Whether its samples go on as they came. */
+  /** Whether the samples of the series pass through to the receivers unchanged. */
   readonly isPassedOn: boolean;
-  /** Whether it shares the plans with no other series. */
+  /**
+   * Whether some plan is specific to this input series, so that other series cannot reuse the list of
+   * plans.
+   */
   readonly isOwn: boolean;
-  /** Whether rules ask for something that cannot be made of its native histograms. */
+  /**
+   * Whether rules match the series, but none of their outputs is defined for its type, such as `max` of
+   * a native histogram.
+   */
   readonly isUnfit: boolean;
-  /** Whether an aggregation rule drops it. */
+  /** Whether an aggregation rule drops the input series, so that only the rule's outputs are sent. */
   readonly isReplaced: boolean;
 }
 
 type Source = AppliedPipeline | AggregationVersion;
 
-/** Length of windows where a rule names no storage policy. */
+/** The window length for an M3 rule that names no storage policy. */
 const defaultWindowMillis = 60_000;
-/** For what cannot be passed on as it came: StatsD's usual flush interval. */
+/**
+ * The timing for series that are converted instead of passed through. 10 s is StatsD's usual flush
+ * interval.
+ */
 const convertedWindow: Timing = {
   windowMillis: 10_000,
   delayMillis: 0,
@@ -71,10 +86,13 @@ const convertedWindow: Timing = {
   storagePolicies: [convertedPolicy],
   isFinest: true,
 };
-/** Pipelines are shared by many series, and so are their timings then. */
+/** Caches the timings of each rule or pipeline, because many input series match the same one. */
 const knownTimings = new WeakMap<PlanOptions, WeakMap<Source, readonly Timing[]>>();
 
-/** See the head of the file. */
+/**
+ * Plans an input series: decides from its matching rules which outputs it goes into, and whether its
+ * samples also pass through.
+ */
 export function planFor(
   { result, aggregations: versions }: Matched,
   series: PlannedSeries,
@@ -98,7 +116,7 @@ export function planFor(
       (output) => aggregationRecipe(version, output, series.metric, type) ?? [],
     );
     if (aggregate.outputs.length > 0) add(version, recipes);
-    // What a rule was to aggregate and cannot, it does not drop.
+    // A rule drops an input series only if all the rule's outputs can be computed from that series.
     isReplaced ||= aggregate.dropsInputs && recipes.length === aggregate.outputs.length;
   }
   const isWanted = options.passesOriginals && !isReplaced;
@@ -109,7 +127,7 @@ export function planFor(
     if (isStep(first, "Increase") && second?.type === "rollup") {
       add(pipeline, increasesOf(keyOfId(second.id), type, second.aggregations, ops.slice(2)));
     } else if (ops.some((op) => op.type === "rollup")) {
-      // Each series goes through the first steps by itself, with one value a window.
+      // The steps before the rollup run separately for each input series, and give one value per window.
       const types = orDefault(aggregations, type === "timer" ? ["Sum"] : defaultsOf(type, true));
       add(pipeline, recipesOf(key, type, types, ops, true), series.stream);
       isOwn = true;
@@ -141,7 +159,7 @@ export function planFor(
   };
 }
 
-/** Whether a rule that aggregates nothing drops a series. */
+/** Whether a drop rule matches the series: an aggregation rule without outputs, or an M3 drop policy. */
 export function dropsSamples({
   result: { existing, keepOriginal },
   aggregations,
@@ -152,13 +170,17 @@ export function dropsSamples({
   return applyDropPolicies(stage.pipelines).result === "dropped";
 }
 
-/** Whether a series stays as it is: unless a mapping rule drops it, or says how to keep it. */
+/**
+ * Whether M3's rules let the raw samples of a series pass through. They do not if a mapping rule drops
+ * the series, or replaces it with a downsampled version.
+ */
 export function keepsSamples({ existing, keepOriginal }: MatchResult): boolean {
   const stage = existing.at(-1);
   if (stage === undefined || stage.tombstoned) return true;
   const { result, pipelines } = applyDropPolicies(stage.pipelines);
   if (result === "dropped") return keepOriginal;
-  // As in M3's coordinator, what another rule keeps is its own pipeline, and not the samples.
+  // A drop policy matched together with another rule. As in M3's coordinator, the other rule's output is
+  // kept and the raw samples are dropped.
   if (result === "not_the_only_match" && !keepOriginal) return false;
   return !pipelines.some(
     ({ ops, storagePolicies }) =>
@@ -175,7 +197,10 @@ function timingsOf(source: Source, options: PlanOptions): readonly Timing[] {
   return timings;
 }
 
-/** Such a rule has no retention. Receivers that name storage policies get it by the length of its windows. */
+/**
+ * Returns the timing of an aggregation rule. The rule has no retention, so it gets every storage policy
+ * of the receivers whose resolution equals the rule's interval.
+ */
 function timingOf({ snapshot }: AggregationVersion, options: PlanOptions): Timing {
   const windowMillis = snapshot.aggregate.intervalMillis;
   const storagePolicies = [...new Set(options.storagePolicies)].filter(
@@ -203,7 +228,7 @@ function heldIfShorter(
   const { windowMillis, delayMillis } = timing;
   const lastFlushMillis = waitedMillis - latenessMillis;
   if (!(lastFlushMillis > fromMillis + delayMillis)) return timing;
-  // Two more windows: for rounding, and for the staleness marker.
+  // Hold for two extra windows: one for rounding to a window boundary, one for the staleness marker.
   const startMillis = Math.floor(fromMillis / windowMillis) * windowMillis;
   return { ...timing, hold: [startMillis, lastFlushMillis + 2 * windowMillis] };
 }
@@ -228,7 +253,10 @@ function makeTimings(pipeline: AppliedPipeline, options: PlanOptions): readonly 
     }));
 }
 
-/** The rule's word counts for more than the sender's. */
+/**
+ * Returns the type that a rule treats a series as. The rule's `inputType` overrides the sender's choice
+ * of counter or gauge. Deltas, timers and sets keep their type.
+ */
 function typeIn({ inputType }: RuleOptions, type: SeriesType): SeriesType {
   if (inputType === undefined) return type;
   if (type === "counter" || type === "gauge" || type === "level") return inputType;

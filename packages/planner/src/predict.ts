@@ -11,25 +11,26 @@ import { fedPlanOf, nextPlanOf, overflowKeyOf, type Plan, resultKeysOf } from ".
 import { planFor, type PlanOptions } from "./planner.ts";
 import { labelledType, type SeriesType, type Statistic } from "./recipe.ts";
 
-/** What arrives at a receiver because of one series. */
+/** The series that receivers will get as a consequence of one input series. */
 export interface Prediction {
-  /** Whether the series itself does. */
+  /** Whether the input series itself passes through to the receivers. */
   readonly isPassedOn: boolean;
   readonly results: readonly PredictedResult[];
-  /** The aggregation rules that match it. */
+  /** The aggregation rules that match the input series. */
   readonly aggregations: readonly AggregationVersion[];
 }
 
-/** A series that the aggregator makes. */
+/** An output series that the aggregator will compute from the input series. */
 export interface PredictedResult {
   readonly metric: Metric;
-  /** How it is made: first the output that takes the series, last the one that has the result. */
+  /** The chain of plans: first the one that ingests the input series, last the one whose results are sent. */
   readonly plans: readonly [Plan, ...Plan[]];
   readonly statistic: Statistic;
   readonly meaning: Meaning;
   /**
-   * Set if it goes into an overflow series once there are so many others with the same `group`.
-   * Results that differ only in `le` have the same `unit` and count as one. The first units get the places.
+   * Present if the rule has `maxSeries`. Once a `group` has that many output series, further ones are
+   * merged into the `overflow` series. Output series that differ only in `le` have the same `unit` and
+   * count once.
    */
   readonly cap?: {
     readonly maxSeries: number;
@@ -37,23 +38,28 @@ export interface PredictedResult {
     readonly unit: string;
     readonly overflow: Metric;
   };
-  /** Whether it stands for a series with the label `vmrange` for each bucket that samples fall in. */
+  /**
+   * Whether this entry stands for several output series: one per non-empty bucket, with the label
+   * `vmrange`.
+   */
   readonly hasBuckets: boolean;
 }
 
-/** Options of {@link predict}. Keep one object for many series. */
+/** Options of {@link predict}. Reuse one object for many series, because timings are cached per object. */
 export interface PredictOptions extends PlanOptions {
   readonly atMillis: number;
-  /** Whose rules hold. @default that of the series */
+  /** The namespace whose rules apply. @default the series' own namespace */
   readonly namespace?: string;
 }
 
 const anyTime = { fromMillis: -Infinity, waitedMillis: -Infinity };
 
 /**
- * Says what an aggregator sends for a series, by the plans that it would make for it.
+ * Predicts which series the aggregator sends for an input series, using the same plans as the
+ * aggregator.
  *
- * @param type - What the sender says of it. @default what its labels or its name suggest
+ * @param type - The type that the sender declares. By default it comes from the label `__type__` or from
+ *   a suffix such as `_total`, and is otherwise `gauge`.
  */
 export function predict(
   namespaces: ReadonlyMap<string, CompiledRules>,

@@ -1,13 +1,17 @@
-/** How outputs are made, apart from their labels and windows. All names and fields here are stored. */
+/**
+ * Defines output specs. An output spec is a plan without its windows and receivers. The strings and
+ * field names in this file are stored in checkpoints, so they must not change.
+ */
 import type { AggregationType, AppliedOp, Metric, RangeFunction } from "@quorate/rules";
 import type { SeriesKey } from "@quorate/samples";
 
 /**
- * What the values of a series are.
+ * The types of input series.
  *
- * - `counter`, `gauge`, `delta`, `timer`: as `SeriesKind` of `@quorate/samples`.
- * - `level`: a gauge of StatsD, which has no times of its own and may come as changes.
- * - `set`: members, of which the different ones are counted.
+ * - `counter`, `gauge`, `delta`, `timer`: see `SeriesKind` in `@quorate/samples`.
+ * - `level`: a StatsD gauge. It has no timestamps of its own, and may be sent as relative changes.
+ * - `set`: a StatsD set, whose distinct members are counted.
+ * - `…-histogram`: native histograms.
  */
 export const seriesTypes = [
   "counter",
@@ -21,19 +25,22 @@ export const seriesTypes = [
   "delta-histogram",
 ] as const;
 
-/** One of {@link seriesTypes}. */
+/** The type of an input series: one of {@link seriesTypes}. */
 export type SeriesType = (typeof seriesTypes)[number];
 
-/** Prometheus 3 can put the type into this label. */
+/** The label in which Prometheus 3 can send the type of a metric. */
 export const typeLabel = "__type__";
 
-/** What {@link typeLabel} says, if that is counter or gauge. */
+/** Returns the value of a series' `__type__` label if it is `counter` or `gauge`, and otherwise undefined. */
 export function labelledType({ labels }: Metric): "counter" | "gauge" | undefined {
   const type = labels.find(({ name }) => name === typeLabel)?.value;
   return type === "counter" || type === "gauge" ? type : undefined;
 }
 
-/** What an output collects in a window. The aggregator has a file for each. */
+/**
+ * The kinds of output. A kind decides which state an output collects during a window. The aggregator
+ * implements each kind. The names are stored; `growth` in them means a counter's increase.
+ */
 export const outputKindNames = [
   "growth-sum",
   "growth-sum-with-first",
@@ -52,78 +59,105 @@ export const outputKindNames = [
   "bucket-counts",
 ] as const;
 
-/** One of {@link outputKindNames}. */
+/** The kind of an output: one of {@link outputKindNames}. */
 export type OutputKindName = (typeof outputKindNames)[number];
 
 /**
- * One result of a window: an aggregation of M3, the standard deviation or variance of a population,
- * the number of different values, or a quantile such as `Q0.99`.
+ * A statistic that is computed for each window: an M3 aggregation type, the population's standard
+ * deviation or variance, the number of distinct values, or a quantile such as `Q0.99`.
  */
 export type Statistic = AggregationType | "Stddev" | "Stdvar" | "Unique" | `Q${number}`;
 
-/** What is collected, and which results it gives. */
+/**
+ * The state that an output collects during a window (`kind`), and the statistics computed from that
+ * state.
+ */
 export interface Collecting {
   readonly kind: OutputKindName;
   readonly aggregations: readonly Statistic[];
 }
 
-/** A way in which an output, instead of having results, feeds others. It says what those collect. */
+/**
+ * A link from an intermediate stage to the next stage. The intermediate stage sends nothing to
+ * receivers. The feed's `kind` and `aggregations` are those of the next stage.
+ */
 export type Feed = SeriesFeed | CapFeed | BucketFeed;
 
-/** Passes on the samples of each series without repetitions, or one number that is made of them. */
+/**
+ * Feeds the next stage with the deduplicated samples of each input series, or with one number per series
+ * and window, such as its rate.
+ */
 export interface SeriesFeed extends Collecting {
   readonly type: "series";
   /**
-   * - `samples`: the samples themselves.
-   * - `window-rate`: the growth in the window by the time that it took.
-   * - `presence`: 1 if there is a sample in the window.
+   * The value that each input series contributes to the next stage:
+   *
+   * - `samples`: its samples.
+   * - `window-rate`: its increase in the window, per second.
+   * - `presence`: 1 if it has a sample in the window.
+   * - a PromQL range function such as `rate`: that function over `rangeMillis`.
    */
   readonly quantity: "samples" | "window-rate" | "presence" | RangeFunction;
-  /** 0 unless the quantity is a function of a range. */
+  /** The range of a range function, such as the 5 minutes of `rate(5m)`; 0 for other quantities. */
   readonly rangeMillis: number;
-  /** Empty for none. */
+  /** The label that distinguishes HA scrapers, whose samples are deduplicated; empty if there is none. */
   readonly replicaLabel: string;
-  /** 0 for none. */
+  /** The deduplication interval: one sample per series is kept in each such interval. 0 turns this off. */
   readonly dedupMillis: number;
-  /** Whether each sample is what a counter has grown by. */
+  /** Whether each sample is an increase (a delta), and not a cumulative value. */
   readonly isDelta: boolean;
-  /** The id of the rule, and the cut-over of this version: nothing before that is known. */
+  /**
+   * `rule` is the rule's id. `sinceMillis` is the cut-over of its version; earlier samples were not
+   * collected.
+   */
   readonly rule: string;
   readonly sinceMillis: number;
 }
 
-/** Passes its result on to an output with its own labels, or to the overflow series. */
+/**
+ * Enforces a rule's `maxSeries`: feeds each result to the output series with the same labels, or to the
+ * overflow series once the limit is reached.
+ */
 export interface CapFeed extends Collecting {
   readonly type: "cap";
   readonly maxSeries: number;
-  /** Outputs of one rule, name and tenant share the cap. */
+  /**
+   * Identifies the rule and its output. Series with the same `rule`, metric name and tenant share one
+   * limit.
+   */
   readonly rule: string;
-  /** Those that the overflow series keeps, beside its name and `le`. */
+  /** The names of the labels that the overflow series keeps, in addition to `__name__` and `le`. */
   readonly labels: readonly string[];
 }
 
-/** Passes on the count of each bucket to an output with the label `vmrange`. */
+/** Feeds the count of each histogram bucket to its own output series, which has the label `vmrange`. */
 export interface BucketFeed extends Collecting {
   readonly type: "buckets";
 }
 
-/** What a plan has beside its windows. */
+/** The labels of an output and how its values are computed: a plan without its windows and receivers. */
 export interface Recipe extends Collecting {
   readonly key: SeriesKey;
-  /** The label that tells the results of its aggregations apart. */
+  /** The label that distinguishes the output series of several aggregations, such as `agg="Max"`. */
   readonly typeLabel: "none" | "agg" | "quantile";
-  /** What happens to the results of a window, in this order. With feeds, to those of the last output. */
+  /**
+   * The M3 transformations and rollups that are applied to each window's result, in order. If there are
+   * feeds, the steps apply to the last stage.
+   */
   readonly steps: readonly AppliedOp[];
-  /** From this output to the one that has results. Absent if this is that one. */
+  /** The stages that follow this one, in order. Absent in the last stage, whose results are sent. */
   readonly feeds?: readonly Feed[] | undefined;
-  /** Whether one shard makes all results of its name, because they depend on each other. */
+  /**
+   * Whether all output series with this metric name are computed on one shard, as a shared `maxSeries`
+   * needs.
+   */
   readonly isShardedByName?: true | undefined;
 }
 
-/** The step that makes a running total. */
+/** M3's `Add` transformation, which turns the results of successive windows into a running total. */
 export const addStep: AppliedOp = { type: "transformation", transformation: "Add" };
 
-/** The share of values below each quantile of M3. */
+/** The quantile, from 0 to 1, that each of M3's percentile aggregations stands for. */
 const quantileShares: Readonly<Partial<Record<Statistic, number>>> = {
   Median: 0.5,
   P10: 0.1,
@@ -143,7 +177,7 @@ const quantileShares: Readonly<Partial<Record<Statistic, number>>> = {
   P9999: 0.9999,
 };
 
-/** The share of values below a quantile; undefined for other statistics. */
+/** Returns the quantile of a statistic, such as 0.99 for `P99`; undefined if the statistic is no quantile. */
 export function shareOf(statistic: Statistic): number | undefined {
   return statistic.startsWith("Q") ? Number(statistic.slice(1)) : quantileShares[statistic];
 }
