@@ -36,4 +36,4 @@ export {
   type SeriesFeed,
   type SeriesType,
   type Statistic,
-} from "./recipe.ts";
+} from "./output-spec.ts";

@@ -1,6 +1,6 @@
 import { formatMillis, type Metric } from "@quorate/rules";
 import type { Plan } from "./plan.ts";
-import type { OutputKindName, SeriesFeed, Statistic } from "./recipe.ts";
+import type { OutputKindName, SeriesFeed, Statistic } from "./output-spec.ts";
 
 /** Describes what the values of an output series mean, for the reports of `quoratectl rules`. */
 export interface Meaning {

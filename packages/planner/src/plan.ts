@@ -1,7 +1,7 @@
 import { compareUtf8 } from "@quorate/encoding";
 import { overflowLabel, parseMetric, type Tag } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey, withType } from "@quorate/samples";
-import { type CapFeed, type Recipe, shareOf } from "./recipe.ts";
+import { type CapFeed, type Recipe, shareOf } from "./output-spec.ts";
 
 /** The properties of a sample that decide which receivers get it. Destinations are compared by value. */
 export interface Destination {

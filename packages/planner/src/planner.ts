@@ -11,7 +11,7 @@ import {
   type Stage,
 } from "@quorate/rules";
 import type { SeriesKey } from "@quorate/samples";
-import { aggregationRecipe } from "./aggregation-recipes.ts";
+import { aggregationRecipe } from "./aggregation-specs.ts";
 import {
   conversionOf,
   defaultsOf,
@@ -19,10 +19,10 @@ import {
   isStep,
   orDefault,
   recipesOf,
-} from "./m3-recipes.ts";
+} from "./m3-specs.ts";
 import type { Matched } from "./match.ts";
 import { convertedPolicy, keyOfId, type Plan, planOf, type Timing } from "./plan.ts";
-import type { Recipe, SeriesType } from "./recipe.ts";
+import type { Recipe, SeriesType } from "./output-spec.ts";
 
 /** The aggregator's settings that affect planning. */
 export interface PlanOptions {

@@ -9,7 +9,7 @@ import { matchSeries } from "./match.ts";
 import { type Meaning, meaningOf } from "./meaning.ts";
 import { fedPlanOf, nextPlanOf, overflowKeyOf, type Plan, resultKeysOf } from "./plan.ts";
 import { planFor, type PlanOptions } from "./planner.ts";
-import { labelledType, type SeriesType, type Statistic } from "./recipe.ts";
+import { labelledType, type SeriesType, type Statistic } from "./output-spec.ts";
 
 /** The series that receivers will get as a consequence of one input series. */
 export interface Prediction {

@@ -5,7 +5,7 @@
 import { type AggregationType, type AppliedOp, defaultAggregationTypes } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 import { keyOfId } from "./plan.ts";
-import { addStep, type OutputKindName, type Recipe, type SeriesType } from "./recipe.ts";
+import { addStep, type OutputKindName, type Recipe, type SeriesType } from "./output-spec.ts";
 
 /**
  * Returns the output specs that compute M3's aggregation `types`, and then `steps`, for an input series.

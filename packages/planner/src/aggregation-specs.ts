@@ -16,7 +16,7 @@ import {
   resultLabels,
 } from "@quorate/rules";
 import { encodeLabels } from "@quorate/samples";
-import { recipesOf } from "./m3-recipes.ts";
+import { recipesOf } from "./m3-specs.ts";
 import {
   addStep,
   type Collecting,
@@ -26,7 +26,7 @@ import {
   type SeriesFeed,
   type SeriesType,
   type Statistic,
-} from "./recipe.ts";
+} from "./output-spec.ts";
 
 /**
  * Returns the spec by which an input series goes into one output of an aggregation rule. Returns
