@@ -16,13 +16,13 @@ import {
   resultLabels,
 } from "@quorate/rules";
 import { encodeLabels } from "@quorate/samples";
-import { recipesOf } from "./m3-specs.ts";
+import { m3Specs } from "./m3-specs.ts";
 import {
   addStep,
   type Collecting,
   type Feed,
   type OutputKindName,
-  type Recipe,
+  type OutputSpec,
   type SeriesFeed,
   type SeriesType,
   type Statistic,
@@ -32,12 +32,12 @@ import {
  * Returns the spec by which an input series goes into one output of an aggregation rule. Returns
  * undefined if that output is not defined for the series' type, such as `max` of a native histogram.
  */
-export function aggregationRecipe(
+export function aggregationSpec(
   { uuid, snapshot, fromMillis }: AggregationVersion,
   output: AggregateOutput,
   metric: Metric,
   type: SeriesType,
-): Recipe | undefined {
+): OutputSpec | undefined {
   const { aggregate, tags } = snapshot;
   const method = methodOf(aggregate, output, type);
   if (method === undefined) return undefined;
@@ -165,7 +165,7 @@ function operatorOf(
   if (over !== "values" && over !== "samples")
     return { ...collecting("latest-values", statistic), quantity: over };
   if (over === "values" && statistic === "Sum") {
-    const [sum] = recipesOf("", type, ["Sum"], [], false);
+    const [sum] = m3Specs("", type, ["Sum"], [], false);
     return sum && { ...collecting(sum.kind, "Sum"), isTotal: sum.steps.length > 0 };
   }
   if (type.endsWith("-histogram"))

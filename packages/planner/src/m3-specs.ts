@@ -5,27 +5,27 @@
 import { type AggregationType, type AppliedOp, defaultAggregationTypes } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 import { keyOfId } from "./plan.ts";
-import { addStep, type OutputKindName, type Recipe, type SeriesType } from "./output-spec.ts";
+import { addStep, type OutputKindName, type OutputSpec, type SeriesType } from "./output-spec.ts";
 
 /**
  * Returns the output specs that compute M3's aggregation `types`, and then `steps`, for an input series.
  * `Sum` depends on the series' type: a running total of increases for counters, the sum of the latest
  * values for gauges. The other aggregations are computed over all samples of the window.
  *
- * @param isAlone - Whether this is the output's only input series. `Sum` then adds up the window's
+ * @param isOnlyInput - Whether this is the output's only input series. `Sum` then adds up the window's
  *   samples, except that deltas still become a running total.
  */
-export function recipesOf(
+export function m3Specs(
   key: SeriesKey,
   type: SeriesType,
   types: readonly AggregationType[],
   steps: readonly AppliedOp[],
-  isAlone: boolean,
-): readonly Recipe[] {
+  isOnlyInput: boolean,
+): readonly OutputSpec[] {
   const typeLabel = types.length > 1 ? "agg" : "none";
-  const recipe = (kind: OutputKindName, aggregations = types, all = steps): readonly Recipe[] =>
+  const spec = (kind: OutputKindName, aggregations = types, all = steps): readonly OutputSpec[] =>
     aggregations.length === 0 ? [] : [{ key, kind, aggregations, typeLabel, steps: all }];
-  if (type === "set") return recipe("distinct-count");
+  if (type === "set") return spec("distinct-count");
   const isDelta = type === "delta" || type === "delta-histogram";
   const sum = types.filter((each) => each === "Sum");
   // An M3 pipeline with an `Add` or `Reset` step already turns deltas into a counter: add no second
@@ -33,22 +33,22 @@ export function recipesOf(
   const hasTotal = isDelta && steps.some((step) => isStep(step, "Add") || isStep(step, "Reset"));
   const totalSteps = hasTotal ? steps : [addStep, ...steps];
   if (type.endsWith("-histogram")) {
-    if (isAlone && !isDelta) {
+    if (isOnlyInput && !isDelta) {
       const last = types.filter((each) => each === "Last");
-      return steps.length === 0 ? recipe("histogram-latest", last) : [];
+      return steps.length === 0 ? spec("histogram-latest", last) : [];
     }
     if (type === "gauge-histogram")
-      return steps.length === 0 ? recipe("histogram-latest", sum) : [];
-    return isTotalOnly(totalSteps) ? recipe("histogram-growth", sum, totalSteps) : [];
+      return steps.length === 0 ? spec("histogram-latest", sum) : [];
+    return isTotalOnly(totalSteps) ? spec("histogram-growth", sum, totalSteps) : [];
   }
   const isForwarded = steps[0]?.type === "rollup";
-  if (type === "timer" || (isAlone && (!isDelta || isForwarded)))
-    return recipe("sample-statistics");
-  const others = recipe(
+  if (type === "timer" || (isOnlyInput && (!isDelta || isForwarded)))
+    return spec("sample-statistics");
+  const others = spec(
     "sample-statistics",
     types.filter((each) => each !== "Sum"),
   );
-  if (type === "gauge" || type === "level") return [...recipe("latest-sum", sum), ...others];
+  if (type === "gauge" || type === "level") return [...spec("latest-sum", sum), ...others];
   const [next, ...rest] = steps;
   // Merge two sums in a row into one. A sum of intermediate totals would drop when one of them goes
   // stale, and look like a counter reset. A single total over all input series never drops.
@@ -57,49 +57,49 @@ export function recipesOf(
     next?.type === "rollup" &&
     ["", "Sum"].includes(next.aggregations.join())
   )
-    return recipesOf(keyOfId(next.id), type, types, rest, false);
-  return [...recipe("growth-sum", sum, totalSteps), ...others];
+    return m3Specs(keyOfId(next.id), type, types, rest, false);
+  return [...spec("growth-sum", sum, totalSteps), ...others];
 }
 
 /**
  * Returns the output specs for an M3 pipeline that has `Increase` before a rollup. The rollup aggregates
  * the increase of each input series.
  */
-export function increasesOf(
+export function increaseSpecs(
   key: SeriesKey,
   type: SeriesType,
   asked: readonly AggregationType[],
   steps: readonly AppliedOp[],
-): readonly Recipe[] {
+): readonly OutputSpec[] {
   const types = orDefault(asked, ["Sum"]);
   const common = { key, steps, typeLabel: types.length > 1 ? "agg" : "none" } as const;
   const isHistogram = type.endsWith("-histogram");
   const others = types.filter((each) => each !== "Sum");
-  const recipes: Recipe[] = [];
+  const specs: OutputSpec[] = [];
   if (others.length < types.length && (!isHistogram || steps.length === 0 || isTotalOnly(steps))) {
     const kind = isHistogram ? "histogram-growth" : "growth-sum";
-    recipes.push({ ...common, kind, aggregations: ["Sum"] });
+    specs.push({ ...common, kind, aggregations: ["Sum"] });
   }
   if (others.length > 0 && !isHistogram)
-    recipes.push({ ...common, kind: "growth-statistics", aggregations: others });
-  return recipes;
+    specs.push({ ...common, kind: "growth-statistics", aggregations: others });
+  return specs;
 }
 
 /**
  * Returns the output specs that convert deltas and StatsD's gauges, sets and timers into series that
  * Prometheus can store: counters, gauges and summaries. Returns none for types that need no conversion.
  */
-export function conversionOf(key: SeriesKey, type: SeriesType): readonly Recipe[] {
-  if (type === "level") return recipesOf(key, type, ["Sum"], [], false);
+export function conversionSpecs(key: SeriesKey, type: SeriesType): readonly OutputSpec[] {
+  if (type === "level") return m3Specs(key, type, ["Sum"], [], false);
   if (type === "delta" || type === "delta-histogram" || type === "set")
-    return recipesOf(key, type, ["Sum"], [], true);
+    return m3Specs(key, type, ["Sum"], [], true);
   if (type !== "timer") return [];
-  const total = (suffix: string, aggregation: AggregationType): readonly Recipe[] => {
+  const total = (suffix: string, aggregation: AggregationType): readonly OutputSpec[] => {
     const labels = decodeLabels(key).map(({ name, value }) => ({
       name,
       value: name === "__name__" ? value + suffix : value,
     }));
-    return recipesOf(encodeLabels(labels), type, [aggregation], [addStep], true);
+    return m3Specs(encodeLabels(labels), type, [aggregation], [addStep], true);
   };
   const aggregations = ["P50", "P90", "P99"] as const;
   return [
@@ -112,12 +112,12 @@ export function conversionOf(key: SeriesKey, type: SeriesType): readonly Recipe[
 /**
  * Returns the default aggregation types for an M3 rule that names none.
  *
- * @param isAlone - Whether this is the output's only input series. A counter then defaults to `Last`,
+ * @param isOnlyInput - Whether this is the output's only input series. A counter then defaults to `Last`,
  *   not to `Sum`.
  */
-export function defaultsOf(type: SeriesType, isAlone: boolean): readonly AggregationType[] {
+export function defaultAggregationsOf(type: SeriesType, isOnlyInput: boolean): readonly AggregationType[] {
   if (type === "timer") return defaultAggregationTypes.timer;
-  const isSummed = type.startsWith("delta") || (type.startsWith("counter") && !isAlone);
+  const isSummed = type.startsWith("delta") || (type.startsWith("counter") && !isOnlyInput);
   return defaultAggregationTypes[isSummed ? "counter" : "gauge"];
 }
 

@@ -136,7 +136,7 @@ export interface BucketFeed extends Collecting {
 }
 
 /** The labels of an output and how its values are computed: a plan without its windows and receivers. */
-export interface Recipe extends Collecting {
+export interface OutputSpec extends Collecting {
   readonly key: SeriesKey;
   /** The label that distinguishes the output series of several aggregations, such as `agg="Max"`. */
   readonly typeLabel: "none" | "agg" | "quantile";

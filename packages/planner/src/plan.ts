@@ -1,7 +1,7 @@
 import { compareUtf8 } from "@quorate/encoding";
 import { overflowLabel, parseMetric, type Tag } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey, withType } from "@quorate/samples";
-import { type CapFeed, type Recipe, shareOf } from "./output-spec.ts";
+import { type CapFeed, type OutputSpec, shareOf } from "./output-spec.ts";
 
 /** The properties of a sample that decide which receivers get it. Destinations are compared by value. */
 export interface Destination {
@@ -20,7 +20,7 @@ export interface Destination {
 export const convertedPolicy = "originals";
 
 /** A plan says how one output is computed. Input series with equal plans go into the same output. */
-export interface Plan extends Recipe, Destination {
+export interface Plan extends OutputSpec, Destination {
   /**
    * Separates the outputs of input series that have equal labels, such as those of two OTLP resources.
    * Empty if such series may share the output.
@@ -54,11 +54,11 @@ export function planOf(
   key: SeriesKey,
   stream: string,
   tenant: string,
-  { kind, aggregations, typeLabel, steps, feeds, isShardedByName }: Omit<Recipe, "key">,
+  { kind, aggregations, typeLabel, steps, feeds, isShardedByName }: Omit<OutputSpec, "key">,
   { windowMillis, delayMillis, hold, storagePolicies, isFinest }: Timing,
 ): Plan {
   return {
-    key: typeLabel === "none" || feeds !== undefined ? key : withRoomFor(typeLabel, key),
+    key: typeLabel === "none" || feeds !== undefined ? key : withExported(typeLabel, key),
     stream,
     tenant,
     windowMillis,
@@ -131,8 +131,8 @@ export function fedPlanOf(plan: Plan, key: SeriesKey = plan.key): Plan | undefin
   const [feed, ...rest] = plan.feeds ?? [];
   if (feed === undefined) return undefined;
   const { kind, aggregations } = feed;
-  const recipe = { ...plan, kind, aggregations, feeds: rest.length > 0 ? rest : undefined };
-  return planOf(key, "", plan.tenant, recipe, plan);
+  const spec = { ...plan, kind, aggregations, feeds: rest.length > 0 ? rest : undefined };
+  return planOf(key, "", plan.tenant, spec, plan);
 }
 
 /** Returns the key of the overflow series, which collects the results that exceed a rule's `maxSeries`. */
@@ -145,7 +145,7 @@ export function overflowKeyOf(key: SeriesKey, { labels }: CapFeed): SeriesKey {
 
 /** Adds a label to a series key. An existing label of that name is renamed to `exported_<name>`. */
 export function withLabel(key: SeriesKey, name: string, value: string): SeriesKey {
-  return sortedKey([...decodeLabels(withRoomFor(name, key)), { name, value }]);
+  return sortedKey([...decodeLabels(withExported(name, key)), { name, value }]);
 }
 
 /** Returns the plan of the next rollup stage in an M3 pipeline; undefined if no rollup step is left. */
@@ -197,7 +197,7 @@ function shapeOf(plan: Plan): string {
 }
 
 /** Frees a label name by renaming an existing label to `exported_<name>`, as Prometheus does in a scrape. */
-function withRoomFor(label: string, key: SeriesKey): SeriesKey {
+function withExported(label: string, key: SeriesKey): SeriesKey {
   if (!key.includes(label)) return key;
   const labels = decodeLabels(key);
   let free = `exported_${label}`;

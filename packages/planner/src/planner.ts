@@ -11,18 +11,18 @@ import {
   type Stage,
 } from "@quorate/rules";
 import type { SeriesKey } from "@quorate/samples";
-import { aggregationRecipe } from "./aggregation-specs.ts";
+import { aggregationSpec } from "./aggregation-specs.ts";
 import {
-  conversionOf,
-  defaultsOf,
-  increasesOf,
+  conversionSpecs,
+  defaultAggregationsOf,
+  increaseSpecs,
   isStep,
   orDefault,
-  recipesOf,
+  m3Specs,
 } from "./m3-specs.ts";
 import type { Matched } from "./match.ts";
 import { convertedPolicy, keyOfId, type Plan, planOf, type Timing } from "./plan.ts";
-import type { Recipe, SeriesType } from "./output-spec.ts";
+import type { OutputSpec, SeriesType } from "./output-spec.ts";
 
 /** The aggregator's settings that affect planning. */
 export interface PlanOptions {
@@ -100,55 +100,55 @@ export function planFor(
 ): Planned {
   const { key, tenant } = series;
   const plans: Plan[] = [];
-  let [isOwn, isAsked] = [false, false];
-  const add = (source: Source, recipes: readonly Recipe[], stream = ""): void => {
-    isAsked = true;
+  let [isOwn, hasMatch] = [false, false];
+  const add = (source: Source, specs: readonly OutputSpec[], stream = ""): void => {
+    hasMatch = true;
     for (const each of timingsOf(source, options)) {
-      const timing = heldIfShorter(each, series.scope, options);
-      for (const recipe of recipes) plans.push(planOf(recipe.key, stream, tenant, recipe, timing));
+      const timing = withHold(each, series.scope, options);
+      for (const spec of specs) plans.push(planOf(spec.key, stream, tenant, spec, timing));
     }
   };
   let isReplaced = false;
   for (const version of versions) {
     const { aggregate, options: ruleOptions = {} } = version.snapshot;
-    const type = typeIn(ruleOptions, series.type);
-    const recipes = aggregate.outputs.flatMap(
-      (output) => aggregationRecipe(version, output, series.metric, type) ?? [],
+    const type = effectiveType(ruleOptions, series.type);
+    const specs = aggregate.outputs.flatMap(
+      (output) => aggregationSpec(version, output, series.metric, type) ?? [],
     );
-    if (aggregate.outputs.length > 0) add(version, recipes);
+    if (aggregate.outputs.length > 0) add(version, specs);
     // A rule drops an input series only if all the rule's outputs can be computed from that series.
-    isReplaced ||= aggregate.dropsInputs && recipes.length === aggregate.outputs.length;
+    isReplaced ||= aggregate.dropsInputs && specs.length === aggregate.outputs.length;
   }
-  const isWanted = options.passesOriginals && !isReplaced;
+  const mayPassThrough = options.passesOriginals && !isReplaced;
   for (const pipeline of pipelinesOf(result.existing)) {
     const { ops, aggregations, storagePolicies } = pipeline;
-    const type = typeIn(pipeline, series.type);
+    const type = effectiveType(pipeline, series.type);
     const [first, second] = ops;
     if (isStep(first, "Increase") && second?.type === "rollup") {
-      add(pipeline, increasesOf(keyOfId(second.id), type, second.aggregations, ops.slice(2)));
+      add(pipeline, increaseSpecs(keyOfId(second.id), type, second.aggregations, ops.slice(2)));
     } else if (ops.some((op) => op.type === "rollup")) {
       // The steps before the rollup run separately for each input series, and give one value per window.
-      const types = orDefault(aggregations, type === "timer" ? ["Sum"] : defaultsOf(type, true));
-      add(pipeline, recipesOf(key, type, types, ops, true), series.stream);
+      const types = orDefault(aggregations, type === "timer" ? ["Sum"] : defaultAggregationsOf(type, true));
+      add(pipeline, m3Specs(key, type, types, ops, true), series.stream);
       isOwn = true;
-    } else if (isWanted && storagePolicies.length > 0) {
-      const types = orDefault(aggregations, defaultsOf(type, true));
-      add(pipeline, recipesOf(key, type, types, ops, true));
+    } else if (mayPassThrough && storagePolicies.length > 0) {
+      const types = orDefault(aggregations, defaultAggregationsOf(type, true));
+      add(pipeline, m3Specs(key, type, types, ops, true));
       isOwn = true;
     }
   }
   for (const { id, stages } of result.newMetrics) {
     for (const pipeline of pipelinesOf(stages)) {
-      const type = typeIn(pipeline, series.type);
-      const types = orDefault(pipeline.aggregations, defaultsOf(type, false));
-      add(pipeline, recipesOf(keyOfId(id), type, types, pipeline.ops, false));
+      const type = effectiveType(pipeline, series.type);
+      const types = orDefault(pipeline.aggregations, defaultAggregationsOf(type, false));
+      add(pipeline, m3Specs(keyOfId(id), type, types, pipeline.ops, false));
     }
   }
-  const isUnfit = isAsked && plans.length === 0;
-  const isKept = isWanted && keepsSamples(result);
-  const converted = isKept ? conversionOf(key, series.type) : [];
-  for (const recipe of converted)
-    plans.push(planOf(recipe.key, "", tenant, recipe, convertedWindow));
+  const isUnfit = hasMatch && plans.length === 0;
+  const isKept = mayPassThrough && keepsSamples(result);
+  const converted = isKept ? conversionSpecs(key, series.type) : [];
+  for (const spec of converted)
+    plans.push(planOf(spec.key, "", tenant, spec, convertedWindow));
   const isConverted = converted.length > 0;
   return {
     plans,
@@ -220,7 +220,7 @@ function delayOf(
   );
 }
 
-function heldIfShorter(
+function withHold(
   timing: Timing,
   { fromMillis, waitedMillis }: PlannedSeries["scope"],
   { latenessMillis }: PlanOptions,
@@ -257,7 +257,7 @@ function makeTimings(pipeline: AppliedPipeline, options: PlanOptions): readonly 
  * Returns the type that a rule treats a series as. The rule's `inputType` overrides the sender's choice
  * of counter or gauge. Deltas, timers and sets keep their type.
  */
-function typeIn({ inputType }: RuleOptions, type: SeriesType): SeriesType {
+function effectiveType({ inputType }: RuleOptions, type: SeriesType): SeriesType {
   if (inputType === undefined) return type;
   if (type === "counter" || type === "gauge" || type === "level") return inputType;
   const isHistogram = type === "counter-histogram" || type === "gauge-histogram";
