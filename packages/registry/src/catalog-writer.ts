@@ -19,7 +19,7 @@ import { CatalogError, isNoSpace } from "./errors.ts";
 import { RegistrationGroups, type Registration } from "./registration-groups.ts";
 import { findProblem, type Writes } from "./rows.ts";
 
-/** A state with the lease of its row; 0n for none. */
+/** A check's state, with the lease that its row is attached to; 0n for none. */
 export interface LeasedState {
   readonly state: CheckState;
   readonly lease: bigint;
@@ -27,19 +27,19 @@ export interface LeasedState {
 
 /** Options of {@link CatalogWriter.register}. */
 export interface RegisterOptions {
-  /** Whether checks that are not named any more go, and maintenance ends. @default they stay */
+  /** Whether checks that the registration omits are removed, and maintenance ends. @default they stay */
   readonly isReplacingChecks?: boolean;
   /** Whether the row is stored as given, with its maintenance, by the agent that owns it. */
   readonly isWhole?: boolean;
-  /** The first states of checks, by id. A check that exists keeps its state. */
+  /** The initial states of new checks, by check id. A check that exists keeps its state. */
   readonly states?: ReadonlyMap<string, LeasedState>;
 }
 
-/** Rows of one node as they shall be; its other instances stay. */
+/** The wanted rows of a node and of some of its instances; its other instances stay. */
 export interface NodeChange {
   readonly node: NodeDefinition;
   readonly instances: readonly ServiceDefinition[];
-  /** By check id, for new checks and existing ones. */
+  /** The states to write, by check id, for new checks and existing ones. */
   readonly states: ReadonlyMap<string, LeasedState>;
 }
 
@@ -47,7 +47,10 @@ export interface NodeChange {
 export interface Plan {
   readonly conditions: readonly Comparison[];
   readonly operations: readonly Operation<unknown>[];
-  /** Deletions that do as much in a store that is over its quota. @default the change fails */
+  /**
+   * Deletions with the same effect, sent instead if the store is over its quota. @default the change
+   * fails
+   */
   readonly withoutSpace?: readonly Operation<unknown>[] | undefined;
 }
 
@@ -57,13 +60,13 @@ export interface CatalogWriterOptions {
   readonly isRequesting?: boolean;
 }
 
-/** What instances and nodes have in common. */
+/** The owner of checks: the fields that an instance and a node have in common. */
 type Owner = Pick<ServiceDefinition, "checks" | "maintenance">;
 
 const maxAttempts = 20;
 /** How long a write waits for the catalog in memory; it is safe in the store by then. */
 const visibleMillis = 5_000;
-/** Instances of a node that are removed at the same time. */
+/** How many instances of a node are removed at the same time. */
 const parallelRemovals = 32;
 
 /** Writes the catalog's rows. All methods throw {@link CatalogError} and errors of the store. */
@@ -123,7 +126,7 @@ export class CatalogWriter {
     });
   }
 
-  /** Changes a node, instances and states in one step. `plan` is asked again if others come first. */
+  /** Changes a node, instances and states in one transaction. `plan` is called again after a conflict. */
   async changeNode(name: string, plan: () => NodeChange): Promise<void> {
     const { keys } = this.#catalog;
     await this.commit(() => {
@@ -180,7 +183,7 @@ export class CatalogWriter {
     return { conditions, operations: gone.map((range) => op.delete(range)) };
   }
 
-  /** Adds or replaces a check. @param id - Of its instance; empty for a check of the node. */
+  /** Adds or replaces a check. @param id - The id of its instance; empty for a check of the node. */
   async addCheck(
     node: string,
     id: string,
@@ -206,7 +209,7 @@ export class CatalogWriter {
   /**
    * Begins or ends maintenance. If it has begun already, its first reason stays.
    *
-   * @param id - Of an instance; empty for the whole node.
+   * @param id - The id of an instance; empty for the whole node.
    */
   async setMaintenance(
     node: string,
@@ -220,7 +223,6 @@ export class CatalogWriter {
     );
   }
 
-  /** Sets the state of a check. */
   async setState(node: string, checkId: string, { state, lease }: LeasedState): Promise<void> {
     const { keys } = this.#catalog;
     await this.commit(() => {
@@ -236,7 +238,7 @@ export class CatalogWriter {
     });
   }
 
-  /** Commits what `plan` returns, and asks it again whenever the catalog in memory was behind. */
+  /** Commits what `plan` returns, and calls it again whenever the catalog in memory was behind. */
   async commit(plan: () => Plan): Promise<void> {
     const { client, keys } = this.#catalog;
     for (let attempt = 1; attempt <= maxAttempts; attempt++) {
@@ -247,7 +249,7 @@ export class CatalogWriter {
       try {
         planned = plan();
       } catch (error) {
-        // Another agent may have registered it a moment ago.
+        // Another agent may have registered the missing instance or check a moment ago.
         if (error instanceof CatalogError && attempt === 1) continue;
         throw error;
       }
@@ -298,7 +300,7 @@ export class CatalogWriter {
     return this.#planInstance(node, definition, options);
   }
 
-  /** An instance that moves to another service leaves its old row. */
+  /** Plans to write an instance's row. If the instance moves to another service, its old row is deleted. */
   #planInstance(node: string, definition: ServiceDefinition, options: RegisterOptions): Plan {
     const key = this.#catalog.keys.instance(node, definition);
     const present = this.#catalog.instancesOf(node).get(definition.id);
@@ -357,7 +359,7 @@ export class CatalogWriter {
       if (!after?.has(checkId)) operations.push(op.delete(keys.state(node, checkId)));
     for (const checkId of after ?? []) {
       if (before?.has(checkId)) continue;
-      // The owner has seen to that, and the check may be on its way from another of its rows.
+      // The node's own agent has verified that ids are unique, and may be moving the check between rows.
       if (isWhole !== true && this.#catalog.check(node, checkId) !== undefined)
         throw new CatalogError(
           "conflict",
@@ -406,20 +408,20 @@ export class CatalogWriter {
   }
 }
 
-/** A store that went back in time takes no write before the catalog in memory has noticed. */
+/** Conditions that fail if the store was restored from a backup and the catalog in memory has not noticed. */
 function notGoneBack(key: string, writes: Writes | undefined): readonly Comparison[] {
   if (writes === undefined) return [compare.missing(key)];
   return [compare.version(key, ">", writes.version - 1), compare.value(key, "==", writes.text)];
 }
 
-/** Refuses what would be stored, but skipped by every reader. */
+/** Rejects a row that the store would accept, but every reader would skip as invalid. */
 function checkRow(kind: "instance" | "node", name: string, owner: Owner): void {
   const problem = findProblem(kind, owner);
   if (problem !== undefined)
     throw new CatalogError("conflict", `Cannot register "${name}": ${problem}`);
 }
 
-/** The present checks with the given ones added, or in their places. */
+/** The present checks plus the given ones. A given check replaces the one with the same id. */
 export function mergeChecks(
   present: readonly CheckDefinition[],
   given: readonly CheckDefinition[],

@@ -18,19 +18,22 @@ import { CatalogError } from "./errors.ts";
 
 /** Options of a {@link Catalog}. */
 export interface CatalogOptions {
-  /** Prefix of its rows. @default "/quorate/catalog/" */
+  /** Prefix of the catalog's rows. @default "/quorate/catalog/" */
   readonly root?: string;
   /** Where `Registry` of `@quorate/recipes` has its rows. @default "/quorate/registry/" */
   readonly registryRoot?: string;
   /** Registrations of other programs to show as well. @default none */
   readonly sources?: readonly ForeignSource[];
-  /** The healthy share of a service below which instances that failed together stay. @default 0 */
+  /**
+   * If instances fail together and the healthy share of their service falls below this value, they stay
+   * available. @default 0
+   */
   readonly protectionThreshold?: number;
 }
 
-/** What a listener is told, after the views have changed. None of these may throw. */
+/** Callbacks that are called after the views have changed. None of them may throw. */
 export interface CatalogListener {
-  /** The rows of the catalog itself; it comes before the others. */
+  /** Rows of the catalog itself have changed. This is called before the other callbacks. */
   readonly onRows?: (update: MirrorUpdate<Row>) => void;
   readonly onNode?: (node: Node) => void;
   readonly onInstance?: (previous: Instance | undefined, next: Instance | undefined) => void;
@@ -40,21 +43,20 @@ export interface CatalogListener {
   readonly onCopy?: (key: string, copy: Extract<ForeignRow, { kind: "copy" }>) => void;
 }
 
-/** See {@link Catalog.standIn}. */
+/** The argument of {@link Catalog.standIn}. */
 export interface StandIn {
   readonly node: string;
-  /** In lower case. */
+  /** The service's name, in lower case. */
   readonly service: string;
-  /** Empty: that of the node. */
+  /** The instance's address; empty to use the node's. */
   readonly address: string;
   readonly port: number;
   readonly tags: readonly string[];
 }
 
-/** What can be waited for: a service by name, a node by name, or a list of the whole catalog. */
+/** A subject of blocking queries: a service by name, a node by name, or a list of the whole catalog. */
 export type Topic = `service:${string}` | `node:${string}` | "services" | "nodes" | "checks";
 
-/** The topic of a service. */
 export function serviceTopic(name: string): Topic {
   return `service:${name.toLowerCase()}`;
 }
@@ -82,7 +84,7 @@ export class Catalog implements Disposable {
   readonly invalid: Map<string, string> = new Map();
   readonly #threshold: number;
   readonly #own: Mirror<Row>;
-  /** The first is the registry. */
+  /** The mirrors of other programs' registrations. The first one follows the rows of `Registry`. */
   readonly #foreign: readonly Mirror<ForeignRow>[];
   readonly #foreignPrefixes: readonly string[];
   readonly #nodes = new Map<string, NodeRows>();
@@ -119,7 +121,7 @@ export class Catalog implements Disposable {
     );
   }
 
-  /** How long ago a quorum confirmed all of it; `Infinity` before the first read. */
+  /** How long ago a quorum confirmed that the whole catalog is current; `Infinity` before the first read. */
   get ageMillis(): number {
     return this.#foreign.reduce((age, each) => Math.max(age, each.ageMillis), this.#own.ageMillis);
   }
@@ -154,7 +156,10 @@ export class Catalog implements Disposable {
     );
   }
 
-  /** Gives a service one passing instance while it has none. It is not stored, and only found by name. */
+  /**
+   * Gives a service one passing placeholder instance while it has no other. The placeholder is not
+   * stored, and only {@link Catalog.service} returns it.
+   */
   standIn({ node: name, service, address, port, tags }: StandIn): void {
     const found = this.node(name);
     if (found === undefined) return;
@@ -193,7 +198,7 @@ export class Catalog implements Disposable {
     return rows?.isRegistered === true ? rows.view : undefined;
   }
 
-  /** In the order of their names. */
+  /** All registered nodes, sorted by name. */
   nodes(): readonly Node[] {
     return [...this.#nodes.keys()].sort().flatMap((name) => this.node(name) ?? []);
   }
@@ -218,12 +223,12 @@ export class Catalog implements Disposable {
     return this.#foreign[0]?.rows ?? new Map();
   }
 
-  /** One of its own rows. @internal */
+  /** The row at a key below the catalog's root. @internal */
   rowOf(key: string): Row | undefined {
     return this.#own.rows.get(key);
   }
 
-  /** When one of its own rows was last written; 0 if there is none. @internal */
+  /** The revision at which a row below the catalog's root was last written; 0 if there is none. @internal */
   revisionOf(key: string): number {
     return this.#own.rows.get(key)?.modRevision ?? 0;
   }
@@ -238,7 +243,7 @@ export class Catalog implements Disposable {
     return this.#topics.indexOf(topic);
   }
 
-  /** Calls back after each change of a topic. @returns A function that ends this. */
+  /** Calls back after each change of a topic. @returns A function that unsubscribes. */
   subscribe(topic: Topic, listener: () => void): () => void {
     return this.#topics.subscribe(topic, listener);
   }
@@ -248,13 +253,13 @@ export class Catalog implements Disposable {
     this.#listeners.add(listener);
   }
 
-  /** Waits until the catalog's own rows hold a revision, such as that of a write, or time is up. */
+  /** Waits until the catalog's own rows have reached a revision, such as that of a write, or time is up. */
   async waitFor(revision: number, timeoutMillis: number): Promise<void> {
     using deadline = this.#deadline(timeoutMillis);
     await this.#own.waitFor(revision, deadline.signal);
   }
 
-  /** Waits until it holds everything written before this call. @throws Errors of the store. */
+  /** Waits until the catalog shows everything written before this call. @throws Errors of the store. */
   async sync(timeoutMillis: number): Promise<void> {
     using deadline = this.#deadline(timeoutMillis);
     const options = { signal: deadline.signal };
@@ -268,7 +273,7 @@ export class Catalog implements Disposable {
       );
   }
 
-  /** A distant store gets longer. */
+  /** A deadline of the timeout plus two round trips, so that a distant store gets longer. */
   #deadline(timeoutMillis: number): Deadline {
     return new Deadline(this.client.runtime.timers, timeoutMillis + 2 * this.client.responseMillis);
   }
@@ -279,7 +284,7 @@ export class Catalog implements Disposable {
     this.#grace.close();
   }
 
-  /** As {@link Catalog.close}. */
+  /** Calls {@link Catalog.close}. */
   [Symbol.dispose](): void {
     this.close();
   }
@@ -318,7 +323,7 @@ export class Catalog implements Disposable {
     });
     const shown = this.#grace.filter(update, changes);
     this.#group(shown, topics);
-    // The views of nodes hold nothing back.
+    // The grace period after a restore delays only the views of services, so nodes' topics have changed.
     if (shown !== changes) for (const { name } of touched) topics.add("checks").add(`node:${name}`);
     for (const { onRows, onNode, onInstance } of this.#listeners) {
       this.#tell(() => onRows?.(update));
@@ -328,7 +333,7 @@ export class Catalog implements Disposable {
     this.#publish(topics, update.revision);
   }
 
-  /** A row that a listener cannot handle must not end the process, and every restart of it. */
+  /** Calls a listener and logs its error. Otherwise one bad row would crash the process at every start. */
   #tell(call: () => void): void {
     try {
       call();
@@ -385,10 +390,10 @@ export class Catalog implements Disposable {
     for (const { onRegistryInstance } of this.#listeners) onRegistryInstance?.(previous, next);
   }
 
-  /** Files changed instances under their services, and adds what that changes to the topics. */
+  /** Puts changed instances into the groups of their services, and adds the affected topics to `topics`. */
   #group(changes: readonly Change[], topics: Set<Topic>): void {
     const nowMillis = this.client.runtime.clock.monotonicMillis();
-    /** Neighbours mostly have the same topics. */
+    /** The previous instance. Consecutive instances mostly have the same topics, which are added once. */
     let last: Instance | undefined;
     const addTopics = (instance: Instance | undefined): void => {
       if (instance === undefined) return;
@@ -410,7 +415,7 @@ export class Catalog implements Disposable {
         this.#services.set(name, group);
         group.set(next, nowMillis);
       }
-      // The list can be narrowed by the metadata of nodes.
+      // The list of services can be filtered by node metadata, so a changed node changes it, too.
       const isSameNode = previous?.node.definition === next?.node.definition;
       if (previous?.definition !== next?.definition || !isSameNode) topics.add("services");
       addTopics(previous);

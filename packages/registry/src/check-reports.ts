@@ -1,14 +1,14 @@
 /**
- * Brings the results of one node's checks into the store.
+ * Writes the results of one node's health checks to the store.
  *
- * A status other than critical stands under a lease, so it ends unless somebody confirms it:
+ * A status other than critical is attached to a lease, so it expires unless the lease is renewed:
  *
  * - A **TTL check** has a lease of its own, which each heartbeat renews, at whichever agent.
- * - **Probed checks** share a lease of their interval and four seconds, which an agent renews as
- *   long as it runs. An agent that restarts within that time takes the leases over.
+ * - **Probed checks** share a lease of their interval plus four seconds, which an agent renews as long
+ *   as it runs. An agent that restarts within that time takes the leases over.
  *
- * Only a change of status is written. The last result is remembered until its own time is over: if
- * the store loses the row or cannot be reached, it is written again.
+ * Only a change of status is written. The last result is remembered until it expires: if the store loses
+ * the row or cannot be reached, it is written again.
  */
 import type { EtcdError } from "@quorate/client";
 import type { Catalog } from "./catalog.ts";
@@ -32,16 +32,16 @@ export interface CheckResult {
 
 interface Report {
   result: CheckResult;
-  /** Monotonic. */
+  /** When the result expires, on the monotonic clock. */
   untilMillis: number;
-  /** The last write; it waits for the one before. */
+  /** The last write that was queued. Each write waits for the one before it. */
   writing: Promise<void> | undefined;
-  /** Whether that write has not begun, and so will take whichever result is the last by then. */
+  /** Whether `writing` has not begun yet, and so will write whichever result is the newest by then. */
   isQueued: boolean;
 }
 
 interface SharedLease {
-  /** 0n until it is granted. */
+  /** The lease's id; `noLease` until it is granted. */
   id: bigint;
   readonly lease: Promise<bigint>;
   readonly untilMillis: number;
@@ -49,15 +49,15 @@ interface SharedLease {
 
 const graceSeconds = 4;
 const maxOutputLength = 4_096;
-/** Of checks that are written again after the store has lost them. */
+/** How many states are written, or leases revoked, at the same time. */
 const parallelWrites = 32;
-/** A shorter lease ends soon enough by itself. */
+/** An unused lease is revoked only if its TTL is at least this long; a shorter one soon expires. */
 const minRevokedSeconds = 20;
-/** A lease ends up to two seconds after its TTL, and a heartbeat may be waiting to be read. */
+/** How long after a TTL its lease is revoked: a renewal may be two seconds late, and a heartbeat unread. */
 const lateMillis = 3_000;
-/** Time for a copy to move off a lease that its check has left. */
+/** Delay before a lease that a check has left is revoked, so that a registry copy can move off it. */
 const leftMillis = 2_000;
-/** Time for the first row under a new lease to be written. */
+/** Delay before a new lease is revoked if no row was attached to it. */
 const grantedMillis = 30_000;
 
 /** The last results of one node's checks, and the leases of their rows. */
@@ -74,9 +74,9 @@ export class CheckReports {
   readonly #untested = new Set<string>();
   /** The leases of probed checks, each with its checks. */
   readonly #probeLeases = new Map<bigint, Set<string>>();
-  /** The lease for further probed checks, by its TTL. */
+  /** The lease that further probed checks are attached to, by its TTL in seconds. */
   readonly #shared = new Map<number, SharedLease>();
-  /** Leases that may have no row, with the check that they were for, and when to look; monotonic. */
+  /** Leases that may be unused, each with its check and the monotonic time at which to revoke it. */
   readonly #spare = new Map<bigint, { readonly checkId: string; readonly dueMillis: number }>();
 
   /** @param own - `isSole`: no other agent reports for this node, so any other status is wrong. */
@@ -108,16 +108,17 @@ export class CheckReports {
   }
 
   /**
-   * Takes a result.
+   * Accepts a result, and writes it if the status has changed.
    *
-   * @returns Undefined if the status is the same; else it resolves when the change is stored.
+   * @returns Undefined if the status is the same; else a promise that resolves when the change is
+   *   stored.
    */
   report(check: Check, definition: CheckDefinition, given: CheckResult): Promise<void> | undefined {
     if (this.confirm(check, definition, given)) return undefined;
     return this.#save(check.id, this.#remember(this.#reports.get(check.id), definition, given));
   }
 
-  /** Takes a result only if there is nothing to write or to wait for. @returns Whether it did. */
+  /** Accepts a result only if there is nothing to write or to wait for. @returns Whether it did. */
   // Hot: once for every heartbeat.
   confirm(check: Check, definition: CheckDefinition, given: CheckResult): boolean {
     const report = this.#reports.get(check.id);
@@ -147,13 +148,16 @@ export class CheckReports {
     return this.#reports.has(checkId);
   }
 
-  /** The last result of a check that this process has had, unless its time is over. */
+  /** The last result of a check that this process has had, unless it has expired. */
   lastOf(checkId: string): CheckResult | undefined {
     const report = this.#reports.get(checkId);
     return report !== undefined && report.untilMillis > this.#now() ? report.result : undefined;
   }
 
-  /** Whether all checks that can get an instance removed have a healthy result here, or are untested. */
+  /**
+   * Whether every check that could get the instance deregistered has a healthy result here, or could not
+   * be probed.
+   */
   isLiving({ checks }: ServiceDefinition): boolean {
     return checks.every(
       ({ id, deregisterAfterMillis }) =>
@@ -163,7 +167,7 @@ export class CheckReports {
     );
   }
 
-  /** The row for a result, with a lease if it needs one. */
+  /** The state to store for a result, with a lease if it needs one. */
   async toState(
     definition: CheckDefinition,
     result: CheckResult,
@@ -190,13 +194,13 @@ export class CheckReports {
     this.#untested.delete(checkId);
   }
 
-  /** Says whether the agent's last attempt to probe a check has failed for a reason of its own. */
+  /** Records whether the last probe of a check failed because of the agent, and not of the service. */
   setUntested(checkId: string, isUntested: boolean): void {
     if (isUntested) this.#untested.add(checkId);
     else this.#untested.delete(checkId);
   }
 
-  /** The store has gone back in time: every row may be outdated. */
+  /** Marks all results as unsaved, because the store was restored from a backup. */
   distrustStore(): void {
     for (const id of this.#reports.keys()) this.#unsaved.add(id);
   }
@@ -204,7 +208,8 @@ export class CheckReports {
   /** Renews the leases of probed checks. Must be called every second. */
   renew(): void {
     for (const lease of this.#probeLeases.keys()) this.#renewer.renew(lease, graceSeconds);
-    // At a distant store, the first row under a lease may take longer than its TTL to come back.
+    // With a distant store, the first row of a lease may take longer than the TTL to show in the
+    // catalog.
     const sinceMillis = this.#now() - 4 * this.#catalog.client.responseMillis;
     for (const [ttlSeconds, { id, untilMillis }] of this.#shared)
       if (untilMillis > sinceMillis) {
@@ -226,7 +231,7 @@ export class CheckReports {
     if (refusal !== undefined) throw refusal;
   }
 
-  /** Revokes leases that no check stands under any more, or should. @throws Errors of the store. */
+  /** Revokes leases that no check uses any more, or whose TTL has run out. @throws Errors of the store. */
   async revokeUnused(): Promise<void> {
     if (this.#isSole) await this.#revokeExpired();
     const isDue = ([, { dueMillis }]: [bigint, { dueMillis: number }]): boolean =>
@@ -245,7 +250,10 @@ export class CheckReports {
     while (due.length > 0) await Promise.all(due.splice(0, parallelWrites).map(revoke));
   }
 
-  /** A new leader gives every lease its full TTL. The only agent of a node knows which have run out. */
+  /**
+   * Revokes the leases of expired TTL checks. A new leader gives every lease its full TTL again, but the
+   * only agent of a node knows which have run out.
+   */
   async #revokeExpired(): Promise<void> {
     for (const [id, report] of this.#reports) {
       if (report.untilMillis + lateMillis > this.#now()) continue;
@@ -281,7 +289,6 @@ export class CheckReports {
         this.#probeLeases.set(lease, (this.#probeLeases.get(lease) ?? new Set()).add(id));
       this.#spare.delete(lease);
       const last = this.lastOf(id);
-      // An empty `by` says that the store has no result.
       if (last !== undefined && (by === "" || (this.#isSole && status !== last.status)))
         this.#unsaved.add(id);
     }
@@ -298,13 +305,16 @@ export class CheckReports {
     const untilMillis = this.#now() + lifeMillis;
     const report = known ?? { result, untilMillis, writing: undefined, isQueued: false };
     if (known === undefined) this.#reports.set(definition.id, report);
-    // A result that is kept outlives collections of young garbage, which have to copy it.
+    // An equal result is not kept: it would survive young-generation collections, which must copy it.
     if (!isSameResult(report.result, result)) report.result = result;
     report.untilMillis = untilMillis;
     return report;
   }
 
-  /** A check without a result is critical, but says nothing of the result that made it so. */
+  /**
+   * Whether the catalog shows this status. A check that is critical only for lack of a result does not
+   * count.
+   */
   #isStored(check: Check, definition: CheckDefinition, { status }: CheckResult): boolean {
     if (check.status !== status || check.by === "") return false;
     if (status === "critical") return true;
@@ -342,7 +352,10 @@ export class CheckReports {
     return writing;
   }
 
-  /** A lease that no row stands under is soon no longer handed out, and then no longer renewed. */
+  /**
+   * The lease that probed checks with this TTL share. If no row uses it after two seconds, it is left to
+   * expire.
+   */
   #sharedLease(checkId: string, ttlSeconds: number): Promise<bigint> {
     const known = this.#shared.get(ttlSeconds);
     if (known !== undefined && (known.untilMillis > this.#now() || this.#probeLeases.has(known.id)))
@@ -365,7 +378,7 @@ export class CheckReports {
   }
 }
 
-/** Of the lease of a status that is not critical. */
+/** The TTL in seconds of the lease of a status that is not critical; 0 if the status needs no lease. */
 function ttlOf({ probe, intervalMillis }: CheckDefinition): number {
   if (probe.kind === "external" && probe.runs === undefined) return 0;
   const seconds = Math.ceil(Math.min(intervalMillis, maxCheckMillis) / 1_000);

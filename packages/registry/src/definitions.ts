@@ -6,9 +6,9 @@ export type Status = "passing" | "warning" | "critical";
 /** An instance of a service on a node. */
 export interface ServiceDefinition {
   readonly service: string;
-  /** Unique on its node. */
+  /** The instance's id, which is unique on its node. */
   readonly id: string;
-  /** Empty: that of the node. */
+  /** The instance's address; empty to use the node's. */
   readonly address: string;
   readonly port: number;
   readonly tags: readonly string[];
@@ -22,12 +22,12 @@ export interface ServiceDefinition {
   readonly enableTagOverride: boolean;
   /** Named ports; `port` is the default one's. */
   readonly ports?: readonly NamedPort[] | undefined;
-  /** Of a Unix socket, in place of an address and a port. */
+  /** The path of a Unix socket, in place of an address and a port. */
   readonly socketPath?: string | undefined;
   readonly locality?: Locality | undefined;
   readonly checks: readonly CheckDefinition[];
   readonly maintenance?: Maintenance | undefined;
-  /** Whether it comes from a file of the agent, and goes with that file. */
+  /** Whether the instance comes from a service file of the agent, and is removed with that file. */
   readonly isFromFile?: boolean | undefined;
 }
 
@@ -52,7 +52,7 @@ export interface NodeDefinition {
   readonly taggedAddresses: Readonly<Record<string, string>>;
   readonly meta: Readonly<Record<string, string>>;
   readonly locality?: Locality | undefined;
-  /** It has no agent: nobody runs its checks, and it never counts as dead. */
+  /** Whether the node has no agent. Then nobody runs its checks, and it never counts as dead. */
   readonly isExternal: boolean;
   readonly checks: readonly CheckDefinition[];
   readonly maintenance?: Maintenance | undefined;
@@ -67,7 +67,7 @@ export interface Maintenance {
 
 /** A health check. */
 export interface CheckDefinition {
-  /** Unique on its node. */
+  /** The check's id, which is unique on its node. */
   readonly id: string;
   readonly name: string;
   readonly notes: string;
@@ -79,7 +79,7 @@ export interface CheckDefinition {
   readonly thresholds: Readonly<Record<Status, number>>;
   /** The instance is removed when the check has been critical for this long; 0: never. */
   readonly deregisterAfterMillis: number;
-  /** Whether it comes from a file of the agent, and goes with that file. */
+  /** Whether the check comes from a service file of the agent, and is removed with that file. */
   readonly isFromFile?: boolean | undefined;
 }
 
@@ -88,8 +88,8 @@ export type Probe =
   /** The service sends heartbeats. */
   | { readonly kind: "ttl" }
   /**
-   * Whoever registered it sets its status. `details` are for that program, as it gave them. With
-   * `runs`, the node's agent sets it.
+   * The program that registered the check sets its status, and `details` are stored for that program as
+   * given. If `runs` is present, the node's agent runs that probe and sets the status.
    */
   | {
       readonly kind: "external";
@@ -109,21 +109,24 @@ export type Probe =
   | {
       readonly kind: "grpc";
       readonly address: string;
-      /** Empty: the whole server. */
+      /** The gRPC service to ask about; empty for the whole server. */
       readonly service: string;
       readonly tls?: ProbeTls | undefined;
     };
 
 /**
- * Further probes of an agent. They are stored inside an `external` one, because the first agents
- * skip a row with a kind that they do not know, but ignore an unknown field.
+ * Further probes that an agent runs. They are stored inside an `external` probe, because agents of the
+ * first release skip a row with an unknown kind, but ignore an unknown field.
  */
 export type AgentProbe =
-  /** Its command is only in the agent's service files. */
+  /** A script check. Its command is not stored; only the agent's service files have it. */
   | { readonly kind: "script" }
   | { readonly kind: "udp"; readonly address: string }
   | { readonly kind: "h2ping"; readonly address: string; readonly tls?: ProbeTls | undefined }
-  /** It has the status of an instance, or without one of a node. No node means its own. */
+  /**
+   * An alias has the status of an instance, or of a node if `serviceId` is empty. An empty `node` is the
+   * check's own.
+   */
   | { readonly kind: "alias"; readonly node: string; readonly serviceId: string };
 
 /** The longest TTL, interval or timeout of a check: a year. A longer one in a row counts as this. */
@@ -131,7 +134,7 @@ export const maxCheckMillis: number = 365 * 86_400_000;
 
 /** How a probe verifies its server. */
 export interface ProbeTls {
-  /** Empty: the host of the address. */
+  /** The name that the certificate must have; empty for the host of the address. */
   readonly serverName: string;
   readonly skipVerify: boolean;
 }
@@ -140,11 +143,14 @@ export interface ProbeTls {
 export interface CheckState {
   readonly status: Status;
   readonly output: string;
-  /** Since 1970, by the clock of the agent that saw it. */
+  /** When the status changed, in milliseconds since 1970, by the clock of the agent that saw it. */
   readonly sinceMillis: number;
-  /** The agent, and the user if there is one. Empty if there is no result, or it has expired. */
+  /**
+   * Who reported the result: the agent, and the user if there is one. Empty if there is no result, or it
+   * has expired.
+   */
   readonly by: string;
-  /** Of the row's lease; 0 if it has none. */
+  /** The TTL of the row's lease; 0 if it has none. */
   readonly ttlSeconds: number;
 }
 

@@ -11,7 +11,7 @@ export class CatalogError extends Error {
   }
 }
 
-/** Whether the store is over its quota. It then takes no puts and grants no leases, but deletes. */
+/** Whether the store is over its quota. It then rejects puts and lease grants, but accepts deletions. */
 export function isNoSpace(error: unknown): error is EtcdError {
   return error instanceof EtcdError && error.code === "no-space";
 }

@@ -11,15 +11,15 @@ import type { CatalogWriter, Plan } from "./catalog-writer.ts";
 import type { CheckState } from "./definitions.ts";
 import { agentCheckId, type Check } from "./views.ts";
 
-/** Each has up to three conditions. */
+/** A record has up to three conditions, and a transaction may have 128. */
 const recordsPerTransaction = 40;
 
-/** See the head of the file. */
+/** Writes a critical state for each expired check and dead node, which says why and since when. */
 export class Expiries {
   readonly #catalog: Catalog;
   readonly #writer: CatalogWriter;
   readonly #name: string;
-  /** By the key of the state. */
+  /** Expiries that have no record in the store yet, by the key of the state. */
   readonly #unrecorded = new Map<string, { readonly node: string; readonly id: string }>();
 
   constructor(name: string, catalog: Catalog, writer: CatalogWriter) {
@@ -45,7 +45,7 @@ export class Expiries {
 
   /** Must be called every second. @throws Errors of the store. */
   async record(): Promise<void> {
-    // What it has not heard of may be a recovery.
+    // An outdated catalog may have missed a recovery.
     const maxAgeMillis = 5_000 + this.#catalog.client.responseMillis;
     while (this.#catalog.ageMillis < maxAgeMillis && this.#plan().operations.length > 0)
       await this.#writer.commit(() => this.#plan());

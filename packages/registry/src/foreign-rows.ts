@@ -29,7 +29,7 @@ export interface ForeignSource {
 /** A row of another program. */
 export type ForeignRow =
   | { readonly kind: "instances"; readonly instances: readonly Instance[] }
-  /** An agent wrote it, for users of `Registry`: see `registry-copies.ts`. */
+  /** A copy of a catalog instance that an agent wrote for users of `Registry`: see `registry-copies.ts`. */
   | {
       readonly kind: "copy";
       readonly node: string;
@@ -40,7 +40,7 @@ export type ForeignRow =
   | { readonly kind: "invalid"; readonly problem: string };
 
 interface Found extends Partial<Pick<ServiceDefinition, "id" | "tags" | "meta" | "weights">> {
-  /** `host:port` or a URL. The first is the main one. */
+  /** The instance's addresses, each `host:port` or a URL. The first is the main one. */
   readonly endpoints: readonly string[];
 }
 
@@ -104,7 +104,7 @@ const readers: Record<ForeignSource["format"], (kv: KeyValue, prefix: string) =>
     },
   };
 
-/** Reads a row; never throws. */
+/** Parses a row of another program; never throws. */
 export function parseForeignRow({ format, prefix }: ForeignSource, kv: KeyValue): ForeignRow {
   try {
     const value = format === "registry" ? kv.text() : "";

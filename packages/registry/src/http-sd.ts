@@ -9,7 +9,7 @@ export interface TargetGroup {
 
 /** Selects instances. */
 export interface TargetQuery {
-  /** Any of these services; all if empty. */
+  /** The services to select; all if the list is empty. */
   readonly services: readonly string[];
   /** An instance must have all of these tags. */
   readonly tags: readonly string[];

@@ -1,21 +1,24 @@
 import type { CallOptions, Client } from "@quorate/client";
 import { type Timer, within } from "@quorate/platform";
 
-/** Renewals that are asked for within this time travel together. */
+/** Renewals that are requested within this time are sent in one batch. */
 const gatherMillis = 25;
-/** The longest that a lease may go without the renewal that was asked for. */
+/** The longest that a requested renewal is put off. */
 const maxSpacingMillis = 2_000;
 const batchLeases = 2_000;
-/** The next batch waits this long for the response to one. Those to a distant store overlap. */
+/**
+ * The next batch waits at most this long for the previous response, so batches to a distant store
+ * overlap.
+ */
 const overlapMillis = 1_000;
-/** The client asks another member after a quarter of it, and listens to both. */
+/** The deadline of a batch. After a quarter of it, the client also sends the batch to another member. */
 const deadlineMillis = 6_000;
 
 interface Renewal {
   readonly lease: bigint;
-  /** The time between two renewals. */
+  /** The shortest time between two renewals of this lease. */
   spacingMillis: number;
-  /** Whether it was asked for since it was last sent. */
+  /** Whether a renewal was requested since the last one was sent. */
   isWanted: boolean;
 }
 
@@ -28,10 +31,10 @@ interface Renewal {
 export class LeaseRenewer {
   readonly #client: Client;
   readonly #signal: AbortSignal;
-  /** Each of them is due, or rests from when it was sent. */
+  /** The leases that are due for a renewal, or are waiting out their spacing after the last one. */
   readonly #renewals = new Map<bigint, Renewal>();
   readonly #due: Renewal[] = [];
-  /** Leases that were renewed lately enough, batch by batch, and until when; monotonic. */
+  /** Batches of leases that were just renewed, each with the monotonic time at which its spacing ends. */
   readonly #rests = new Set<{ readonly untilMillis: number; readonly renewals: Renewal[] }>();
   #timer: Timer | undefined;
   #isRenewing = false;
@@ -46,13 +49,13 @@ export class LeaseRenewer {
     this.#want(lease, Math.min(Math.max(ttlSeconds, 1) * 100, maxSpacingMillis));
   }
 
-  /** Carries out all requests now, as before the process ends. */
+  /** Sends all requested renewals now, for a process that is about to end. */
   async flush(): Promise<void> {
     const wanted = [...this.#renewals.values()].filter(({ isWanted }) => isWanted);
     await this.#send(wanted, { deadlineMillis: 1_000 });
   }
 
-  // Hot: once for every heartbeat. A look-up by a bigint is dear, so there is only one.
+  // Hot: once for every heartbeat. A look-up by a bigint is slow, so there is only one.
   #want(lease: bigint, spacingMillis: number): void {
     let renewal = this.#renewals.get(lease);
     if (renewal === undefined) {
@@ -73,7 +76,10 @@ export class LeaseRenewer {
     });
   }
 
-  /** O(leases that are due or have rested), however many there are. */
+  /**
+   * Sends the next batch. O(leases that are due or whose spacing has ended), however many others there
+   * are.
+   */
   async #renewDue(): Promise<void> {
     const nowMillis = this.#client.runtime.clock.monotonicMillis();
     for (const rest of this.#rests) {

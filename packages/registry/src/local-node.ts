@@ -21,7 +21,7 @@ import type { Check } from "./views.ts";
 /** Options of a {@link LocalNode}. */
 export interface LocalNodeOptions {
   readonly name: string;
-  /** For instances that have none of their own. */
+  /** The node's address, which instances use if they have none of their own. */
   readonly address: string;
   /** @default none */
   readonly meta?: Readonly<Record<string, string>>;
@@ -31,7 +31,10 @@ export interface LocalNodeOptions {
   readonly ttlSeconds?: number;
   /** A node that has been dead for this long is removed. @default 72 hours */
   readonly removeDeadAfterMillis?: number;
-  /** Where it keeps its id and its registrations; it closes it. @default only the store has them */
+  /**
+   * The data directory for the node's id and registrations; the node closes it. @default only the store
+   * has them
+   */
   readonly directory?: NodeDirectory | undefined;
 }
 
@@ -49,7 +52,10 @@ export class LocalNode {
   readonly catalog: Catalog;
   /** Changes the catalog directly. Agents with a data directory undo that for their nodes. */
   readonly writer: CatalogWriter;
-  /** With a data directory it is ahead of the catalog, and works while the store is away. */
+  /**
+   * The node's registrations. With a data directory they are ahead of the catalog, and work without the
+   * store.
+   */
   readonly own: LocalView;
   readonly #directory: NodeDirectory | undefined;
   readonly #closed = new AbortController();
@@ -76,7 +82,7 @@ export class LocalNode {
       isExternal: false,
     };
     let repairs: Repairs | undefined;
-    // Repairs come first: they would undo a later change.
+    // Repairs are written before any other change, because they would undo a change that came first.
     const writer = new CatalogWriter(catalog, () => repairs?.write(), { isRequesting: false });
     const renewer = new LeaseRenewer(catalog.client, this.#closed.signal);
     const reports = new CheckReports({ name, isSole: !!directory }, { catalog, writer, renewer });
@@ -109,22 +115,22 @@ export class LocalNode {
     this.#expiries = new Expiries(name, catalog, writer);
   }
 
-  /** Whether it has a data directory, and so takes registrations without the store. */
+  /** Whether the agent has a data directory, and so accepts registrations without the store. */
   get isOwner(): boolean {
     return this.#directory !== undefined;
   }
 
-  /** Whether it has been closed, or has left. */
+  /** Whether the node has been closed, or has left. */
   get isClosed(): boolean {
     return this.#closed.signal.aborted;
   }
 
-  /** Why this agent cannot speak for its node: another host has it. Undefined if it can. */
+  /** Says which other host holds this node, so that this agent may not write it; undefined if none does. */
   get problem(): string | undefined {
     return this.#loops.length > 0 ? this.#claim.problem : undefined;
   }
 
-  /** How many of its registrations the catalog does not show as they are on disk. */
+  /** How many of the node's registrations the catalog does not show as they are on disk. */
   get unsyncedCount(): number {
     return this.#registrations instanceof OwnedRegistrations
       ? this.#registrations.unsyncedCount
@@ -146,13 +152,13 @@ export class LocalNode {
         await this.#repair();
         return this.#claim.isHeld && this.catalog.node(this.name) !== undefined;
       } catch (error) {
-        // Then it can still serve the catalog, and take services out of it.
+        // With a full store, the agent can still serve the catalog and deregister services.
         if (isNoSpace(error) || this.#claim.isHeld) return true;
         throw error;
       }
     });
     if (refusal !== undefined) throw refusal;
-    // Each has a loop of its own: a write that waits for the store must not hold up the renewals.
+    // Each task has a loop of its own: a write that waits for the store must not hold up the renewals.
     this.#loops = [
       this.#repeat(() => this.#renew()),
       this.#repeat(() => this.#repair()),
@@ -174,7 +180,7 @@ export class LocalNode {
     await this.#entitled().deregister(id);
   }
 
-  /** Adds or replaces a check. @param id - Of its instance; empty for a check of the node. */
+  /** Adds or replaces a check. @param id - The id of its instance; empty for a check of the node. */
   async addCheck(id: string, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
     await this.#entitled().addCheck(id, check, options);
   }
@@ -183,15 +189,15 @@ export class LocalNode {
     await this.#entitled().removeCheck(checkId);
   }
 
-  /** Begins or ends maintenance. @param id - Of an instance; empty for the whole node. */
+  /** Begins or ends maintenance. @param id - The id of an instance; empty for the whole node. */
   async setMaintenance(id: string, maintenance: Maintenance | undefined): Promise<void> {
     await this.#entitled().setMaintenance(id, maintenance);
   }
 
   /**
-   * Takes a heartbeat, or the result of a probe.
+   * Accepts a heartbeat, or the result of a probe.
    *
-   * @returns Undefined if nothing has changed; else it resolves when the change is stored.
+   * @returns Undefined if nothing has changed; else a promise that resolves when the change is stored.
    * @throws CatalogError for a check that is not registered.
    */
   report(checkId: string, result: CheckResult): Promise<void> | undefined {
@@ -200,7 +206,7 @@ export class LocalNode {
     return this.#registrations.report(checkId, result);
   }
 
-  /** Takes a heartbeat only if its TTL check has this status in the store. @returns Whether it did. */
+  /** Accepts a heartbeat only if its TTL check has this status in the store. @returns Whether it did. */
   confirm(checkId: string, result: CheckResult): boolean {
     return this.#claim.problem === undefined && this.#registrations.confirm(checkId, result);
   }
@@ -235,7 +241,7 @@ export class LocalNode {
   /** Stops. The node and its checks stay as they are until their leases end. */
   async close(): Promise<void> {
     if (!this.#closed.signal.aborted) {
-      // A restart gets all the time that the leases allow.
+      // A last renewal gives a restart all the time that the leases allow.
       this.#renew();
       this.#closed.abort();
       await this.#renewer.flush().catch(() => undefined);
@@ -278,7 +284,7 @@ export class LocalNode {
   }
 
   async #repair(): Promise<void> {
-    // A full store refuses the claim, but still takes removals.
+    // A full store rejects the claim, but still accepts removals.
     const refusal: unknown = await this.#claim.renew().catch((error: unknown) => error);
     if (refusal instanceof Error && !isNoSpace(refusal)) throw refusal;
     this.#entitled();

@@ -1,9 +1,9 @@
 /**
- * The row that says a node lives, and which agents may speak for it.
+ * The `alive` row, which says that a node is alive and which agents may write its registrations.
  *
- * The row's value is its _holder_: the place of an agent's data directory, or empty for agents
- * without one, which share it. A row of another holder is a rival's. It may be left from before a
- * reboot, and then its lease ends; or the lease is still renewed, and then this host is a clone.
+ * The row's value is its _holder_: the `place` of an agent's data directory. Agents without a directory
+ * share one holder. A row with another holder is a _rival's_. It may be left from before a reboot, and
+ * then its lease expires; or the lease is still renewed, and then this host is a clone.
  */
 import { compare, op } from "@quorate/client";
 import { sleep } from "@quorate/platform";
@@ -15,7 +15,7 @@ import { agentCheckId } from "./views.ts";
 
 type AliveRow = Extract<Row, { readonly kind: "alive" }>;
 
-/** Who claims a node. */
+/** The agent that claims a node. */
 export interface Claimant {
   readonly name: string;
   readonly address: string;
@@ -23,9 +23,9 @@ export interface Claimant {
   readonly directory: Pick<NodeDirectory, "id" | "place" | "path"> | undefined;
 }
 
-/** A lease that nobody renews has lost at least a whole second after this time. */
+/** Time between two looks at a rival's lease. Unless it is renewed, its TTL falls by at least a second. */
 const lookMillis = 2_000;
-/** A new leader also extends a lease, so one renewal proves nothing. */
+/** Renewals that prove a rival alive. A new leader also extends a lease, so one proves nothing. */
 const renewalsOfLiving = 3;
 
 /** One agent's claim on its node. */
@@ -37,7 +37,7 @@ export class NodeClaim {
   readonly namesakes: Set<string> = new Set();
   /** Other nodes whose names differ only in case, which DNS cannot tell apart. */
   readonly #homonyms = new Set<string>();
-  /** When this agent's last row was written; 0 before it has seen one. */
+  /** The revision of this agent's last `alive` row; 0 before it has seen one. */
   #claimedRevision = 0;
   #rival: AliveRow | undefined;
 
@@ -59,12 +59,12 @@ export class NodeClaim {
     });
   }
 
-  /** Whether the node lives by this agent's row, as far as the catalog in memory knows. */
+  /** Whether the node's `alive` row is this agent's, as far as the catalog in memory knows. */
   get isHeld(): boolean {
     return this.#aliveOf(this.#own.name)?.holder === this.#holder;
   }
 
-  /** The lease to renew; 0n unless the claim is held. */
+  /** The lease to renew; `noLease` unless the claim is held. */
   get lease(): bigint {
     const row = this.#aliveOf(this.#own.name);
     return row?.holder === this.#holder ? row.lease : 0n;
@@ -88,7 +88,8 @@ export class NodeClaim {
   /**
    * Waits until there is no rival, or the signal aborts.
    *
-   * @returns The refusal if a rival lives. @throws Errors of the store.
+   * @returns An error that names the rival, if it is alive.
+   * @throws Errors of the store.
    */
   async waitForRival(signal: AbortSignal): Promise<CatalogError | undefined> {
     const { lease, runtime } = this.#catalog.client;
@@ -107,7 +108,7 @@ export class NodeClaim {
     return undefined;
   }
 
-  /** Writes the row unless it is held, or is a rival's. @throws Errors of the store. */
+  /** Writes the `alive` row, unless this agent or a rival holds it. @throws Errors of the store. */
   async renew(): Promise<void> {
     const { client, keys } = this.#catalog;
     const { name, ttlSeconds } = this.#own;
@@ -123,7 +124,10 @@ export class NodeClaim {
     await this.#catalog.waitFor(revision, 5_000);
   }
 
-  /** Lets a node die at once: this one, or one of its former names. @throws Errors of the store. */
+  /**
+   * Revokes the lease of this node or of one of its former names, which is then dead. @throws Errors of
+   * the store.
+   */
   async release(name: string): Promise<void> {
     const row = this.#aliveOf(name);
     if (row?.holder === this.#holder) await this.#catalog.client.lease.revoke(row.lease);
@@ -134,14 +138,17 @@ export class NodeClaim {
     const isPredecessor = ({ node, holder, modRevision }: AliveRow): boolean =>
       // A restore has brought back a row from before this agent's start.
       modRevision < this.#claimedRevision ||
-      // An agent that gets a data directory follows one without as those follow each other.
+      // An agent that now has a data directory takes over from one without it at the same address.
       (holder === "" && (this.#catalog.node(node)?.definition.address ?? address) === address);
     return [name, ...this.namesakes, ...this.#homonyms]
       .map((each) => this.#aliveOf(each))
       .find((row) => row !== undefined && row.holder !== this.#holder && !isPredecessor(row));
   }
 
-  /** A row without a lease is no agent's, and would never end. */
+  /**
+   * The `alive` row of a node. A row without a lease is ignored: no agent wrote it, and it would never
+   * expire.
+   */
   #aliveOf(name: string): AliveRow | undefined {
     const row = this.#catalog.rowOf(this.#catalog.keys.alive(name));
     return row?.kind === "alive" && row.lease !== 0n ? row : undefined;

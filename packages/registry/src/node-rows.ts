@@ -21,23 +21,23 @@ export interface OwnedCheck {
 /** The rows of one node, and the views made of them. */
 export class NodeRows {
   readonly name: string;
-  /** By id, as of the last {@link NodeRows.refresh}. */
+  /** The views of the node's instances by id, as of the last {@link NodeRows.refresh}. */
   readonly instances: Map<string, Instance> = new Map();
-  /** Undefined until the first refresh. */
+  /** The view of the node; undefined until the first refresh. */
   view: Node | undefined;
   #row: RowOf<"node"> | undefined;
   #alive: RowOf<"alive"> | undefined;
   /** When this process saw the lease of the node appear or go. */
   #aliveChange = { sinceMillis: 0, revision: 0 };
   readonly #definitions = new Map<string, InstanceRow>();
-  /** By key: rows with an id that an older row of another service has. They are not shown. */
+  /** Instance rows that are hidden because an older row of another service has the same id, by key. */
   readonly #rivals = new Map<string, InstanceRow>();
   readonly #states = new Map<string, State>();
-  /** The instance of each check; empty for those of the node. */
+  /** The owner of each check, by check id. */
   readonly #owners = new Map<string, string>();
-  /** Checks that were asked for since their owners last changed. */
+  /** Caches the results of {@link NodeRows.check}, until the check's owner changes. */
   readonly #found = new Map<string, OwnedCheck>();
-  /** Instances whose views are outdated; the empty id stands for the node, and so for all. */
+  /** The owners whose views are outdated. If the node's view is, so are those of all its instances. */
   readonly #outdated = new Set<string>();
 
   constructor(name: string) {
@@ -49,7 +49,7 @@ export class NodeRows {
     return this.#row !== undefined;
   }
 
-  /** Whether nothing is left of it. */
+  /** Whether the node has no rows left. */
   get isEmpty(): boolean {
     return !this.#row && !this.#alive && this.#definitions.size + this.#states.size === 0;
   }
@@ -67,10 +67,10 @@ export class NodeRows {
     return found;
   }
 
-  /** Takes a row that was written. */
+  /** Applies a row that was written. */
   set(key: string, row: Row, nowMillis: number): void {
     if (row.kind === "state") {
-      // The record of an expiry that was seen here tells nothing new, and must wake nobody.
+      // The row only records an expiry that this process has seen, so it must wake no blocking query.
       const isKnown = row.state.by === "" && this.#states.get(row.checkId)?.state.by === "";
       if (isKnown) return;
       this.#states.set(row.checkId, row);
@@ -89,7 +89,7 @@ export class NodeRows {
     }
   }
 
-  /** Takes a row that was deleted. */
+  /** Applies the deletion of a row. */
   delete(key: string, row: Row, revision: number, nowMillis: number): void {
     if (row.kind === "state") {
       const owner = this.#owners.get(row.checkId);
@@ -169,7 +169,7 @@ export class NodeRows {
     for (const check of before ?? []) {
       if (kept.has(check.id) || this.#owners.get(check.id) !== id) continue;
       this.#owners.delete(check.id);
-      // A state that only stands for a row that has expired.
+      // Such a state only stands in for an expired row, so no deletion from the store will remove it.
       if (this.#states.get(check.id)?.state.by === "") this.#states.delete(check.id);
     }
     for (const checkId of kept) this.#owners.set(checkId, id);

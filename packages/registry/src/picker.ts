@@ -7,7 +7,7 @@ export type PickerCatalog = Pick<Catalog, "service" | "ageMillis">;
 
 /** Options of a {@link Picker}. */
 export interface PickerOptions {
-  /** Only instances with all of these tags are picked. @default none */
+  /** The tags that an instance must all have to be picked. @default none */
   readonly tags?: readonly string[];
   /** The caller's zone. Other zones are picked only while it has no healthy instance. @default none */
   readonly zone?: string | undefined;

@@ -1,4 +1,7 @@
-/** Writes the rows of a program, which `programs.ts` describes: its own side, and an operator's. */
+/**
+ * Writes the rows of a program under `quoratectl run` (see `programs.ts`), for itself and for an
+ * operator.
+ */
 import {
   type CallOptions,
   type Client,
@@ -25,25 +28,28 @@ export interface ProgramRowsOptions {
   readonly instance: RegistryInstance;
   /** The same instance as the catalog shows it. */
   readonly definition: ServiceDefinition;
-  /** Where `catalog/` and `registry/` are. */
+  /** The prefix of `catalog/` and `registry/`. */
   readonly prefix: string;
-  /** Gets each view of the program that the store has had. */
+  /** Called with each view of the program that is read from the store. */
   readonly onView: (view: Instance) => void;
 }
 
-/** Keeps the rows of one program as its health and its maintenance require. It takes no other's rows. */
+/**
+ * Keeps the rows of one program as its health and maintenance require. It never overwrites another's
+ * rows.
+ */
 export class ProgramRows {
-  /** Its row while it should get traffic. */
+  /** The key of the program's row while it should get traffic. */
   readonly registryKey: string;
-  /** Its row while it is out of service. */
+  /** The key of the program's row while it is out of service. */
   readonly catalogKey: string;
   readonly #client: Client;
   readonly #options: ProgramRowsOptions;
   readonly #keys: CatalogKeys;
   readonly #registryRoot: string;
-  /** The leases that its rows may be under. */
+  /** The leases that the program's rows may be attached to. */
   #leases = new Set<bigint>();
-  /** As last read. It outlasts a lost lease. */
+  /** The maintenance as it was last read. It is kept here so that it survives the loss of the lease. */
   #maintenance: Maintenance | undefined;
   #isInCatalog = false;
 
@@ -58,8 +64,8 @@ export class ProgramRows {
   }
 
   /**
-   * Finds out whether the user may have the row in the catalog. Without that, a program that fails
-   * is just absent, and takes no maintenance.
+   * Finds out whether the user may write the program's row in the catalog. Otherwise a failing program
+   * is simply absent, and cannot be put into maintenance.
    *
    * @throws Errors of the store.
    */
@@ -111,7 +117,7 @@ export class ProgramRows {
       };
       // The new row comes first, since readers follow the two ranges separately.
       await send(puts.length > 0 ? puts : deletions).catch(async (error: unknown) => {
-        // A program that fails must lose its traffic, even if the store refuses to say why.
+        // A failing program must lose its traffic, even if the store rejects the row that says why.
         const isRefused = isNoSpace(error) || isDenied(error);
         if (isRefused && outcome !== "registered" && deletions.length > 0) await send(deletions);
         throw error;
@@ -119,7 +125,10 @@ export class ProgramRows {
     }
   }
 
-  /** An earlier release that edits the row in the catalog drops its lease. */
+  /**
+   * Whether a row is this program's. An earlier release drops the lease when it edits the row in the
+   * catalog.
+   */
   #isOwn(kv: KeyValue): boolean {
     return this.#leases.has(kv.lease) || (kv.lease === 0n && kv.keyText() === this.catalogKey);
   }
@@ -183,7 +192,8 @@ export async function setProgramMaintenance(
     const value = formatProgram({ ...definition, maintenance: wanted }, state);
     return { conditions, operations: [op.put(catalogKey, value, { lease })] };
   });
-  // The program would do this, too, but the caller may stop its work as soon as this returns.
+  // The program would delete this row, too, but the caller may stop the program's work once this
+  // returns.
   if (wanted !== undefined)
     await catalog.client
       .txn()

@@ -15,7 +15,10 @@ import { NodeRows } from "./node-rows.ts";
 import type { Program } from "./rows.ts";
 import type { Instance } from "./views.ts";
 
-/** Whether an instance is a program under `quoratectl run` that reports its health and takes maintenance. */
+/**
+ * Whether an instance is a program under `quoratectl run` that reports its health and supports
+ * maintenance.
+ */
 export function isProgram({ source, checks }: Instance): boolean {
   return source === "registry" && checks.length > 0;
 }

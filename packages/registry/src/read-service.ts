@@ -57,7 +57,10 @@ export async function readService(
   return group.view;
 }
 
-/** Each step reads the rows that those before refer to: instances, their nodes, the states of both. */
+/**
+ * Reads instances in three rounds: their rows, then their nodes and states, then the states of the
+ * nodes' checks.
+ */
 async function readInstances(
   client: Client,
   { keys, registryRoot }: { readonly keys: CatalogKeys; readonly registryRoot: string },

@@ -4,14 +4,17 @@ import type { CatalogWriter } from "./catalog-writer.ts";
 import type { CheckReports } from "./check-reports.ts";
 import type { Check, Instance } from "./views.ts";
 
-/** How long the note of a removal stays, for an agent that was cut off. Those of own instances are many. */
+/**
+ * How long the `reaped` row of a removal stays, so that an agent that was cut off learns of it. Rows for
+ * the agent's own instances are many, and stay only briefly.
+ */
 const noteSeconds = { own: 600, dead: 24 * 3_600 } as const;
 const noPlan = { conditions: [], operations: [] };
 
 /**
- * Removes instances whose checks have been critical for longer than they allow, and nodes that have
- * been dead for long. An agent judges only the instances of its own node: to others, a healthy service
- * whose agent is away looks like a dead one.
+ * Removes instances whose checks have been critical for longer than they allow, and nodes that have been
+ * dead for long. An agent removes critical instances only on its own node: to other agents, a healthy
+ * service whose agent is down looks like a dead one.
  *
  * Times count on this process's own clock, from when it saw the failure.
  */
@@ -22,14 +25,14 @@ export class Reaper {
   readonly #name: string;
   readonly #removeDeadAfterMillis: number;
   readonly #deregister: ((id: string) => Promise<void>) | undefined;
-  /** By the key of the instance. */
+  /** Critical instances and when each is due for removal, by the key of the instance. */
   readonly #failing = new Map<
     string,
     { readonly instance: Instance; readonly dueMillis: number }
   >();
-  /** When dead nodes are removed. */
+  /** When each dead node is due for removal, by its name. */
   readonly #dead = new Map<string, number>();
-  /** By their TTLs. New notes share one for a tenth of that. */
+  /** The leases of `reaped` rows, by TTL. New rows share a lease for a tenth of its TTL. */
   readonly #noteLeases = new Map<number, { readonly id: bigint; readonly untilMillis: number }>();
 
   constructor(
@@ -54,7 +57,7 @@ export class Reaper {
     this.#deregister = own.deregister;
     catalog.listen({
       onRows: ({ isReload }) => {
-        // A restore may have lost them.
+        // A restore may have lost these leases.
         if (isReload) this.#noteLeases.clear();
       },
       onInstance: (previous, next) => this.#handleInstance(previous, next),
@@ -66,7 +69,10 @@ export class Reaper {
     });
   }
 
-  /** Begins an own instance's time anew: its id may be taken again before the catalog shows it gone. */
+  /**
+   * Restarts the time until an instance is removed. Its id may be registered again before the catalog
+   * shows it gone.
+   */
   postpone(id: string): void {
     const instance = this.#catalog.instancesOf(this.#name).get(id);
     if (instance === undefined) return;
@@ -77,7 +83,7 @@ export class Reaper {
   /** Removes what is due. Must be called every second. @throws Errors of the store. */
   async reap(): Promise<void> {
     const { client, keys } = this.#catalog;
-    // What it has not heard of may be a recovery.
+    // An outdated catalog may have missed a recovery.
     if (this.#catalog.ageMillis > 5_000 + client.responseMillis) return;
     for (const { instance, dueMillis } of this.#failing.values()) {
       const { node, definition } = instance;

@@ -1,9 +1,9 @@
 /**
  * Lets registrations that come together share a transaction, as when a host starts its services.
  *
- * One that comes alone leaves at the end of the turn. While a group is on its way, the next gathers.
- * Registrations with the same instance or check id go into different groups. If a group is rejected,
- * each of its members is tried alone, so only those at fault fail.
+ * A single registration is sent at the end of the event loop's turn. While one group is being committed,
+ * the next one gathers. Registrations with the same instance or check id go into different groups. If a
+ * group is rejected, each of its members is tried alone, so only those at fault fail.
  */
 import { EtcdError } from "@quorate/client";
 import type { Timer, Timers } from "@quorate/platform";
@@ -27,17 +27,17 @@ interface Member<Options> extends Registration<Options> {
 interface Group<Options> {
   readonly node: string;
   readonly members: Member<Options>[];
-  /** Of instances and checks; there is about one operation for each. */
+  /** The ids of the group's instances and checks; each needs about one operation. */
   readonly ids: Set<string>;
   readonly timer: Timer;
 }
 
 /** The longest that a group waits for the one before it. */
 const gatherMillis = 20;
-/** A store takes 128 operations in a transaction. */
+/** Most ids in a group. The store accepts 128 operations in a transaction. */
 const idsPerGroup = 100;
 
-/** See the head of the file. */
+/** Gathers concurrent registrations of a node into shared transactions. */
 export class RegistrationGroups<Options> {
   readonly #timers: Timers;
   readonly #commit: Commit<Options>;

@@ -3,21 +3,21 @@ import type { CheckDefinition, Maintenance, ServiceDefinition, Status } from "./
 import type { OwnedCheck } from "./node-rows.ts";
 import type { Instance, Node } from "./views.ts";
 
-/** Who makes a registration, and how its new checks begin. */
+/** Who makes a registration, and the initial statuses of its new checks. */
 export interface RegistrationOptions {
   readonly by: string;
-  /** By check id. @default critical */
+  /** The initial status of new checks, by check id. @default critical */
   readonly statuses?: ReadonlyMap<string, Status>;
-  /** Whether checks that are not named any more go, and maintenance ends. @default they stay */
+  /** Whether checks that the registration omits are removed, and maintenance ends. @default they stay */
   readonly isReplacingChecks?: boolean;
 }
 
 /**
- * What is registered with an agent. The record is the store, or else the agent's data directory.
- * Changes throw `CatalogError`, and errors of whichever it is. An empty instance id means the node.
+ * The registrations of an agent. Their source of truth is its data directory, or without one the store.
+ * Changes throw `CatalogError`, and errors of the disk or the store. The id `nodeItself` means the node.
  */
 export interface Registrations {
-  /** The node with its own checks; undefined while the store is the record and lacks it. */
+  /** The node with its own checks; undefined if there is no data directory and the store lacks the node. */
   node(): Node | undefined;
   instance(id: string): Instance | undefined;
   instances(): readonly Instance[];
@@ -37,10 +37,10 @@ export interface Registrations {
   /** Begins or ends maintenance. If it has begun already, its first reason stays. */
   setMaintenance(id: string, maintenance: Maintenance | undefined): Promise<void>;
 
-  /** See `LocalNode.report`. */
+  /** Accepts a heartbeat or the result of a probe, as `LocalNode.report` does. */
   report(checkId: string, result: CheckResult): Promise<void> | undefined;
-  /** See `LocalNode.confirm`. */
+  /** Accepts a heartbeat that changes nothing, as `LocalNode.confirm` does. */
   confirm(checkId: string, result: CheckResult): boolean;
-  /** Writes what the store lacks. Called every second, while no rival has the node. */
+  /** Writes what the store lacks. Called every second, unless another host holds the node. */
   repair(): Promise<void>;
 }

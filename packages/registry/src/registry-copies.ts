@@ -2,10 +2,10 @@
  * Copies healthy instances to where `Registry` of `@quorate/recipes` finds them. That class knows no
  * health, so a copy exists only while its instance is not critical.
  *
- * A copy stands under the shortest lease that the instance's health depends on: when the host dies,
- * the store removes it as the instance turns critical. All else is up to the agents of its node; for
- * external nodes, to every agent and to whoever changes them. They compare what is there with what should be, so it does no harm
- * that several do it.
+ * A copy is attached to the shortest lease that the instance's health depends on: when the host dies,
+ * the store removes the copy as the instance turns critical. All other changes are written by the agents
+ * of its node; for an external node, by every agent and by whoever changes the node. Each writer
+ * compares the stored copy with the wanted one, so several writers do no harm.
  */
 import { createHash } from "node:crypto";
 import { EtcdError, isServiceName, op, type Operation } from "@quorate/client";
@@ -39,7 +39,7 @@ export class RegistryCopies {
   readonly #catalog: Catalog;
   readonly #own: { readonly name: string; readonly ttlSeconds: number };
   readonly #signal: AbortSignal;
-  /** Keys of copies that may be wrong, with their instances. */
+  /** Keys of copies that may be out of sync, with their instances. */
   readonly #doubtful = new Map<string, { readonly node: string; readonly id: string }>();
   #isWriting = false;
   #hasWarned = false;
@@ -54,7 +54,7 @@ export class RegistryCopies {
     this.#signal = signal;
   }
 
-  /** What the catalog must tell it. */
+  /** The listener to pass to `Catalog.listen`. */
   get listener(): CatalogListener {
     return {
       onCopy: (key, copy) => this.#doubt(key, copy),
@@ -115,7 +115,7 @@ export class RegistryCopies {
       const operations = this.#plan(taken, deletions);
       try {
         await this.#commit(operations).catch(async (error: unknown) => {
-          // A dead instance must go, even if there is no room for a living one.
+          // The copy of a dead instance must be deleted, even if there is no room for new copies.
           if (isNoSpace(error)) await this.#commit(deletions);
           throw error;
         });
@@ -142,7 +142,11 @@ export class RegistryCopies {
     await transaction.commit({ signal: this.#signal });
   }
 
-  /** @param deletions - Gets those of the operations that delete. */
+  /**
+   * Plans one transaction for copies that are out of sync, and moves their keys to `taken`.
+   *
+   * @param deletions - Receives those of the operations that delete.
+   */
   #plan(
     taken: Map<string, { readonly node: string; readonly id: string }>,
     deletions: Operation<unknown>[],
@@ -190,7 +194,7 @@ export class RegistryCopies {
     return shortest.lease;
   }
 
-  /** Undefined for a service whose name `Registry` cannot ask for. */
+  /** The key of an instance's copy; undefined for a service whose name `Registry` cannot ask for. */
   #keyOf({ node, definition: { service, id } }: Instance): string | undefined {
     if (!isServiceName(service)) return undefined;
     const both = `${node.name}:${id}`;

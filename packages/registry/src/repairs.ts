@@ -23,7 +23,10 @@ import type { Row, Writes } from "./rows.ts";
 const rowsPerTransaction = 100;
 const bytesPerTransaction = 256 * 1024;
 
-/** See the head of the file. */
+/**
+ * Writes a node's registrations again after a restore has lost them, or a reaper has wrongly removed
+ * them.
+ */
 export class Repairs {
   readonly #catalog: Catalog;
   readonly #node: string;
@@ -128,7 +131,10 @@ export class Repairs {
     return some;
   }
 
-  /** It holds only if nobody has changed the node meanwhile, such as its other agent. */
+  /**
+   * Plans to write rows back, provided that nobody has changed the node meanwhile, such as its other
+   * agent.
+   */
   #plan(some: readonly (readonly [string, string | undefined])[]): Plan {
     if (!this.#isPending()) return { conditions: [], operations: [] };
     const key = this.#catalog.keys.writes(this.#node);

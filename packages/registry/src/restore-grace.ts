@@ -15,16 +15,19 @@ export type Change = readonly [previous: Instance | undefined, next: Instance | 
 
 const graceMillis = 10_000;
 
-/** Stands between the changes of a catalog's rows and the views of its services. */
+/**
+ * Delays the changes that a restore causes, on their way from a catalog's rows to the views of its
+ * services.
+ */
 export class RestoreGrace {
   readonly #timers: Timers;
   readonly #onEnd: (changes: readonly Change[]) => void;
-  /** By node and id: what is shown, and what the store has. */
+  /** The delayed changes, by node and id: the instance as it is shown, and as the store has it. */
   readonly #held = new Map<string, Change>();
   #timer: Timer | undefined;
   #revision = 0;
 
-  /** @param onEnd - Gets the changes that were held back to the end. */
+  /** @param onEnd - Receives the changes that are still delayed when the grace period ends. */
   constructor(timers: Timers, onEnd: (changes: readonly Change[]) => void) {
     this.#timers = timers;
     this.#onEnd = onEnd;
@@ -39,7 +42,7 @@ export class RestoreGrace {
       this.#timer = this.#timers.setTimer(graceMillis, () => this.#end());
     } else if (this.#held.size === 0) return changes;
     return changes.flatMap(([previous, next]): Change[] => {
-      // Not the row's key, which changes with the name of the service.
+      // The row's key would not do, because it changes with the name of the service.
       const { node, definition } = previous ?? next ?? {};
       const key = JSON.stringify([node?.name, definition?.id]);
       const [held] = this.#held.get(key) ?? [];
@@ -67,14 +70,17 @@ function isAvailable(instance: Instance | undefined): boolean {
   return instance !== undefined && instance.status !== "critical";
 }
 
-/** A restore may raise the store's revision, but not those of its rows. */
+/**
+ * Whether a reload shows that the store was restored. A restore may raise the store's revision, but not
+ * those of its rows.
+ */
 function hasGoneBack({ revision, changes }: MirrorUpdate<Row>, lastRevision: number): boolean {
   return (
     revision < lastRevision ||
     changes.some(
       ({ row, previous }) => row && previous && row.modRevision < previous.modRevision,
     ) ||
-    // No backup of an empty catalog has an older row to show.
+    // A backup of an empty catalog has no older row that would reveal the restore.
     changes.every(({ row }) => row === undefined)
   );
 }

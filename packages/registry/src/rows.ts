@@ -23,7 +23,10 @@ import type { CheckState, NodeDefinition, ServiceDefinition } from "./definition
 /** The default prefix of the catalog's rows. */
 export const defaultCatalogRoot = "/quorate/catalog/";
 
-/** With its states, a registration must fit into one transaction of 128 operations. */
+/**
+ * Most checks of one row. A registration and its checks' states must fit into a transaction of 128
+ * operations.
+ */
 const maxChecks = 50;
 
 /** Makes the keys below a root. */
@@ -50,7 +53,7 @@ export class CatalogKeys {
     return this.#key("reaped", node, id);
   }
 
-  /** @param id - Of an instance; empty for the node's own row. */
+  /** @param id - The id of an instance; empty for the node's own row. */
   request(node: string, id: string): string {
     return this.#key("requests", node, id);
   }
@@ -77,18 +80,18 @@ function escape(name: string): string {
   return /[%/]/.test(name) ? name.replace(/[%/]/g, encodeURIComponent) : name;
 }
 
-/** The name that a part of a key stands for. */
+/** Decodes a part of a key into the name of a node, service, instance or check. */
 export function unescape(part = ""): string {
   return part.includes("%") ? part.replace(/%2[5F]/g, decodeURIComponent) : part;
 }
 
-/** What every row has. */
+/** The revisions that every row has. */
 export interface Stamp {
   readonly createRevision: number;
   readonly modRevision: number;
 }
 
-/** How often the registrations of a node were changed: the sum of both numbers. */
+/** A node's write count: how often its registrations were changed. It is `version` plus `offset`. */
 export interface Writes extends Stamp {
   readonly version: number;
   /** Makes up for the versions that restores have lost. */
@@ -97,7 +100,7 @@ export interface Writes extends Stamp {
   readonly text: string;
 }
 
-/** What either row of a program under `quoratectl run` says. */
+/** The content of either of the two rows of a program under `quoratectl run`. */
 export interface Program extends Stamp {
   readonly definition: ServiceDefinition;
   readonly state: CheckState;
@@ -122,7 +125,7 @@ export type Row = Stamp & { readonly node: string } & (
     | { readonly kind: "invalid"; readonly problem: string }
   );
 
-/** Reads a row. Anybody with the permission can write there, so it never throws. */
+/** Parses a row. It never throws, because anybody with the permission can write anything there. */
 // Hot: a start reads all rows. The frequent kinds are built without a spread, which is slow.
 export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
   const { createRevision, modRevision, lease, version } = kv;
@@ -183,12 +186,15 @@ export function findProblem(
   return error && problemOf(error);
 }
 
-/** An instance as readers get it, with its fields in their order. @throws ZodError */
+/**
+ * Validates an instance, and returns it as readers parse it, with its fields in that order. @throws
+ * ZodError
+ */
 export function toServiceRow(value: unknown): ServiceDefinition {
   return service.parse(value);
 }
 
-/** A node as readers get it, with its fields in their order. @throws ZodError */
+/** Validates a node, and returns it as readers parse it, with its fields in that order. @throws ZodError */
 export function toNodeRow(value: unknown): NodeDefinition {
   return node.parse(value);
 }
@@ -209,7 +215,7 @@ const tls = z.object({ serverName: text, skipVerify: z.boolean() });
 const locality = z.object({ region: text, zone: text }).optional();
 const maintenance = z.object({ reason: text, sinceMillis: count, by: text }).optional();
 
-/** A kind of a later release leaves the row readable. */
+/** The probe that an agent runs. A kind from a later release is ignored, so the row stays readable. */
 const runs = z
   .discriminatedUnion("kind", [
     z.object({ kind: z.literal("script") }),

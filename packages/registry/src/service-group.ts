@@ -16,7 +16,7 @@ import { isInMaintenance, type Instance, type Service } from "./views.ts";
 /** Failures within this time count as one event. */
 const togetherMillis = 60_000;
 
-/** See the head of the file. */
+/** The instances of one service. If too many fail together, it keeps them available. */
 export class ServiceGroup {
   readonly #threshold: number;
   readonly #instances = new Map<string, Instance>();
@@ -34,7 +34,7 @@ export class ServiceGroup {
     return this.#instances.size === 0;
   }
 
-  /** O(n log n) after a change, else constant. */
+  /** The service as readers get it. O(n log n) after a change, else constant. */
   get view(): Service {
     if (this.#view !== undefined) return this.#view;
     const instances = [...this.#instances.values()].sort(

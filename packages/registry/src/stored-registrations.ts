@@ -153,7 +153,10 @@ export class StoredRegistrations implements Registrations {
     }
   }
 
-  /** @param key - Of the row that has these checks. */
+  /**
+   * Tells the listeners of changed checks, and forgets removed ones. @param key - The key of the checks'
+   * row.
+   */
   #handleChange(key: string, before: readonly Check[], after: readonly Check[]): void {
     if (!this.#repairs.has(key))
       for (const { id } of before) if (this.check(id) === undefined) this.#reports.forget(id);

@@ -1,4 +1,4 @@
-/** How many topics of which nothing is left keep their own index. */
+/** How many topics of removed services and nodes keep their own index. */
 const maxGone = 10_000;
 
 /**
@@ -8,12 +8,15 @@ const maxGone = 10_000;
 export class Topics {
   readonly #indexes = new Map<string, number>();
   readonly #listeners = new Map<string, Set<() => void>>();
-  /** Forgetting them raises the floor, which ends the next query for any absent topic early. */
+  /**
+   * Topics of removed services and nodes. Forgetting them raises the floor, which ends one query for
+   * each absent topic early.
+   */
   readonly #gone = new Set<string>();
-  /** Of all topics that have no index of their own; never below one that they have had. */
+  /** The index of all topics that have none of their own; never below one that they have had. */
   #floor = 1;
 
-  /** At least 1. It grows with every change of the topic. */
+  /** The index of a topic: at least 1, and higher after each change. */
   indexOf(topic: string): number {
     return this.#indexes.get(topic) ?? this.#floor;
   }
@@ -43,7 +46,10 @@ export class Topics {
       for (const listener of this.#listeners.get(topic) ?? []) listener();
   }
 
-  /** After a first read: what was deleted before it is not known, so all topics count as changed. */
+  /**
+   * Raises all indexes to a revision. After the first read, earlier deletions are unknown, so all topics
+   * count as changed.
+   */
   raise(revision: number): void {
     this.#floor = Math.max(this.#floor, revision);
     for (const [topic, index] of this.#indexes) this.#indexes.set(topic, Math.max(index, revision));

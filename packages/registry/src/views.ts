@@ -16,9 +16,12 @@ export interface Check extends CheckState, Stamp {
   readonly id: string;
   readonly name: string;
   readonly notes: string;
-  /** Undefined for maintenance and for the life of the agent. */
+  /**
+   * The registered definition; undefined for the built-in checks of maintenance and of the agent's
+   * liveness.
+   */
   readonly definition: CheckDefinition | undefined;
-  /** Of the row with the state; 0n if there is none. */
+  /** The lease of the state's row; 0n if there is none. */
   readonly lease: bigint;
 }
 
@@ -33,13 +36,13 @@ export interface Node extends Stamp {
 
 /** An instance with its health. */
 export interface Instance extends Stamp {
-  /** Of its row. */
+  /** The key of the instance's row. */
   readonly key: string;
   readonly definition: ServiceDefinition;
   readonly node: Node;
-  /** Its own address, or else that of its node; an IPv6 address has no brackets. */
+  /** The instance's own address, or else that of its node; an IPv6 address has no brackets. */
   readonly address: string;
-  /** Without those of the node. */
+  /** The instance's own checks, without those of its node. */
   readonly checks: readonly Check[];
   /** The worst of its own checks and those of its node. */
   readonly status: Status;
@@ -51,9 +54,9 @@ export interface Instance extends Stamp {
 
 /** All instances of one name, which is compared without case. */
 export interface Service {
-  /** In the order of node and id. */
+  /** All instances, sorted by node and id. */
   readonly instances: readonly Instance[];
-  /** Those that should get traffic: all that are not critical, and the protected ones. */
+  /** The instances that should get traffic: all that are not critical, and the protected ones. */
   readonly available: readonly Instance[];
   /** Critical instances that stay available because too many failed at once. */
   readonly protected: ReadonlySet<Instance>;

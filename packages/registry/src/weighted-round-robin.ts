@@ -8,16 +8,15 @@
  * picks.
  */
 
-/** Something to pick. */
 export interface Choice<Value> {
-  /** Identifies it from one update to the next. */
+  /** Identifies the choice from one update to the next. */
   readonly key: string;
-  /** Its share of the picks. With 0, it is picked only if all weights are 0. */
+  /** The choice's share of the picks. With 0, it is picked only if all weights are 0. */
   readonly weight: number;
   readonly value: Value;
 }
 
-/** See the head of the file. */
+/** Picks among choices in proportion to their weights, evenly interleaved. */
 export class WeightedRoundRobin<Value> {
   #entries: (Choice<Value> & { credit: number })[] = [];
   #totalWeight = 0;
@@ -37,7 +36,7 @@ export class WeightedRoundRobin<Value> {
     for (const entry of this.#entries) entry.credit -= mean;
   }
 
-  /** Undefined if there are no choices. O(choices). */
+  /** The next choice; undefined if there are none. O(choices). */
   pick(): Value | undefined {
     let [best] = this.#entries;
     if (best === undefined) return undefined;

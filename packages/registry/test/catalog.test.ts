@@ -180,7 +180,7 @@ testHost("maintenance and changes of state say why, by whom and when", async (ho
 });
 
 testHost(
-  "a later catalog knows when a TTL expired or a node died, and the record wakes nobody",
+  "a later catalog knows when a TTL expired or a node died, and recording that wakes no query",
   async (host) => {
     const other = new LocalNode(new Catalog(host.client), { name: "other", address: "10.0.0.2" });
     await other.catalog.start().then(() => other.start());
@@ -209,7 +209,7 @@ testHost(
   },
 );
 
-testHost("an instance is removed when it has been critical for its time in a row", async (host) => {
+testHost("an instance is removed when it has been critical without a break for deregisterAfterMillis", async (host) => {
   await host.add(["a"], { deregisterAfterMillis: 30_000 });
   await host.add(["b"]);
   await host.wait(35_000);
@@ -238,7 +238,7 @@ testHost("a node that stays dead is removed, and an external one never", async (
   assert.equal(idsOf(host.catalog.service("web").instances), "external");
 });
 
-testHost("what readers could not use is refused, and a foreign row skipped", async (host) => {
+testHost("an invalid registration is rejected, and an invalid row in the store is skipped", async (host) => {
   const register = (...given: Parameters<typeof serviceOf>): Promise<void> =>
     host.node.register(serviceOf(...given), { by: "test" });
   await host.add(["a"]);
@@ -271,7 +271,7 @@ testHost("the index of a service changes with that service only", async (host) =
   );
 });
 
-testHost("Registry's instances appear, and it finds the healthy ones of agents", async (host) => {
+testHost("the catalog shows Registry's instances, and Registry finds the catalog's healthy ones", async (host) => {
   const registry = new Registry(host.world.connect());
   const own = { service: "web", id: "r", address: "10.0.0.9:90", tags: ["blue"] };
   const registration = await registry.register(own);
@@ -292,7 +292,7 @@ testHost("Registry's instances appear, and it finds the healthy ones of agents",
   assert.equal(idsOf(host.catalog.service("web").instances), "abc");
 });
 
-testHost("a service that is read alone is the same as in a new catalog", async (host) => {
+testHost("readService returns the same instances as a new Catalog", async (host) => {
   const { client, node, catalog } = host;
   await new Registry(client).register({ service: "Web", id: "r", address: "10.0.0.9:90" });
   await host.add(["a", "b", "c"]);

@@ -117,7 +117,7 @@ test("a check that flaps for an hour has one small row, written once a minute", 
   await world.settle(flap());
 });
 
-test("churn of one service is trimmed and displaces no other; rows outlast an outage, not a week", async () => {
+test("one service's churn displaces no other's history; rows survive an outage and expire after a week", async () => {
   const { world, client, wait, count, read } = start();
   const churn = async () => {
     const recorder = new HistoryRecorder(client);

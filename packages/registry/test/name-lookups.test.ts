@@ -17,7 +17,7 @@ test("a name that hangs takes one look-up of the process, and holds up no other 
   assert.deepEqual(asked, ["slow"]);
 });
 
-test("a shortage on this host is no failure of a service, but a refusal is", () => {
+test("a shortage on this host is not a failure of the service, but a refused connection is", () => {
   const error = (code: string) => Object.assign(new Error(code), { code, address: "127.0.0.1" });
   const codes = ["EMFILE", "ENOMEM", "EADDRNOTAVAIL", "ECONNREFUSED", "ENOTFOUND"];
   assert.deepEqual(codes.map(error).map(isOwnTrouble), [true, true, true, false, false]);

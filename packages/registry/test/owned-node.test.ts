@@ -137,7 +137,7 @@ testSite("a new directory adopts the services of its own host only", async (site
   assert.equal(await site.found(), "");
 });
 
-testSite("an agent whose node was taken meanwhile says so, and gets it back", async (site) => {
+testSite("an agent whose node another host has taken reports that, and gets the node back later", async (site) => {
   const node = await site.start();
   await add(node, "x");
   const { id: lease } = await site.client.lease.grant(30);
@@ -149,7 +149,7 @@ testSite("an agent whose node was taken meanwhile says so, and gets it back", as
   assert.equal(await site.found(), "a/x@a:80");
 });
 
-testSite("an operator's change is adopted, also later, and any other is undone", async (site) => {
+testSite("an operator's change is adopted, even by an agent that was stopped; other changes are undone", async (site) => {
   const node = await site.start();
   await Promise.all([add(node, "x"), add(node, "y"), add(node, "z", { enableTagOverride: true })]);
   const operator = new CatalogWriter(site.catalog);
@@ -190,7 +190,7 @@ testSite("a host that has left is gone until its agent starts again", async (sit
   assert.equal(await site.found(), "a/x@a:80");
 });
 
-testSite("a full disk fails the request, and no service", async (site) => {
+testSite("a full disk fails the request, but takes no service down", async (site) => {
   const node = await site.start();
   await add(node, "x");
   site.files.setFaultPolicy(() => ({ kind: "error", errno: "ENOSPC" }));
@@ -216,7 +216,7 @@ testSite("a damaged directory gets what it lacks from the catalog", async (site)
 
 for (const files of [undefined, new SimFileSystem()])
   testSite(
-    `a full store loses dead services, ${files ? "with" : "without"} a directory`,
+    `dead services are removed from a store that is over its quota, ${files ? "with" : "without"} a directory`,
     async (site) => {
       const node = await site.start({ files });
       await Promise.all(["x", "y", "z"].map((id) => add(node, id)));
@@ -262,7 +262,7 @@ testSite("readers see no change while a restore is repaired", async (site) => {
   assert.deepEqual([...seen], ["y"]);
 });
 
-testSite("a restore does not make an earlier boot of the host its rival", async (site) => {
+testSite("a restore does not make the agent yield to an earlier boot of its own host", async (site) => {
   const first = await site.start();
   await add(first, "x");
   const backup = site.world.store.copy();
@@ -273,7 +273,7 @@ testSite("a restore does not make an earlier boot of the host its rival", async 
 });
 
 testSite(
-  "an id that is taken again during an outage has nothing of its predecessor",
+  "an id that is registered again during an outage inherits no state",
   async (site) => {
     const node = await site.start();
     await add(node, "x");
@@ -290,14 +290,14 @@ testSite(
   },
 );
 
-testSite("metadata in another order are the same", async (site) => {
+testSite("metadata in another order do not count as a change", async (site) => {
   const node = await site.start();
   await add(node, "x", { meta: { a: "1", b: "2" } });
   await add(node, "x", { meta: { b: "2", a: "1" } });
   assert.equal(node.unsyncedCount, 0);
 });
 
-testSite("a check that fails or goes leaves no lease", async (site) => {
+testSite("a check that fails or is removed leaves no lease behind", async (site) => {
   const node = await site.start();
   await Promise.all([add(node, "x"), add(node, "y")]);
   const leases = site.catalog.service("web").instances.map(({ checks }) => checks[0]?.lease ?? 0n);

@@ -21,7 +21,7 @@ export interface ResolverOptions {
 interface Target {
   readonly service: string;
   readonly tags: readonly string[];
-  /** Empty: none is preferred. */
+  /** The preferred zone; empty for none. */
   readonly zone: string;
 }
 
@@ -85,7 +85,7 @@ class CatalogResolver implements experimental.Resolver {
     report();
   }
 
-  /** Also called when the channel goes idle; it then resolves again. */
+  /** Stops reporting. grpc-js also calls this when the channel goes idle, and resolves again later. */
   destroy(): void {
     this.#unsubscribe?.();
     this.#unsubscribe = undefined;

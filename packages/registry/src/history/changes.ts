@@ -1,4 +1,4 @@
-/** What the history of an instance or a node consists of, and how it follows from their views. */
+/** The entries of the history of an instance or a node, and how they are derived from two views. */
 import type { Status } from "../definitions.ts";
 import { agentCheckId, type Check } from "../views.ts";
 
@@ -11,33 +11,39 @@ export interface CheckChange {
   readonly output: string;
   /** Since 1970. */
   readonly atMillis: number;
-  /** Who reported it; empty if that is not known. */
+  /** Who reported the change; empty if that is not known. */
   readonly by: string;
-  /** The same for all who see the change. For a removal, the revision that created the instance. */
+  /**
+   * The revision of the change, which is the same for all observers. A removal has the revision that
+   * created the instance.
+   */
   readonly revision: number;
 }
 
 const maxOutputLength = 400;
 const changesPerCheck = 10;
-/** Of the JSON of one history. */
+/** Largest size of one history as JSON. */
 const maxBytes = 16 * 1_024;
-/** Within this time, a lower revision means a late report, and not a restored store. */
+/**
+ * A change with a lower revision is a late report if it is at most this much older; otherwise the store
+ * was restored.
+ */
 const lateMillis = 60_000;
-/** Within this time, two removals with nothing between them are two reports of one. */
+/** Two consecutive removals within this time are two reports of the same removal. */
 const sameRemovalMillis = 10_000;
 
 /** The changes that led to the present states of checks, as far as the catalog knows them. */
 export function statesOf(checks: readonly Check[]): CheckChange[] {
-  // The store does not say since when an agent lives.
+  // The store does not say since when an agent has been alive.
   const isTimed = ({ id, status }: Check): boolean => id !== agentCheckId || status === "critical";
   return checks.filter((check) => hasResult(check) && isTimed(check)).map(toChange);
 }
 
 /**
- * The changes between two views of the checks of an instance or a node. A first result that is
- * `passing` is none, so a registration costs nothing.
+ * The changes between two views of the checks of an instance or a node. A first result that is `passing`
+ * is no change, so a registration writes no history.
  *
- * @param revision - Of the owner's row in the later view.
+ * @param revision - The revision of the instance's or node's row in the later view.
  */
 export function changesBetween(
   before: readonly Check[],
@@ -60,7 +66,7 @@ export function changesBetween(
   return changes;
 }
 
-/** A history with those changes added that it lacks, cut to its bounds. Oldest first. */
+/** Adds the changes that a history lacks, and cuts it to its limits. The oldest change comes first. */
 export function withChanges(
   history: readonly CheckChange[],
   changes: readonly CheckChange[],
@@ -80,7 +86,10 @@ export function withChanges(
   return kept.reverse();
 }
 
-/** Several processes may report a change, and each reports the state before it, too. */
+/**
+ * Whether the history has a change already. Several processes may report it, each with the state before
+ * it.
+ */
 function isKnown(history: readonly CheckChange[], change: CheckChange): boolean {
   const own = history.filter(({ check }) => check === change.check);
   if (own.some(({ revision }) => revision === change.revision)) return true;
@@ -98,7 +107,7 @@ function isKnown(history: readonly CheckChange[], change: CheckChange): boolean 
   return own.some(isLater) || (last?.check === change.check && last.status === change.status);
 }
 
-/** A new check is critical, but has not failed. */
+/** Whether a check has ever changed its status. A new check is critical, but has not failed. */
 function hasResult({ sinceMillis, status, output, definition, ...stamp }: Check): boolean {
   const isAsRegistered = definition !== undefined && stamp.modRevision === stamp.createRevision;
   return sinceMillis > 0 && !(isAsRegistered && status === "critical" && output === "");
@@ -116,7 +125,7 @@ function toChange(check: Check): CheckChange {
     check: check.id,
     status,
     output: output.slice(0, maxOutputLength),
-    // No date is later.
+    // A larger value would be no valid `Date`.
     atMillis: Math.min(check.sinceMillis, 8e15),
     by: check.by,
     revision: check.modRevision,

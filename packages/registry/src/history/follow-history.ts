@@ -1,7 +1,7 @@
 /**
- * Decides which changes an agent records. Each records those of its own node. What has no agent of its
- * own (dead and external nodes, programs that register themselves) is left to the first two living
- * nodes by name, so that the work does not grow with the number of agents.
+ * Decides which changes an agent records. Each agent records those of its own node. Dead nodes, external
+ * nodes and programs that register themselves have no agent. They are left to two _deputies_, the first
+ * two living nodes by name, so that the work does not grow with the number of agents.
  */
 import { LinkedSignal, sleep } from "@quorate/platform";
 import type { Catalog } from "../catalog.ts";
@@ -11,14 +11,17 @@ import type { HistoryRecorder } from "./history-recorder.ts";
 const deputyCount = 2;
 const expireMillis = 3_600_000;
 
-/** Tells a recorder of the changes that are up to the agent of a node. Call it before the catalog starts. */
+/**
+ * Passes a recorder the changes that the agent of a node is responsible for. Call it before the catalog
+ * starts.
+ */
 export function followHistory(
   catalog: Catalog,
   recorder: HistoryRecorder,
   { name, signal }: { readonly name: string; readonly signal: AbortSignal },
 ): void {
   const nodes = new Map<string, Node>();
-  /** Undefined after a node has come or gone. */
+  /** Caches whether this agent is a deputy; undefined after a node has come or gone. */
   let wasDeputy: boolean | undefined;
   const isDeputy = (): boolean =>
     (wasDeputy ??= catalog

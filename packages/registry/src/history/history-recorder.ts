@@ -20,9 +20,9 @@ import {
   trimRows,
 } from "./history-rows.ts";
 
-/** The changes of one row that wait. */
+/** The changes of one history row that wait to be written. */
 interface Unsaved {
-  /** The prefix of its service, or that of the nodes. */
+  /** The prefix within which rows are counted and trimmed: that of the service, or that of all nodes. */
   readonly group: string;
   readonly changes: readonly CheckChange[];
 }
@@ -32,7 +32,7 @@ const rowsPerTick = 200;
 const retryMillis = 10_000;
 const closeMillis = 2_000;
 const maxUnsavedRows = 10_000;
-/** A row is written this many times as changes come, and then once for each `rowMillis`. */
+/** The rate limit of one row: this many writes at once, and then one for each `rowMillis`. */
 const burstWrites = 10;
 const rowMillis = 60_000;
 const trimMillis = 10_000;
@@ -46,7 +46,7 @@ export class HistoryRecorder implements AsyncDisposable {
   readonly #keys: HistoryKeys;
   readonly #closed = new AbortController();
   readonly #unsaved = new Map<string, Unsaved>();
-  /** For rows that were written lately: when they have earned their whole burst again; monotonic. */
+  /** The monotonic time at which each recently written row may have a full burst of writes again. */
   readonly #restedMillis = new Map<string, number>();
   /** Groups that have got new rows since they were trimmed. */
   readonly #grown = new Set<string>();
@@ -61,17 +61,17 @@ export class HistoryRecorder implements AsyncDisposable {
     this.#keys = new HistoryKeys(root);
   }
 
-  /** Instances and nodes with changes that the store lacks. */
+  /** How many instances and nodes have changes that the store lacks. */
   get unsavedCount(): number {
     return this.#unsaved.size;
   }
 
-  /** Changes that were only logged, because too many were waiting. */
+  /** How many changes were only logged, because too many were waiting. */
   get droppedCount(): number {
     return this.#droppedCount;
   }
 
-  /** Takes two views of an instance; `next` is undefined if it was removed. */
+  /** Records the changes between two views of an instance; `next` is undefined if it was removed. */
   // Hot: once for every registration.
   recordInstance(previous: Instance | undefined, next: Instance | undefined): void {
     if (previous === undefined) return;
@@ -87,7 +87,7 @@ export class HistoryRecorder implements AsyncDisposable {
     this.#add(this.#keys.of(previous), this.#keys.service(service), previous.checks, changes);
   }
 
-  /** Takes two views of a node. */
+  /** Records the changes between two views of a node. */
   recordNode(previous: Node, next: Node): void {
     const atMillis = this.#client.runtime.clock.wallMillis();
     const revision = next.modRevision;
@@ -106,7 +106,7 @@ export class HistoryRecorder implements AsyncDisposable {
     );
   }
 
-  /** Writes what waits, for up to two seconds, and stops. It never throws. Idempotent. */
+  /** Writes the waiting changes, for up to two seconds, and stops. It never throws. Idempotent. */
   async close(): Promise<void> {
     if (this.#closed.signal.aborted) return;
     this.#closed.abort();
@@ -120,7 +120,7 @@ export class HistoryRecorder implements AsyncDisposable {
     over.abort();
   }
 
-  /** As {@link HistoryRecorder.close}. */
+  /** Calls {@link HistoryRecorder.close}. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
@@ -143,7 +143,7 @@ export class HistoryRecorder implements AsyncDisposable {
       this.#droppedCount += changes.length;
       return;
     }
-    // The states before may be unrecorded: first results, or changes that nobody saw.
+    // The previous states may be unrecorded: first results, or changes that nobody saw.
     const all = withChanges(waiting ?? [], [...statesOf(before), ...changes]);
     this.#unsaved.set(key, { group, changes: all });
     if (!this.#isWriting) void this.#write();
@@ -199,7 +199,7 @@ export class HistoryRecorder implements AsyncDisposable {
       await this.#saveBatch(keys.slice(first, first + rowsPerTransaction), signal);
   }
 
-  /** If another writer comes first, the changes go on waiting. */
+  /** Writes rows in one transaction. After a conflict with another writer, their changes keep waiting. */
   async #saveBatch(keys: readonly string[], signal: AbortSignal): Promise<void> {
     const stored = await readRows(this.#client, keys, { signal });
     const rows = keys.map((key, at) => {
@@ -234,7 +234,7 @@ export class HistoryRecorder implements AsyncDisposable {
       await trimRows(this.#client, { prefix, maxRows: maxRowsOfService }, { signal });
     await trimRows(this.#client, { prefix: this.#keys.root, maxRows }, { signal }).catch(
       (error: unknown) => {
-        // A user with the right to one service leaves the whole to others.
+        // A user who may write only one service's history leaves the total limit to others.
         if (!isDenied(error)) throw error;
       },
     );

@@ -18,10 +18,10 @@ import type { CheckChange } from "./changes.ts";
 /** The default prefix of the history's rows. */
 export const defaultHistoryRoot = "/quorate/history/";
 
-/** Rows that one transaction reads, writes or deletes. */
+/** How many rows one transaction reads, writes or deletes. */
 export const rowsPerTransaction = 50;
 
-/** Makes the keys of the history. They have the shape of the catalog's, and so have permissions. */
+/** Makes the keys of the history. They have the shape of the catalog's, so permissions work the same way. */
 export class HistoryKeys extends CatalogKeys {
   override service(service: string): string {
     return super.service(service.toLowerCase());
@@ -81,7 +81,7 @@ export async function listRows(
   return rows.sort((one, other) => one.modRevision - other.modRevision);
 }
 
-/** If a prefix has more than `maxRows`, deletes the oldest until a tenth of them is free. */
+/** If a prefix has more than `maxRows`, deletes the oldest rows until 90 % of that number are left. */
 export async function trimRows(
   client: Client,
   { prefix, maxRows }: { readonly prefix: string; readonly maxRows: number },
@@ -110,7 +110,7 @@ export async function expireRows(
   }
 }
 
-/** If one of the rows was written meanwhile, all stay until the next time. */
+/** Deletes rows in one transaction. If one of them was written meanwhile, all stay until the next time. */
 async function deleteRows(
   client: Client,
   rows: readonly KeyValue[],

@@ -11,10 +11,10 @@ import {
   readRows,
 } from "./history-rows.ts";
 
-/** A change, with whose it is. */
+/** A change, with the node and instance that it belongs to. */
 export interface HistoryEntry extends Omit<CheckChange, "revision"> {
   readonly node: string;
-  /** Of the instance; empty for a change of the node. */
+  /** The id of the instance; empty for a change of the node. */
   readonly id: string;
 }
 
@@ -33,7 +33,7 @@ export interface ReadHistoryOptions {
 interface Owner {
   readonly node: string;
   readonly id: string;
-  /** As they are now. */
+  /** The present checks. */
   readonly checks: readonly Check[];
 }
 
@@ -69,7 +69,7 @@ export async function readHistory(
     nodes.set(keys.node(owner.node), { node: owner.node, id: "", checks: each.node.checks });
   }
   const own = await readEntries(client, instances, instanceKeys, limit);
-  // A node that the service has left matters only until then.
+  // Changes of a node that the service has left are shown only up to the service's last change there.
   const leftMillis = new Map<string, number>();
   for (const { node, atMillis } of own)
     if (!nodes.has(keys.node(node)))
@@ -103,7 +103,7 @@ async function readEntries(
   });
 }
 
-/** The least recently written first. Undefined if the user may not read the prefix. */
+/** The keys below a prefix, the least recently written first; undefined if the user may not read them. */
 async function listKeys(client: Client, prefix: string): Promise<readonly string[] | undefined> {
   try {
     return (await listRows(client, prefix)).map((kv) => kv.keyText());

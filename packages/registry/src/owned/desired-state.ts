@@ -18,7 +18,7 @@ import type { Instance, Node } from "../views.ts";
 import type { Journal } from "./journal.ts";
 import type { NodeDirectory } from "./node-directory.ts";
 
-/** A result with the time at which it expires, since 1970. */
+/** A result with the time at which it expires, in milliseconds since 1970. */
 export interface SavedResult extends CheckResult {
   readonly untilMillis: number;
 }
@@ -29,7 +29,7 @@ const savedResult = z.object({
   by: z.string(),
   untilMillis: z.number(),
 });
-/** A store takes requests of 1.5 MiB, and it must take whatever is accepted here. */
+/** Largest row. The store accepts requests of 1.5 MiB, and every row that is accepted here must fit. */
 const maxRowBytes = 1024 * 1024;
 const stamp = { createRevision: 0, modRevision: 0 };
 
@@ -37,9 +37,9 @@ const stamp = { createRevision: 0, modRevision: 0 };
 export class DesiredState {
   readonly journal: Journal;
   readonly results: Map<string, SavedResult> = new Map();
-  /** False for a new or damaged directory, which may lack what the catalog has of this host. */
+  /** Whether the directory has all of this host's registrations. A new or damaged one may lack some. */
   isComplete: boolean;
-  /** Of the journal, when it was opened. */
+  /** How many lines of the journal could not be read when it was opened. */
   readonly skippedLines: number;
   readonly #keys: CatalogKeys;
   readonly #rows: NodeRows;

@@ -20,12 +20,12 @@ const minRewriteLength = 256 * 1024;
 /** A durable map of JSON values. Changes show in memory at once. */
 export class Journal {
   readonly path: string;
-  /** Complete lines that could not be read when it was opened. */
+  /** How many complete lines could not be parsed when the file was read. */
   damagedLines = 0;
   readonly #files: FileSystem;
   readonly #lines = new Map<string, string>();
   #liveLength = 0;
-  /** Undefined if the next flush must rewrite the file. */
+  /** The open file; undefined if the next flush must rewrite it. */
   #file: FileHandle | undefined;
   #sizeBytes = 0;
   #waiting: { text: string; readonly done: Deferred<void> } | undefined;
@@ -89,7 +89,7 @@ export class Journal {
     const { text, done } = this.#waiting;
     this.#waiting = undefined;
     this.#flushing = done.promise;
-    // A batch that nobody has asked for has no other handler.
+    // If nobody has called `flush` for this batch, its failure would be an unhandled rejection.
     done.promise.catch(() => undefined);
     void this.#write(text)
       .then(done.resolve, done.reject)

@@ -9,7 +9,7 @@ export interface NodeDirectory {
   /** A UUID that stays when the node is renamed. */
   readonly id: string;
   /**
-   * Names this directory on this running machine. Only one process at a time can have it, so an
+   * Identifies this directory on this running machine. Only one process at a time can lock it, so an
    * agent that finds its own value in the store knows that its predecessor has ended.
    */
   readonly place: string;
@@ -19,11 +19,10 @@ export interface NodeDirectory {
   close(): Promise<void>;
 }
 
-/** What {@link openNodeDirectory} works with. */
 export interface NodeDirectoryDependencies {
   readonly files: FileSystem;
   readonly random: Random;
-  /** Called once the directory exists. @returns See {@link NodeDirectory.place}. */
+  /** Called once the directory exists. @returns The value of {@link NodeDirectory.place}. */
   readonly findPlace: (path: string) => Promise<string>;
 }
 
@@ -52,7 +51,7 @@ export async function openNodeDirectory(
 }
 
 async function readId(files: FileSystem, path: string, random: Random): Promise<string> {
-  // Those who prepare machine images empty such files as often as they delete them.
+  // An empty file counts as missing: tools that prepare machine images often empty such files.
   const stored = (await readText(files, path))?.trim().toLowerCase();
   if (stored) {
     if (/^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(stored)) return stored;

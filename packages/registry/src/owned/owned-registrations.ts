@@ -1,11 +1,11 @@
 /**
- * The registrations of an agent with a data directory, which is their record.
+ * The registrations of an agent with a data directory, which is their source of truth.
  *
- * A change is acknowledged when it is on disk. While the store responds, it also waits until the
- * catalog shows it. The directory overrules the catalog, with three exceptions:
+ * A change is acknowledged when it is on disk. While the store responds, it also waits until the catalog
+ * shows it. The directory overrules the catalog, with three exceptions:
  *
  * - A new or damaged directory first adopts what the catalog has of this host.
- * - A row with a _request_ was changed on purpose, as by `quoratectl`, and is adopted.
+ * - A row that was changed on purpose, as by `quoratectl`, comes with a _request_ row, and is adopted.
  * - Tags are adopted if the instance has `enableTagOverride`.
  */
 import { isDeepStrictEqual } from "node:util";
@@ -31,12 +31,12 @@ import { Reconciler, type ReconcilerParts } from "./reconciler.ts";
 
 type Owner = NodeDefinition | ServiceDefinition;
 
-/** How long a change waits for the catalog. */
+/** How long a change waits until the catalog shows it. */
 const patienceMillis = 2_000;
-/** A quorum confirms the catalog every two seconds; after this time the store counts as away. */
+/** A quorum confirms the catalog every two seconds; after this time the store counts as unreachable. */
 const awayMillis = 4_000;
 
-/** A node's registrations on disk, and their way into the catalog. */
+/** Keeps a node's registrations on disk, and writes them to the catalog. */
 export class OwnedRegistrations implements Registrations {
   readonly #name: string;
   readonly #catalog: Catalog;
@@ -46,11 +46,14 @@ export class OwnedRegistrations implements Registrations {
   readonly #claim: NodeClaim;
   readonly #reconciler: Reconciler;
   readonly #listeners: ((checkIds: readonly string[]) => void)[] = [];
-  /** Rows with a change from this host that the catalog has not shown yet. It beats a request. */
+  /**
+   * Rows with a change from this host that the catalog has not shown yet. Such a change wins over a
+   * request.
+   */
   readonly #changed = new Set<string>();
-  /** The ids of rows that have a request, and whether it has been obeyed. */
+  /** The rows that an operator has changed, and whether that change has been adopted. */
   readonly #requests = new Map<string, boolean>();
-  /** Until the first repair, the node may be a rival's. */
+  /** Whether the first repair has run. Until then another host may hold the node, so nothing is written. */
   #hasBegun = false;
 
   constructor(name: string, parts: ReconcilerParts & { readonly claim: NodeClaim }) {
@@ -74,7 +77,7 @@ export class OwnedRegistrations implements Registrations {
           if (previous?.kind === "request" && previous.node === name && row === undefined)
             this.#requests.delete(previous.id);
           if (row?.kind !== "request" || row.node !== name) continue;
-          // A reload lists it again.
+          // A reload lists an unchanged request again.
           if (row.modRevision !== previous?.modRevision) this.#requests.set(row.id, false);
           if (this.#mayWrite()) this.#obey(row.id);
         }
@@ -89,7 +92,7 @@ export class OwnedRegistrations implements Registrations {
     });
   }
 
-  /** How many rows the catalog does not have as this agent wants them. */
+  /** How many rows differ between the catalog and the data directory. */
   get unsyncedCount(): number {
     return [...this.#reconciler.doubtful].filter((id) => !this.#reconciler.isEqual(id)).length;
   }
@@ -120,7 +123,10 @@ export class OwnedRegistrations implements Registrations {
     return { check: this.#withState(found.check), instance };
   }
 
-  /** Until a new directory has adopted the catalog's rows, it cannot say that an id is unknown. */
+  /**
+   * Rejects until a new directory has adopted the catalog's rows: it cannot say yet that an id is
+   * unknown.
+   */
   sync(): Promise<void> {
     if (this.#desired.isComplete) return Promise.resolve();
     const problem = "No cluster leader: this agent has not read its node's registrations yet";
@@ -145,7 +151,10 @@ export class OwnedRegistrations implements Registrations {
     await this.#change(id, undefined);
   }
 
-  /** Removes an instance that the catalog shows as critical, unless that is an earlier one. */
+  /**
+   * Removes an instance that stayed critical, unless the catalog still shows an earlier registration of
+   * it.
+   */
   async reap(id: string): Promise<void> {
     if (!this.#changed.has(id) && this.#reconciler.isEqual(id)) await this.deregister(id);
   }
@@ -169,7 +178,7 @@ export class OwnedRegistrations implements Registrations {
       ...row,
       maintenance: wanted && (row.maintenance ?? wanted),
     });
-    // The others go on sending traffic, which the caller must not be left to find out.
+    // Other hosts go on sending traffic to the instance, so the caller must get the error.
     if (isNoSpace(error)) throw error;
   }
 
@@ -228,7 +237,7 @@ export class OwnedRegistrations implements Registrations {
     this.#desired.markComplete();
   }
 
-  /** What an operator has changed while the agent was stopped is under its former name. */
+  /** Adopts the changes that an operator made under the host's former name while the agent was stopped. */
   #inheritRequests(former: string): void {
     const stored = this.#catalog.instancesOf(former);
     for (const id of new Set(["", ...this.#desired.instances.keys(), ...stored.keys()])) {
@@ -272,7 +281,7 @@ export class OwnedRegistrations implements Registrations {
     else if (own && stored) this.#adopt(id, { ...own, maintenance: stored.maintenance });
   }
 
-  /** Deletes the requests that have been obeyed, once that is on disk. */
+  /** Deletes the requests whose changes have been adopted, once those are on disk. */
   async #deleteRequests(): Promise<void> {
     const { client, keys } = this.#catalog;
     const obeyed = [...this.#requests]
@@ -316,7 +325,10 @@ export class OwnedRegistrations implements Registrations {
     for (const listener of this.#listeners) listener(ids);
   }
 
-  /** @returns The store's error, if it has refused the row. */
+  /**
+   * Stores a row on disk, and tries to write it to the catalog. @returns The store's error, if it
+   * rejected the row.
+   */
   async #change(
     id: string,
     row: Owner | undefined,
@@ -362,7 +374,7 @@ export class OwnedRegistrations implements Registrations {
     if (this.#noteResult(definition)) await this.#desired.journal.flush();
   }
 
-  /** Keeps a heartbeat in the journal while the store lacks it. @returns Whether that is changed. */
+  /** Keeps a heartbeat in the journal while the store lacks it. @returns Whether the journal has changed. */
   #noteResult({ id, probe, intervalMillis }: CheckDefinition): boolean {
     const last =
       probe.kind !== "ttl" || this.#isResultStored(id) ? undefined : this.#reports.lastOf(id);
@@ -379,7 +391,11 @@ export class OwnedRegistrations implements Registrations {
     );
   }
 
-  /** Runs a write unless the store is away, and waits briefly. @returns Its error; repairs follow. */
+  /**
+   * Runs a write unless the store is unreachable, and waits briefly for it.
+   *
+   * @returns The write's error. A later repair tries again.
+   */
   async #awaitStore(write: () => Promise<void>): Promise<unknown> {
     const { runtime, responseMillis } = this.#catalog.client;
     if (!this.#mayWrite()) return undefined;
@@ -392,7 +408,10 @@ export class OwnedRegistrations implements Registrations {
     return this.#hasBegun && !isAway && this.#claim.problem === undefined;
   }
 
-  /** This agent's last result, or else what the catalog has from before its start. */
+  /**
+   * A check with this agent's last result, or else with the state that the catalog has from before its
+   * start.
+   */
   #withState(check: Check): Check {
     const { id, name, notes, definition } = check;
     if (definition === undefined) return check;

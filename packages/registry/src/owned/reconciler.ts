@@ -1,9 +1,8 @@
 /**
  * Makes the catalog's rows of a node equal to its desired state; Consul calls this anti-entropy.
  *
- * A row is _doubtful_ from any change on either side until both are seen to be equal. So whatever is
- * lost or changed in the store is written again, without a periodic scan. Rows go by the id of their
- * instance, and the empty id is the node's own.
+ * A row counts as _out of sync_ from any change on either side until both are seen to be equal. So
+ * whatever is lost or changed in the store is written again, without a periodic scan.
  */
 import { isDeepStrictEqual } from "node:util";
 import { EtcdError } from "@quorate/client";
@@ -14,10 +13,9 @@ import type { CheckReports } from "../check-reports.ts";
 import type { CheckDefinition, NodeDefinition, ServiceDefinition } from "../definitions.ts";
 import type { DesiredState } from "./desired-state.ts";
 
-/** Two transactions' worth of registrations. */
+/** How many rows are written at the same time: about two transactions' worth of registrations. */
 const parallelWrites = 100;
 
-/** What a {@link Reconciler} works with. */
 export interface ReconcilerParts {
   readonly catalog: Catalog;
   readonly writer: CatalogWriter;
@@ -52,7 +50,7 @@ export class Reconciler {
       ?.definition;
   }
 
-  /** Resolves when the row is as desired. @throws Errors of the store; the row stays doubtful. */
+  /** Resolves when the row is as desired. @throws Errors of the store; the row stays out of sync. */
   async write(id: string): Promise<void> {
     for (let other = this.#writing.get(id); other !== undefined; other = this.#writing.get(id))
       await other;
@@ -64,7 +62,10 @@ export class Reconciler {
     if (this.isEqual(id)) this.doubtful.delete(id);
   }
 
-  /** Writes all doubtful rows. One that the store refuses holds up no other. @throws The first error. */
+  /**
+   * Writes all rows that are out of sync. A row that the store rejects holds up no other. @throws The
+   * first error.
+   */
   async writeAll(): Promise<void> {
     const ids = [...this.doubtful];
     const errors: unknown[] = [];
@@ -92,7 +93,10 @@ export class Reconciler {
     else await writer.replaceNode(this.#name, row, states);
   }
 
-  /** With these in the same transaction, a healthy instance is never seen as critical. */
+  /**
+   * The states of new checks. They are written with the registration, so a healthy instance never shows
+   * as critical.
+   */
   async #firstStates(checks: readonly CheckDefinition[]): Promise<Map<string, LeasedState>> {
     const { catalog, reports } = this.#parts;
     const states = new Map<string, LeasedState>();

@@ -6,11 +6,11 @@ import { NameLookups } from "./name-lookups.ts";
 const reserved = ["169.254.0.0/16", "fe80::/10", "fd00:ec2::254", "100.100.100.200"];
 
 /**
- * Which addresses checks may call. A host name is judged by the addresses that it has at each probe,
- * and the probe connects to exactly those.
+ * The addresses that health checks may call. A host name is resolved at each probe, and the probe
+ * connects only to those of its addresses that are allowed.
  */
 export class AllowedTargets {
-  /** The look-ups of all probes that are judged by these networks. */
+  /** The name look-ups that all probes with these allowed networks share. */
   readonly lookups: NameLookups = new NameLookups();
   readonly #networks = new BlockList();
   /** Whether the networks are the forbidden ones. */
@@ -31,7 +31,7 @@ export class AllowedTargets {
     }
   }
 
-  /** Why a probe is not accepted, as far as that is known without a look-up. */
+  /** Why a probe's target is not allowed, as far as that is known without a name look-up. */
   refusalOf(given: Probe): string | undefined {
     const probe = given.kind === "external" ? given.runs : given;
     if (probe === undefined || !("url" in probe || "address" in probe)) return undefined;
@@ -53,12 +53,12 @@ export class AllowedTargets {
   }
 }
 
-/** Without the brackets of an IPv6 address. */
+/** The host of a URL, without the brackets of an IPv6 address. */
 export function hostOf({ hostname }: { readonly hostname: string }): string {
   return hostname.replace(/^\[|\]$/g, "");
 }
 
-/** Splits `host:port`. No host means this one. */
+/** Splits `host:port`. An empty host means `localhost`. */
 export function splitAddress(address: string): { readonly host: string; readonly port: number } {
   const colon = address.lastIndexOf(":");
   const host = hostOf({ hostname: address.slice(0, colon) });

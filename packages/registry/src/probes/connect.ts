@@ -18,13 +18,12 @@ import type { ProbeResult } from "./probe-result.ts";
 export interface Attempt {
   /** The addresses of a host that may be called. */
   readonly resolve: (host: string) => Promise<readonly { readonly address: string }[]>;
-  /** Aborts when the probe has ended. It closes all connections. */
+  /** Aborts when the probe has ended, which closes all its connections. */
   readonly signal: AbortSignal;
-  /** What the probe has found if its time ends now. Without it, that is a failure. */
+  /** The probe's result if its deadline passes now. If this is undefined, the deadline is a failure. */
   atDeadline?: (() => ProbeResult) | undefined;
 }
 
-/** Where to connect. */
 export interface Endpoint {
   readonly host: string;
   readonly port: number;
@@ -43,7 +42,10 @@ const systemCaFiles = [
 const secureOptions = constants.SSL_OP_LEGACY_SERVER_CONNECT;
 const contexts: { node?: SecureContext; system?: SecureContext | undefined } = {};
 
-/** Opens a TCP connection to the address of a host that accepts one first. */
+/**
+ * Opens a TCP connection. The host's addresses are tried in a staggered race, and the first to accept
+ * wins.
+ */
 export async function openTcp({ host, port }: Endpoint, attempt: Attempt): Promise<Socket> {
   const addresses = await attempt.resolve(host);
   const { signal } = attempt;

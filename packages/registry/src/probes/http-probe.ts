@@ -15,14 +15,14 @@ type HttpProbe = Extract<Probe, { kind: "http" }>;
 interface Request {
   readonly url: URL;
   readonly method: string;
-  /** By their names in lower case. */
+  /** The headers, by their names in lower case. */
   readonly headers: ReadonlyMap<string, readonly [name: string, values: readonly string[]]>;
   readonly body: string;
 }
 
 interface Response {
   readonly head: ResponseHead;
-  /** What has come of the body so far. */
+  /** The part of the body that has arrived so far. */
   readonly text: () => string;
   /** Resolves when there is nothing more to wait for. */
   readonly ended: Promise<unknown>;
@@ -76,7 +76,7 @@ function headersOf(
     const credentials = Buffer.from(unescape(`${url.username}:${url.password}`));
     set("Authorization", `Basic ${credentials.toString("base64")}`);
   }
-  // They may hold credentials, which are not for another host.
+  // The check's headers may hold credentials, so they do not follow a redirect to another host.
   if (url.hostname === new URL(probe.url).hostname)
     for (const [name, values] of Object.entries(probe.headers))
       if (!/^(content-length|transfer-encoding)$/i.test(name))
@@ -126,7 +126,7 @@ function sendHttp1(socket: Socket, { url, method, headers, body }: Request): Pro
   });
 }
 
-/** For a server that speaks nothing else. */
+/** Sends the request over HTTP/2, for a server that does not accept HTTP/1.1. */
 async function sendHttp2(
   socket: Socket,
   { url, method, headers, body }: Request,

@@ -11,14 +11,14 @@ export interface ResponseHead {
   readonly location: string | undefined;
 }
 
-/** Go's limit. Informational responses count towards it. */
+/** Largest head, as in Go. Informational responses count towards it. */
 const maxHeadBytes = 10 * 2 ** 20;
-/** Enough for the output, even in small chunks. */
+/** How much of the raw body is read: enough for the output, even if it comes in small chunks. */
 const maxRawBodyBytes = 8 * maxOutputBytes;
 
 /** Takes the bytes of a connection, and keeps the head and the beginning of the body. */
 export class ResponseReader {
-  /** Undefined until it is complete. */
+  /** The head of the response; undefined until it is complete. */
   head: ResponseHead | undefined;
   readonly #method: string;
   #status: Omit<ResponseHead, "location"> | undefined;
@@ -31,7 +31,7 @@ export class ResponseReader {
     this.#method = method;
   }
 
-  /** @throws If it is not HTTP. */
+  /** Adds bytes from the connection. @throws If they are not HTTP. */
   add(chunk: Buffer): void {
     const text = chunk.toString("latin1");
     let begin = 0;

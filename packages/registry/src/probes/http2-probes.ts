@@ -28,7 +28,7 @@ export async function probeGrpc(
   for (const event of ["response", "trailers"])
     stream.on(event, (more: object) => Object.assign(headers, more));
   const name = Buffer.from(probe.service);
-  // A length of two bytes may be padded, so this holds for all names of up to 16,383 bytes.
+  // A varint may be padded to two bytes, so this encoding fits all names of up to 16,383 bytes.
   const frame = Buffer.concat([
     Buffer.from([0, 0, 0, 0, 0, 0x0a, 0x80 | (name.length & 0x7f), name.length >> 7]),
     name,

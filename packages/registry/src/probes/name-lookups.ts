@@ -18,10 +18,10 @@ type Addresses = readonly LookupAddress[];
 
 /** A look-up in this process counts as slow after this time. */
 const patienceMillis = 100;
-/** Node gives half of the threads to look-ups. */
+/** Most look-ups in the helper at a time. Node gives half of its threads to look-ups. */
 const helperLookupsMax = 128;
 const helperIdleMillis = 60_000;
-// It kills itself, because an exit would wait for the look-ups.
+// The helper kills itself, because an exit would wait for its look-ups.
 const helperSource = `
 process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
 process.on("message", (host) => require("node:dns").lookup(host, { all: true },

@@ -7,7 +7,7 @@ export class OwnTroubleError extends Error {
   override readonly name = "OwnTroubleError";
 }
 
-/** No descriptor, memory, process or local port is left. */
+/** Error codes that say that this host has no descriptor, memory, process or local port left. */
 const shortages = new Set<unknown>([
   "EMFILE",
   "ENFILE",
@@ -19,7 +19,7 @@ const shortages = new Set<unknown>([
   "EADDRNOTAVAIL",
 ]);
 
-/** Whether an error is this process's or this host's, whatever the state of the service. */
+/** Whether an error is caused by this process or this host, whatever the state of the service. */
 export function isOwnTrouble(error: unknown): boolean {
   if (error instanceof AggregateError) return error.errors.some(isOwnTrouble);
   if (error instanceof OwnTroubleError) return true;
@@ -36,7 +36,7 @@ function hasIpv6({ isLoopback }: { readonly isLoopback: boolean }): boolean {
       .flat()
       .some((each) => each?.family === "IPv6" && each.internal === isLoopback && !each.scopeid);
   } catch {
-    // The list takes a descriptor, too.
+    // Listing the interfaces needs a descriptor too, so its failure is this host's trouble.
     return true;
   }
 }

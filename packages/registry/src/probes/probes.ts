@@ -19,7 +19,7 @@ export type NetworkProbe = ActiveProbe | Extract<AgentProbe, { kind: "udp" | "h2
 
 const titles = { tcp: "TCP connect", grpc: "gRPC check", udp: "UDP", h2ping: "H2PING" } as const;
 
-/** Runs a probe. It never rejects; without a result by the end of the signal, it is critical. */
+/** Runs a probe. It never rejects; if the signal aborts before there is a result, the result is critical. */
 export async function runProbe(
   probe: NetworkProbe,
   targets: AllowedTargets,
@@ -69,7 +69,7 @@ async function run(probe: NetworkProbe, attempt: Attempt): Promise<ProbeResult> 
   return { status: "passing", output: "Success" };
 }
 
-/** As in Consul, silence passes: only a closed port says that nobody listens. */
+/** Sends a datagram. As in Consul, silence passes: only a closed port shows that nobody listens. */
 async function probeUdp({ host, port }: Endpoint, attempt: Attempt): Promise<ProbeResult> {
   const addresses = (await attempt.resolve(host)).map(({ address }) => address);
   const address = addresses.find((each) => !isIPv6(each)) ?? addresses[0] ?? host;
