@@ -41,7 +41,7 @@ import { tokenOptionsOf } from "./token-options.ts";
 
 /** What an agent gets from the program that runs it. */
 export interface AgentHost {
-  /** From `openDataDirectory`; needed if the options name one. The agent closes it. */
+  /** The result of `openDataDirectory`; needed if the options name a directory. The agent closes it. */
   readonly directory?: NodeDirectory | undefined;
   /** Called when the node has left the catalog on request; the agent should be closed then. */
   readonly onLeft?: () => void;

@@ -140,7 +140,7 @@ export class CheckScheduler {
     logger?.warn("cannot probe a service; its check keeps its status", { check, error });
   }
 
-  /** Undefined for a check that nobody has reported on, or whose result has expired. */
+  /** A check with its stored result; undefined if nobody has reported one, or it has expired. */
   #storedResult(id: string): Check | undefined {
     const check = this.#find(id);
     return check?.by === "" ? undefined : check;

@@ -60,7 +60,7 @@ export class Prober {
     return this.#scripts().byCheckId.get(stored.id)?.definition ?? stored;
   }
 
-  /** It never rejects. */
+  /** Runs one probe of a check. It never rejects. */
   async probe(
     checkId: string,
     probe: ActiveProbe | AgentProbe,

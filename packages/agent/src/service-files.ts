@@ -18,9 +18,9 @@ import { refuseMisspeltDeclaration, refuseUnknownKeys } from "./service-file-key
 export interface Declared {
   readonly services: readonly ServiceRegistration[];
   readonly checks: readonly CheckRegistration[];
-  /** Those of the services and the others, by their ids. */
+  /** All declared checks by id: those inside services, and the separate ones. */
   readonly allChecks: ReadonlyMap<string, CheckDefinition>;
-  /** By the id of the check. */
+  /** The commands of script checks, by check id. */
   readonly scripts: ReadonlyMap<string, Script>;
   /** Keys that declare nothing, such as the settings of a Consul agent, each with its file. */
   readonly ignored: readonly string[];

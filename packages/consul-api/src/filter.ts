@@ -33,7 +33,10 @@ const maxTokens = 2_000;
 const maxPatterns = 8;
 const maxPatternLength = 512;
 const maxProgramSize = 5_000;
-/** About a second at worst. A pattern of 30 instructions gets through 100,000 different names. */
+/**
+ * Most matching steps for one filter: about a second at worst. A pattern of 30 instructions gets through
+ * 100,000 different names.
+ */
 const maxSteps = 50_000_000;
 /** Fields that are maps, whose keys are the user's. */
 const isMap = (field: string): boolean => /(Meta|TaggedAddresses)$/.test(field);
@@ -70,7 +73,7 @@ class Parser {
   readonly #example: Shape;
   #at = 0;
   #patterns = 0;
-  /** Of all its patterns. */
+  /** The size of all regular expressions of the filter, in instructions. */
   #instructions = 0;
   /** Instructions times characters, of all matches so far. */
   #steps = 0;

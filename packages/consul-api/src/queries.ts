@@ -15,7 +15,7 @@ import type { Caller, Tokens } from "./tokens.ts";
 
 /** What a request reads. */
 export interface Query {
-  /** At least 1; it changes whenever the result may have. */
+  /** The query's index: at least 1, and different whenever the result may have changed. */
   index(): number;
   /** Calls back whenever the result may have changed. @returns A function that ends this. */
   subscribe(listener: () => void): () => void;
@@ -44,7 +44,7 @@ interface Group {
   readonly token: string;
   /** What all of them have. */
   readonly known: Result;
-  /** With what ends the wait of each. */
+  /** The waiting responses, each with the function that ends its wait. */
   readonly waiters: Map<ServerResponse, () => void>;
   readonly unsubscribe: () => void;
   isScheduled: boolean;
@@ -233,7 +233,7 @@ function toResult(
   return { index, status, body, prepared: new PreparedResponse(status, headers, body) };
 }
 
-/** Without the compressed body, which is at most as large. */
+/** The bytes that a result takes in the cache, without the compressed body, which is at most as large. */
 function sizeOf(name: string, { body }: Result): number {
   return 800 + name.length + body.length;
 }

@@ -22,7 +22,7 @@ export interface ServiceRegistration {
 /** A check that is registered by itself. */
 export interface CheckRegistration {
   readonly definition: CheckDefinition;
-  /** Empty for a check of the node. */
+  /** The id of the check's instance; empty for a check of the node. */
   readonly serviceId: string;
   readonly status: Status;
   readonly output: string;

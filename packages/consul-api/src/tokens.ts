@@ -32,7 +32,10 @@ export type { Caller };
 export interface TokenOptions {
   /** Policies of other datacenters do not count. @default "dc1" */
   readonly datacenter?: string;
-  /** For callers without a token; a function is asked every two seconds. @default the anonymous token */
+  /**
+   * The token of callers that send none; a function is called every two seconds. @default the anonymous
+   * token
+   */
   readonly defaultToken?: string | (() => string) | undefined;
   /** Switches enforcement on. @default `deny` if the store has users, else what other agents have */
   readonly defaultPolicy?: DefaultPolicy | undefined;
@@ -125,7 +128,7 @@ export class Tokens {
     return this.#revision !== undefined;
   }
 
-  /** Undefined if it is only the store's users, or nothing, that switches enforcement on. */
+  /** The default policy in force; undefined if only the store's users, or nothing, switch enforcement on. */
   get defaultPolicy(): DefaultPolicy | undefined {
     const shared = this.rows.defaultPolicy;
     // A row from the time before the users must not open an agent that they have closed.

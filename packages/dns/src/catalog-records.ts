@@ -42,9 +42,9 @@ export const emptyOwner: Owner = new Owner(() => []);
 
 interface InstanceRecords {
   readonly hosts: readonly Host[];
-  /** Undefined if its main address cannot be put into a record. */
+  /** The target of the instance's SRV record; undefined if its main address cannot be put into a record. */
   readonly target: Target | undefined;
-  /** With the default port. */
+  /** The SRV record with the default port. */
   srv?: WireRecord;
 }
 
@@ -53,7 +53,7 @@ interface ServiceRecords {
   readonly spellings: readonly string[];
   /** The names of its instances' ports, in lower case. */
   readonly ports: ReadonlySet<string>;
-  /** By what may be read and by port, then by tag; the empty tag has all instances. */
+  /** The owners of records, by read permission and port, then by tag; the empty tag has all instances. */
   readonly owners: Map<string, ReadonlyMap<string, Owner>>;
 }
 
@@ -172,7 +172,7 @@ export class CatalogRecords {
     return owners;
   }
 
-  /** Those of the preferred zone if there are any, else all. */
+  /** The instances in the preferred zone if there are any, else all. */
   #nearest(instances: readonly Instance[]): readonly Instance[] {
     const zone = this.#preferredZone;
     const near = zone ? instances.filter((each) => zoneOf(each) === zone) : [];

@@ -11,7 +11,7 @@ import { TcpConnections } from "./tcp-connections.ts";
 const bindAttempts = 20;
 /** Beyond this many unsent responses, queries are dropped; their clients ask again. */
 const sendQueueMax = 1_024;
-/** For bursts while the process is busy. The kernel may grant less. */
+/** The UDP receive buffer, which holds bursts while the process is busy. The kernel may grant less. */
 const receiveBufferBytes = 2 ** 20;
 
 /**

@@ -27,7 +27,7 @@ export const types = {
 
 /** What is asked. */
 export interface Question {
-  /** In lower case, without the root. */
+  /** The labels of the name, in lower case, without the root. */
   readonly labels: readonly string[];
   readonly type: number;
   readonly class: number;
@@ -46,7 +46,7 @@ export interface Edns {
 export interface Query {
   readonly packet: Buffer;
   readonly opcode: number;
-  /** Undefined unless the packet is well-formed and has exactly one. */
+  /** The question; undefined unless the packet is well-formed and has exactly one. */
   readonly question: Question | undefined;
   readonly edns: Edns | undefined;
 }

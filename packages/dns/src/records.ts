@@ -24,7 +24,7 @@ export interface Target {
 export interface RecordSet {
   /** Each response shuffles them in place. */
   readonly records: WireRecord[];
-  /** Of all records with their pointers. */
+  /** The size of all records, including their name pointers. */
   readonly sizeBytes: number;
 }
 

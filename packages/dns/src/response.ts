@@ -105,7 +105,10 @@ export class ResponseWriter {
     return Buffer.from(buffer.subarray(0, this.#offset));
   }
 
-  /** Also writes their additional records. @returns Whether all answers fit, or the sample that is enough. */
+  /**
+   * Writes the answers and their additional records. @returns Whether all answers fit, or a sample that
+   * is enough.
+   */
   #writeAnswers(
     { aliases = [], answers = noRecords }: Result,
     sampleSize: number | undefined,

@@ -15,7 +15,7 @@ const queriesPerTurn = 32;
 export class TcpConnections {
   readonly #respond: Responder;
   readonly #timers: Timers;
-  /** With their deadlines; the one that has been idle longest comes first. */
+  /** The open connections with their idle timers; the one that has been idle longest comes first. */
   readonly #open = new Map<Duplex, Timer>();
   /** How many queries of a connection wait for recursors. */
   readonly #deferred = new WeakMap<Duplex, number>();
@@ -32,7 +32,7 @@ export class TcpConnections {
     const [idlest] = this.#open.keys();
     if (idlest !== undefined && this.#open.size >= this.#max) this.#drop(idlest);
     this.#renew(socket);
-    /** Of the query whose prefix has been read. */
+    /** The length of the next query, once its prefix has been read. */
     let length: number | undefined;
     let isYielding = false;
     const serve = (): void => {

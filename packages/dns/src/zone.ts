@@ -21,15 +21,15 @@ import {
 } from "./records.ts";
 import { drawRecord, type Result } from "./response.ts";
 
-/** See `DnsOptions`. */
+/** The part of `DnsOptions` that describes the zone. */
 export interface ZoneOptions {
   /** This agent's node, which NS and SOA records name. */
   readonly node: string;
-  /** With or without the final dot. @default "consul." */
+  /** The zone's name, with or without the final dot. @default "consul." */
   readonly zone?: string | undefined;
   /** A label that may precede the zone. @default "dc1" */
   readonly datacenter?: string | undefined;
-  /** Of positive responses; negative ones are never cached. @default 0 */
+  /** The TTL of positive responses; negative ones are never cached. @default 0 */
   readonly ttlSeconds?: number | undefined;
   /** Whether instances with a warning are left out. Protected ones stay. @default false */
   readonly isOnlyPassing?: boolean | undefined;

@@ -60,7 +60,7 @@ export interface GatewayDependencies {
   readonly mounts?: readonly GatewayMount[];
 }
 
-/** See {@link GatewayDependencies.mounts}. */
+/** A handler for all paths with a prefix: an entry of {@link GatewayDependencies.mounts}. */
 export interface GatewayMount {
   /** Begins with `/`. Compared with the path as text. */
   readonly prefix: string;

@@ -27,8 +27,8 @@ export interface MemberHealth {
 /** The versions in the response of `/version`. */
 export interface MemberVersions {
   readonly server: string;
-  /** Undefined until the cluster has agreed on one. */
+  /** The cluster's version; undefined until its members have agreed on one. */
   readonly cluster: string | undefined;
-  /** Undefined until it is known. */
+  /** The storage version; undefined until it is known. */
   readonly storage: string | undefined;
 }

@@ -9,7 +9,7 @@ import type { Socket } from "node:net";
 /** How many connections a listener keeps. */
 export interface ConnectionLimits {
   readonly total: number;
-  /** From one IP address. */
+  /** Most connections from one IP address. */
   readonly perClient: number;
   /** Called for each connection that is closed or refused because of a limit. */
   readonly onDropped?: (outcome: "closed" | "refused", client: string) => void;
@@ -18,7 +18,10 @@ export interface ConnectionLimits {
 /** The connections that one limit applies to. */
 interface Group {
   count: number;
-  /** In the order in which they were last seen in use. Those found waiting leave until they are done. */
+  /**
+   * The connections that may be closed, the longest idle first. One that waits for a response is left
+   * out meanwhile.
+   */
   readonly candidates: Set<Connection>;
 }
 
@@ -27,7 +30,7 @@ interface Connection {
   readonly name: string;
   readonly client: string;
   readonly groups: readonly [own: Group, all: Group];
-  /** To its last request. */
+  /** The last response that its handler did not end at once. */
   response: ServerResponse | undefined;
   /** What it had read and written when it was last looked at. */
   seenBytes: number;

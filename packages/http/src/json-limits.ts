@@ -18,7 +18,7 @@ export interface JsonLimits {
  */
 export function jsonLimitProblem(bytes: Uint8Array, limits: JsonLimits): string | undefined {
   const { maxDepth, maxValues, maxMembers = Infinity, maxDigits = Infinity } = limits;
-  /** Of the objects that are open, by their depth. */
+  /** The number of members of each open object, by its depth. */
   const members = [0];
   let depth = 0;
   let values = 0;

@@ -60,7 +60,7 @@ export class HttpListener {
     this.#port.once("listening", () => http.emit("listening"));
   }
 
-  /** For calls to other instances that have the same settings: this certificate, and these CAs. */
+  /** TLS options for calls to other instances with the same settings: this certificate, and these CAs. */
   get peerTls(): ConnectionOptions | undefined {
     return this.#certificates?.client;
   }

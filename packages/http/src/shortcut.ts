@@ -26,7 +26,7 @@ export interface SimpleRequest {
 export type Shortcut = (request: SimpleRequest) => PreparedResponse | undefined;
 
 interface Fields {
-  /** From the end of the request line to the empty line. Most requests repeat it. */
+  /** The header lines as they came. Most requests repeat those of the one before. */
   readonly text: string;
   readonly host: string;
   readonly bodyBytes: number;
@@ -36,10 +36,13 @@ interface Fields {
 const headMaxBytes = Math.min(maxHeaderSize, 4_096);
 const requestLine = /^(GET|PUT|POST|DELETE) (\/[\w.~!$&'()*+,;=:@/?%-]*) HTTP\/1\.1(?=\r\n)/;
 const fieldLine = /^([\w-]+): ([!-~](?:[ -~]*[!-~])?)?$/;
-/** They change where a request ends, or what becomes of the connection. */
+/** Headers that change where a request ends, or what becomes of the connection. */
 const unusualNames = ["transfer-encoding", "upgrade", "expect", "proxy-connection"];
 
-/** See the head of the file. Call it before the server listens. */
+/**
+ * Lets a shortcut respond to simple requests before `node:http` parses them. Call it before the server
+ * listens.
+ */
 export function addShortcut(server: Server, shortcut: Shortcut): void {
   const connections = new WeakMap<Socket, Connection>();
   const keepAlive = `Connection: keep-alive\r\nKeep-Alive: timeout=${server.keepAliveTimeout / 1_000}`;
@@ -71,9 +74,9 @@ export function addShortcut(server: Server, shortcut: Shortcut): void {
 class Connection {
   readonly #socket: Socket;
   readonly #respond: (request: SimpleRequest) => Uint8Array | undefined;
-  /** Of the last request. */
+  /** The headers of the last request. */
   #fields: Fields | undefined;
-  /** Of the body of the last request. */
+  /** How many bytes of the last request's body have yet to come. */
   #missingBytes = 0;
   /** Requests that `node:http` has yet to respond to. */
   #pendingCount = 0;
@@ -125,7 +128,10 @@ class Connection {
   }
 }
 
-/** Undefined unless each name comes once, with a value in ASCII, and the connection stays open. */
+/**
+ * Parses header lines; undefined unless each name comes once, with a value in ASCII, and the connection
+ * stays open.
+ */
 function parseFields(text: string): Fields | undefined {
   const values = new Map<string, string>();
   for (const line of text.split("\r\n")) {

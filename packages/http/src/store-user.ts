@@ -50,7 +50,10 @@ export function storeUser<Client extends StoreClient<Client>>(
   };
 }
 
-/** Undefined if the caller is anonymous, as all are to a store without users. */
+/**
+ * The store's token for a caller; undefined if the caller is anonymous, as all are to a store without
+ * users.
+ */
 async function tokenOf(
   own: StoreClient<unknown>,
   credentials: Credentials | undefined,
@@ -87,7 +90,7 @@ const certificateProblem =
 const wrongPassword = (): Error => new HttpError(401, "The user name or password is wrong");
 const wrongToken = (): Error => new HttpError(401, "The token is invalid or has expired");
 
-/** By the codes of the client's errors. */
+/** The HTTP error for each code of the client's errors that means a refusal. */
 const refusals = new Map<unknown, () => Error>([
   ["user-empty", () => new HttpError(401, "The store has users: send a name and password")],
   ["authentication-failed", wrongPassword],

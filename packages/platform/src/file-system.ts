@@ -44,7 +44,7 @@ export interface FileSystem {
   lock(path: string): Promise<FileLock | undefined>;
 }
 
-/** See {@link FileSystem.open}. */
+/** How {@link FileSystem.open} opens a file. */
 export type OpenMode = "read" | "write" | "create" | "create-or-truncate";
 
 /** What {@link FileSystem.stat} tells. */

@@ -25,12 +25,12 @@ export interface RoleBody extends LinksBody, Pick<Role, "id" | "name" | "descrip
 /** A token in a request or a response. */
 export interface TokenBody
   extends LinksBody, Pick<Token, "id" | "description" | "isLocal" | "expiresMillis"> {
-  /** Empty if it is absent or hidden. */
+  /** The token's secret; empty if it is absent or hidden. */
   readonly secret: string;
   readonly roles: readonly Reference[];
   readonly ttlMillis: number;
   readonly createdMillis: number | undefined;
-  /** Of a token from before Consul 1.4. */
+  /** The inline rules of a token from before Consul 1.4. */
   readonly legacyRules: string;
   readonly authMethod: string;
 }

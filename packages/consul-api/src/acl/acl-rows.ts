@@ -74,7 +74,7 @@ export class AclRows {
     return this.mirror.rows.has(`${this.root}bootstrapped`);
   }
 
-  /** Undefined unless an agent has been started with one. */
+  /** The default policy that agents share; undefined unless an agent has been started with one. */
   get defaultPolicy(): DefaultPolicy | undefined {
     const row = this.mirror.rows.get(`${this.root}default-policy`);
     return row && (row.text() === "allow" ? "allow" : "deny");
@@ -105,7 +105,7 @@ export class AclRows {
       throw new HttpError(503, "The copy of the tokens does not follow the store");
   }
 
-  /** With tokens that have expired. */
+  /** All records of a kind by id, including tokens that have expired. */
   all<Each extends Kind>(kind: Each): ReadonlyMap<string, Stored<Records[Each]>> {
     return this.#records[kind];
   }

@@ -14,7 +14,7 @@ export type DefaultPolicy = "allow" | "deny";
 interface Table {
   readonly exact: Map<string, Level>;
   readonly prefixes: Map<string, Level>;
-  /** Of the prefixes, longest first. */
+  /** The lengths of the prefixes, longest first. */
   readonly lengths: number[];
 }
 

@@ -35,7 +35,7 @@ export interface Token extends Links {
   readonly isLocal: boolean;
   readonly createdMillis: number;
   readonly expiresMillis?: number | undefined;
-  /** See {@link hashOfSecret}. */
+  /** The hash of the token's secret, from {@link hashOfSecret}. */
   readonly secretHash: string;
   /** With the secret, it makes the password of the token's user in the store. No route shows it. */
   readonly salt: string;

@@ -15,7 +15,7 @@ export interface Rule {
   readonly level: Level;
 }
 
-/** With those that Quorate does not have, because real policies name them. */
+/** Resources whose rules take a name. Some are unknown to Quorate, but real policies have them. */
 const named = ["agent", "key", "node", "service", "session", "event", "query", "identity"];
 const unnamed = ["acl", "operator", "keyring", "mesh", "peering"];
 

@@ -15,11 +15,11 @@ export interface Layout {
 /** The merged spans that a user may read and write. */
 export type Grants = Readonly<Record<"read" | "write", readonly Span[]>>;
 
-/** Above every key that is text. */
+/** A key that sorts after every key that is text. */
 const lastKey = Buffer.of(0xff, 0xff);
 const all = [{ begin: Buffer.of(), end: lastKey }];
 
-/** Those of the role `root`. */
+/** The grants of the role `root`. */
 export const allGrants: Grants = { read: all, write: all };
 
 /** Reads a user's roles. @param own - Signed in as that user. */

@@ -42,7 +42,7 @@ export interface Facts {
 /** What operations have done. The prefixes count first. */
 export interface Changes {
   readonly deletedPrefixes: readonly string[];
-  /** Undefined for a deleted key. */
+  /** The new entry of each changed key; undefined for a deleted key. */
   readonly keys: ReadonlyMap<string, StoredEntry | undefined>;
 }
 

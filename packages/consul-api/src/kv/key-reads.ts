@@ -44,7 +44,7 @@ interface Reading extends KeyRead {
 interface Survey {
   readonly revision: number;
   readonly digest: string;
-  /** Undefined if it is too large to keep. */
+  /** The body of the response; undefined if it is too large to keep. */
   readonly body: Uint8Array | undefined;
   readonly isEmpty: boolean;
   /** The highest `ModifyIndex` in the result. */
@@ -64,7 +64,7 @@ const failedWatchMillis = 250;
 
 /** Makes the queries for keys. */
 export class KeyReads {
-  /** For responses that are read from the store while they are being sent. */
+  /** Limits how many responses are read from the store while they are being sent. */
   readonly streams: Turns = new Turns(32);
   readonly #folders = new Turns(32);
   readonly #catalog: Catalog;

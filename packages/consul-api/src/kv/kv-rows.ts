@@ -29,7 +29,7 @@ export interface Entry {
   readonly holder?: Holder | undefined;
 }
 
-/** With the revisions of its row. */
+/** An entry with the revisions of its row. */
 export interface StoredEntry extends Entry {
   readonly createRevision: number;
   readonly modRevision: number;

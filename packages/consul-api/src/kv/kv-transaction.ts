@@ -54,7 +54,10 @@ export class KvTransactions {
   readonly #rows: KvRows;
   readonly #sessions: Sessions;
   readonly #rights: KeyRights;
-  /** By the first key that they change. This agent's own need not race each other. */
+  /**
+   * Queues this agent's transactions by the first key that they change, so that they do not race each
+   * other.
+   */
   readonly #turns = new Map<string, Turns>();
   #underWay = 0;
 

@@ -9,7 +9,7 @@ export { decodeEntry, defaultKvRoot };
 /** A key that a living session has acquired. */
 export interface Contender {
   readonly session: Pick<Session, "name" | "node"> & { readonly id: string };
-  /** Of the session; 0n if that has no TTL. */
+  /** The lease of the session; 0n if the session has no TTL. */
   readonly lease: bigint;
   readonly value: Uint8Array;
   readonly modRevision: number;
@@ -18,9 +18,9 @@ export interface Contender {
 
 /** A lock has one contender, who holds it. */
 export interface Lock {
-  /** Its key, or the prefix of a semaphore, as Consul's clients name it. */
+  /** The lock's key, or the prefix of a semaphore, as Consul's clients name it. */
   readonly name: string;
-  /** Undefined unless it is a semaphore. */
+  /** How many may hold a semaphore; undefined for a plain lock. */
   readonly limit: number | undefined;
   /** Holders first. */
   readonly contenders: readonly Contender[];

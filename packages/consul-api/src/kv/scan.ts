@@ -7,7 +7,7 @@ import type { Snapshot } from "./snapshot.ts";
 /** A row of `kv/` as readers see it. */
 export interface Scanned {
   readonly key: string;
-  /** Undefined if it has ended with its session. */
+  /** The key's entry; undefined if the key has ended with its session. */
   readonly entry: StoredEntry | undefined;
   readonly row: KeyValue;
   /** Whether the row still names a session that has ended. */

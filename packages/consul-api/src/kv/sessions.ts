@@ -13,15 +13,15 @@ export interface Session {
   readonly name: string;
   readonly node: string;
   readonly behavior: Holder["behavior"];
-  /** As the client wrote it; empty for none. */
+  /** The TTL as the client wrote it; empty for none. */
   readonly ttl: string;
   readonly lockDelayMillis: number;
   readonly checks: readonly string[];
-  /** Those of the checks that the client has named in `Checks` and in `ServiceChecks`. */
+  /** The checks that the client has named in `Checks` and in `ServiceChecks`. */
   readonly named?: Readonly<Record<"checks" | "serviceChecks", readonly string[]>> | undefined;
 }
 
-/** With what its row says. */
+/** A session with the fields of its row. */
 export interface StoredSession
   extends Session, Pick<KeyValue, "lease" | "createRevision" | "modRevision"> {
   readonly id: string;
@@ -52,7 +52,7 @@ export class Sessions {
   readonly mirror: Mirror<StoredSession | null>;
   readonly #rows: KvRows;
   readonly #catalog: Catalog;
-  /** By id; under the empty one, those for all sessions. */
+  /** Listeners by session id; those for all sessions are under the empty id. */
   readonly #listeners = new Map<string, Set<SessionListener>>();
   readonly #byNode = new Map<string, Set<StoredSession>>();
 
@@ -102,7 +102,7 @@ export class Sessions {
     return sets.flatMap((each) => [...each]).sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
-  /** Undefined unless the row is a session. */
+  /** The session in a row; undefined if the row holds none. */
   parse(row: KeyValue | undefined): StoredSession | undefined {
     const session = row && parseSession(row.text());
     if (row === undefined || session === undefined) return undefined;
@@ -121,7 +121,7 @@ export class Sessions {
     if (!(await this.mirror.sync(call))) throw noQuorum();
   }
 
-  /** Those of the sessions that had ended at the revision of a snapshot in which they hold keys. */
+  /** Finds which of the sessions that hold keys in a snapshot had ended at the snapshot's revision. */
   async endedAmong(ids: readonly string[], snapshot: Snapshot): Promise<ReadonlySet<string>> {
     const isDoubtful = (id: string): boolean =>
       this.mirror.revision < snapshot.revision || this.known(id) === undefined;
@@ -209,7 +209,7 @@ export class Sessions {
   }
 }
 
-/** Undefined if the row is no session. */
+/** Parses the value of a row; undefined if it is no session. */
 export function parseSession(json: string): Session | undefined {
   try {
     return stored.parse(JSON.parse(json));

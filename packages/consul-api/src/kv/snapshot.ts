@@ -28,7 +28,7 @@ export class Snapshot {
     return new Snapshot(client, this.patience, this.isStale, this.revision);
   }
 
-  /** Those of the rows that exist, by key. */
+  /** Reads rows, and returns those that exist, by key. */
   async rows(keys: readonly string[]): Promise<Map<string, KeyValue>> {
     const found = new Map<string, KeyValue>();
     for (let begin = 0; begin < keys.length; begin += maxStoreOperations) {

@@ -13,7 +13,7 @@ import type { Catalog } from "@quorate/registry";
 
 /** Bounds work on the store. */
 export interface Patience {
-  /** For each call of the store. */
+  /** The options for each call of the store. */
   readonly call: { readonly signal: AbortSignal; readonly deadlineMillis: number };
   /** Says that long work has advanced, which gives it its time anew. */
   readonly renew: (millis?: number) => void;

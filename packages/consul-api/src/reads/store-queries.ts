@@ -46,7 +46,7 @@ interface Request {
   readonly token: string;
 }
 
-/** Those who wait with the same result. */
+/** Blocking queries that wait for the same result to change. */
 interface Group {
   readonly digest: string;
   readonly waiters: Set<Deferred<View>>;
@@ -56,7 +56,7 @@ interface Group {
 const checkMillis = 2_000;
 /** The least time between two reads for changes that leave a result as it was. */
 const restMillis = 100;
-/** Of different results that are being read, and of those that are waited for. */
+/** Most different results that are being read, and most that are waited for. */
 const maxResults = 10_000;
 
 /** Serves {@link StoreQuery}s. */

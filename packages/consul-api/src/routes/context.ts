@@ -51,7 +51,7 @@ export interface ApiCall extends Call {
 /** What a shortcut knows of a request. */
 export type ApiTarget = Pick<ApiCall, "query" | "caller" | "rest">;
 
-/** See `RouteDefinition`. */
+/** The optional parts of a `RouteDefinition`, for {@link api}. */
 interface ApiOptions {
   readonly isPrepared?: boolean;
   readonly shortcut?: ((target: ApiTarget) => PreparedResponse | undefined) | undefined;

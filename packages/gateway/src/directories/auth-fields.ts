@@ -5,7 +5,7 @@ import { defaultMaxDepth, depthOf } from "./node.ts";
 import { isPattern, type RolePatterns } from "./role-patterns.ts";
 
 const maxBodyBytes = 256 * 1024;
-/** Of roles or patterns. */
+/** Most roles or patterns in one list. */
 const maxListLength = 1_000;
 
 /** What is to become of a user. */
@@ -83,7 +83,7 @@ function objectIn(fields: Fields, name: string): Fields {
   return { ...value };
 }
 
-/** In order, each once. */
+/** The strings in a list field, sorted and without duplicates. */
 function listOf(fields: Fields, name: string): readonly string[] {
   const value = fields[name] ?? [];
   const texts = Array.isArray(value) ? value.filter((each) => typeof each === "string") : [];

@@ -67,7 +67,7 @@ export async function answerAuth(
   }
 }
 
-/** See the head of the file. */
+/** Serves one request for users or roles of etcd's v2 API, by calls of the v3 API. */
 class DirectoryAuth {
   readonly #calls: StoreCalls;
 
@@ -182,7 +182,7 @@ class DirectoryAuth {
     return { status: roles.length > 0 ? 200 : 201, content: { user: name, roles: granted } };
   }
 
-  /** Before anything is changed. */
+  /** Verifies that roles exist, before anything is changed. */
   async #checkRoles(names: readonly string[]): Promise<void> {
     const { roles } = await this.#calls.call(auth.roleList, {});
     const missing = names.find((name) => name !== rootName && !roles.includes(name));
@@ -195,7 +195,7 @@ class DirectoryAuth {
     return { status: 200, content: { roles: await this.#getRoles(names) } };
   }
 
-  /** Without those that are deleted meanwhile. */
+  /** Reads roles, and leaves out those that are deleted meanwhile. */
   async #getRoles(names: readonly string[]): Promise<readonly Role[]> {
     const found = await Promise.all(
       names.map(async (name) => await unless("role-not-found", this.#getRole(name))),

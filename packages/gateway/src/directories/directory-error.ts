@@ -48,12 +48,12 @@ export class DirectoryError extends Error {
     this.body = JSON.stringify({ errorCode: code, message, cause: reason, index });
   }
 
-  /** For a request with too many bytes. */
+  /** The error for a request with too many bytes. */
   static tooLarge(): DirectoryError {
     return new DirectoryError(209, "the request is larger than --max-request-bytes allows", 0, 413);
   }
 
-  /** For a call to the store that failed. */
+  /** The error for a failed call to the store. */
   static of({ code, message }: WireError): DirectoryError {
     const known = toWireErrorCode(message);
     if (known === "request-too-large") return DirectoryError.tooLarge();

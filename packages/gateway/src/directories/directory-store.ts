@@ -35,7 +35,7 @@ import { readChildren } from "./read-children.ts";
 import type { StoreCalls } from "./store-calls.ts";
 
 const { kv, lease } = services;
-/** So often a change begins anew when others change the same. */
+/** How often a change is tried when it conflicts with other writers. */
 const maxAttempts = 100;
 /** Files of a directory that get its new TTL with it. Each takes two operations of 128. */
 const maxRenewedFiles = 50;
@@ -62,7 +62,7 @@ export interface Change extends Conditions {
   readonly path: string;
   readonly value: string;
   readonly isDirectory: boolean;
-  /** In seconds; 0: for good. */
+  /** The time to live in seconds; 0 for no expiry. */
   readonly ttl: number;
   /** Only the TTL changes, and nobody is told. */
   readonly isRefresh: boolean;
@@ -70,9 +70,9 @@ export interface Change extends Conditions {
 
 /** What may be deleted. */
 export interface Removal extends Conditions {
-  /** Also an empty directory. */
+  /** Whether an empty directory may be removed, too. */
   readonly isDirectory: boolean;
-  /** Also a directory with all that is in it. */
+  /** Whether a directory may be removed with all that is in it. */
   readonly isRecursive: boolean;
 }
 
@@ -85,7 +85,7 @@ interface Reading {
   readonly index: number;
 }
 
-/** See the head of the file. */
+/** The files and directories of etcd's v2 API, stored as keys and changed by transactions. */
 export class DirectoryStore {
   readonly #calls: StoreCalls;
 

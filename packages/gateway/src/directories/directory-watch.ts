@@ -103,7 +103,7 @@ export async function* watchDirectory(
 
 interface History {
   readonly action: string;
-  /** Of the path that was changed; undefined if by a client of another version. */
+  /** The depth of the path that was changed; undefined if a v3 client made the change. */
   readonly depth: number | undefined;
   readonly previous: KeyValue | undefined;
 }

@@ -26,7 +26,7 @@ export class Fields {
     throw new DirectoryError(code, `invalid value for "${name}"`);
   }
 
-  /** As Go reads one. @throws {@link DirectoryError} */
+  /** Reads a boolean as Go does; undefined if the field is empty. @throws {@link DirectoryError} */
   optionalFlag(name: string): boolean | undefined {
     const given = this.text(name);
     if (given === "") return undefined;

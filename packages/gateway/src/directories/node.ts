@@ -14,7 +14,7 @@
  */
 import type { KeyValue } from "@quorate/api";
 
-/** Before the path of each file and directory. */
+/** The prefix of the key of each file and directory. */
 const root = "/v2/keys";
 
 /**

@@ -90,7 +90,7 @@ function isOnlyKey({ key, rangeEnd }: Permission): boolean {
   return isOurs && idOf(onlyKey(text)) === idOf({ key, rangeEnd });
 }
 
-/** Undefined if the permission is for no path. */
+/** The v2 pattern that a permission stands for; undefined if it covers no path. */
 function patternOf(permission: Permission): string | undefined {
   if (isOnlyKey(permission)) return undefined;
   // Compares bytes.
@@ -106,7 +106,7 @@ function patternOf(permission: Permission): string | undefined {
   return common.startsWith(`${root}/`) ? `${path}${isFile ? "" : "*"}` : undefined;
 }
 
-/** With what all keys of a range begin. */
+/** The prefix that all keys of a range share. */
 function commonBegin(begin: string, end: string): string {
   let length = 0;
   while (length < begin.length && begin[length] === end[length]) length += 1;

@@ -22,7 +22,7 @@ export interface Credentials {
   readonly password: string;
 }
 
-/** So often a call is made again because users or roles have been changed meanwhile. */
+/** How often a call is tried when users or roles are changed meanwhile. */
 const maxAttempts = 10;
 
 /** Calls the member for one client of the gateway. */
@@ -31,7 +31,7 @@ export class StoreCalls {
   readonly #caller: HttpCaller;
   /** Gets a token for the user whose name and password came with the request. */
   #signIn: (() => Promise<void>) | undefined;
-  /** Of the last response that had one. */
+  /** The header of the last response that had one. */
   header: ResponseHeader | undefined;
 
   constructor(client: RpcClient, caller: HttpCaller) {

@@ -17,7 +17,7 @@ export interface JsonLoggerOptions {
   readonly debugComponents?: readonly string[];
 }
 
-/** See {@link JsonLoggerOptions}. */
+/** The format of log lines, for {@link JsonLoggerOptions}. */
 export type LogFormat = "json" | "console";
 
 /**

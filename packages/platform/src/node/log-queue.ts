@@ -140,7 +140,7 @@ export class LogQueue {
     if (this.#isIdle()) this.#wake();
   }
 
-  /** Such as a reader that closed its end: it does not come back on this descriptor. */
+  /** Stops writing for good, after an error that will not pass, such as a reader that closed its end. */
   #giveUp(): void {
     this.#isReaderGone = true;
     this.#droppedLines += this.#lines.length + 1;

@@ -137,7 +137,7 @@ class NodeFileHandle implements FileHandle {
   readonly #path: string;
   readonly #handle: NodeHandle;
   readonly #patience = new SyncPatience();
-  /** Under way; the descriptor stays open until they have ended. */
+  /** How many syncs are under way; the descriptor stays open until they have ended. */
   #syncs = 0;
   #onSynced: (() => void) | undefined;
   #closed: Promise<void> | undefined;

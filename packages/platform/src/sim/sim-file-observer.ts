@@ -25,9 +25,9 @@ export interface SimFileObserver {
   synced?(path: string): void;
   /** A sync of names has done so. */
   directorySynced?(path: string): void;
-  /** Of a file or a directory. */
+  /** A file or a directory was renamed. */
   renamed?(from: string, to: string): void;
-  /** Of a file or a directory with all that is in it. */
+  /** A file was removed, or a directory with all that was in it. */
   removed?(path: string): void;
   /** The process was told a success or bytes that were none, or what it wrote was changed. */
   deceived?(how: SimDeception, path: string): void;

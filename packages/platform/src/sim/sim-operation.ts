@@ -10,7 +10,7 @@ export interface SimOperation {
   readonly bytes: number;
 }
 
-/** See {@link SimOperation}. */
+/** The kind of a {@link SimOperation}. */
 export type SimOperationKind =
   | "open"
   | "list"

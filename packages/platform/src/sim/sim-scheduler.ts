@@ -80,7 +80,10 @@ export class SimScheduler {
     return inTurns(() => !isOver() && this.step());
   }
 
-  /** As {@link SimScheduler.advance}, with promises settled before, between and after events. */
+  /**
+   * Advances like {@link SimScheduler.advance}, and lets promises settle before, between and after
+   * events.
+   */
   async advanceAndDrain(millis: number): Promise<void> {
     const end = this.#nowMillis + millis;
     await inTurns(() => (this.nextEventMillis() ?? Infinity) <= end && this.step());

@@ -22,7 +22,7 @@ export const Alert = {
 /** Why a certificate is refused. */
 export interface TlsRefusal {
   readonly alert: (typeof Alert)[keyof typeof Alert];
-  /** For the log, such as "its certificate has expired". */
+  /** The reason for the log, such as "its certificate has expired". */
   readonly reason: string;
 }
 

@@ -2,7 +2,7 @@ import { DerReader, DerTag } from "./der.ts";
 
 /** The fields of a certificate that Node reports only as text for display. */
 export interface CertificateFields {
-  /** In hexadecimal. */
+  /** The serial number, in hexadecimal. */
   readonly serial: string;
   /** The encoded name of the issuer. */
   readonly issuer: Buffer;

@@ -12,9 +12,9 @@ import { RevocationList } from "./revocation-list.ts";
 export interface CertificateFiles {
   readonly certFile: string;
   readonly keyFile: string;
-  /** For outgoing connections. @default certFile */
+  /** The certificate for outgoing connections. @default certFile */
   readonly clientCertFile?: string | undefined;
-  /** For outgoing connections. @default keyFile */
+  /** The key for outgoing connections. @default keyFile */
   readonly clientKeyFile?: string | undefined;
   /** The CAs of the other side, roots or intermediates. @default those of Node */
   readonly trustedCaFile?: string | undefined;

@@ -33,7 +33,10 @@ export function isValidFor({ dnsNames, ipAddresses }: AlternativeNames, host: st
   return dnsNames.some((each) => [name, wildcard].includes(each.toLowerCase()));
 }
 
-/** For the option of `tls.connect` with this name: an error unless the certificate is for `host`. */
+/**
+ * Returns an error unless the certificate is for `host`. It fits the option of `tls.connect` with this
+ * name.
+ */
 export function checkServerIdentity(host: string, certificate: PeerCertificate): Error | undefined {
   try {
     const names = readCertificateFields(certificate.raw);

@@ -7,7 +7,7 @@ export interface PemFile {
 
 /** One block of a PEM file. */
 export interface PemBlock {
-  /** Such as `CERTIFICATE`. */
+  /** The word after `BEGIN`, such as `CERTIFICATE`. */
   readonly label: string;
   readonly bytes: Buffer;
 }

@@ -9,7 +9,7 @@ export interface CheckChange {
   readonly status: Status | "maintenance" | "removed";
   /** The first 400 characters of the check's output, or the reason of a maintenance. */
   readonly output: string;
-  /** Since 1970. */
+  /** The time of the change, in milliseconds since 1970. */
   readonly atMillis: number;
   /** Who reported the change; empty if that is not known. */
   readonly by: string;

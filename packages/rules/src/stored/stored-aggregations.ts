@@ -16,7 +16,7 @@ import type { AggregationRule, AggregationSnapshot, NamespaceSnapshot, RuleSet }
 import { shorten } from "../problem.ts";
 import { StoredFormError } from "./stored-form-error.ts";
 
-/** Undefined if there are none. */
+/** The aggregation rules of a rule set as a plain object; undefined if there are none. */
 export function plainAggregations({ uuid, aggregationRules = [] }: RuleSet): object | undefined {
   if (aggregationRules.length === 0) return undefined;
   const stamps: (readonly string[])[] = [];

@@ -2,7 +2,7 @@
 export class StoredFormError extends Error {
   override readonly name = "StoredFormError";
   readonly code = "malformed-rules";
-  /** Such as `mapping rule "cpu", snapshot 2, storage policy 1`. */
+  /** Where the damage is, such as `mapping rule "cpu", snapshot 2, storage policy 1`. */
   readonly place: string;
   readonly problem: string;
 
