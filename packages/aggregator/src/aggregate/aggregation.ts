@@ -1,17 +1,16 @@
 /**
- * Aggregates samples in windows by their own timestamps, as the rules say at that time.
+ * Aggregates samples in windows by their own timestamps, by the rules in force at that time.
  *
  * ```text
- * rows of the table                  route    output
+ * rows of the table                  binding  output
  * requests{route="/a",pod="1"}  ─┐
  * requests{route="/a",pod="2"}  ─┴─► 0 ─────► requests_by_route{route="/a"}   windows until 12:01, 12:02
  * requests{route="/b",pod="1"}  ───► 1 ─────► requests_by_route{route="/b"}   windows until 12:01, 12:02
- * up{pod="1"}                        no row: passed on, or dropped
+ * up{pod="1"}                        no row: passes through, or is dropped
  * ```
  *
- * What comes out depends only on the samples and rules, not on this process or its clock. So all
- * replicas that receive the same samples have the same results, and it does no harm if one repeats
- * what another has sent.
+ * Results depend only on the samples and the rules, not on this process or its clock. So all replicas
+ * that receive the same samples have the same results, and one may safely send again what another has sent.
  */
 import { type NativeHistogram, type SeriesKey, staleMarker } from "@quorate/samples";
 import type { Destination } from "../model/destination.ts";
@@ -26,14 +25,13 @@ import type { Output, Results, WindowGroup } from "./output.ts";
 import { endWith, OutputSet } from "./output-set.ts";
 import { Tracker, type TrackerOptions } from "./tracker.ts";
 
-/** Options of {@link Aggregation}. */
 export interface AggregationOptions extends BinderOptions, TrackerOptions {
   readonly ownership: Pick<Ownership, "has" | "owns" | "passesThrough" | "signature">;
-  /** Samples of further series that rules aggregate are rejected. */
+  /** The most input series that rules may aggregate. Samples of further series are rejected. */
   readonly maxSeries: number;
 }
 
-/** Takes one result. */
+/** A callback that receives one sample of an output series. */
 export type Emit = (
   key: SeriesKey,
   timestampMillis: number,
@@ -41,10 +39,13 @@ export type Emit = (
   destination: Destination,
 ) => void;
 
-/** Outputs that are closed before others get a turn. */
+/** How many outputs are closed before the event loop gets a turn. */
 const outputsPerSlice = 2_000;
 
-/** See the head of the file. `Ingester` feeds it; in its generators others may have a turn at each step. */
+/**
+ * The state of all input series and outputs. `Ingester` adds samples to it. Long operations are
+ * generators, so that the caller can yield to the event loop between their steps.
+ */
 export class Aggregation {
   readonly options: AggregationOptions;
   readonly table: SeriesTable;
@@ -53,7 +54,7 @@ export class Aggregation {
   readonly binder: Binder;
   readonly tracker: Tracker;
 
-  /** @param parts - Of a restored state. */
+  /** @param parts - The series table and outputs of a restored state, if there is one. */
   constructor(
     options: AggregationOptions,
     parts: { readonly table?: SeriesTable; readonly outputs?: OutputSet } = {},
@@ -66,17 +67,17 @@ export class Aggregation {
     this.noteClosed();
   }
 
-  /** Series that rules aggregate. */
+  /** The number of input series that rules aggregate. */
   get seriesCount(): number {
     return this.table.index.size;
   }
 
-  /** How many series are made, by their names. */
+  /** The number of output series for each metric name. */
   get outputCounts(): ReadonlyMap<string, number> {
     return this.outputs.counts;
   }
 
-  /** Lengths of the windows that are in use, each with the end of the last one that was closed. */
+  /** Each window length in use, with the end of its last closed window. */
   get closed(): readonly (readonly [windowMillis: number, closedMillis: number])[] {
     return [...this.outputs.schedules.values()].map((schedule) => [
       schedule.windowMillis,
@@ -84,7 +85,10 @@ export class Aggregation {
     ]);
   }
 
-  /** The windows to close next, of all lengths the oldest; undefined if none ends by then. */
+  /**
+   * The oldest window that is due to be closed, of any length; undefined if none ends by
+   * `closableMillis`.
+   */
   nextDue(closableMillis: number): FlushWindow | undefined {
     let due: FlushWindow | undefined;
     for (const windowMillis of this.outputs.schedules.keys()) {
@@ -95,7 +99,7 @@ export class Aggregation {
     return due;
   }
 
-  /** The next end to close on the way to another; undefined if that has been reached. */
+  /** The end of the next window to close, up to `lastEndMillis`; undefined once all of those are closed. */
   nextEnd(windowMillis: number, lastEndMillis: number): number | undefined {
     const { closedMillis, groups } = this.outputs.scheduleOf(windowMillis);
     if (!(closedMillis < lastEndMillis)) return undefined;
@@ -112,15 +116,19 @@ export class Aggregation {
     return Math.max(endMillis, closedMillis + windowMillis);
   }
 
-  /** Does ahead what would make the first step of {@link Aggregation.close} long. */
+  /**
+   * Rebinds series after a change of rules, in steps, so that {@link Aggregation.close} has no long
+   * first step.
+   */
   *prepareClose(windowMillis: number, endMillis: number): Generator<undefined> {
     for (const group of this.outputs.scheduleOf(windowMillis).groups)
       yield* this.tracker.refreshBindings(endWith(group, endMillis));
   }
 
   /**
-   * Closes the windows with an end from {@link Aggregation.nextEnd}. From its first step on, samples
-   * are late for them.
+   * Closes the windows that are flushed at `endMillis`, which must come from {@link
+   * Aggregation.nextEnd}, and emits their results. From the first step on, further samples for these
+   * windows are late.
    */
   *close(windowMillis: number, endMillis: number, emit: Emit): Generator<undefined> {
     const schedule = this.outputs.scheduleOf(windowMillis);
@@ -149,7 +157,7 @@ export class Aggregation {
         }
       }
     }
-    // Only now is it known whether another output has gone on with a result.
+    // Staleness markers come last: only now is it known whether another output continues the series.
     for (const [output, key, end] of ended) {
       if (!this.outputs.overlapping(output).some((other) => continues(other, key, end)))
         emit(key, end, staleMarker, output.plan);
@@ -157,13 +165,13 @@ export class Aggregation {
     }
   }
 
-  /** Forgets series and outputs that had no sample for their time to live before an instant. */
+  /** Removes input series and outputs whose last sample is more than `--series-ttl` before `closedMillis`. */
   *forget(closedMillis: number): Generator<undefined> {
     const { index, states } = this.table;
     const { groups } = this.outputs;
     const delayMillis = Math.max(0, ...groups.map((group) => group.delayMillis));
     const beforeMillis = closedMillis - delayMillis - this.options.seriesTtlMillis;
-    // Open windows of this kind know their series by their rows.
+    // Open windows of `growth-statistics` refer to series by row, so those rows cannot be reused yet.
     const referringMillis = groups
       .filter(({ levels: [outputs = []] }) => [...outputs].some(refersToRows))
       .reduce((min, group) => Math.min(min, group.closedMillis), beforeMillis);
@@ -177,7 +185,7 @@ export class Aggregation {
     yield* this.outputs.forget(beforeMillis);
   }
 
-  /** Must be called when groups have been added, or their windows closed. */
+  /** Tells the tracker where the open windows begin. Call it after adding groups or closing windows. */
   noteClosed(): void {
     const ends = this.outputs.groups.map(({ closedMillis }) => closedMillis);
     this.tracker.openMillis = ends.length === 0 ? -Infinity : Math.min(...ends);
@@ -185,7 +193,7 @@ export class Aggregation {
 
   #resultsOf(level: number, emit: Emit, end: Results["end"]): Results {
     const { ownership, seriesTtlMillis } = this.options;
-    // What has come in since the middle of a window would look like all of it.
+    // A window that began before the first sample ever is left out: it would look complete and not be.
     const wants = ({ lastKey }: Output, startMillis: number): boolean =>
       startMillis >= this.tracker.beganMillis && ownership.owns(lastKey, startMillis);
     return {
@@ -208,14 +216,17 @@ export class Aggregation {
   }
 }
 
-/** A result that has no more values. */
+/** An output series that has gone stale in the window with this end. */
 type Ended = readonly [output: Output, key: SeriesKey, endMillis: number];
 
 function refersToRows({ plan }: Output): boolean {
   return plan.kind === "growth-statistics";
 }
 
-/** The ends of a group's windows that go with a flush: one, unless they are held or were so far. */
+/**
+ * The ends of a group's windows that go into the flush at `flushMillis`. That is one window, except
+ * after a hold (see `Hold`), when the windows that were held back follow together.
+ */
 function endsOf(group: WindowGroup, beforeMillis: number, flushMillis: number): readonly number[] {
   const { windowMillis, closedMillis, hold = [0, -Infinity] } = group;
   const lastMillis = endWith(group, flushMillis);
@@ -228,9 +239,9 @@ function endsOf(group: WindowGroup, beforeMillis: number, flushMillis: number): 
   return lastMillis > closedMillis ? [...ends, lastMillis] : [];
 }
 
-/** Whether an output goes on with a result that another one has ended. */
+/** Whether `other` keeps writing the series `key` that another output has ended, so no marker is due. */
 function continues(other: Output, key: SeriesKey, endMillis: number): boolean {
-  // One that waits longer has not closed that window yet.
+  // An output with a longer lateness has not closed that window yet, and may still write the series.
   const hasBegun = other.isActive || other.firstEndMillis - other.plan.windowMillis < endMillis;
   const isToCome = other.group.closedMillis < endMillis && hasBegun;
   return other.keys.includes(key) && (isToCome || other.shows(key));

@@ -1,9 +1,9 @@
 /**
- * Finds results that have the same labels but not the same source. Their inputs are merged, or receivers
- * keep only one of them.
+ * Finds collisions: output series with the same labels that come from different rules or groups. Their
+ * inputs are merged, or a receiver keeps only one of the series, so the operator gets a warning.
  *
- * The search works apart from the path of samples, and changes nothing. It matches rules only for routes
- * whose results share their labels with those of another route or output, and only once for each.
+ * The search runs outside the path of samples and changes nothing. It matches rules only for bindings
+ * whose outputs may collide, and only once for each binding.
  */
 import { fedPlanOf, type Plan, resultKeysOf } from "@quorate/planner";
 import { keepsLabel, prometheusMetric, resultLabels } from "@quorate/rules";
@@ -12,31 +12,37 @@ import type { Binding } from "./matching/binding.ts";
 import type { Aggregation } from "./aggregation.ts";
 import type { Output } from "./output.ts";
 
-/** Why a series goes into a result. */
+/** The rules that put an input series into one of its outputs. */
 interface Source {
-  /** The aggregation rules, by their ids. */
+  /** The ids of the aggregation rules, joined by commas; empty for M3's rules. */
   readonly ids: string;
   readonly names: readonly string[];
-  /** The labels that those rules group by and then overwrite, with their values. */
+  /**
+   * The input's labels that the rules group by and then overwrite with `labels`, encoded with their
+   * values.
+   */
   readonly overwritten: string;
 }
 
-/** Who sends a result. */
+/** An output that writes a series, with the rules that it comes from. */
 interface Sender {
   readonly output: Output;
   readonly source: Source;
 }
 
 const maxWarnings = 10;
-/** A series counts for so long after its last sample, or for one window if that is longer. */
+/** An input series is searched if its last sample is this recent, or within one window if that is longer. */
 const recentMillis = 60_000;
-/** Others get a turn after so much work, of which looking at a row is 1. */
+/** The amount of work after which the event loop gets a turn. Looking at one row counts 1. */
 const workPerSlice = 200_000;
 
-/** By the outputs of each route. A route does not outlast its rules. */
+/**
+ * Caches the source of each output of a binding. A change of rules creates new bindings, so no entry
+ * goes stale.
+ */
 const knownSources = new WeakMap<Binding, readonly Source[]>();
 
-/** Gives a warning for each collision among the series that are live at an instant, up to ten. */
+/** Returns up to ten warnings about collisions among the input series that are active at `atMillis`. */
 export function* findCollisions(
   aggregation: Aggregation,
   atMillis: number,
@@ -104,7 +110,10 @@ function sourcesOf(
   });
 }
 
-/** One text for each series that a plan leads to, and each kind of receiver that gets it. */
+/**
+ * A key for each pair of an output series of the plan and a storage policy. Equal keys collide at a
+ * receiver.
+ */
 function placesOf(plan: Plan): readonly string[] {
   let last = plan;
   for (let fed; (fed = fedPlanOf(last)) !== undefined;) last = fed;

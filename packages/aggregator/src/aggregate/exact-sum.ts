@@ -1,5 +1,5 @@
 /**
- * A sum that does not depend on the order of its parts, as far as a hundred bits carry.
+ * A sum that does not depend on the order of its addends, up to a precision of about 100 bits.
  *
  * Replicas receive samples in different orders and have to agree on the result. With plain addition
  * they would not: `0.1 + 0.2 + 0.3` and `0.3 + 0.2 + 0.1` differ in the last bit. So what each
@@ -10,7 +10,6 @@ export interface ExactSum {
   low: number;
 }
 
-/** Adds to a sum. */
 export function addTo(sum: ExactSum, value: number): void {
   const high = sum.high + value;
   const part = high - sum.high;
@@ -18,7 +17,7 @@ export function addTo(sum: ExactSum, value: number): void {
   sum.high = high;
 }
 
-/** The sum as one number; infinite if a part was. */
+/** The sum rounded to one number; infinite if any addend was. */
 export function totalOf({ high, low }: ExactSum): number {
   return Number.isFinite(high) ? high + low : high;
 }

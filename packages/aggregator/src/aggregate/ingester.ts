@@ -18,56 +18,58 @@ import { type Rejection, rejections, Sample } from "../model/sample.ts";
 import { lookbackMillis } from "./counter.ts";
 import { countNameRun } from "./name-run.ts";
 
-/** How a batch has come. */
+/** The circumstances in which a batch of samples was received. */
 export interface Arrival {
-  /** Empty for none. */
+  /** The sender's `X-Scope-OrgID`; empty if it sent none. */
   readonly tenant: string;
-  /** Our time then. */
+  /** The aggregator's time when the batch was received. */
   readonly receivedMillis: number;
-  /** False for StatsD, whose samples have no times of their own and are never sent again. */
+  /** Whether the sender may send the batch again. False for StatsD, whose samples have no timestamps. */
   readonly canRepeat: boolean;
 }
 
-/** Samples of a batch that were not aggregated for one cause. */
+/** The samples of one batch that were rejected for the same cause. */
 export interface Rejected {
   samples: number;
-  /** Of those. */
+  /** How many of `samples` are native histograms. */
   histograms: number;
-  /** The first of them, with what is wrong and what would be right. */
+  /** An error message that names the first rejected sample, the cause and the remedy. */
   readonly example: string;
 }
 
-/** What has become of a batch. */
 export interface IngestResult {
   readonly rejected: ReadonlyMap<Rejection, Rejected>;
-  /** Of series whose samples were all rejected. */
+  /** Exemplars of series whose samples were all rejected. */
   readonly rejectedExemplars: number;
-  /** What goes on as it came. */
+  /** The samples of the batch that are forwarded unchanged. */
   readonly passThrough: BatchSelection;
   readonly newSeries: number;
-  /** Time of the newest sample that is not too far ahead; -Infinity if there is none. */
+  /** The newest timestamp in the batch, apart from those rejected as future; -Infinity if there is none. */
   readonly newestMillis: number;
-  /** Whether the aggregation is as before, so that the batch is not needed after a restart. */
+  /** Whether the batch changed no state, so that it need not be written to the journal. */
   readonly isWithoutEffect: boolean;
 }
 
-/** Clocks of senders may be ahead of ours by so much. */
+/** How far a timestamp may be ahead of the aggregator's clock before its sample is rejected. */
 const maxFutureMillis = 600_000;
 
-/** Takes batches into an aggregation: finds the row and the route of each series. */
+/** Ingests batches: looks up each series' row and binding, and hands its samples to the tracker. */
 export class Ingester {
   readonly #aggregation: Aggregation;
   readonly #series = new SeriesRef();
   readonly #sample = new Sample();
-  /** Series that were ended because a new rule drops them, by its cut-over: one may end again. */
+  /**
+   * Series that got a staleness marker because a new rule drops them, by the cut-over of that rule. A
+   * series can be dropped again by a later rule, and then needs another marker.
+   */
   readonly #ended = new Map<number, SeriesIndex>();
-  /** Of the present batch and series. */
+  /** The next fields are scratch state for the batch and the series that are being ingested. */
   #rejected = new Map<Rejection, Rejected>();
   #isWithoutEffect = true;
   #row = absent;
-  /** Samples of the present series less those rejected so far. A repetition is not one. */
+  /** How many samples of the current series have not been rejected. Repeated ones count as accepted. */
   #notRejected = 0;
-  /** The treatment of its last sample, if no rule can match its name. */
+  /** The disposition of the current series, set only if no rule can match its metric name. */
   #untouched: Disposition | undefined;
 
   constructor(aggregation: Aggregation) {
@@ -96,7 +98,7 @@ export class Ingester {
       const end = layout[index * seriesLayout.stride + seriesLayout.samplesEnd] ?? 0;
       const isTooLong = !this.#begin(layout, index * seriesLayout.stride, notes);
       const type = notes.kind === "gauge" && !canRepeat ? "level" : notes.kind;
-      // Exemplars come as series without samples.
+      // Remote write 1.0 carries exemplars as series without samples.
       if (at === end && passesUntimed && !isTooLong) {
         if (binder.select(series, type, receivedMillis).isPassedThrough)
           passThrough.keepSeries(index);
@@ -136,12 +138,15 @@ export class Ingester {
     }
     const [rejected, isWithoutEffect] = [this.#rejected, this.#isWithoutEffect];
     const newSeries = table.index.size - seriesBefore;
-    // Nothing keeps the request in memory.
+    // Drops the reference, so that the request's buffer can be freed.
     series.bytes = noBytes;
     return { rejected, rejectedExemplars, passThrough, newSeries, newestMillis, isWithoutEffect };
   }
 
-  /** Goes to the series at a place of the layout. @returns Whether its labels are within the limit. */
+  /**
+   * Makes the series at `place` in the layout the current one. @returns Whether its labels are within
+   * the size limit.
+   */
   #begin(layout: Int32Array, place: number, notes: NotesReader): boolean {
     const series = this.#series;
     const sample = this.#sample;
@@ -159,8 +164,10 @@ export class Ingester {
   }
 
   /**
-   * Takes the series after an untouched one that differ from it in nothing that decides their treatment,
-   * as the buckets of a histogram do. @returns How many they are.
+   * A shortcut after a series whose name no rule matches: gives the same disposition to the following
+   * series of that name, such as the other buckets of a histogram, without looking them up.
+   *
+   * @returns How many series it has handled.
    */
   #ingestNameRun(
     batch: SeriesBatch,
@@ -171,7 +178,7 @@ export class Ingester {
     const { table, options } = this.#aggregation;
     const { bytes, begin } = this.#series;
     const count = countNameRun(batch, bytes, index);
-    // An earlier rule may have given rows to series of this name.
+    // A former rule may have left rows for series of this name, and those need the full path.
     if (count === 0 || table.index.hasLabel(bytes, begin, fieldEnd(bytes, begin))) return 0;
     if (isPassedThrough && options.ownership.passesThrough(this.#sample.atMillis))
       passThrough.keepWhole(index + 1, index + 1 + count);
@@ -189,7 +196,7 @@ export class Ingester {
       const isAsked = selection.isTracked || selection.isUnfit || statedType === "delta";
       if (isAsked) this.#reject("notSummed", true, `${histogram.problem}: ${rejections.notSummed}`);
       if (statedType === "delta") return dropped;
-      // A rule that was to keep it in another form cannot, so it stays as it is.
+      // No rule can aggregate this histogram, so it passes through unless a rule drops it outright.
       return selection.isKept ? { ...selection, isPassedThrough: true } : selection;
     }
     const kind = statedType === "delta" ? "delta" : histogram.kind;
@@ -210,7 +217,7 @@ export class Ingester {
     }
     if (this.#row === absent) return this.#ingestFirst(statedType);
     const known = bindings.get(table.states.ownerAt(this.#row));
-    // A marker does not say what it ends.
+    // A staleness marker states no type, so it gets the type that its series has.
     const type = sample.isMarker && known !== undefined ? known.statedType : statedType;
     if (!sample.canRepeat && known?.statedType !== type && this.#hasOtherType(known)) {
       this.#reject("otherType", false);
@@ -225,14 +232,17 @@ export class Ingester {
     return binding;
   }
 
-  /** Anybody may send StatsD under any name. A counter and a gauge would become one wrong series. */
+  /**
+   * Whether the current StatsD series was sent with another type in the last five minutes. Mixing a
+   * counter and a gauge of the same name would give one wrong series.
+   */
   #hasOtherType(known: Binding | undefined): boolean {
     const lastMillis = this.#aggregation.table.states.lastMillisAt(this.#row);
-    // Routes of format 1 have no signature, and other names for types.
+    // Bindings migrated from format 1 have no signature, and their types are not comparable.
     return Boolean(known?.signature) && this.#sample.atMillis - lastMillis < lookbackMillis;
   }
 
-  /** Takes a sample of a series that has no row. */
+  /** Ingests a sample of a series that is not in the series table, and adds the series if a rule needs it. */
   #ingestFirst(type: SeriesType | undefined): Disposition {
     const { table, binder, options } = this.#aggregation;
     const series = this.#series;
@@ -267,8 +277,10 @@ export class Ingester {
   }
 
   /**
-   * What we make comes back if the receiver passes on what it gets. Where a rule keeps the name, an
-   * input may have the labels of its result; but results have the times of windows that are closed.
+   * Whether the current sample is one of the aggregator's own results, sent back by a receiver that
+   * forwards what it stores. If a rule keeps the metric name, an input series can have the same labels
+   * as the output; then the timestamp decides, since results lie at the end or middle of a closed
+   * window.
    */
   #isEcho(name: string): boolean {
     const { outputs } = this.#aggregation;
@@ -281,7 +293,7 @@ export class Ingester {
       .some(({ isRenamed, group }) => isRenamed || isOurTime(group));
   }
 
-  /** Sends a staleness marker in place of the first sample that a new rule drops. */
+  /** Passes a staleness marker through in place of the first sample of a series that a new rule drops. */
   #markDroppedSeriesStale({ fromMillis }: Disposition, passThrough: BatchSelection): void {
     const { outputs, options } = this.#aggregation;
     const series = this.#series;
@@ -293,7 +305,7 @@ export class Ingester {
     if (ended.isFull || ended.find(series) !== absent) return;
     ended.add(series);
     const key = series.key();
-    // A result may go on under its labels.
+    // No marker is sent if an output continues the series under the same labels.
     if (outputs.sending(key, series.tenant).length === 0) passThrough.addMarker(key, atMillis);
   }
 
@@ -312,7 +324,7 @@ export class Ingester {
     const { id } = prometheusMetric(decodeLabels(this.#series.key()));
     const series = id.length > 300 ? `${id.slice(0, 300)}…` : id;
     const time = new Date(this.#sample.atMillis).toJSON() ?? this.#sample.atMillis;
-    return `Cannot take the sample of ${series} at ${time}`;
+    return `Rejected the sample of ${series} at ${time}`;
   }
 }
 

@@ -3,9 +3,10 @@ import { maxLabelBytes } from "../series/series-index.ts";
 import { fieldEnd, isMetricName } from "../series/series-ref.ts";
 
 /**
- * How many of the series after `first` have its name, and a single plain sample with its timestamp.
+ * Counts the series directly after `first` that have the same metric name and one float sample with the
+ * same timestamp.
  *
- * @param bytes - Those of the batch.
+ * @param bytes - The bytes of the batch.
  */
 // Hot: test/bench/aggregator.
 export function countNameRun(batch: SeriesBatch, bytes: DataView, first: number): number {
@@ -30,7 +31,7 @@ export function countNameRun(batch: SeriesBatch, bytes: DataView, first: number)
   return Math.max(0, count - 1);
 }
 
-/** For four bytes or more. */
+/** Compares two ranges of the same buffer. `length` must be at least 4. */
 function areEqual(bytes: DataView, one: number, other: number, length: number): boolean {
   for (let at = length - 4; at > 0; at -= 4)
     if (bytes.getInt32(one + at, true) !== bytes.getInt32(other + at, true)) return false;

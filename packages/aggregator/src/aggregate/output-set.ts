@@ -10,8 +10,8 @@ import { decodeLabels, encodeLabels, type SeriesKey, withoutType } from "@quorat
 import { Output, type WindowGroup } from "./output.ts";
 
 /**
- * The windows of one length. Their results are sent together, in the order of their ends; those that
- * stay open longer go with a later end.
+ * All windows of one length. Their results are flushed together, in the order of the windows' ends.
+ * Groups with a longer lateness put their results into a later flush.
  */
 export interface FlushSchedule {
   readonly windowMillis: number;
@@ -19,15 +19,15 @@ export interface FlushSchedule {
   groups: WindowGroup[];
 }
 
-/** All outputs, by their labels and by their windows. */
+/** All outputs, indexed by label set and grouped by when their windows close. */
 export class OutputSet {
-  /** By the length of their windows. */
+  /** The flush schedule for each window length. */
   readonly schedules: Map<number, FlushSchedule> = new Map();
-  /** How many series are made, by their names. */
+  /** The number of output series for each metric name. */
   readonly counts: Map<string, number> = new Map();
-  /** Outputs that differ at most in how they are made. */
+  /** Outputs by tenant, label set and stream. Those in one list differ only in how they are computed. */
   readonly #byPlace = new Map<string, Output[]>();
-  /** Each name once, for all outputs that have it. */
+  /** Interned metric names, so that outputs of the same name share one string. */
   readonly #names = new Map<string, string>();
 
   get groups(): readonly WindowGroup[] {
@@ -37,7 +37,8 @@ export class OutputSet {
   scheduleOf(windowMillis: number): FlushSchedule {
     let schedule = this.schedules.get(windowMillis);
     if (schedule === undefined) {
-      // Samples are late for a new lane, too, if they are for the others.
+      // A new window length starts where the others are, so samples that are late for them are late for
+      // it too.
       const latest = Math.max(
         ...[...this.schedules.values()].map(({ closedMillis }) => closedMillis),
       );
@@ -66,7 +67,7 @@ export class OutputSet {
     return group;
   }
 
-  /** The output of a plan, which is made if there is none. */
+  /** Returns the output of a plan, and creates it if there is none. */
   obtain(plan: Plan, level: number): Output {
     const group = this.groupOf(plan);
     while (group.levels.length < level) group.levels.push(new Set());
@@ -83,7 +84,7 @@ export class OutputSet {
     return output;
   }
 
-  /** The output itself, or a new one in its place if it has been forgotten. */
+  /** Returns the output itself, or a new one with the same plan if it has been removed as idle. */
   revive(output: Output): Output {
     if (!output.isForgotten) return output;
     const revived = this.obtain(output.plan, 0);
@@ -91,7 +92,7 @@ export class OutputSet {
     return revived;
   }
 
-  /** The output that a rollup among the steps of another one makes. */
+  /** The output of the next rollup in the M3 pipeline of `output`. */
   nextOf(output: Output, level: number): Output {
     if (output.next?.isForgotten === false) return output.next;
     output.next = this.obtain(nextPlanOf(output.plan) ?? output.plan, level + 1);
@@ -99,7 +100,10 @@ export class OutputSet {
     return output.next;
   }
 
-  /** An output that another one feeds. @param key - Unless it has the same labels. */
+  /**
+   * The output that `output` feeds. @param key - Its label set, if that differs from the feeding
+   * output's.
+   */
   fedBy(output: Output, level: number, key?: SeriesKey): Output {
     if (key === undefined && output.next?.isForgotten === false) return output.next;
     const fed = this.obtain(fedPlanOf(output.plan, key) ?? output.plan, level + 1);
@@ -108,7 +112,7 @@ export class OutputSet {
     return fed;
   }
 
-  /** The others that send some of the same series to the same receivers. */
+  /** The other outputs that write some of the same series to the same receivers as `output`. */
   overlapping(output: Output): readonly Output[] {
     const { tenant } = output.plan;
     const all = new Set(output.keys.flatMap((key) => this.sending(key, tenant)));
@@ -116,7 +120,10 @@ export class OutputSet {
     return [...all].filter(({ plan }) => sharesReceivers(plan, output.plan));
   }
 
-  /** Those that several routes lead to, or that have the labels and receivers of another one in use. */
+  /**
+   * Finds outputs that may collide: several bindings lead to them, or another one in use writes the same
+   * series.
+   */
   *contested(): Generator<undefined, ReadonlySet<Output>> {
     const found = new Set<Output>();
     let visited = 0;
@@ -131,7 +138,7 @@ export class OutputSet {
     return found;
   }
 
-  /** Those whose results have these labels. */
+  /** The outputs that write the series with this label set and tenant. */
   sending(key: SeriesKey, tenant: string): readonly Output[] {
     const places = new Set(
       [key, withoutType(key), withoutQuantile(key)].map((each) => placeOf({ key: each, tenant })),
@@ -140,7 +147,7 @@ export class OutputSet {
     return outputs.filter(({ keys }) => keys.includes(key));
   }
 
-  /** Forgets outputs that nothing has happened to since then; others may have a turn at each step. */
+  /** Removes outputs that have been idle since `beforeMillis` and that no binding uses. */
   *forget(beforeMillis: number): Generator<undefined> {
     let visited = 0;
     for (const outputs of this.groups.flatMap(({ levels }) => levels)) {
@@ -156,7 +163,7 @@ export class OutputSet {
         this.#count(output, -1);
       }
     }
-    // Each one takes a pass through all series for each window.
+    // Empty groups go too, because each group costs a pass over all input series for each window.
     for (const schedule of this.schedules.values())
       schedule.groups = schedule.groups.filter(({ levels }) => levels.some(({ size }) => size > 0));
   }
@@ -173,7 +180,7 @@ export class OutputSet {
   }
 }
 
-/** The end of the last window of a group that goes with a flush. */
+/** The end of the newest window that a group contributes to the flush at `flushMillis`. */
 export function endWith(
   { delayMillis, hold }: Pick<Plan, "delayMillis" | "hold">,
   flushMillis: number,

@@ -7,30 +7,39 @@ import type { OutputKind, Period, Window } from "./kinds/accumulator.ts";
 import { outputKinds } from "./kinds/index.ts";
 import { createMemory, type StepMemory, transform } from "./steps.ts";
 
-/** Outputs whose windows are closed together. */
+/** Outputs with the same window length and lateness, whose windows are therefore closed together. */
 export interface WindowGroup extends Pick<Plan, "windowMillis" | "delayMillis" | "hold"> {
-  /** Its windows are closed up to here. */
+  /** The end of the group's last closed window. */
   closedMillis: number;
-  /** Those at index 0 are made of samples, those at 1 of the results of those at 0, and so on. */
+  /**
+   * The outputs in the order of closing: level 0 is computed from samples, level 1 from results of level
+   * 0, and so on.
+   */
   readonly levels: Set<Output>[];
-  /** Of the window that was opened last. Outputs share it, so that it stays in the processor's cache. */
+  /**
+   * The period of the window that was opened last. Outputs share the object, so it stays in the CPU
+   * cache.
+   */
   lastPeriod: Period | undefined;
 }
 
-/** Takes the results of a window. */
+/** What an output needs from the aggregation while it closes a window, and where its results go. */
 export interface Results {
-  /** Running totals begin anew after a window for so long without any. */
+  /** A total restarts from 0 if its output had no samples for this long. */
   readonly ttlMillis: number;
-  /** Whether there are to be any. If not, running totals begin anew after that window. */
+  /**
+   * Whether this instance sends the results of the window that starts at `startMillis`. If not, totals
+   * restart from 0.
+   */
   wants(output: Output, startMillis: number): boolean;
   emit(output: Output, key: SeriesKey, atMillis: number, value: number | NativeHistogram): void;
-  /** Notes that an output is about to have results after it had none. */
+  /** Called before an output emits its first result, or its first one after going stale. */
   begin(output: Output, endMillis: number): void;
-  /** Notes that a result has no more values. */
+  /** Called when an output series has gone stale. */
   end(output: Output, key: SeriesKey): void;
-  /** The output that a rollup among the steps makes. */
+  /** The output of the next rollup in an M3 pipeline, which receives this output's results. */
   nextOf(output: Output): Output;
-  /** For an output that feeds others. */
+  /** The context for the feeder of `output`, while it closes the window that ends at `endMillis`. */
   contextOf(output: Output, endMillis: number): FeedContext;
 }
 
@@ -54,48 +63,54 @@ export interface SavedWindow {
   readonly accumulator: unknown;
 }
 
-/** Contains no instant. */
+/** A placeholder whose period contains no time. */
 const noWindow: Window = {
   period: { startMillis: Infinity, endMillis: -Infinity },
   accumulator: new outputKinds["growth-sum"]([]),
   liveSeries: 0,
 };
 
-/** A metric that is made of others, with its open windows. */
+/** The state of one output: its open windows, its running totals, and which of its series are not stale. */
 export class Output {
   readonly plan: Plan;
   readonly group: WindowGroup;
   readonly consumes: OutputKind["consumes"];
   readonly firstValue: OutputKind["firstValue"];
-  /** Of the metric. */
+  /** The metric name. */
   readonly name: string;
-  /** What is sent, by aggregation; none if its results only become part of another output. */
+  /** The label sets of its output series, one for each aggregation; empty if it only feeds another output. */
   readonly keys: readonly SeriesKey[];
-  /** Decides its shard. */
+  /** The label set at the end of its pipeline, which decides the shard. */
   readonly lastKey: SeriesKey;
-  /** How many routes in use lead here. */
+  /** The number of bindings in use that lead to this output. */
   bindings = 0;
-  /** Whether series of another name go into it. Then one with its labels is its own result. */
+  /**
+   * Whether its inputs have another metric name. If so, an input with this output's labels can only be
+   * an echo of its results.
+   */
   isRenamed = false;
   isForgotten = false;
-  /** What its results go into, once that is known. */
+  /** The output that receives this one's results, cached after the first lookup. */
   next: Output | undefined;
-  /** Undefined unless it feeds others. */
+  /** Hands closed windows to other outputs; undefined if this output has results of its own. */
   feeder: Feeder | undefined;
-  /** Ascending. */
+  /** The open windows, oldest first. */
   #windows: Window[] = [];
-  /** The one that was used last. */
+  /** The window that was used last, which the next sample most likely needs too. */
   #current = noWindow;
-  /** By aggregation and step. */
+  /** The state of each step, such as a running total, at index `aggregation * steps + step`. */
   #memories: StepMemory[] = [];
   #histogramTotal: NativeHistogram | undefined;
-  /** End of the last window that was closed with anything in it. */
+  /** The end of the last closed window that was not empty. */
   #activeMillis = -Infinity;
-  /** A bit for each of the keys that has had a result since its last staleness marker. */
+  /** A bit for each of `keys` that has had a result since its last staleness marker. */
   #openResults = 0;
-  /** Whether a series was live at the end of the last window. */
+  /** Whether any input series was not stale at the end of the last closed window. */
   #isLive = false;
-  /** While a checkpoint has not taken it: true, or what it was before it changed. */
+  /**
+   * Copy on write for checkpoints: true while a checkpoint still has to read this output, or the copy
+   * made when it changed before that.
+   */
   #unsaved: SavedOutput | boolean = false;
 
   constructor(plan: Plan, group: WindowGroup, name: string) {
@@ -109,7 +124,7 @@ export class Output {
     this.lastKey = lastKeyOf(plan);
   }
 
-  /** Whether the next window has to be closed even if no sample comes. */
+  /** Whether the next window must be closed even if no sample arrives, to emit a result or a marker. */
   get isActive(): boolean {
     return this.#isLive || this.#openResults !== 0 || this.feeder?.isActive === true;
   }
@@ -119,34 +134,37 @@ export class Output {
     return this.#windows[0]?.period.endMillis ?? Infinity;
   }
 
-  /** The open window with that end, if there is one. None may be older. */
+  /** The open window that ends at `endMillis`, if any. Earlier windows must be closed already. */
   windowEnding(endMillis: number): Window | undefined {
     return this.firstEndMillis <= endMillis ? this.#windows[0] : undefined;
   }
 
-  /** Whether it has sent a value for a key, and no staleness marker since. */
+  /** Whether the output series `key` has had a result since its last staleness marker. */
   shows(key: SeriesKey): boolean {
     return (this.#openResults & (1 << this.keys.indexOf(key))) !== 0;
   }
 
-  /** Whether it has had no window that ends after an instant, and has none to come. */
+  /** Whether the output has had no samples after `millis`, and has no open window or pending marker. */
   isIdleSince(millis: number): boolean {
     return !this.isActive && this.#windows.length === 0 && this.#activeMillis <= millis;
   }
 
-  /** Whether two instants, the earlier one first, are known to be in the same window. */
+  /** Whether both times lie in the window that was used last. `fromMillis` must be the earlier one. */
   isWithinWindow(fromMillis: number, toMillis: number): boolean {
     const { period } = this.#current;
     return fromMillis >= period.startMillis && toMillis < period.endMillis;
   }
 
-  /** The window that holds an instant, for a change. */
+  /** The window that contains a timestamp, opened if needed. The caller may change it. */
   // Hot: once for each sample and output. See test/bench/aggregator.
   windowAt(atMillis: number): Window {
     return this.isWithinWindow(atMillis, atMillis) ? this.#current : this.#open(atMillis);
   }
 
-  /** Closes the window with that end, also if it has nothing. None may be older. */
+  /**
+   * Closes the window that ends at `endMillis`, even an empty one. Earlier windows must be closed
+   * already.
+   */
   close(endMillis: number, results: Results): void {
     const window = this.firstEndMillis <= endMillis ? this.#windows.shift() : undefined;
     if (window === undefined && !this.isActive) return;
@@ -165,7 +183,8 @@ export class Output {
     }
     if (window !== undefined) this.#activeMillis = endMillis;
     if (!isWanted) {
-      // Another shard set may have sent them, and this one may be the one to end them.
+      // The shard's other owner sends this window. If the shard moves here, this instance may have to
+      // mark the series stale, so it counts them as open.
       this.#openResults = window === undefined ? 0 : ~(-1 << this.keys.length);
       return;
     }
@@ -179,8 +198,9 @@ export class Output {
   }
 
   /**
-   * Takes the place of an output that has had results since this one last did. Its totals go on if it
-   * differs only in its lateness. Otherwise they begin anew: receivers have seen other values meanwhile.
+   * Takes over from `other`, which wrote the same series more recently, as happens after a change of
+   * rules. Totals continue if the two plans differ only in lateness. Otherwise they restart from 0,
+   * because receivers have seen other values meanwhile.
    */
   succeed(other: Output, endMillis: number): void {
     if (other.#activeMillis <= this.#activeMillis) return;
@@ -192,7 +212,10 @@ export class Output {
     if (isSeamless) this.#openResults = ~(-1 << this.keys.length);
   }
 
-  /** From now on, {@link Output.takeSaved} gives what it is now. It must not be closed meanwhile. */
+  /**
+   * Begins a checkpoint: {@link Output.takeSaved} will return the state as of now. No window may be
+   * closed in between.
+   */
   markUnsaved(): void {
     this.#unsaved = true;
     this.#current = noWindow;
@@ -204,7 +227,7 @@ export class Output {
     return saved;
   }
 
-  /** Takes over what another one had. @throws TypeError if a window has another shape. */
+  /** Loads the state from a checkpoint. @throws TypeError if a window's data has the wrong shape. */
   restore(saved: SavedOutput): void {
     this.#windows = saved.windows.map(({ endMillis, liveSeries, accumulator }) =>
       this.#createWindow(endMillis, liveSeries, accumulator),
@@ -245,7 +268,7 @@ export class Output {
     if (window === undefined || window.period.endMillis <= atMillis) {
       const { windowMillis } = this.plan;
       window = this.#createWindow((Math.floor(atMillis / windowMillis) + 1) * windowMillis, 0);
-      // An array that grows in place takes room for 17.
+      // `toSpliced` allocates exactly; V8 would reserve 17 slots for an array that grows in place.
       this.#windows = windows.toSpliced(at, 0, window);
     }
     this.#current = window;
@@ -261,7 +284,7 @@ export class Output {
     return { period, accumulator, liveSeries };
   }
 
-  /** Takes a result through the steps, until it is emitted, passed on or turns out to be none. */
+  /** Applies the plan's steps to a window's value, then emits the result or hands it to the next rollup. */
   #finish(index: number, result: number | undefined, endMillis: number, results: Results): void {
     const { steps, kind, windowMillis } = this.plan;
     let value = result;
@@ -271,7 +294,7 @@ export class Output {
     for (const [place, step] of steps.entries()) {
       if (step.type === "rollup") return this.#forward(value, endMillis, results);
       const { transformation } = step;
-      // A total goes on through windows without samples.
+      // A total repeats its value in a window without samples, as long as an input series is not stale.
       const goesOn = this.#isLive && place === 0 && !kind.startsWith("histogram");
       if (goesOn && transformation === "Add") value ??= 0;
       if (transformation === "Reset") hasReset = true;
@@ -285,12 +308,13 @@ export class Output {
     if (value === undefined) return this.#end(index, results);
     const isBeginning = isFirst || (this.#openResults & (1 << index)) === 0;
     this.#emit(index, value, isBeginning ? totalBefore : undefined, endMillis, results);
-    // M3's way to a counter that survives failovers: each window counts by itself.
+    // M3's `Reset` step writes a 0 between windows, so that each window counts by itself after a
+    // failover.
     const resetMillis = endMillis + Math.max(1, Math.floor(windowMillis / 2));
     if (hasReset) results.emit(this, this.keys[index] ?? "", resetMillis, 0);
   }
 
-  /** Plans of histograms have one aggregation, and no other step than `Add`. */
+  /** Emits a native histogram. Its plan has one aggregation, and either no step or only `Add`. */
   #finishHistogram(sum: NativeHistogram, endMillis: number, results: Results): void {
     if (this.plan.steps.length === 0) return this.#emit(0, sum, undefined, endMillis, results);
     const isBeginning = this.#histogramTotal === undefined || this.#openResults === 0;
@@ -314,15 +338,16 @@ export class Output {
     results: Results,
   ): void {
     const key = this.keys[index] ?? "";
-    // Receivers see how much a counter has grown only from its second sample on. If there was another
-    // total before, as after a change of rules or shards, its last sample is at the window's start.
+    // `rate()` sees an increase only from a counter's second sample on, so a total that begins gets its
+    // starting value half a window earlier. An earlier total of the same series, as before a change of
+    // rules or shards, has its last sample at the window's start, so the two do not collide.
     if (totalBefore !== undefined)
       results.emit(this, key, endMillis - Math.ceil(this.plan.windowMillis / 2), totalBefore);
     this.#openResults |= 1 << index;
     results.emit(this, key, endMillis, value);
   }
 
-  /** A result ends when all its series have. */
+  /** Marks an output series stale, once all its input series are. */
   #end(index: number, results: Results): void {
     if (this.#isLive || (this.#openResults & (1 << index)) === 0) return;
     this.#openResults &= ~(1 << index);

@@ -12,7 +12,7 @@
  */
 export interface QuantileSketch {
   count: number;
-  /** Until there are too many. */
+  /** The exact values, until there are too many and they move into the buckets. */
   values: number[] | undefined;
   readonly positive: Map<number, number>;
   readonly negative: Map<number, number>;
@@ -22,22 +22,21 @@ export interface QuantileSketch {
 const accuracy = 0.005;
 const gamma = (1 + accuracy) / (1 - accuracy);
 const logGamma = Math.log(gamma);
-/** Below it, values count as 0. This bounds the number of buckets. */
+/** Values of a smaller magnitude count as 0. This bounds the number of buckets. */
 const smallestValue = 1e-12;
 
-/** A sketch without values. */
 export function createSketch(): QuantileSketch {
   return { count: 0, values: [], positive: new Map(), negative: new Map(), zeros: 0 };
 }
 
-/** Adds a value that is not NaN. @param weight - How many values it stands for. */
+/** Adds a value, which must not be NaN. @param weight - How many observations it stands for. */
 export function addToSketch(
   sketch: QuantileSketch,
   value: number,
   weight: number,
   maxExactValues = 64,
 ): void {
-  // In steps of 2^-20, weights give the same counts in any order.
+  // Weights are rounded to multiples of 2^-20, so that their sums are exact in any order.
   const exactWeight = Math.round(weight * 2 ** 20) / 2 ** 20;
   sketch.count += exactWeight;
   if (sketch.values !== undefined) {

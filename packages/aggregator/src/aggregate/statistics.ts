@@ -2,7 +2,7 @@ import { shareOf, type Statistic } from "@quorate/planner";
 import { addTo, totalOf, type ExactSum } from "./exact-sum.ts";
 import { addToSketch, createSketch, quantileOf, type QuantileSketch } from "./quantile-sketch.ts";
 
-/** What rules can ask for of the values in a window. */
+/** Running statistics of the values in a window, from which all of M3's aggregations can be read. */
 export interface Statistics {
   count: number;
   readonly sum: ExactSum;
@@ -14,7 +14,10 @@ export interface Statistics {
   readonly sketch: QuantileSketch | undefined;
 }
 
-/** @param types - What {@link statisticOf} will be asked for. */
+/**
+ * @param types - The statistics that will be read. A quantile sketch is kept only if one of them needs
+ *   it.
+ */
 export function createStatistics(types: readonly Statistic[]): Statistics {
   const hasQuantile = types.some((type) => shareOf(type) !== undefined);
   return {
@@ -45,7 +48,7 @@ export function addValue(
   addTo(to.squares, value * value * weight);
   if (value < to.min) to.min = value;
   if (value > to.max) to.max = value;
-  // Of several at one time the greatest counts, so that their order does not matter.
+  // Among samples with the same timestamp the greatest is "last", so that their order does not matter.
   const isLast =
     timestampMillis > to.lastMillis ||
     (timestampMillis === to.lastMillis && (value > to.last || Number.isNaN(to.last)));
@@ -56,7 +59,7 @@ export function addValue(
   if (to.sketch !== undefined && !Number.isNaN(value)) addToSketch(to.sketch, value, weight);
 }
 
-/** Undefined if there are no values. */
+/** Reads one statistic; undefined if there are no values. */
 export function statisticOf(of: Statistics, type: Statistic): number | undefined {
   const { count } = of;
   if (count === 0) return undefined;

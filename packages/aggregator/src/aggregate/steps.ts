@@ -1,19 +1,21 @@
 import type { Transformation } from "@quorate/rules";
 
-/** What a step remembers from window to window. */
+/**
+ * The state that a transformation keeps between windows: a total for `Add`, the last value for
+ * `Increase`.
+ */
 export interface StepMemory {
   total: number;
   previous: number;
   previousMillis: number;
 }
 
-/** The memory of a step that has seen nothing. */
 export function createMemory(): StepMemory {
   return { total: 0, previous: Number.NaN, previousMillis: Number.NaN };
 }
 
 /**
- * Takes the result of a window through one step.
+ * Applies one of M3's transformations to the value of a window.
  *
  * ```text
  * Add     window until 12:01: 30 → total 30     until 12:02: 25 → total 55
@@ -32,7 +34,7 @@ export function transform(
     case "Absolute":
       return Math.abs(value);
     case "Add":
-      // One NaN or Inf would stay in a total for good.
+      // NaN and Inf are skipped, since one of them would stay in the total for good.
       if (Number.isFinite(memory.total + value)) memory.total += value;
       return memory.total;
     case "Increase":

@@ -1,14 +1,14 @@
 /**
- * Follows each series from sample to sample. What lies between two samples decides two things:
+ * Tracks each input series from sample to sample. The interval between two samples contributes in two ways:
  *
  * ```text
  *      12:01           12:02           12:03
- * ───────|─────10────────|───────────────|────14──    growth 4, in the window of the second sample;
- *                        10              10           the first is the series' value at these ends
+ * ───────|─────10────────|───────────────|────14──    increase 4, in the second sample's window;
+ *                        10              10           10 is the series' value at these window ends
  * ```
  *
- * Both can be taken back. So a sample that comes out of order is put in its place: the stretches after
- * it are taken back, and added again with it. The results are as if all had come in order.
+ * Both can be undone. For a sample that arrives out of order, the intervals after it are undone and then
+ * applied again with the sample in its place. The results are as if all samples had arrived in order.
  */
 import type { Binding, BindingTable } from "./matching/binding.ts";
 import type { Binder } from "./matching/binder.ts";
@@ -28,24 +28,23 @@ import { seriesIdOf } from "./feeds/series-feeder.ts";
 import type { Output, WindowGroup } from "./output.ts";
 import { type Rejection, Sample } from "../model/sample.ts";
 
-/** Options of {@link Tracker}. */
 export interface TrackerOptions {
-  /** A series without a sample for so long is new when it comes back. */
+  /** A series that has had no sample for this long counts as new when it returns. */
   readonly seriesTtlMillis: number;
-  /** The first value of a counter can count only when samples have come in for so long. */
+  /** The first value of a counter can count only after samples have been arriving for this long. */
   readonly settlingMillis: number;
 }
 
-/** A sample is put before at most so many others. */
+/** How many later samples an out-of-order sample can be inserted before. */
 const maxReordered = 256;
 
 const { hasEnded, hasRestarted, mayBeNew, mayHaveEnded } = seriesFlags;
 
-/** See the head of the file. */
+/** Applies each sample to the state of its series and to the windows of its outputs. */
 export class Tracker {
-  /** Time of the first sample ever. */
+  /** The timestamp of the first sample that was ever ingested. */
   beganMillis: number = Infinity;
-  /** No window before that is open. */
+  /** The start of the oldest window that is still open, of any length. */
   openMillis: number = -Infinity;
   readonly #options: TrackerOptions;
   readonly #lookbackMillis: number;
@@ -62,14 +61,15 @@ export class Tracker {
     this.#binder = binder;
   }
 
-  /** @param route - Holds at the time of the sample. */
+  /** Ingests one sample. @param binding - The series' binding at the sample's timestamp. */
   // Hot: test/bench/aggregator.
   ingest(row: number, binding: Binding, sample: Sample): Rejection | undefined {
     const { states, histograms } = this.#table;
     const state = states.read(row, this.#state);
     const { atMillis } = sample;
     if (atMillis <= state.lastMillis && sample.canRepeat) {
-      // A state of format 1 knows only the last sample, and has all before it.
+      // A state migrated from format 1 has no history, so any older sample is assumed to be a
+      // repetition.
       return (state.flags & mayHaveEnded) === 0 ? this.#insert(row, binding, sample) : "repeated";
     }
     this.#prepare(state, binding, sample);
@@ -82,9 +82,9 @@ export class Tracker {
   }
 
   /**
-   * Ends a series that no rule aggregates any more. Its row goes when its time to live is over.
+   * Ends a series that no rule aggregates any longer. Its row is removed when `--series-ttl` has passed.
    *
-   * @returns False if that was done before.
+   * @returns False if the series had been ended already.
    */
   release(row: number, binding: Binding, atMillis: number): boolean {
     const { states } = this.#table;
@@ -99,8 +99,8 @@ export class Tracker {
   }
 
   /**
-   * Gives series that are live at the end of a window the routes that hold then, so that
-   * {@link Tracker.carryInto} is quick also after a change of rules. Others may have a turn at each step.
+   * Gives each series that is not stale at `endMillis` the binding for that time. This is done in steps
+   * beforehand, so that {@link Tracker.carryInto} is quick even after a change of rules.
    */
   *refreshBindings(endMillis: number): Generator<undefined> {
     const { index, states } = this.#table;
@@ -114,7 +114,7 @@ export class Tracker {
     }
   }
 
-  /** Before a window is closed: adds the series whose last samples are before its end. */
+  /** Carries the last sample of each series that is not stale into the window that is about to be closed. */
   carryInto(group: WindowGroup, endMillis: number): void {
     for (let row = 0; row < this.#table.index.end; row++) {
       const binding = this.#liveBinding(row, endMillis);
@@ -126,12 +126,18 @@ export class Tracker {
     }
   }
 
-  /** Whether a series that first shows at an instant is new, and not only to a rule since another. */
+  /**
+   * Whether a series that first appears at `atMillis` is really new. Shortly after the first start, or
+   * after a rule's cut-over at `sinceMillis`, old series appear for the first time too.
+   */
   isSettled(atMillis: number, sinceMillis: number): boolean {
     return atMillis - Math.max(this.beganMillis, sinceMillis) >= this.#options.settlingMillis;
   }
 
-  /** Reads the state of a row if its last sample is still its value then. */
+  /**
+   * The binding of a row whose last sample is still its value at `endMillis`. Also reads the row into
+   * `#state`.
+   */
   #liveBinding(row: number, endMillis: number): Binding | undefined {
     const { states } = this.#table;
     const ageMillis = endMillis - states.lastMillisAt(row);
@@ -153,20 +159,27 @@ export class Tracker {
     return binder.bind(selection, row, tenant, statedType, atMillis);
   }
 
-  /** Lets a state know what the next sample says of the time before it. */
+  /**
+   * Updates a counter's state before a sample is applied: after a long gap it is new, and a later start
+   * time is a reset.
+   */
   #prepare(state: SeriesState, binding: Binding, { atMillis, startMillis }: Sample): void {
     if (atMillis - state.lastMillis > this.#options.seriesTtlMillis) {
       state.lastValue = Number.NaN;
       forgetCounter(state);
     }
     if (!(startMillis > 0 && startMillis > state.lastMillis && startMillis < atMillis)) return;
-    // What an unknown series counted before we looked may have been counted under other labels.
+    // An unknown series with an old start time may have been counted under other labels, so it is not
+    // taken as new.
     const sinceMillis = Math.max(this.beganMillis, binding.fromMillis, atMillis - lookbackMillis);
     if (Number.isNaN(state.baseline) && startMillis < sinceMillis) return;
     restartCounter(state);
   }
 
-  /** Adds the stretch from a state to the next sample, and makes it the state after that. */
+  /**
+   * Applies the interval from `state` to the next sample to the outputs, and moves `state` on to that
+   * sample.
+   */
   #advance(row: number, binding: Binding, state: SeriesState, sample: Sample): void {
     const { atMillis, value } = sample;
     if (sample.canRepeat) this.#table.history.push(row, state, atMillis, this.openMillis);
@@ -179,7 +192,10 @@ export class Tracker {
     advanceCounter(state, value, isFirst && this.isSettled(atMillis, binding.fromMillis));
   }
 
-  /** Adds the stretch from a state to the next sample, or takes it back. */
+  /**
+   * Adds the interval from `before` to a sample to the outputs: the carried value and the increase.
+   * Weight -1 undoes it.
+   */
   #bridge(
     row: number,
     binding: Binding,
@@ -193,7 +209,7 @@ export class Tracker {
     const isDelta = binding.type === "delta" || binding.type === "delta-histogram";
     for (const output of binding.outputs) {
       if (output.consumes !== "increase") continue;
-      // Growth that comes late counts in the next window.
+      // An increase whose window is closed counts in the first open one.
       const countedMillis = isDelta ? this.#countedMillis(output, atMillis) : atMillis;
       const { accumulator } = output.windowAt(Math.max(countedMillis, output.group.closedMillis));
       if (histogram === undefined) {
@@ -217,7 +233,10 @@ export class Tracker {
     return plainIncreaseOf(before, value, firstValue, this.isSettled(atMillis, binding.fromMillis));
   }
 
-  /** Lets a state count at the ends of all windows up to an instant, by the rules that hold at each. */
+  /**
+   * Carries a series' last sample into each window that ends by `toMillis`. Each window uses the rules
+   * in force at its end.
+   */
   #carryOn(
     row: number,
     binding: Binding,
@@ -242,11 +261,14 @@ export class Tracker {
         this.#carry(row, output, state, fromMillis, endMillis, weight);
       fromMillis = endMillis;
     }
-    // The route may have been checked for another stretch of time meanwhile.
+    // Looking up earlier bindings may have moved this binding's scope, so it is set back to `toMillis`.
     this.#binder.revalidate(binding, toMillis);
   }
 
-  /** Lets a state count in the open windows that end after one instant, and up to another. */
+  /**
+   * Counts a series' last sample in one output's open windows that end after `fromMillis`, up to
+   * `toMillis`.
+   */
   #carry(
     row: number,
     output: Output,
@@ -270,7 +292,10 @@ export class Tracker {
     }
   }
 
-  /** Adds a sample to the outputs that take each one. */
+  /**
+   * Adds a sample to the outputs that aggregate individual samples. @returns "late" if its window is
+   * closed.
+   */
   #count(row: number, binding: Binding, sample: Sample): "late" | undefined {
     const { atMillis, isMarker } = sample;
     let isLate = false;
@@ -279,7 +304,8 @@ export class Tracker {
       const { closedMillis } = output.group;
       isLate ||= atMillis < closedMillis && !isMarker;
       if (output.consumes === "series" && (atMillis >= closedMillis || isMarker)) {
-        // A range of PromQL includes its end.
+        // A range in PromQL includes its end, so a sample exactly on a boundary belongs to the earlier
+        // window.
         const { accumulator } = output.windowAt(Math.max(atMillis - 1, closedMillis));
         const series = this.#table.index.read(row);
         accumulator.addSample?.(
@@ -299,20 +325,27 @@ export class Tracker {
     return isLate ? "late" : undefined;
   }
 
-  /** The very first window is left out. What is counted only once must still get into its total. */
+  /**
+   * The time at which a delta or timer counts. The very first window is never sent, so what belongs to a
+   * total moves to the next.
+   */
   #countedMillis({ plan: { steps, windowMillis } }: Output, atMillis: number): number {
     const [step] = steps;
     if (step?.type !== "transformation" || step.transformation !== "Add") return atMillis;
     return Math.max(atMillis, Math.ceil(this.beganMillis / windowMillis) * windowMillis);
   }
 
-  /** Takes a sample that is not newer than the last one of its series. */
+  /**
+   * Ingests a sample that is not newer than its series' last one: a repetition, a duplicate or one out
+   * of order.
+   */
   #insert(row: number, binding: Binding, sample: Sample): Rejection | undefined {
     const { atMillis } = sample;
     let states = this.#statesSince(row, atMillis);
     const same = states[0]?.lastMillis === atMillis ? states[0] : undefined;
     if (same !== undefined) {
-      // When a target moves from one scraper to another, one ends the series as the other goes on.
+      // When a target moves between scrapers, one sends a staleness marker and the other a value for the
+      // same time.
       if (sample.isMarker || isSame(same, sample)) return "repeated";
       if ((same.flags & hasEnded) === 0) return "duplicate";
       states = this.#statesSince(row, atMillis - 1);
@@ -321,13 +354,14 @@ export class Tracker {
     const isLate = binding.outputs.some(({ group }) => atMillis < group.closedMillis);
     const isDelta = binding.type === "delta" || binding.type === "delta-histogram";
     const hasHistograms = binding.type.endsWith("-histogram");
-    // The growth up to it is part of that up to the next sample.
+    // The increase up to this sample was already counted as part of the increase up to the next one.
     const isCovered = !isDelta && binding.outputs.every(({ consumes }) => consumes === "increase");
     if (isCovered && (first === undefined || isLate || hasHistograms)) return "repeated";
     if (first === undefined || (hasHistograms && !isDelta)) return isLate ? "late" : "outOfOrder";
     const isCounter = !isDelta && binding.outputs.some(({ consumes }) => consumes === "increase");
     if (isCounter && makesReset(states, sample.value)) return "outOfOrder";
-    // Each later sample with the state before it. Deltas do not depend on those before them.
+    // Pairs each later sample with the state before it. Deltas are independent of earlier samples, and
+    // are not redone.
     const later = states.slice(1).map((after, at) => ({
       before: states[at] ?? first,
       next: sampleOf(after, sample),
@@ -346,7 +380,10 @@ export class Tracker {
     return this.#count(row, binding, sample);
   }
 
-  /** From the last state at or before an instant to the present one; none if that is not known. */
+  /**
+   * The states of a series from the last one at or before `atMillis` up to now; empty if the history is
+   * too short.
+   */
   #statesSince(row: number, atMillis: number): readonly SeriesState[] {
     const { states, history } = this.#table;
     const found: SeriesState[] = [];
@@ -374,7 +411,10 @@ function isSame({ lastValue, flags }: SeriesState, { value, isMarker }: Sample):
   return isEqual && isMarker === ((flags & hasEnded) !== 0);
 }
 
-/** The sample that led to a state. @param other - Of the same series. */
+/**
+ * Rebuilds the sample that led to a state. @param other - Another sample of the series, for its start
+ * time.
+ */
 function sampleOf({ lastMillis, lastValue, flags }: SeriesState, other: Sample): Sample {
   const sample = new Sample();
   sample.atMillis = lastMillis;
@@ -385,8 +425,8 @@ function sampleOf({ lastMillis, lastValue, flags }: SeriesState, other: Sample):
 }
 
 /**
- * Whether a value behind the first state would make a counter fall more often. That is how a sender
- * looks whose clock was set back, and each fall would count the whole counter again.
+ * Whether inserting `value` after the first state would add a counter reset. That happens when a
+ * sender's clock was set back, and each such reset would count the whole counter again.
  */
 function makesReset([first, ...later]: readonly SeriesState[], value: number): boolean {
   const before = first?.baseline ?? Number.NaN;

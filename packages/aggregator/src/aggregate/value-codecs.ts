@@ -1,4 +1,7 @@
-/** Records that both formats of the state have. The strings in this file are the format. */
+/**
+ * Codecs that formats 1 and 2 of the saved state share. The strings in this file are part of the stored
+ * format.
+ */
 import {
   aggregationTypes,
   type AggregationType,
@@ -30,7 +33,6 @@ const buckets = record<Buckets>({
   counts: ["counts", list(number)],
 });
 
-/** A native histogram. */
 export const histogramCodec: Codec<NativeHistogram> = record<NativeHistogram>({
   kind: ["kind", oneOf("counter", "delta", "gauge")],
   hasReset: ["hasReset", boolean],
@@ -45,7 +47,6 @@ export const histogramCodec: Codec<NativeHistogram> = record<NativeHistogram>({
 
 const exactSum = record<ExactSum>({ high: ["high", number], low: ["low", number] });
 
-/** Values of which quantiles are asked for. */
 export const sketchCodec: Codec<QuantileSketch> = record<QuantileSketch>({
   count: ["count", number],
   values: ["values", optional(list(number))],
@@ -54,7 +55,6 @@ export const sketchCodec: Codec<QuantileSketch> = record<QuantileSketch>({
   zeros: ["zeros", number],
 });
 
-/** Statistics of a window. */
 export const statisticsCodec: Codec<Statistics> = record<Statistics>({
   count: ["count", number],
   sum: ["sum", exactSum],
@@ -66,7 +66,6 @@ export const statisticsCodec: Codec<Statistics> = record<Statistics>({
   sketch: ["sketch", optional(sketchCodec)],
 });
 
-/** The aggregations of a plan. */
 export const aggregationsCodec: Codec<readonly AggregationType[]> = list(
   oneOf(...aggregationTypes),
 );
@@ -83,10 +82,9 @@ const step = union<"type", AppliedOp>("type", {
   }),
 });
 
-/** The steps of a plan. */
 export const stepsCodec: Codec<readonly AppliedOp[]> = list(step);
 
-/** What the steps of an output remember. */
+/** The state of an output's steps, such as its running totals. */
 export const memoriesCodec: Codec<StepMemory[]> = sparseList(
   record<StepMemory>({
     total: ["total", number],
@@ -95,7 +93,7 @@ export const memoriesCodec: Codec<StepMemory[]> = sparseList(
   }),
 );
 
-/** It is used as an index. */
+/** An output's level. It is range-checked because it is used as an array index. */
 export const levelCodec: Codec<number> = plain(
   "a level below 65536",
   (value): value is number => typeof value === "number" && value === (value & 0xffff),

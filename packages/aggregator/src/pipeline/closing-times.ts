@@ -1,7 +1,7 @@
 import type { Clock } from "@quorate/platform";
 
 /**
- * Decides up to when windows may be closed, so that nothing that is still on its way is missing.
+ * Decides up to when windows may be closed, so that they miss no samples that are still on their way.
  *
  * Samples arrive some seconds after their time: a scrape takes a while, and Prometheus collects what
  * it sends. So a window is closed some time after its end, the lateness:
@@ -14,46 +14,52 @@ import type { Clock } from "@quorate/platform";
  * That time must have come both by our clock and by that of a sender, so no single wrong clock closes
  * a window early.
  *
- * After an interruption, senders first deliver what they have kept, which may take minutes. While a
- * sender catches up, no window is closed that it has not passed. One that stays as far behind as it is
+ * After an interruption, senders first deliver their backlog, which may take minutes. While a
+ * sender catches up, no window is closed that it has not passed. A sender whose lag does not shrink
  * has a wrong clock or old timestamps, and is not waited for.
  */
 export class ClosingTimes {
   readonly #latenessMillis: number;
   readonly #clock: Clock;
   readonly #behind = new Map<string, Sender>();
-  /** The time of the foremost sender less the monotonic time. */
+  /** The clock of the sender that is furthest ahead, as an offset from the monotonic clock. */
   #senderBaseMillis = -Infinity;
-  /** Monotonic: when a sender last told its time. */
+  /** The monotonic time at which the last batch arrived. */
   #observedMillis = -Infinity;
-  /** Monotonic: since when we are there without an interruption, and when we last were. */
+  /**
+   * Monotonic times: the end of the last interruption of this instance, and the last call of
+   * `closableMillis`.
+   */
   #awakeMillis = -Infinity;
   #seenMillis = -Infinity;
   #wakingMillis = 0;
   #closedMillis = -Infinity;
-  /** When the process before this one last took samples; Infinity if that is of no interest. */
+  /** When the previous process last ingested samples; Infinity if there was none. */
   #restoredMillis = Infinity;
 
-  /** @param clock - Its wall time makes no steps. */
+  /** @param clock - A clock whose wall time never jumps, such as `SteadyClock`. */
   constructor(latenessMillis: number, clock: Clock) {
     this.#latenessMillis = latenessMillis;
     this.#clock = clock;
   }
 
-  /** The earlier of our time and that of the foremost sender. */
+  /**
+   * The current time, by this instance's clock or by that of the sender furthest ahead, whichever is
+   * earlier.
+   */
   get nowMillis(): number {
     const ourMillis = this.#clock.wallMillis();
     if (this.#senderBaseMillis === -Infinity) return ourMillis;
     return Math.min(ourMillis, this.#senderBaseMillis + this.#clock.monotonicMillis());
   }
 
-  /** Notes up to when a restored state is closed, and when it last took samples. */
+  /** Reports a restored state: the end of its last closed window, and when it last ingested samples. */
   restored(closedMillis: number, receivedMillis: number): void {
     this.#restoredMillis = receivedMillis;
     this.#closedMillis = closedMillis;
   }
 
-  /** Notes what has arrived. @param newestMillis - Time of the newest sample */
+  /** Reports a batch from the sender `source`. @param newestMillis - The newest timestamp in the batch. */
   received(source: string, newestMillis: number): void {
     const now = this.#clock.monotonicMillis();
     const driftMillis = maxDrift * (now - this.#observedMillis);
@@ -79,12 +85,16 @@ export class ClosingTimes {
     known.gainedMillis = now;
   }
 
-  /** Windows that end by then may be closed. Must be asked several times in each lateness. */
+  /**
+   * The time up to which windows may be closed. Call it several times per lateness: a longer pause
+   * counts as an interruption.
+   */
   closableMillis(): number {
     const now = this.#clock.monotonicMillis();
     if (this.#isInterrupted(now)) this.#wake(now);
     this.#seenMillis = now;
-    // Senders try again every few seconds. Until then, nobody knows what they have kept.
+    // After an interruption, no window is closed until senders have had time to retry and show their
+    // backlog.
     if (this.#isWaking(now)) return -Infinity;
     let until = this.nowMillis;
     for (const [source, { sinceMillis, seenMillis, gainedMillis, newestMillis }] of this.#behind) {
@@ -101,17 +111,19 @@ export class ClosingTimes {
   }
 
   #isWaking(now: number): boolean {
-    // After a start, a long time without windows may as well be a wrong clock, which senders would show.
+    // After a start, a long gap since the last closed window may mean a wrong clock, so senders get time
+    // to show theirs.
     const gapMillis = this.#clock.wallMillis() - this.#closedMillis;
     const isUnsure = this.#senderBaseMillis === -Infinity && gapMillis > patienceMillis;
     const isDoubtful = isUnsure && gapMillis < Infinity;
     return now - this.#awakeMillis < this.#wakingMillis + (isDoubtful ? silenceMillis : 0);
   }
 
-  /** All senders have fallen behind, and get their chance to catch up. */
+  /** Handles an interruption of this instance: all senders have a backlog now, and get time to deliver it. */
   #wake(now: number): void {
     this.#awakeMillis = now;
-    // Senders double their pause after each failure, so it is about as long as the interruption was.
+    // Senders double their backoff after each failure, so their current pause is about as long as the
+    // interruption.
     const isFirst = this.#seenMillis === -Infinity;
     const awayMillis = isFirst
       ? this.#clock.wallMillis() - this.#restoredMillis
@@ -123,25 +135,34 @@ export class ClosingTimes {
   }
 }
 
-/** A sender that delivers old samples. The first three times are monotonic. */
+/**
+ * A sender whose samples are older than the lateness. `sinceMillis`, `seenMillis` and `gainedMillis` are
+ * monotonic.
+ */
 interface Sender {
   sinceMillis: number;
   seenMillis: number;
-  /** When it last came nearer by the lateness, and how far behind it was then. */
+  /** When its lag last shrank by at least the lateness, and its lag at that time. */
   gainedMillis: number;
   lagMillis: number;
   newestMillis: number;
 }
 
-/** After a short interruption, senders try again within so long. */
+/** Senders retry within this time after a short interruption. */
 const retryMillis = 15_000;
-/** The longest pause of vmagent, with its jitter. */
+/** The longest backoff of vmagent, including its jitter. */
 const maxRetryMillis = 70_000;
-/** A sender that is silent for so long is gone; one that comes no nearer does not catch up. */
+/**
+ * A sender that is silent this long is gone, and one whose lag does not shrink for this long is not
+ * catching up.
+ */
 const silenceMillis = 30_000;
-/** Longest wait for a sender that catches up. */
+/** The longest that windows wait for a sender that catches up. */
 const patienceMillis = 600_000;
-/** By so much our clock may run faster than those of senders, without closing windows early. */
+/**
+ * The share by which this instance's clock may run faster than the senders' without closing windows
+ * early.
+ */
 const maxDrift = 0.1;
-/** That are waited for at a time. */
+/** The most lagging senders that are tracked at a time. */
 const maxSenders = 100_000;

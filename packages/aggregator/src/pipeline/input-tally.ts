@@ -2,19 +2,19 @@ import type { InputCounts, SeriesBatch, SkipReason } from "@quorate/samples";
 import type { IngestResult } from "../aggregate/ingester.ts";
 import type { Rejection } from "../model/sample.ts";
 
-/** What has come from one sender. */
+/** The counters for one sender. */
 interface SourceCounts {
   samples: number;
-  /** Series that were not known before. */
+  /** The number of series that this sender added to the series table. */
   newSeries: number;
 }
 
-/** Senders that are counted by themselves. */
+/** How many senders get counters of their own. Further ones are counted as "other". */
 const maxSources = 1_000;
 
-/** Counts what has become of inputs. All numbers only grow. */
+/** Counts ingested and rejected samples, for `/metrics` and `/status`. The counters never decrease. */
 export class InputTally {
-  /** Samples that were aggregated, or that no rule asks for. */
+  /** Accepted samples, whether or not a rule aggregated them. */
   samples = 0;
   readonly rejected: Record<Rejection, number> = {
     repeated: 0,
@@ -29,11 +29,14 @@ export class InputTally {
   };
   /** When a sample was last rejected for each cause, in Unix milliseconds. */
   readonly lastRejectedMillis: Partial<Record<Rejection, number>> = {};
-  /** What could not be read. */
+  /** Parts of requests that could not be parsed, counted by reason. */
   readonly skipped: Map<SkipReason, number> = new Map();
   readonly sources: Map<string, SourceCounts> = new Map();
 
-  /** @returns What the sender is told: a repetition counts as written, and nothing else that is rejected. */
+  /**
+   * Counts a batch. @returns The counts for the sender's response, in which repeated samples count as
+   * written.
+   */
   add(source: string, batch: SeriesBatch, ingested: IngestResult, atMillis: number): InputCounts {
     const { rejected, rejectedExemplars, newSeries } = ingested;
     const name = this.sources.has(source) || this.sources.size < maxSources ? source : "other";

@@ -1,10 +1,10 @@
 /**
- * The way of samples through one instance: it takes inputs, closes windows when their time has come, and
- * puts the results into the queue.
+ * The path of samples through one instance: it ingests requests, closes windows when they are due, and
+ * queues the results.
  *
  * ```text
  * inputs ─► aggregation and its journal ─► flush queue ─► receivers     only while it leads
- *                ▲           └── originals ────┘
+ *                ▲           └─ pass-through ──┘
  *              rules
  * ```
  */
@@ -40,44 +40,45 @@ import { DurableAggregation } from "../storage/durable-aggregation.ts";
 import type { TransferredState, SavedState } from "../storage/saved-state.ts";
 import { SteadyClock } from "./steady-clock.ts";
 
-/** Options of {@link Pipeline}. */
 export interface PipelineOptions extends Omit<AggregationOptions, "rules" | "ownership"> {
-  /** A directory for this instance alone. Without it, a restart loses what is not sent. */
+  /**
+   * The data directory, which no other instance may use. Without one, a restart loses all that was not
+   * sent.
+   */
   readonly dataDirectory: string | undefined;
 }
 
-/** What a {@link Pipeline} works with. */
 export interface PipelineDependencies extends Pick<AggregationOptions, "rules"> {
   readonly client: Client;
   readonly files: FileSystem;
   readonly logger: Logger;
   readonly queue: FlushQueue;
   readonly ownership: Ownership;
-  /** @default one of its own */
+  /** @default a new `SteadyClock` on the client's clock */
   readonly clock?: SteadyClock;
-  /** Gets each input. @default none */
+  /** Gets each batch, to list the arriving series for `/arrivals`. @default none */
   readonly taps?:
     | { offer(tenant: string, batch: SeriesBatch, types: MetricTypes): void }
     | undefined;
-  /** Whether rules and shards are those that hold now. If not, senders have to wait. */
+  /** Whether the known rules and placement are certainly current. If not, senders are asked to retry. */
   hasCurrentRules(): boolean;
-  /** Called when it begins to wait for its disk. */
+  /** Called when a write to the data directory starts failing. */
   readonly onDiskProblem?: () => void;
 }
 
-/** An input that must be sent again later. */
+/** The instance cannot ingest a request now. The sender gets status 503, and retries. */
 export class NotReadyError extends Error {
   override readonly name = "NotReadyError";
 }
 
-/** How often it is noted how far the originals are. */
+/** Interval between progress records for pass-through samples. */
 const passThroughStepMillis = 5_000;
-/** How often windows are looked at, at least, also several times in each lateness. */
+/** The longest interval between two checks for windows to close. A short lateness makes it shorter. */
 const tickMillis = 500;
-/** How often results with the same labels are searched for. */
+/** Interval between searches for colliding output series. */
 const searchMillis = 30_000;
 
-/** See the head of the file. */
+/** Ingests requests, closes windows on time, and queues the results. */
 export class Pipeline {
   readonly tally: InputTally = new InputTally();
   readonly clock: SteadyClock;
@@ -91,13 +92,13 @@ export class Pipeline {
   readonly #finished = new Map<number, number>();
   readonly #latest = new Map<number, Flush>();
   #passThroughProgress: PassThroughProgress = { untilMillis: -Infinity, lastEndMillis: -Infinity };
-  /** Up to when everything has come in, as of the last look. */
+  /** The time up to which all samples are assumed to have arrived, as of the last tick. */
   #closableMillis = -Infinity;
   #forgottenMillis = -Infinity;
   #searchedMillis = -Infinity;
   #collisions: readonly string[] = [];
   #timer: Timer | undefined;
-  /** What the last tick has begun, until it is done. */
+  /** The background work that a tick has started, such as closing windows; undefined when there is none. */
   #work: Promise<void> | undefined;
   #isFailing = false;
   #isReady = false;
@@ -127,7 +128,7 @@ export class Pipeline {
     return this.#isReady;
   }
 
-  /** Why its data directory takes no samples; undefined if it does. */
+  /** Why the data directory cannot be written; undefined if it can. */
   get diskProblem(): string | undefined {
     return this.#disk.problem;
   }
@@ -141,12 +142,12 @@ export class Pipeline {
     return [...this.#latest.values()];
   }
 
-  /** Lengths of windows, each with the end up to which all results were put in the queue. */
+  /** Each window length, with the window end up to which all results have been queued. */
   get finished(): readonly (readonly [windowMillis: number, endMillis: number])[] {
     return [...this.#finished];
   }
 
-  /** Warnings of results with the same labels, as of the last search. */
+  /** Warnings about output series with the same labels, as of the last search. */
   get collisions(): readonly string[] {
     return this.#collisions;
   }
@@ -155,7 +156,7 @@ export class Pipeline {
     return this.#passThroughProgress;
   }
 
-  /** Restores what an earlier process knew. */
+  /** Restores the state from the data directory, and starts the timer that closes windows. */
   async start(): Promise<{ readonly replayedSamples: number }> {
     const { dataDirectory } = this.#options;
     if (dataDirectory !== undefined) await this.#durable.open(dataDirectory);
@@ -165,13 +166,13 @@ export class Pipeline {
   }
 
   /**
-   * Makes sure that it goes on from where its replicas are, and takes inputs from then on. Totals
-   * would differ otherwise, which a receiver takes for growth when another one leads.
+   * Makes sure that this instance has the state of its shard set, and starts accepting samples. With
+   * totals of its own, a receiver would see a false increase after a change of leader.
    *
-   * @param shardSet - Undefined if it makes no metrics.
-   * @param others - The state of a replica, if there is one that knows more than a new one. Asked
-   *   if this one comes from elsewhere, or has a state of its own in format 1.
-   * @throws Error if that state did not arrive; then this has to be called again.
+   * @param shardSet - Undefined if the placement does not list this instance.
+   * @param others - Fetches the state of another replica, if there is one. Called if this instance has
+   *   no state for the shard set, or only one in format 1.
+   * @throws Error if the transfer failed; call `join` again then.
    */
   async join(
     shardSet: number | undefined,
@@ -179,12 +180,14 @@ export class Pipeline {
   ): Promise<void> {
     const durable = this.#durable;
     const hasOwn = durable.shardSet === shardSet;
-    // The release that wrote format 1 counted first values otherwise, so totals may have drifted apart.
+    // The release that wrote format 1 counted first values differently, so the replicas' totals may have
+    // drifted apart.
     if (!hasOwn || durable.isMigrated) {
-      // Without a placement, everybody has everything.
+      // A state from before the first placement covers all shards, so only the other sets' results have
+      // to go.
       if (!hasOwn && durable.shardSet === 0) await this.#leaveToOthers();
       else {
-        // What is confirmed from now on, the other one may not have yet.
+        // Stops accepting samples: the copied state might not include what is acknowledged from now on.
         this.#isReady = false;
         const state = await others(hasOwn);
         if (state !== undefined) await this.#replaceState(hasOwn ? await begun(state) : state);
@@ -204,20 +207,21 @@ export class Pipeline {
   }
 
   /**
-   * Takes an input. When it returns, what it counts as written survives this process.
+   * Ingests a request. When the promise resolves, the accepted samples survive a crash of this process.
    *
-   * @throws NotReadyError if the sender should try again later; InputError if it is damaged.
+   * @throws NotReadyError if the sender should retry later; InputError if the request is malformed.
    */
   async write(input: PackedInput): Promise<InputCounts> {
     const { source, tenant = "" } = input;
     const canRepeat = input.format !== "statsd";
     const problem = this.#problem(canRepeat);
-    if (problem !== undefined) throw new NotReadyError(`Cannot take samples: ${problem}`);
+    if (problem !== undefined) throw new NotReadyError(`Cannot accept samples: ${problem}`);
     const steadyMillis = input.receivedMillis - this.clock.stepMillis();
     const isSteady = steadyMillis === input.receivedMillis;
     const steady = isSteady ? input : { ...input, receivedMillis: steadyMillis };
     const batch = readBatch(steady, { scratch: this.#scratch });
-    // Until a step of the clock is followed, either time may be the right one.
+    // While a jump of the wall clock is undecided, either time may be right, so the later one limits
+    // future samples.
     const receivedMillis = Math.max(steadyMillis, input.receivedMillis);
     let ingested;
     try {
@@ -243,14 +247,16 @@ export class Pipeline {
   }
 
   /**
-   * Everything another replica needs to go on from here. Senders deliver to each replica in its own
-   * time, so this one first waits for all that the other one may have confirmed and lost.
+   * Streams the state and the queued results to a new replica. Senders deliver to each replica
+   * separately, so this first waits for the lateness: by then it has all samples that the other replica
+   * may have acknowledged and lost.
    */
   async *state(): AsyncGenerator<TransferredState> {
     const { client, queue } = this.#dependencies;
     const askedMillis = this.#closingTimes.nowMillis;
     while (this.#closableMillis < askedMillis) {
-      if (this.#isClosed) throw new NotReadyError("Cannot pass the state on: this instance stops");
+      if (this.#isClosed)
+        throw new NotReadyError("Cannot transfer the state: this instance is stopping");
       yield { part: "waiting" };
       await sleep(client.runtime.timers, tickMillis);
     }
@@ -272,10 +278,10 @@ export class Pipeline {
     await this.#durable.close();
   }
 
-  /** Why samples have to wait; undefined if they need not. */
+  /** Why samples cannot be accepted now; undefined if they can. */
   #problem(canRepeat: boolean): string | undefined {
     if (!this.#isReady || this.#isClosed) return "this instance is starting or stopping";
-    // Nobody repeats a datagram.
+    // StatsD is accepted all the same, because its senders never retry.
     if (canRepeat && !this.#dependencies.hasCurrentRules())
       return "this instance cannot read the store, and rules may have changed meanwhile";
     if (canRepeat && this.diskProblem !== undefined)
@@ -283,19 +289,19 @@ export class Pipeline {
     return this.#dependencies.queue.isFull ? "the receivers do not accept the results" : undefined;
   }
 
-  /** Windows would be closed without the samples that senders have to keep meanwhile. */
+  /** Stops closing windows until the disk works again, because senders hold back samples meanwhile. */
   #waitForDisk(error: unknown): unknown {
     if (this.#disk.fail(error)) this.#dependencies.onDiskProblem?.();
     return error;
   }
 
   /**
-   * Takes results of other shard sets out of the queue. If two of them sent the same series, the
-   * faster one would have the receiver refuse what the other one still has.
+   * Removes the results that now belong to other shard sets from the queue. If two sets sent the same
+   * series, the receiver would reject the slower one's samples as out of order.
    */
   async #leaveToOthers(): Promise<void> {
     const { ownership, queue } = this.#dependencies;
-    // Samples that came before the change may still be on their way into the queue.
+    // Pass-through samples from before the change may still be on their way into the queue.
     await this.#passThrough.settled();
     for await (const flush of queue.all()) {
       const { windowMillis, endMillis } = flush;
@@ -308,7 +314,7 @@ export class Pipeline {
     }
   }
 
-  /** Replaces everything. What came here meanwhile is sent again, or known to the other replica. */
+  /** Replaces the state and the queue with those of another replica. */
   async #replaceState(state: AsyncIterable<TransferredState>): Promise<void> {
     await this.#work;
     await this.#clear();
@@ -321,7 +327,7 @@ export class Pipeline {
     this.#noteRestored();
   }
 
-  /** A process that ends after this begins with nothing, and looks for another replica. */
+  /** Empties the state, on disk too. If the process ends now, the next one asks a replica for its state. */
   async #clear(): Promise<void> {
     await this.#durable.replace([]);
     this.#finished.clear();
@@ -330,7 +336,7 @@ export class Pipeline {
     await this.#durable.checkpoint();
   }
 
-  /** Puts the results among the parts of a state into the queue, and gives the others. */
+  /** Queues the unsent results in a transferred state, and yields its other parts. */
   async *#queueResults(state: AsyncIterable<TransferredState>): AsyncGenerator<SavedState> {
     let requests: Uint8Array[] = [];
     for await (const part of state) {
@@ -346,7 +352,10 @@ export class Pipeline {
     }
   }
 
-  /** Of a state, all results are in the queue that came with it. */
+  /**
+   * Adopts the progress of a restored state: the results of all its closed windows are in the queue, or
+   * were sent.
+   */
   #noteRestored(): void {
     const { closed } = this.aggregation;
     for (const [windowMillis, endMillis] of closed) this.#finished.set(windowMillis, endMillis);
@@ -354,7 +363,10 @@ export class Pipeline {
     this.#closingTimes.restored(closedMillis, this.#durable.receivedMillis ?? Infinity);
   }
 
-  /** Ticks go on during long work, which would look like an interruption otherwise. */
+  /**
+   * Schedules the next tick. Ticks continue during long work, which `ClosingTimes` would otherwise take
+   * for an interruption.
+   */
   #schedule(): void {
     const { timers } = this.#dependencies.client.runtime;
     const millis = Math.min(tickMillis, this.#options.latenessMillis / 4);
@@ -362,7 +374,7 @@ export class Pipeline {
       this.#schedule();
       if (this.diskProblem !== undefined)
         this.#work ??= this.#disk.probe().finally(() => (this.#work = undefined));
-      // Senders have to deliver first what was refused.
+      // No window is closed while senders are asked to retry, since they still hold samples for it.
       if (this.#problem(true) !== undefined) return;
       this.#closableMillis = this.#closingTimes.closableMillis();
       this.#work ??= this.#tryWork(this.#closableMillis).finally(() => (this.#work = undefined));
@@ -377,7 +389,7 @@ export class Pipeline {
       if (this.#durable.needsCheckpoint) await this.#durable.checkpoint();
       this.#isFailing = false;
     } catch (error) {
-      // A full disk may have room later; anything else is a defect.
+      // A full disk may have room later. Any other error is a bug, and ends the process.
       if (!(error instanceof FileSystemError)) throw error;
       const fields = { reason: messageOf(error) };
       if (!this.#isFailing)
@@ -387,7 +399,8 @@ export class Pipeline {
   }
 
   async #notePassThroughProgress(closableMillis: number): Promise<void> {
-    // After a restart, there may be some in the queue and none since.
+    // After a restart the queue may hold pass-through flushes that the writer does not know, so the
+    // current time is the bound.
     const lastEndMillis = Math.max(this.#passThrough.lastEndMillis, this.clock.wallMillis());
     await this.#passThrough.settled();
     const untilMillis = Math.floor(closableMillis / passThroughStepMillis) * passThroughStepMillis;
@@ -422,7 +435,10 @@ export class Pipeline {
   }
 }
 
-/** The same parts, once the first has come: a replica that is gone then costs nobody their own state. */
+/**
+ * Waits for the first part of a transfer, so that an instance discards its own state only once the other
+ * replica responds.
+ */
 async function begun<Part>(parts: AsyncIterable<Part>): Promise<AsyncIterable<Part>> {
   const iterator = parts[Symbol.asyncIterator]();
   const first = await iterator.next();

@@ -1,22 +1,28 @@
 import type { Clock } from "@quorate/platform";
 
-/** Smaller differences are drift. */
+/**
+ * The smallest change of the wall clock that counts as a step. Smaller ones are drift, and are followed
+ * at once.
+ */
 const stepMillis = 1_000;
-/** For so long senders are heard before a step is followed. */
+/** How long the timestamps of samples are observed before a step is followed. */
 const votingMillis = 5_000;
-/** A step that no sender says anything about is followed after so long. */
+/** A step is followed after this long if no samples arrive to confirm or contradict it. */
 const patienceMillis = 600_000;
 
 /**
- * The wall clock without its steps. A step may correct the clock or spoil it, and windows that are
- * closed by a spoilt one stay closed. So time goes on by the monotonic clock, until most samples that
- * come in are nearer to the new wall time than to the old.
+ * A wall clock that does not jump. A step of the system clock may be a correction or a mistake, and a
+ * window that is closed too early stays closed. So this clock runs on by the monotonic clock, until most
+ * arriving samples are nearer to the new wall time than to the old.
  */
 export class SteadyClock {
   readonly #clock: Clock;
-  /** Our time less the monotonic one. */
+  /** This clock's offset from the monotonic clock. */
   #baseMillis: number;
-  /** A step that is not followed yet, by monotonic times. */
+  /**
+   * A step that is not followed yet. `votes` is the samples for it minus those against; the times are
+   * monotonic.
+   */
   #step: { readonly sinceMillis: number; observedMillis: number; votes: number } | undefined;
 
   constructor(clock: Clock) {
@@ -24,7 +30,7 @@ export class SteadyClock {
     this.#baseMillis = clock.wallMillis() - clock.monotonicMillis();
   }
 
-  /** How far the wall clock is ahead; 0 unless a step is not followed yet. */
+  /** How far the system's wall clock is ahead of this one; 0 unless a step is pending. */
   stepMillis(): number {
     const monotonicMillis = this.#clock.monotonicMillis();
     const aheadMillis = this.#clock.wallMillis() - monotonicMillis - this.#baseMillis;
@@ -43,7 +49,7 @@ export class SteadyClock {
     return this.#clock.monotonicMillis();
   }
 
-  /** Notes the time of the newest of some samples. */
+  /** Lets a batch vote on a pending step, by its newest timestamp and with the weight of its samples. */
   observe(newestMillis: number, samples: number): void {
     const aheadMillis = this.stepMillis();
     if (this.#step === undefined) return;

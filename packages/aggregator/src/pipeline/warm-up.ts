@@ -1,8 +1,8 @@
 /**
- * Has V8 compile the code that every sample passes, before an instance is ready. Otherwise the first
- * requests take several times as long, just when senders deliver what they have kept.
+ * Makes V8 compile the ingestion path before an instance reports ready. Otherwise the first requests
+ * take several times as long, just when senders deliver their backlog.
  *
- * Made-up scrapes go through a pipeline of their own, which has no files and no receivers.
+ * Synthetic scrapes go through separate pipelines, which have no files and no receivers.
  */
 import { nextTurn, noopLogger } from "@quorate/platform";
 import {
@@ -29,11 +29,10 @@ rollupRules:
         storagePolicies: [1m:1d]`;
 const names = ["requests_total", "requests_total", "connections", "other"];
 const receivedMillis = Date.UTC(2026, 0);
-/** V8 compiles code anew when it meets other objects, so one pipeline is too few. */
+/** V8 recompiles code when it meets new objects, so several pipelines are run. */
 const pipelines = 3;
 const [scrapes, requestCount, pods, podSeries] = [2, 12, 10, 40];
 
-/** See the head of the file. */
 export async function warmUp(
   options: PipelineOptions,
   { client, files }: Pick<PipelineDependencies, "client" | "files">,
@@ -98,6 +97,6 @@ function bodyOf(keys: readonly SeriesKey[], atMillis: number): Uint8Array {
     samples.add(atMillis, (at * atMillis) / 7);
     writer.write(key, samples);
   }
-  // A buffer like those of requests, which the library's is not.
+  // Real requests arrive in a `Buffer` of Node's, so the compressor's result is copied into one.
   return Buffer.from(compressSync(Buffer.from(writer.take())));
 }

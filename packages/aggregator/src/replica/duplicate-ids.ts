@@ -1,27 +1,26 @@
 import { type Client, EtcdError } from "@quorate/client";
 import { type Logger, parseFields, redactUrl } from "@quorate/platform";
 
-/** Options of {@link DuplicateIds}. */
 export interface DuplicateIdsOptions {
-  /** Begins the keys of the candidates. */
+  /** The prefix of the election's keys in the store. */
   readonly prefix: string;
   readonly id: string;
-  /** How long the key of a process outlasts it. */
+  /** The TTL of a candidate's lease: how long its key stays after the process has died. */
   readonly ttlSeconds: number;
 }
 
-/** Time for the store to remove an expired key. */
+/** Extra time for the store to delete a key whose lease has expired. */
 const expiryMillis = 3_000;
 
 /**
- * Finds other running instances with the id of this one among the candidates of its election. They
- * would count as replicas, though a placement takes them for one instance.
+ * Finds other running instances with the same `--id` among the candidates of the election. They would
+ * act as replicas, although a placement sees them as one instance.
  */
 export class DuplicateIds {
   readonly #options: DuplicateIdsOptions;
   readonly #client: Client;
   readonly #logger: Logger;
-  /** When each one was first seen, by its lease. */
+  /** When each candidate with the same id was first seen, by its lease. */
   #seen: ReadonlyMap<bigint, number> = new Map();
   #urls: readonly string[] = [];
 
@@ -31,12 +30,15 @@ export class DuplicateIds {
     this.#logger = logger;
   }
 
-  /** Where they listen, without secrets, as of the last look. */
+  /** The URLs of the instances with the same id, without credentials, as of the last check. */
   get urls(): readonly string[] {
     return this.#urls;
   }
 
-  /** Looks again, unless the store is away. @param lease - That of our own candidacy. */
+  /**
+   * Checks the candidates again; does nothing if the store is unavailable. @param lease - The lease of
+   * this instance's candidacy.
+   */
   async look(lease: bigint, signal: AbortSignal): Promise<void> {
     const { prefix, id, ttlSeconds } = this.#options;
     const found = await this.#client.range({ prefix }, { signal }).catch((error: unknown) => {
@@ -50,7 +52,8 @@ export class DuplicateIds {
     this.#seen = new Map(others.map((kv) => [kv.lease, this.#seen.get(kv.lease) ?? nowMillis]));
     const urls = others
       .filter((kv) => {
-        // An older key may be that of this instance before a crash.
+        // An older key may be this instance's own from before a crash, so it counts only if it outlives
+        // its TTL.
         const seenMillis = nowMillis - (this.#seen.get(kv.lease) ?? nowMillis);
         return (
           kv.createRevision > own.createRevision || seenMillis > ttlSeconds * 1_000 + expiryMillis

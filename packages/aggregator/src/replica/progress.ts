@@ -2,36 +2,36 @@ import { compare, op, type Client, type KeyValue } from "@quorate/client";
 import type { Leadership } from "@quorate/recipes";
 import { sentPart } from "@quorate/placement";
 
-/** A receiver's progress with windows of one length: `60000/http://10.0.0.7:9090/api/v1/write`. */
+/** Names one receiver's progress for one window length: `60000/http://10.0.0.7:9090/api/v1/write`. */
 export type ProgressId = string;
 
-/** @param receiver - Its name, the same for all replicas. */
+/** @param receiver - The receiver's name, which is the same on all replicas. */
 export function progressId(windowMillis: number, receiver: string): ProgressId {
   return `${windowMillis}/${receiver}`;
 }
 
 /**
- * Up to which window the results of a shard set have arrived, in the store: a key for each length of
- * windows and each receiver, with the end of the last one.
+ * Records in the store how far a shard set has sent its results. There is a key for each window length and
+ * receiver, whose value is the end of the last window that the receiver has.
  *
  * ```text
  * quorate-aggregator/shard-sets/0/sent/60000/http://10.0.0.7:9090/api/v1/write    1800000000000
  * ```
  *
  * Only the leader writes, and the store checks that it still leads. So the end never goes back, and
- * a leader that was suspended learns that it is none before it goes on.
+ * a leader that was suspended learns that it was replaced before it sends more.
  */
 export class Progress {
   readonly #client: Client;
   readonly #prefix: string;
 
-  /** @param prefix - Begins the keys of the shard set. */
+  /** @param prefix - The prefix of the shard set's keys in the store. */
   constructor(client: Client, prefix: string) {
     this.#client = client;
     this.#prefix = `${prefix}${sentPart}`;
   }
 
-  /** The last ends, as of now or later. */
+  /** Reads the end of the last sent window for each progress id, with a linearizable read. */
   async read(signal: AbortSignal): Promise<{
     readonly ends: ReadonlyMap<ProgressId, number>;
     readonly revision: number;
@@ -40,7 +40,7 @@ export class Progress {
     return { ends: new Map(kvs.map((kv) => this.#endOf(kv))), revision };
   }
 
-  /** Follows the leader: each new end. */
+  /** Yields each progress record that the leader writes after `revision`. */
   async *watch(
     revision: number,
     signal: AbortSignal,
@@ -50,7 +50,10 @@ export class Progress {
       if (event.type === "put") yield new Map([this.#endOf(event.kv)]);
   }
 
-  /** @returns Whether we still lead. If not, nothing is written. */
+  /**
+   * Records that a window was sent. @returns Whether this instance still leads; if not, nothing is
+   * written.
+   */
   async write(
     leadership: Leadership,
     id: ProgressId,
@@ -59,7 +62,8 @@ export class Progress {
   ): Promise<boolean> {
     const key = `${this.#prefix}${id}`;
     const end = String(endMillis);
-    // An attempt that was given up may arrive after later ones. All ends have 13 digits.
+    // An abandoned attempt may reach the store after later ones, so the value is compared. All ends have
+    // 13 digits, so text order is time order.
     const advance = this.#client
       .txn()
       .if(compare.value(key, ">", end))

@@ -1,6 +1,6 @@
 /**
- * One instance with its part in the whole: which metrics it makes, who else makes them, and which of
- * these replicas sends the results.
+ * The role of one instance in the cluster: which shards it owns, which replicas own the same ones, and which
+ * of them sends the results.
  *
  * ```text
  * placement ─► shard set 2: a3, a4 ─► election ─► a4 leads: sends what is in its queue
@@ -23,60 +23,64 @@ import { warmUp } from "../pipeline/warm-up.ts";
 import { Ownership } from "../model/ownership.ts";
 import { type ResultReceiver, ShardSet } from "./shard-set.ts";
 
-/** Options of {@link Replica}. */
 export interface ReplicaOptions extends PipelineOptions, PassThroughDelays {
-  /** What placements call it. */
+  /** The instance's name in placements and elections. */
   readonly id: string;
-  /** Begins all keys in the store. */
+  /** The prefix of all the aggregator's keys in the store. */
   readonly prefix: string;
-  /** How long the store waits for a leader that is silent. */
+  /** The TTL of the election's lease: how long a leader may be silent before another replica takes over. */
   readonly ttlSeconds: number;
   readonly dataDirectory: string;
 }
 
-/** What a {@link Replica} works with. */
 export interface ReplicaDependencies {
   readonly client: Client;
   readonly files: FileSystem;
   readonly logger: Logger;
-  /** Tells the replica of each change by {@link Replica.onRules}. */
+  /** Follows the rules in the store. Its owner must call {@link Replica.onRules} after each change. */
   readonly matcher: Matcher;
-  /** At least one. */
+  /** The receivers of results; at least one. */
   readonly receivers: readonly ResultReceiver[];
-  /** Whether a sender is of a kind that reorders requests. */
+  /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
   readonly expectsDisorder?: () => boolean;
-  /** Gets each input. @default none */
+  /** Gets each batch, to list the arriving series for `/arrivals`. @default none */
   readonly taps?: SeriesTaps;
-  /** See `warm-up.ts`. @default false */
+  /** Whether to run `warm-up.ts` before accepting samples. @default false */
   readonly warmsUp?: boolean;
   /** Reads the state of another replica. */
   fetchState(url: string, signal: AbortSignal): AsyncIterable<TransferredState>;
 }
 
-/** What the leader shows to the others. */
+/** The value of an instance's key in the election, by which others find the leader. */
 export interface Candidate {
   readonly id: string;
   readonly url: string;
 }
 
-/** A journal of so many samples has had the code compiled. */
+/** Replaying a journal with this many samples compiles the code, so the warm-up is skipped. */
 const warmSamples = 50_000;
-/** Pause after the state of another replica did not arrive. */
+/** The pause before a failed state transfer or placement watch is tried again. */
 const retryMillis = 1_000;
 /**
- * Who has not heard from the store for so long takes no samples: changes hold ten seconds after they
- * were made at the earliest, so one may hold by now that is not known here. Senders keep the samples.
+ * After this long without the store, the instance asks senders to retry. A change of shards takes effect
+ * after ten seconds at the earliest, so it could have missed one.
  */
 const storeSilenceMaxMillis = 7_500;
-/** Senders do not keep samples for ever. While the whole store is away, nobody can change anything. */
+/**
+ * After this long without the store, samples are accepted again with the last known rules. Senders do
+ * not keep samples for ever, and if the whole store is down, nobody can change rules.
+ */
 const patienceMillis = 600_000;
 
-/** See the head of the file. */
+/**
+ * Ties the pipeline to the store: follows the placement, joins a shard set, and takes part in its
+ * election.
+ */
 export class Replica {
   readonly #options: ReplicaOptions;
   readonly #dependencies: ReplicaDependencies;
   readonly #ownership: Ownership;
-  /** A step of the wall clock would make a move of shards that is to come look long past. */
+  /** A clock without jumps. A jump of the wall clock could make a future move of shards look long past. */
   readonly #clock: SteadyClock;
   readonly #closed = new AbortController();
   #queue: FlushQueue | undefined;
@@ -87,7 +91,7 @@ export class Replica {
   #followed: Promise<void> = Promise.resolve();
   #joined: Promise<void> = Promise.resolve();
   #url = "";
-  /** Why the placement cannot be followed, if the store has said. */
+  /** The error from the last attempt to watch the placement, if it failed. */
   #placementProblem: string | undefined;
 
   constructor(options: ReplicaOptions, dependencies: ReplicaDependencies) {
@@ -97,7 +101,7 @@ export class Replica {
     this.#clock = new SteadyClock(dependencies.client.runtime.clock);
   }
 
-  /** Whether it takes samples. */
+  /** Whether the instance accepts samples. */
   get isReady(): boolean {
     return (
       this.#pipeline?.isReady === true &&
@@ -106,10 +110,10 @@ export class Replica {
     );
   }
 
-  /** Why its rules or its placement may not be those that hold now; undefined if they are. */
+  /** Why the known rules or placement may be outdated; undefined if they are current. */
   get storeProblem(): string | undefined {
     if (this.#pipeline !== undefined && this.#hasCurrentRules()) return undefined;
-    // The empty key stands for all rules.
+    // An entry with the empty key means that no rules at all could be read.
     const rules = this.#dependencies.matcher.status.unreadable.find(({ key }) => key === "");
     const known = rules?.problem ?? this.#placementProblem;
     if (known?.endsWith("user name is empty") === true) {
@@ -118,7 +122,7 @@ export class Replica {
     return known ?? (this.#hasCurrentRules() ? undefined : "the store does not respond");
   }
 
-  /** Undefined until rules and placement are known, as are the queue and the shard set. */
+  /** The pipeline; undefined until rules and placement have been read, like the queue and the shard set. */
   get pipeline(): Pipeline | undefined {
     return this.#pipeline;
   }
@@ -127,25 +131,28 @@ export class Replica {
     return this.#queue;
   }
 
-  /** Also undefined if the placement does not have this instance. */
+  /** The shard set; undefined while starting, and if the placement does not list this instance. */
   get shardSet(): ShardSet | undefined {
     return this.#shardSet;
   }
 
-  /** What it goes by; undefined if there is none. */
+  /** The placement that this instance follows; undefined if there is none. */
   get placement(): StoredPlacement | undefined {
     return this.#placement;
   }
 
-  /** 0 without a placement; undefined if the placement does not have this instance. */
+  /**
+   * The number of its shard set: 0 without a placement, undefined if the placement does not list this
+   * instance.
+   */
   get shardSetNumber(): number | undefined {
     return this.#ownership.shardSet;
   }
 
   /**
-   * Reads rules and placement, gets the state that it lacks, and takes part from then on.
+   * Reads rules and placement, restores or fetches the state, and joins the election.
    *
-   * @param url - Where the other replicas reach it.
+   * @param url - The URL at which the other replicas reach this instance.
    */
   async start(url: string): Promise<void> {
     const { client, files, logger, matcher } = this.#dependencies;
@@ -176,7 +183,7 @@ export class Replica {
       ownership: this.#ownership,
       taps: this.#dependencies.taps,
       hasCurrentRules: () => this.#hasCurrentRules(),
-      // A replica with a sound disk can go on sending.
+      // Resigns, so that a replica with a working disk can send the results.
       onDiskProblem: () => void this.#shardSet?.resign().catch(() => undefined),
     });
     const { replayedSamples } = await this.#pipeline.start();
@@ -192,15 +199,15 @@ export class Replica {
     this.#pipeline?.onChange();
   }
 
-  /** As {@link Pipeline.write}. */
+  /** Ingests a request; see {@link Pipeline.write}. */
   async write(input: PackedInput): Promise<InputCounts> {
     const { storeProblem } = this;
-    // Nobody repeats a datagram.
+    // StatsD is accepted all the same, because its senders never retry.
     if (storeProblem !== undefined && input.format !== "statsd") {
-      throw new NotReadyError(`Cannot take samples without the current rules: ${storeProblem}`);
+      throw new NotReadyError(`Cannot accept samples without the current rules: ${storeProblem}`);
     }
     if (this.#pipeline === undefined) {
-      throw new NotReadyError("Cannot take samples: this instance is starting");
+      throw new NotReadyError("Cannot accept samples: this instance is starting");
     }
     return await this.#pipeline.write(input);
   }
@@ -211,7 +218,7 @@ export class Replica {
     return leader === undefined ? undefined : parseCandidate(leader.value.text());
   }
 
-  /** Gives up the leadership, and keeps the state for the next start. */
+  /** Gives up the leadership, and saves the state for the next start. */
   async close(): Promise<void> {
     this.#closed.abort();
     await this.#followed.catch(() => undefined);
@@ -221,14 +228,17 @@ export class Replica {
     await this.#queue?.close();
   }
 
-  /** Whether its rules and its placement are those that hold now. */
+  /** Whether the store has confirmed rules and placement recently enough to accept samples. */
   #hasCurrentRules(): boolean {
     const { silentMillis } = this.#dependencies.matcher;
     const millis = Math.max(silentMillis, this.#placementAge?.millis ?? 0);
     return millis < storeSilenceMaxMillis || millis > patienceMillis;
   }
 
-  /** A permission can be taken away and given back while this instance runs. */
+  /**
+   * Watches the placement, and starts again after errors: a permission can be revoked and granted again
+   * at any time.
+   */
   async *#watchPlacement(
     store: PlacementStore,
     age: WatchAge,
@@ -255,7 +265,8 @@ export class Replica {
       const before = this.#ownership.shardSet;
       this.#usePlacement(stored);
       pipeline.onChange();
-      // It may take long, and changes of the shards have to be known in time.
+      // Joining another shard set can take long. It runs in the background, so that further changes are
+      // still seen in time.
       const { shardSet } = this.#ownership;
       if (shardSet !== before)
         this.#joined = this.#joined.then(() => this.#join(pipeline, queue, shardSet));
@@ -268,12 +279,13 @@ export class Replica {
     this.#ownership.update(stored?.placement);
   }
 
-  /** Becomes a replica of the shard set that the placement has said. */
+  /** Joins the shard set `wanted`, fetching its state if needed, and retries until that succeeds. */
   async #join(pipeline: Pipeline, queue: FlushQueue, wanted: number | undefined): Promise<void> {
     const { client, logger } = this.#dependencies;
     const { signal } = this.#closed;
     await this.#shardSet?.close();
-    // If it says another by now, samples were taken for this one meanwhile, and the state fits neither.
+    // If the placement has changed again meanwhile, the state fits neither shard set, so it is assigned
+    // to none.
     const isCurrent = wanted === this.#ownership.shardSet;
     const number = isCurrent ? wanted : undefined;
     const shardSet = isCurrent ? this.#createShardSet(pipeline, queue) : undefined;
@@ -323,7 +335,10 @@ export class Replica {
     );
   }
 
-  /** A new replica has missed what came before it; the leader has not. */
+  /**
+   * Fetches the leader's state, which has what a new replica has missed; undefined if there is no leader
+   * to ask.
+   */
   async #stateOfLeader(
     shardSet: ShardSet | undefined,
     hasOwn: boolean,
@@ -334,7 +349,7 @@ export class Replica {
   }
 }
 
-/** Undefined if another program has written it. */
+/** Parses the value of an election key; undefined if another program wrote it. */
 function parseCandidate(text: string): Candidate | undefined {
   const { id, url } = parseFields(text);
   return typeof id === "string" && typeof url === "string" ? { id, url } : undefined;

@@ -12,9 +12,9 @@
  *
  * Each receiver has its own progress: one that is down does not hold back the others.
  *
- * The receiver gets 12:02 twice, with the same series, times and values, and takes it once. A leader
+ * The receiver gets 12:02 twice, with the same series, times and values, and stores it once. A leader
  * that is suspended and wakes up after B has taken over can do no more harm than that: it sends what
- * B has sent, and the store refuses its record.
+ * B has sent, and the store rejects its progress record.
  */
 import { EtcdError, type Client } from "@quorate/client";
 import { Election, openSession, type Leadership } from "@quorate/recipes";
@@ -34,49 +34,49 @@ import {
 import { DuplicateIds } from "./duplicate-ids.ts";
 import { Progress, progressId, type ProgressId } from "./progress.ts";
 
-/** What a {@link ShardSet} works with. */
 export interface ShardSetDependencies {
   readonly client: Client;
-  /** Its wall time makes no steps. */
+  /** A clock whose wall time never jumps. */
   readonly clock: Clock;
   readonly queue: FlushQueue;
   readonly logger: Logger;
-  /**
-   * The lengths of all windows that may have results, each with the end up to which all results are
-   * in the queue or were dropped from it.
-   */
+  /** Each window length in use, with the window end up to which all results have been queued. */
   windows(): readonly (readonly [windowMillis: number, finishedMillis: number])[];
-  /** How far the samples are that are passed on as they came. */
+  /** How far the queue of pass-through samples is complete. */
   passThroughProgress(): PassThroughProgress;
-  /** Other shard sets whose last windows have to arrive before ours, with where their keys are. */
+  /**
+   * The shard sets that gave shards to this one, each with its key prefix. Their last windows must be
+   * sent first.
+   */
   formerOwners(
     windowMillis: number,
   ): readonly { readonly prefix: string; readonly cutoverMillis: number }[];
-  /** Whether a sender is of a kind that reorders requests. */
+  /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
   readonly expectsDisorder?: (() => boolean) | undefined;
-  /** At least one. */
+  /** The receivers of results; at least one. */
   readonly receivers: readonly ResultReceiver[];
 }
 
-/** How far a leader is with passing samples on to one receiver. */
+/** The leader's state of sending pass-through samples to one receiver. */
 interface PassThroughSending {
   readonly feed: PassThroughFeed;
-  /** Flushes that end by then may have been sent by the leader before. */
+  /** Flushes that end by this time may have been sent by the previous leader already. */
   readonly repeatedUntilMillis: number;
-  /** Taken from the feed, and not sent yet. */
+  /** Flushes that were taken from the feed and are not sent yet. */
   readonly rounds: Flush[];
-  /** Recorded once all of it is sent. */
+  /** The progress to record in the store once all samples up to it are sent. */
   goal: PassThroughProgress;
 }
 
-/** Takes results. */
+/** A remote-write receiver, as the shard set sees it. */
 export interface ResultReceiver {
-  /** The same for all replicas, which go on from where it is. */
+  /** The key under which its progress is recorded. It must be the same on all replicas. */
   readonly name: string;
   /**
-   * Resolves when everything was taken; rejects only when the signal aborts.
+   * Sends a flush, retrying as needed. Resolves when the receiver has accepted or rejected all of it;
+   * the promise is rejected only when the signal aborts.
    *
-   * @param options - `isRepeated`: it may have a part of the flush from another leader.
+   * @param options - `isRepeated`: another leader may have sent part of the flush already.
    */
   send(
     flush: Flush,
@@ -85,30 +85,32 @@ export interface ResultReceiver {
   ): Promise<unknown>;
 }
 
-/** Options of {@link ShardSet}. */
 export interface ShardSetOptions extends PassThroughDelays {
-  /** Begins its keys in the store, such as `quorate-aggregator/shard-sets/0/`. */
+  /** The prefix of the shard set's keys in the store, such as `quorate-aggregator/shard-sets/0/`. */
   readonly prefix: string;
-  /** Of this instance. */
+  /** This instance's `--id`. */
   readonly id: string;
-  /** What others see of the leader: its id and where it listens. */
+  /** The value of this instance's election key: its id and URL, as JSON. */
   readonly self: string;
-  /** How long the store waits for a leader that is silent. */
+  /** The TTL of the election's lease: how long a leader may be silent before another replica takes over. */
   readonly ttlSeconds: number;
 }
 
-/** How long a new replica waits for one that knows what came before. */
+/** How long a replica without state waits for a leader to copy it from, before it starts empty. */
 const predecessorMillis = 60_000;
-/** How long after a change of shards their former owner is waited for. */
+/** How long after a move of shards the new owner waits for the former owner's last windows. */
 const formerOwnerMillis = 300_000;
-/** Pause after a failure, and between two looks into an empty queue. */
+/** The pause after a failure, and between two checks of an empty queue. */
 const pauseMillis = 250;
-/** Between two looks for other instances with the same id. */
+/** Interval between checks for other instances with the same id. */
 const duplicateIdsMillis = 3_000;
-/** How often a failure that lasts is logged. */
+/** Interval between log lines about a failure that persists. */
 const repeatLogMillis = 60_000;
 
-/** See the head of the file. */
+/**
+ * One replica's part in its shard set: it campaigns, sends the queue while it leads, and otherwise
+ * follows the leader's progress.
+ */
 export class ShardSet {
   readonly election: Election;
   readonly duplicateIds: DuplicateIds;
@@ -116,12 +118,12 @@ export class ShardSet {
   readonly #dependencies: ShardSetDependencies;
   readonly #progress: Progress;
   readonly #closed = new AbortController();
-  /** Changes of shards whose former owners have sent their last windows. */
+  /** Moves of shards for which the wait for the former owner is over. */
   readonly #awaited = new Set<string>();
-  /** Of our last candidacy. */
+  /** The lease of this instance's latest candidacy. */
   #lease: bigint | undefined;
   #leadership: Leadership | undefined;
-  /** The ends of the last windows that have arrived, as far as we know. */
+  /** The end of the last sent window for each receiver and window length, as far as this instance knows. */
   #sent: ReadonlyMap<ProgressId, number> = new Map();
   #tasks: readonly Promise<void>[] = [];
 
@@ -138,7 +140,7 @@ export class ShardSet {
     );
   }
 
-  /** See {@link ShardSetOptions.prefix}. */
+  /** The prefix of the shard set's keys in the store. */
   get prefix(): string {
     return this.#options.prefix;
   }
@@ -147,12 +149,12 @@ export class ShardSet {
     return this.#leadership?.isHeld() === true;
   }
 
-  /** Grows from leader to leader; undefined while we follow. */
+  /** A number that increases with each new leader; undefined while this instance follows. */
   get fencingToken(): number | undefined {
     return this.isLeading ? this.#leadership?.token : undefined;
   }
 
-  /** The end of the last window of a length that all receivers have, as far as we know. */
+  /** The end of the last window of this length that all receivers have, as far as this instance knows. */
   sentMillis(windowMillis: number): number | undefined {
     const { receivers } = this.#dependencies;
     const ends = receivers.map(({ name }) => this.#sent.get(progressId(windowMillis, name)) ?? 0);
@@ -160,11 +162,12 @@ export class ShardSet {
   }
 
   /**
-   * Finds the instance that a new replica gets its state from: the leader. If there was one and
-   * nobody else leads now, waits for the next, since every other replica knows more than an empty one.
+   * Finds the instance to copy the state from, which is the leader. If results were sent before and
+   * nobody leads now, it waits for the next leader, since any other replica knows more than an empty
+   * one.
    *
-   * @param hasOwn - Whether this one has a state that will do. Then it waits for no next leader.
-   * @returns What it shows of itself; undefined if there is none for a minute.
+   * @param hasOwn - Whether this instance has a usable state. If so, it does not wait for a leader.
+   * @returns The value of the leader's election key; undefined if there is none within a minute.
    * @throws The store's error.
    */
   async predecessor(hasOwn: boolean): Promise<string | undefined> {
@@ -174,7 +177,7 @@ export class ShardSet {
     const beganMillis = clock.monotonicMillis();
     for (let isWaiting = false; ; isWaiting = true) {
       const leader = (await this.election.leader({ signal }))?.value.text();
-      // It may have been this one, before it lost its disk.
+      // The leader's key may be this instance's own, from before it lost its disk.
       if (leader !== undefined && leader !== this.#options.self) return leader;
       if (leader === undefined && hasOwn) return undefined;
       const { ends } = await this.#progress.read(signal);
@@ -185,7 +188,7 @@ export class ShardSet {
     }
   }
 
-  /** Becomes a candidate, and follows the leader. */
+  /** Starts campaigning, and following the leader's progress. */
   start(): void {
     this.#tasks = [
       this.#keep(() => this.#campaign()),
@@ -197,11 +200,11 @@ export class ShardSet {
   /**
    * Gives the leadership to another candidate, if there is one.
    *
-   * @throws The store's error if it could not be told.
+   * @throws The store's error if the resignation could not be written.
    */
   async resign(): Promise<void> {
     const leadership = this.#leadership;
-    // From now on nothing is sent: the next leader may be there before we hear that we are none.
+    // Sending stops first, because the next leader may start before the store's response arrives.
     this.#leadership = undefined;
     try {
       await leadership?.resign();
@@ -218,7 +221,7 @@ export class ShardSet {
     await Promise.all(this.#tasks);
   }
 
-  /** Repeats a task, whatever happens to it, until this is closed. */
+  /** Runs a task again whenever it ends or fails, until the shard set is closed. */
   async #keep(task: () => Promise<void>): Promise<void> {
     const { client, logger } = this.#dependencies;
     let logged = { reason: "", atMillis: -Infinity };
@@ -246,7 +249,7 @@ export class ShardSet {
     await using session = await openSession(client, { ttlSeconds });
     this.#lease = session.leaseId;
     await using leadership = await this.election.campaign(session, self, { signal });
-    // What the last leader has recorded, not what we have heard of it.
+    // Reads the previous leader's progress from the store, since the watch may lag behind.
     const { ends } = await this.#progress.read(leadership.lost);
     await this.#note(ends);
     if (signal.aborted) return;
@@ -260,7 +263,7 @@ export class ShardSet {
     }
   }
 
-  /** Sends each receiver everything in its order, until the leadership is lost. */
+  /** Sends the queue to each receiver, in order for each window length, until the leadership is lost. */
   async #sendAll(leadership: Leadership): Promise<void> {
     const { client, windows, receivers } = this.#dependencies;
     const busy = new Map<ProgressId, Promise<void>>();
@@ -273,7 +276,10 @@ export class ShardSet {
     const sendings = receivers.map(
       (receiver) => [receiver, this.#beginPassThrough(receiver)] as const,
     );
-    /** The leader before has recorded all windows that it sent, except for one of each length. */
+    /**
+     * The progress ids for which this leader has sent a window. Only its first one can repeat the
+     * previous leader's.
+     */
     const continued = new Set<ProgressId>();
     while (leadership.isHeld()) {
       for (const [receiver, sending] of sendings) {
@@ -292,9 +298,9 @@ export class ShardSet {
   }
 
   /**
-   * Sends samples that are passed on, in the order in which they came. Other replicas got them sooner
-   * or later. So what is recorded is up to which of the samples' own times all were sent, and the next
-   * leader repeats the last seconds.
+   * Sends pass-through samples in their order of arrival. Other replicas received them at other times,
+   * so progress is recorded by the samples' own timestamps, and the next leader repeats the last
+   * seconds.
    */
   async #sendPassThrough(
     leadership: Leadership,
@@ -335,14 +341,18 @@ export class ShardSet {
         expectsDisorder,
         nextTurn: () => nextTurn(timers),
       }),
-      // Senders may have delivered to that one first.
+      // Senders may have delivered to the previous leader first, so it can be ahead by up to the
+      // lateness.
       repeatedUntilMillis: isFirst ? -Infinity : nowMillis + this.#options.latenessMillis,
       rounds: [],
       goal: passThroughProgress(),
     };
   }
 
-  /** @param finished - The last window whose results are in the queue, if it has any. */
+  /**
+   * Sends the queued windows of one length to a receiver. @param finished - The newest window that has
+   * been closed.
+   */
   async #sendNext(
     leadership: Leadership,
     receiver: ResultReceiver,
@@ -355,7 +365,8 @@ export class ShardSet {
     for (;;) {
       const sentMillis = this.#sent.get(id) ?? 0;
       const flush = await queue.next(windowMillis, sentMillis);
-      // Windows without results are recorded before we wait for others: those may wait for them.
+      // Empty windows are recorded before waiting for other shard sets, which may themselves be waiting
+      // for them.
       const emptyMillis = (flush ?? finished).endMillis - (flush?.windowMillis ?? 0);
       if (emptyMillis > sentMillis && !(await this.#advance(leadership, id, emptyMillis))) return;
       const isRepeated = !continued.has(id);
@@ -366,7 +377,7 @@ export class ShardSet {
     }
   }
 
-  /** @returns Whether everything was sent. If not, we lead no longer. */
+  /** Sends one flush. @returns False if this instance no longer leads, and sent nothing. */
   async #send(
     leadership: Leadership,
     receiver: ResultReceiver,
@@ -384,8 +395,8 @@ export class ShardSet {
   }
 
   /**
-   * A receiver refuses samples that are older than the last of their series. So a shard set that has
-   * given shards away sends its last windows first, if it is there to do it.
+   * Waits until shard sets that gave shards to this one have sent their last windows, for five minutes
+   * at most. A receiver rejects samples that are older than the newest one of their series.
    */
   async #awaitFormerOwners(
     leadership: Leadership,
@@ -408,10 +419,10 @@ export class ShardSet {
   }
 
   /**
-   * Records what was sent. Tries again while the store is unavailable: the next window must not
-   * overtake this one.
+   * Records in the store that a window was sent. It retries while the store is unavailable, because the
+   * next window must not be sent before that.
    *
-   * @returns Whether we still lead.
+   * @returns Whether this instance still leads.
    */
   async #advance(leadership: Leadership, id: ProgressId, endMillis: number): Promise<boolean> {
     while (this.#leadership === leadership && leadership.isHeld()) {
@@ -441,9 +452,9 @@ export class ShardSet {
     for await (const news of this.#progress.watch(revision, signal)) await this.#note(news);
   }
 
-  /** Drops from the queue what all receivers have. */
+  /** Adopts progress records, and drops the flushes that all receivers have from the queue. */
   async #note(ends: ReadonlyMap<ProgressId, number>): Promise<void> {
-    // What the watch tells may be older than what was read.
+    // A record from the watch may be older than one that was read directly.
     const newest = [...ends].map(
       ([id, end]) => [id, Math.max(end, this.#sent.get(id) ?? 0)] as const,
     );

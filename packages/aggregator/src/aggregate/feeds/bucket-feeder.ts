@@ -4,7 +4,7 @@ import { BucketCounts, rangeOf } from "../kinds/bucket-counts.ts";
 import type { Window } from "../kinds/accumulator.ts";
 import type { FeedContext, Feeder } from "./feeder.ts";
 
-/** Feeds a total for each bucket that a sample has fallen in, for as long as any series is live. */
+/** Feeds one total for each `vmrange` bucket that has had a sample, until all input series are stale. */
 export class BucketFeeder implements Feeder {
   readonly #plan: Plan;
   readonly #buckets: Set<number>;

@@ -3,12 +3,15 @@ import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 import type { Accumulator, Window } from "../kinds/accumulator.ts";
 import type { FeedContext, Feeder } from "./feeder.ts";
 
-/** Feeds the output with its own labels while it has a place under the cap, else the overflow series. */
+/**
+ * Enforces a rule's `max_series`: feeds the output with the same labels if it is admitted, else the
+ * overflow series.
+ */
 export class CapFeeder implements Feeder {
   readonly feed: CapFeed;
-  /** The same for all buckets of a histogram, which get a place together. */
+  /** The label set without `le`, so that all buckets of a histogram are admitted together. */
   readonly unit: SeriesKey;
-  /** See {@link admit}. */
+  /** Whether the output series is within the cap. {@link admit} sets it before each window is closed. */
   isAdmitted: boolean;
   readonly #plan: Plan;
 
@@ -45,7 +48,7 @@ function resultOf(
   return accumulator.result(aggregations[0] ?? "Sum", liveSeries > 0);
 }
 
-/** What {@link admit} reads of an output. */
+/** The part of an output that {@link admit} reads. */
 interface Candidate {
   readonly feeder: Feeder | undefined;
   readonly name: string;
@@ -54,15 +57,17 @@ interface Candidate {
 }
 
 /**
- * Gives out the places under each cap for a window. Who has one keeps it while it has series; free
- * ones go by the order of labels. Unlike the order of arrival, that is the same on all replicas.
+ * Decides which output series are within their rule's cap in a window. An admitted series stays admitted
+ * while it has inputs. Free places go by the order of labels, which unlike the order of arrival is the
+ * same on all replicas.
  */
 export function admit(outputs: Iterable<Candidate>, endMillis: number): void {
   const groups = new Map<string, CapFeeder[]>();
   for (const output of outputs) {
     const { feeder, name, plan } = output;
     if (!(feeder instanceof CapFeeder)) continue;
-    // What was taken back leaves an empty window, which other replicas may not have.
+    // Taking back a sample can leave an empty window that other replicas lack, so it counts as no
+    // window.
     const window = output.windowEnding(endMillis);
     if (window === undefined || (window.liveSeries === 0 && resultOf(window, plan) === undefined)) {
       feeder.isAdmitted = false;

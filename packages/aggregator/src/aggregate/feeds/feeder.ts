@@ -1,24 +1,33 @@
 import type { SeriesKey } from "@quorate/samples";
 import type { Window } from "../kinds/accumulator.ts";
 
-/** Passes what an output has collected on to others. It changes only when a window is closed. */
+/**
+ * Hands the closed windows of one output to other outputs. Its state changes only when a window is
+ * closed.
+ */
 export interface Feeder {
-  /** Whether it has something to pass on even if no more samples come. */
+  /** Whether it has values to hand on in the next window even if no sample arrives. */
   readonly isActive: boolean;
-  /** @param window - Undefined if it has nothing. */
+  /** @param window - Undefined if the output had no samples in the window. */
   close(window: Window | undefined, endMillis: number, context: FeedContext): void;
-  /** A copy as plain data, whose field names are a data format. */
+  /** Returns a copy as plain data for a checkpoint. Its field names are part of the stored format. */
   save(): unknown;
 }
 
-/** What a {@link Feeder} knows of the aggregation while a window is closed. */
+/** What a {@link Feeder} can ask of the aggregation while it closes a window. */
 export interface FeedContext {
-  /** That window of the output that is fed. @param key - Its labels, unless they are the feeder's own. */
+  /**
+   * The same window of the output that is fed. @param key - That output's labels, if they differ from
+   * the feeder's.
+   */
   target(key?: SeriesKey): Window;
-  /** Whether the version of a rule with that cut-over holds in this window. */
+  /** Whether the version of `rule` with the cut-over `sinceMillis` is in force in this window. */
   isInForce(rule: string, sinceMillis: number): boolean;
-  /** Whether this instance has had all samples since an instant. */
+  /** Whether this instance has ingested the output's samples since `millis`. */
   hasAllSince(millis: number): boolean;
-  /** Whether a series that first shows at an instant is new, and not only new to this aggregator. */
+  /**
+   * Whether a series that first appears at `atMillis` is really new, and not only new to this aggregator
+   * or rule.
+   */
   isSettled(atMillis: number, sinceMillis: number): boolean;
 }

@@ -4,7 +4,10 @@ import { CapFeeder } from "./cap-feeder.ts";
 import type { Feeder } from "./feeder.ts";
 import { SeriesFeeder } from "./series-feeder.ts";
 
-/** Undefined if the output has results of its own. @throws TypeError if `saved` has another shape. */
+/**
+ * Creates the feeder that a plan needs; undefined if it needs none. @throws TypeError if `saved` has the
+ * wrong shape.
+ */
 export function feederOf(plan: Plan, saved?: unknown): Feeder | undefined {
   const feed = plan.feeds?.[0];
   if (feed === undefined) return undefined;

@@ -1,4 +1,4 @@
-/** PromQL's functions of a range, as Prometheus 3 has them in `promql/functions.go`. */
+/** PromQL's range functions, as Prometheus 3 defines them in `promql/functions.go`. */
 import type { RangeFunction } from "@quorate/rules";
 import { addTo, totalOf } from "../exact-sum.ts";
 
@@ -8,7 +8,7 @@ export interface Range {
   readonly values: readonly number[];
 }
 
-/** Undefined if the range has too few samples. */
+/** Evaluates a range function; undefined if the range has too few samples. */
 export function evaluateRange(
   name: RangeFunction,
   range: Range,
@@ -46,8 +46,9 @@ export function evaluateRange(
 }
 
 /**
- * The change from the first sample to the last, stretched to the ends of the range. Where the next
- * sample is overdue, the series has begun or ended there, and only half an interval is added.
+ * The change from the first sample to the last, extrapolated to the ends of the range. If the gap to an
+ * end is longer than the usual interval, the series began or ended there, and only half an interval is
+ * added.
  */
 function extrapolate(
   { times, values }: Range,
@@ -67,7 +68,7 @@ function extrapolate(
   const intervalMillis = sampledMillis / (values.length - 1);
   const stretch = (millis: number): number =>
     millis >= 1.1 * intervalMillis ? intervalMillis / 2 : millis;
-  // A counter has not begun below 0.
+  // A counter is not extrapolated back to below 0.
   const toZeroMillis =
     isCounter && change > 0 && first >= 0 ? sampledMillis * (first / change) : Infinity;
   const addedMillis =

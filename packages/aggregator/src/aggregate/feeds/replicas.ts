@@ -1,6 +1,6 @@
 /**
- * Makes one series of the copies that several scrapers send of it. One replica is followed until it
- * ends the series, or misses a scrape that another one makes:
+ * Deduplicates a series that several scrapers send, as an HA pair of Prometheus servers does. One scraper's
+ * samples are used until it marks the series stale, or misses a scrape that another one makes:
  *
  * ```text
  * a   10      20      30
@@ -8,11 +8,11 @@
  * ►   10      20      30              45      55      35 is not yet proof that a is gone
  * ```
  *
- * Values are those of one counter, so its growth is neither lost nor counted twice at the change.
+ * All scrapers read the same counter, so a switch neither loses an increase nor counts one twice.
  */
 import { lookbackMillis } from "../counter.ts";
 
-/** A sample of one copy. */
+/** A sample as one of the scrapers sent it. */
 export interface Copy {
   readonly replica: string;
   readonly atMillis: number;
@@ -20,26 +20,31 @@ export interface Copy {
   readonly isMarker: boolean;
 }
 
-/** What is known of the copies of a series. */
+/** The deduplication state of one series. */
 export interface Replicas {
-  /** The time of the last sample of each one that has not ended. */
+  /** The last timestamp from each scraper that has not marked the series stale. */
   readonly lastMillis: Map<string, number>;
-  /** Whose sample was taken last, and its time. */
+  /** The scraper whose sample was used last, and that sample's timestamp. */
   followed: string;
   takenMillis: number;
-  /** Once one has ended the series: when the others are gone, unless they send more. */
+  /**
+   * Set when one scraper has sent a staleness marker: the time at which the series ends unless another
+   * sends more.
+   */
   endingMillis: number | undefined;
 }
 
-/** A replica is gone when it has been silent for so many of another one's intervals. */
+/** A scraper counts as gone after it has been silent for this many of another scraper's intervals. */
 const maxSilentIntervals = 1.5;
 
 /**
- * The samples that make up the series, in order. A staleness marker among them ends all copies.
+ * Deduplicates a window's samples, and returns them in time order. A staleness marker in the result
+ * means that the series has ended for all scrapers.
  *
- * @param copies - Of one window, in any order.
- * @param endMillis - Of that window.
- * @param dedupMillis - If not 0, no replica is followed: the last sample of each such interval counts.
+ * @param copies - The samples of all scrapers in one window, in any order.
+ * @param endMillis - The end of that window.
+ * @param dedupMillis - If not 0, no scraper is preferred: the last sample in each interval of this
+ *   length is kept.
  */
 export function mergeCopies(
   replicas: Replicas,
@@ -53,7 +58,7 @@ export function mergeCopies(
     const beforeMillis = lastMillis.get(replica) ?? -Infinity;
     if (copy.isMarker) {
       lastMillis.delete(replica);
-      // Another one is alive if it has scraped since this one last did.
+      // Another scraper counts as alive if it has scraped since this one last did.
       const othersMillis = Math.max(...lastMillis.values());
       const isOtherAlive = lastMillis.size > 0 && othersMillis >= beforeMillis;
       if (!isOtherAlive) ingested.push(copy);
@@ -79,7 +84,7 @@ export function mergeCopies(
   }
   const { followed, endingMillis = Infinity } = replicas;
   if (endingMillis < endMillis) {
-    // A replica that has died sends no marker.
+    // A scraper that has died sends no marker, so one is made up for it.
     ingested.push({ replica: followed, atMillis: endingMillis, value: Number.NaN, isMarker: true });
     replicas.endingMillis = undefined;
     lastMillis.clear();
@@ -89,12 +94,15 @@ export function mergeCopies(
   return ingested;
 }
 
-/** How long a replica may be silent, given another one's interval. */
+/** How long a scraper may be silent, given the scrape interval of another one. */
 function patienceOf(intervalMillis: number): number {
   return Math.min(lookbackMillis, maxSilentIntervals * intervalMillis);
 }
 
-/** Of samples with one time the greatest comes last, and a marker first. */
+/**
+ * Orders by timestamp. Among equal timestamps a staleness marker comes first, and the greatest value
+ * last.
+ */
 function compareCopies(a: Copy, b: Copy): number {
   const byMarker = Number(b.isMarker) - Number(a.isMarker);
   return (

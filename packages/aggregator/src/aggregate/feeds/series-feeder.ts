@@ -10,18 +10,21 @@ import type { FeedContext, Feeder } from "./feeder.ts";
 import { evaluateRange } from "./range-functions.ts";
 import { type Copy, mergeCopies, type Replicas } from "./replicas.ts";
 
-/** A series without its replica label, as of the last window. */
+/** The state of one input series after deduplication, as of the last closed window. */
 interface Track {
   readonly replicas: Replicas;
-  /** Those that a range can still include. */
+  /** The timestamps and values of the samples that a range function can still need. */
   readonly times: number[];
   readonly values: number[];
-  /** As in `SeriesState`. */
+  /** These four fields mean the same as in `SeriesState`. */
   lastMillis: number;
   lastValue: number;
   baseline: number;
   flags: number;
-  /** The replica of the last sample, and whether that was left out because it seemed to lag. */
+  /**
+   * The replica that sent the last sample, and whether that sample was skipped as a lagging read of a
+   * counter.
+   */
   replica: string;
   wasLagging: boolean;
 }
@@ -49,12 +52,15 @@ const codec = map(
   }),
 );
 
-/** Stands for a series in {@link SeriesSamples}, and is the same on all aggregators. */
+/** The id of an input series in {@link SeriesSamples}. Unlike its row, it is the same on all replicas. */
 export function seriesIdOf(key: SeriesKey, stream: string): string {
   return `${key.length} ${key}${stream}`;
 }
 
-/** Follows each series of an output through its samples in order, and feeds what its feed asks for. */
+/**
+ * Processes each input series' samples in time order when a window closes: deduplicates them, evaluates
+ * a range function if the rule has one, and hands the values to the next output.
+ */
 export class SeriesFeeder implements Feeder {
   readonly #feed: SeriesFeed;
   readonly #tracks: Map<string, Track>;
@@ -70,11 +76,11 @@ export class SeriesFeeder implements Feeder {
 
   close(window: Window | undefined, endMillis: number, context: FeedContext): void {
     const { rangeMillis, dedupMillis, rule, sinceMillis } = this.#feed;
-    // Its series get no more samples then, but would go on as if they were live.
+    // After its rule has ended, no more samples arrive here, but the series would still look active.
     if (!context.isInForce(rule, sinceMillis)) return this.#tracks.clear();
     const arrived = this.#copiesOf(window);
     for (const id of arrived.keys()) if (!this.#tracks.has(id)) this.#tracks.set(id, createTrack());
-    // A range that reaches back before the first samples would give too little.
+    // A range that reaches back before the rule's first samples would give too low a result.
     const startMillis = endMillis - rangeMillis;
     const isCovered =
       rangeMillis === 0 || (startMillis >= sinceMillis && context.hasAllSince(startMillis));
@@ -114,7 +120,10 @@ export class SeriesFeeder implements Feeder {
     return copies;
   }
 
-  /** PromQL's values may be NaN. For all else, that is no sample, and must not displace one. */
+  /**
+   * Whether a value counts as a sample. NaN does where PromQL's semantics apply; elsewhere it is
+   * skipped, so that deduplication does not prefer it to a number.
+   */
   #counts(value: number): boolean {
     if (Number.isFinite(value)) return true;
     const { quantity, rangeMillis, kind } = this.#feed;
@@ -123,7 +132,10 @@ export class SeriesFeeder implements Feeder {
     return !Number.isNaN(value) && consumes !== "increase" && quantity !== "window-rate";
   }
 
-  /** Takes the samples of a window. @returns The one number that they make, if the feed wants one. */
+  /**
+   * Applies a window's samples to a track. @returns The series' value for the window, if the feed needs
+   * one.
+   */
   #follow(
     track: Track,
     samples: readonly Copy[],
@@ -140,7 +152,8 @@ export class SeriesFeeder implements Feeder {
       track.flags = (track.flags & ~seriesFlags.hasEnded) | (isMarker ? seriesFlags.hasEnded : 0);
       if (isMarker) continue;
       const value = isDelta && isCounter ? (track.baseline || 0) + given : given;
-      // One scraper may read a counter just before another, and stamp it later. That is no restart.
+      // One scraper may read a counter just before another and still give it a later timestamp. That is
+      // no counter reset.
       const isFromOther = replica !== track.replica && !track.wasLagging && !hadEnded;
       track.wasLagging = isCounter && value < track.baseline && isFromOther;
       track.replica = replica;
@@ -168,7 +181,7 @@ export class SeriesFeeder implements Feeder {
     return consumes === "latest" && isLive(track, endMillis) ? track.lastValue : undefined;
   }
 
-  /** @returns What a counter has increase by with a sample. */
+  /** Moves a counter's state on to a sample. @returns The increase. */
   #increase(track: Track, value: number, atMillis: number, context: FeedContext): number {
     const { kind, sinceMillis } = this.#feed;
     const { firstValue = kind === "growth-sum" ? undefined : "never" } = outputKinds[kind];
@@ -218,7 +231,7 @@ function createTrack(): Track {
   };
 }
 
-/** Cuts the replica label out of what {@link seriesIdOf} has made. */
+/** Splits an id from {@link seriesIdOf} into the id without the replica label and that label's value. */
 function splitReplica(series: string, label: string): readonly [id: string, replica: string] {
   if (label === "") return [series, ""];
   const begin = series.indexOf(" ") + 1;

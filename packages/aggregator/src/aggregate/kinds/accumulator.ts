@@ -1,53 +1,56 @@
 import type { Statistic } from "@quorate/planner";
 import type { NativeHistogram, SeriesKey } from "@quorate/samples";
 
-/** What one output collects in one window. No result depends on the order in which values come. */
+/** Collects the values of one output in one window. Results never depend on the order of the values. */
 export interface Accumulator {
   /**
-   * @param weight - How often it counts. Growth and latest values are taken back with -1.
-   * @param row - Of the series.
+   * @param weight - How many times the value counts; -1 takes back an increase or a latest value.
+   * @param row - The input series' row in the series table.
    */
   add(value: number, weight: number, row: number, timestampMillis: number): void;
-  /** @param series - The same on all replicas, which a row is not. */
+  /** @param series - The input series' identity, which unlike its row is the same on all replicas. */
   addHistogram?(histogram: NativeHistogram, series: SeriesKey): void;
-  /** @param series - From `seriesIdOf`. */
+  /** @param series - The input series' id from `seriesIdOf`. */
   addSample?(series: string, atMillis: number, value: number, isMarker: boolean): void;
   /**
-   * @param isLive - Whether a series is live at the end of the window.
-   * @returns Undefined if there is none.
+   * @param isLive - Whether any input series is not stale at the end of the window.
+   * @returns Undefined if the window has no result.
    */
   result(type: Statistic, isLive: boolean): number | NativeHistogram | undefined;
-  /** A copy as plain data, whose field names are a data format. */
+  /** Returns a copy as plain data for a checkpoint. Its field names are part of the stored format. */
   save(): unknown;
 }
 
-/** A kind of output. */
+/** An accumulator class, with what it needs from the tracker. */
 export interface OutputKind {
   /**
-   * What it gets of each series:
+   * What the accumulator receives from each input series:
    *
-   * - `increase`: with each sample, what the series has grown by.
-   * - `latest`: once, the value that the series has at the end of the window.
-   * - `samples`: each sample.
-   * - `series`: each sample and staleness marker, with the series that it is of.
+   * - `increase`: the increase since the previous sample, with each sample.
+   * - `latest`: the value that the series has at the end of the window, once.
+   * - `samples`: each sample's value.
+   * - `series`: each sample and staleness marker, together with the id of its series.
    */
   readonly consumes: "increase" | "latest" | "samples" | "series";
-  /** Whether the first value of a new counter is growth. Absent: if it is seen to have just begun. */
+  /**
+   * Whether a new counter's first value counts as an increase. If absent, it does when the counter has
+   * just begun.
+   */
   readonly firstValue?: "always" | "never";
-  /** @param saved - From {@link Accumulator.save}. @throws TypeError if it has another shape. */
+  /** @param saved - The result of {@link Accumulator.save}. @throws TypeError if that has the wrong shape. */
   new (types: readonly Statistic[], saved?: unknown): Accumulator;
 }
 
-/** From a start until before an end. */
+/** A time range that includes its start and excludes its end. */
 export interface Period {
   readonly startMillis: number;
   readonly endMillis: number;
 }
 
-/** Holds the samples of a period. */
+/** An open window of one output. */
 export interface Window {
   readonly period: Period;
   readonly accumulator: Accumulator;
-  /** Those that have not ended by its end. */
+  /** The number of input series that are not stale at the window's end. */
   liveSeries: number;
 }

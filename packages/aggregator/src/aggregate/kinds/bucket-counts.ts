@@ -6,10 +6,13 @@ const codec = map(number, number);
 const [leastPower, greatestPower, bucketsPerPower] = [-9, 18, 18];
 const bucketCount = (greatestPower - leastPower) * bucketsPerPower;
 
-/** Counts samples in the buckets of VictoriaMetrics' histograms, which leave out what is negative. */
+/** Counts samples in the `vmrange` buckets of VictoriaMetrics' histograms, which ignore negative values. */
 export class BucketCounts implements Accumulator {
   static readonly consumes = "samples";
-  /** By bucket. -1 is below all bounds, and the last one above. */
+  /**
+   * The count for each bucket index. Index -1 is below the lowest bound, and `bucketCount` above the
+   * highest.
+   */
   readonly counts: Map<number, number>;
 
   constructor(_types: unknown, saved?: unknown) {

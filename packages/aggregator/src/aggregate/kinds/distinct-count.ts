@@ -1,10 +1,10 @@
 import { list, number } from "../../model/record-codec.ts";
 import type { Accumulator } from "./accumulator.ts";
 
-/** Below what a `Set` can hold. */
+/** The most members that are counted, safely below the capacity of a `Set`. Beyond it the result is Inf. */
 const maxMembers = 8_000_000;
 
-/** How many different members StatsD's sets have had in the window, whatever the aggregation. */
+/** Counts the distinct members of StatsD sets in a window, whichever aggregation the rule names. */
 export class DistinctCount implements Accumulator {
   static readonly consumes = "samples";
   readonly #members: Set<number>;

@@ -5,7 +5,10 @@ import type { Accumulator, OutputKind } from "./accumulator.ts";
 
 const codec = map(text, histogramCodec);
 
-/** The sum of native histograms. Nothing else that rules can ask for has a meaning for them. */
+/**
+ * Creates the kind that sums native histograms, which is the only aggregation that rules support for
+ * them.
+ */
 export function histogramSum(consumes: OutputKind["consumes"]): OutputKind {
   return class HistogramSum implements Accumulator {
     static readonly consumes = consumes;
@@ -16,7 +19,7 @@ export function histogramSum(consumes: OutputKind["consumes"]): OutputKind {
     }
 
     add(): void {
-      // Numbers of a series with histograms only stand for their times.
+      // The tracker also reports each histogram's count as a number, which is not needed here.
     }
 
     addHistogram(histogram: NativeHistogram, series: SeriesKey): void {
@@ -27,9 +30,10 @@ export function histogramSum(consumes: OutputKind["consumes"]): OutputKind {
 
     result(): NativeHistogram | undefined {
       if (this.#bySeries.size === 0) return undefined;
-      // Fractions give the same sum only in the same order, and replicas have to agree.
+      // A sum of floats depends on the order, and replicas must agree, so the series are sorted.
       const inOrder = [...this.#bySeries].sort(([a], [b]) => (a < b ? -1 : 1));
-      // A source that has observed NaN or Inf no longer says what it adds to the sum. The others do.
+      // Once an input has observed NaN or Inf, the increase of its `sum` is unknown. It is left out of
+      // the total `sum`.
       const known = inOrder.map(([, each]) =>
         consumes === "increase" && !Number.isFinite(each.sum) ? { ...each, sum: 0 } : each,
       );

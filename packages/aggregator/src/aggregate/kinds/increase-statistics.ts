@@ -5,7 +5,7 @@ import type { Accumulator } from "./accumulator.ts";
 
 const codec = map(number, number);
 
-/** Statistics in which each counter counts once, with what it has grown by: `max(increase())`. */
+/** Statistics over the increase of each counter in the window, such as `max(increase())`. */
 export class IncreaseStatistics implements Accumulator {
   static readonly consumes = "increase";
   readonly #types: readonly Statistic[];

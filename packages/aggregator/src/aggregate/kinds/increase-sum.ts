@@ -4,7 +4,7 @@ import type { Accumulator } from "./accumulator.ts";
 
 type Saved = readonly [high: number, low: number, count: number];
 
-/** What all counters have grown by. With the step `Add` behind it, that is a counter again. */
+/** The sum of the increases of all input counters in a window. The step `Add` turns it into a total. */
 export class IncreaseSum implements Accumulator, ExactSum {
   static readonly consumes = "increase";
   high = 0;
@@ -17,7 +17,7 @@ export class IncreaseSum implements Accumulator, ExactSum {
   }
 
   add(increase: number, weight: number): void {
-    // Many counters stand still, and each number of the sum is an object elsewhere in memory.
+    // Many counters do not change. Skipping them saves touching the sum's two heap-allocated numbers.
     if (increase !== 0) addTo(this, increase * weight);
     this.#count += weight;
   }
@@ -31,19 +31,22 @@ export class IncreaseSum implements Accumulator, ExactSum {
   }
 }
 
-/** As vmagent's `increase`, it has no result for a window without samples. Its totals go on. */
+/**
+ * Like vmagent's `increase`, this sum has no result for a window without samples. A total of it
+ * continues.
+ */
 class SampledIncreaseSum extends IncreaseSum {
   override result(type: unknown): number | undefined {
     return super.result(type, false);
   }
 }
 
-/** As vmagent's `total`: a new series counts with all of its first value. */
+/** Like vmagent's `total`: the whole first value of a new series counts as an increase. */
 export class IncreaseSumWithFirst extends SampledIncreaseSum {
   static readonly firstValue = "always";
 }
 
-/** As vmagent's `total_prometheus`: a new series counts from its first value on. */
+/** Like vmagent's `total_prometheus`: the first value of a new series is only the baseline. */
 export class IncreaseSumWithoutFirst extends SampledIncreaseSum {
   static readonly firstValue = "never";
 }

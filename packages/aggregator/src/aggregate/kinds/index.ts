@@ -11,7 +11,7 @@ import { NumberStatistics, SampleStatistics } from "./sample-statistics.ts";
 import { SeriesSamples } from "./series-samples.ts";
 import { values } from "./values.ts";
 
-/** The kinds by their names. */
+/** The accumulator class for each kind that a plan can name. */
 export const outputKinds: Readonly<Record<OutputKindName, OutputKind>> = {
   "growth-sum": IncreaseSum,
   "growth-sum-with-first": IncreaseSumWithFirst,

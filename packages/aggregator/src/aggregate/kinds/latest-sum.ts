@@ -8,7 +8,7 @@ type Saved = readonly [high: number, low: number, nans: number, above: number, b
 export class LatestSum implements Accumulator {
   static readonly consumes = "latest";
   readonly #sum = { high: 0, low: 0 };
-  /** Values that are not finite are counted, because they could not be taken out of a sum again. */
+  /** NaN, +Inf and -Inf are counted apart, because they could not be subtracted from the sum again. */
   #nans = 0;
   #above = 0;
   #below = 0;

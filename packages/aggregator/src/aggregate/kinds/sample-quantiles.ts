@@ -3,10 +3,10 @@ import { sketchCodec } from "../value-codecs.ts";
 import { addToSketch, createSketch, quantileOf, type QuantileSketch } from "../quantile-sketch.ts";
 import type { Accumulator } from "./accumulator.ts";
 
-/** vmagent's are exact for as many. */
+/** Quantiles are exact for up to this many samples, as vmagent's are. */
 const maxExactValues = 1_000;
 
-/** Quantiles of the samples in the window as vmagent has them: the sample nearest to the rank. */
+/** Quantiles of the samples in a window, defined as in vmagent: the sample nearest to the rank. */
 export class SampleQuantiles implements Accumulator {
   static readonly consumes = "samples";
   readonly #sketch: QuantileSketch;

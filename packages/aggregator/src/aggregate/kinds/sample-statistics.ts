@@ -3,7 +3,7 @@ import { statisticsCodec } from "../value-codecs.ts";
 import { addValue, createStatistics, statisticOf, type Statistics } from "../statistics.ts";
 import type { Accumulator } from "./accumulator.ts";
 
-/** Statistics of all samples in the window: `max(max_over_time())`, quantiles of timers. */
+/** Statistics over all samples in a window, such as `max(max_over_time())` or the quantiles of a timer. */
 export class SampleStatistics implements Accumulator {
   static readonly consumes = "samples";
   readonly #statistics: Statistics;
@@ -25,7 +25,7 @@ export class SampleStatistics implements Accumulator {
   }
 }
 
-/** The same without samples that are NaN, as vmagent has it. */
+/** Like {@link SampleStatistics}, but ignores NaN samples, as vmagent does. */
 export class NumberStatistics extends SampleStatistics {
   override add(value: number, weight: number, row: number, timestampMillis: number): void {
     if (!Number.isNaN(value)) super.add(value, weight, row, timestampMillis);

@@ -3,10 +3,13 @@ import type { Accumulator } from "./accumulator.ts";
 
 const codec = map(text, list(number));
 
-/** Keeps the samples of each series, for a feed that needs them in order. */
+/** Keeps the raw samples of each input series, for a feeder that needs them in time order. */
 export class SeriesSamples implements Accumulator {
   static readonly consumes = "series";
-  /** For each sample, in the order of arrival: its time, its value, and 1 if it is a staleness marker. */
+  /**
+   * Three numbers for each sample, in order of arrival: timestamp, value, and 1 for a staleness marker
+   * or else 0.
+   */
   readonly bySeries: Map<string, number[]>;
 
   constructor(_types: unknown, saved?: unknown) {
@@ -14,7 +17,7 @@ export class SeriesSamples implements Accumulator {
   }
 
   add(): void {
-    // Samples come with their series.
+    // Unused: samples arrive through `addSample`, together with their series.
   }
 
   addSample(series: string, atMillis: number, value: number, isMarker: boolean): void {

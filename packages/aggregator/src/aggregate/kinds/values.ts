@@ -5,17 +5,21 @@ import type { Accumulator, OutputKind } from "./accumulator.ts";
 
 const codec = map(number, number);
 
-/** Below what a `Map` can hold. */
+/**
+ * The most distinct values that are kept, safely below the capacity of a `Map`. Beyond it the result is
+ * NaN.
+ */
 const maxValues = 8_000_000;
 
 /**
- * Statistics that need each value, because values may be taken back, or their mean must be known first.
- * Latest values count as in PromQL; of samples, NaN is left out, as in vmagent.
+ * Creates the kind for statistics that must keep every value: a minimum whose values can be taken back,
+ * or a variance, which needs the mean first. NaN counts among latest values, as in PromQL, and is
+ * ignored among samples, as in vmagent.
  */
 export function values(consumes: "latest" | "samples"): OutputKind {
   return class Values implements Accumulator {
     static readonly consumes = consumes;
-    /** How often each value counts. */
+    /** How many times each value counts. */
     readonly #counts: Map<number, number>;
 
     constructor(_types: unknown, saved?: unknown) {

@@ -19,38 +19,37 @@ import { RuleIndex, type Scope } from "./rule-index.ts";
 import { type Selection, Selector, typeNumber } from "./selector.ts";
 import { MetricTypes, type SeriesType } from "./series-type.ts";
 
-/** Options of {@link Binder}. */
 export interface BinderOptions extends PlanOptions {
-  /** The rules that are known now, by namespace. */
+  /** The rules that this instance currently knows, by namespace. */
   rules(): ReadonlyMap<string, CompiledRules>;
-  /** Which metrics this instance makes, and not one with other shards. */
+  /** Tells which output series belong to this instance's shards. */
   readonly ownership: Pick<Ownership, "has" | "signature">;
 }
 
-/** What has been worked out for one state of rules and shards. */
+/** Cached results of matching, valid until rules or shards change. */
 interface Caches {
   readonly rules: RuleIndex;
   readonly selector: Selector;
-  /** By the numbers of labels. */
+  /** Bindings by selection, series type and the ids of the labels that the rules keep. */
   bindings: ByteCache<Binding>;
   removedLabels: number;
-  /** By selection and type; undefined where there can be none. */
+  /** Plan templates by selection and series type; undefined where no template is possible. */
   readonly templates: Map<Selection, Map<SeriesType, PlanTemplate | undefined>>;
 }
 
-/** Larger caches are begun anew. */
+/** The caches are cleared when they exceed this size. */
 const maxCacheBytes = 128 * 1024 * 1024;
 
-/** Windows wait for a sender for less than that. */
+/** An upper bound on how long windows wait for a sender that catches up. */
 const maxCatchUpMillis = 3_600_000;
 
 const key = new Int32Array(maxLabelBytes / 8 + 3);
 const keyBytes = viewOf(key);
 
 /**
- * Finds the routes of series. A new series is looked up by the labels that its rollups keep, so rules
- * are matched at most once for each output, not for each pod. A route stays valid as long as the rules that can
- * concern its metric stay the same, also through a restart.
+ * Finds the binding of each input series. A new series is looked up by the labels that its rules keep,
+ * so rules are matched at most once for each output, not for each pod. A binding stays valid, even
+ * through a restart, as long as the rules that can match its metric name stay the same.
  */
 export class Binder {
   readonly types: MetricTypes = new MetricTypes();
@@ -58,7 +57,7 @@ export class Binder {
   readonly #index: SeriesIndex;
   readonly #outputs: OutputSet;
   #caches: Caches | undefined;
-  /** Grows whenever routes may have become invalid. */
+  /** Incremented whenever bindings may have become invalid. */
   #generation = 0;
 
   constructor(options: BinderOptions, index: SeriesIndex, outputs: OutputSet) {
@@ -73,7 +72,10 @@ export class Binder {
     this.#generation += 1;
   }
 
-  /** Must be called before each input. @returns Whether its metadata has changed a type. */
+  /**
+   * Learns metric types from a batch's metadata. Call it before each batch. @returns Whether a type has
+   * changed.
+   */
   begin(tenant: string, metadata: readonly FamilyMetadata[]): boolean {
     const caches = this.#current();
     if (caches.selector.sizeBytes + caches.bindings.sizeBytes > maxCacheBytes) {
@@ -84,7 +86,10 @@ export class Binder {
     return isChanged;
   }
 
-  /** Whether a route holds for samples of an instant. */
+  /**
+   * Whether a binding is valid for samples at `atMillis`. If so, its scope is set to the one around that
+   * time.
+   */
   // Hot: test/bench/aggregator.
   revalidate(binding: Binding, atMillis: number): boolean {
     const isChecked = binding.generation === this.#generation;
@@ -96,7 +101,7 @@ export class Binder {
     return true;
   }
 
-  /** As {@link Binder.revalidate}, but leaves the route as it is. */
+  /** Like {@link Binder.revalidate}, but does not change the binding. */
   isCurrent(binding: Binding, atMillis: number): boolean {
     return this.#scopeOf(binding, atMillis) !== undefined;
   }
@@ -106,22 +111,22 @@ export class Binder {
     return this.#current().rules.match(metric, atMillis).aggregations;
   }
 
-  /** @param statedType - Undefined if the request does not say it. */
+  /** Finds the rules that match a series. @param statedType - The type that the request states, if any. */
   select(series: SeriesRef, statedType: SeriesType | undefined, atMillis: number): Selection {
     return this.#current().selector.select(series, statedType, atMillis);
   }
 
-  /** The same for the series that the index has just not found. */
+  /** Like {@link Binder.select}, but faster for the series that the index has just failed to find. */
   selectNew(series: SeriesRef, statedType: SeriesType | undefined, atMillis: number): Selection {
     return this.#current().selector.select(series, statedType, atMillis, this.#index.missedLabels);
   }
 
-  /** See {@link RuleIndex.endOf}. */
+  /** When the version of a rule with the cut-over `fromMillis` stops being in force. */
   endOf(rule: string, fromMillis: number): number {
     return this.#current().rules.endOf(rule, fromMillis);
   }
 
-  /** The route of the series in a row, whose outputs are made if they are missing. */
+  /** Returns the binding of the series in `row`, and creates its outputs if they are missing. */
   bind(
     selection: Selection,
     row: number,
@@ -133,7 +138,7 @@ export class Binder {
     const type = statedType ?? this.types.typeOf(tenant, metric.name);
     if (keeps === undefined) return this.#create(selection, row, tenant, statedType, atMillis);
     const caches = this.#current();
-    // The number of a label that is gone may stand for another one.
+    // The id of a removed label can be reused, which would make cache keys wrong.
     if (caches.removedLabels !== this.#index.removedLabels) caches.bindings = new ByteCache();
     caches.removedLabels = this.#index.removedLabels;
     key[0] = id;
@@ -144,13 +149,13 @@ export class Binder {
       const created = this.#create(selection, row, tenant, statedType, atMillis);
       return caches.bindings.add(keyBytes, 0, end, created);
     }
-    // Outputs may have been forgotten while no series had the route.
+    // The binding's outputs may have been removed as idle while no series used it.
     if (binding.rows === 0)
       binding.outputs = binding.outputs.map((each) => this.#outputs.revive(each));
     return binding;
   }
 
-  /** Undefined if the route does not hold. */
+  /** The scope of the binding at `atMillis`; undefined if other rules or another type apply then. */
   #scopeOf(binding: Binding, atMillis: number): Scope | undefined {
     const { name, hasNameLabel, tenant, statedType } = binding;
     const scope = this.#current().selector.scopeAt(name, hasNameLabel, atMillis);
@@ -174,12 +179,14 @@ export class Binder {
       this.#match(selection, row, statedType, type, atMillis);
     let outputs: readonly Output[] = [];
     for (const plan of plans) {
-      // Others wait for our windows, also for those of which we have no results.
+      // Other shard sets wait for this one's progress, so windows are closed even where it owns no
+      // output.
       this.#outputs.groupOf(plan);
       if (!this.#options.ownership.has(lastKeyOf(plan))) continue;
       const output = this.#outputs.obtain(plan, 0);
       output.isRenamed ||= output.name !== name;
-      // Series that we know count from the cut-over on, also if their next samples are later.
+      // Opens the window at the cut-over, so that known series count in it even if their next samples
+      // are later.
       if (scope.fromMillis >= Math.max(output.group.closedMillis, atMillis - maxCatchUpMillis))
         output.windowAt(scope.fromMillis);
       if (!outputs.includes(output)) outputs = outputs.concat(output);
@@ -205,7 +212,10 @@ export class Binder {
     return binding;
   }
 
-  /** The plans of a series by the rules themselves. They become a template if they can. */
+  /**
+   * Computes a series' plans by matching the rules, and keeps them as a template for similar series if
+   * possible.
+   */
   #match(
     selection: Selection,
     row: number,

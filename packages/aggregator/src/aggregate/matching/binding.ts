@@ -4,16 +4,16 @@ import type { Scope } from "./rule-index.ts";
 import type { Disposition } from "./selector.ts";
 import type { SeriesType } from "./series-type.ts";
 
-/** What a route follows from, and what it says. It is stored. */
+/** The stored part of a binding: which series it is for, and what happens to their samples. */
 export interface BindingDefinition extends Omit<Disposition, "fromMillis"> {
-  /** Of the metric. */
+  /** The metric name of the input series. */
   readonly name: string;
   readonly hasNameLabel: boolean;
   readonly tenant: string;
-  /** What requests say of the series; undefined if nothing. */
+  /** The type that the sender's requests state; undefined if they state none. */
   readonly statedType: SeriesType | undefined;
   readonly type: SeriesType;
-  /** Of its scope. The route holds wherever the scope has this one. */
+  /** The signature of the rules that it was made for. The binding is valid in any scope with the same one. */
   readonly signature: string;
 }
 
@@ -25,7 +25,10 @@ const never: Scope = {
   signature: "",
 };
 
-/** Where the samples of some series go. All pods that are summed into the same outputs share one. */
+/**
+ * The outputs that the samples of an input series go into. All series with the same outputs, such as
+ * pods that are summed, share one binding.
+ */
 export class Binding implements Disposition, BindingDefinition {
   readonly name: string;
   readonly hasNameLabel: boolean;
@@ -37,12 +40,12 @@ export class Binding implements Disposition, BindingDefinition {
   readonly isPassedThrough: boolean;
   readonly wasPassedThrough: boolean;
   readonly isUnfit: boolean;
-  /** Those that this instance makes. */
+  /** The outputs in this instance's shards. */
   outputs: readonly Output[];
-  /** For which samples it was last found to hold, and with which state of the rules. */
+  /** The time range in which the binding was last found valid, and the binder's generation then. */
   scope: Scope = never;
   generation = -1;
-  /** Its number while series have it, and how many do. */
+  /** The binding's id in the {@link BindingTable}, and the number of series that use it. */
   id: number = absent;
   rows = 0;
 
@@ -69,12 +72,12 @@ export class Binding implements Disposition, BindingDefinition {
   }
 }
 
-/** The routes that series have, by the numbers that stand in their rows. */
+/** The bindings in use, by the ids that the rows of the series table refer to them with. */
 export class BindingTable {
   readonly #bindings: (Binding | undefined)[] = [];
   readonly #free: number[] = [];
 
-  /** A copy, by number. */
+  /** A copy of the table, indexed by id. */
   get all(): readonly (Binding | undefined)[] {
     return [...this.#bindings];
   }
@@ -83,7 +86,10 @@ export class BindingTable {
     return id === absent ? undefined : this.#bindings[id];
   }
 
-  /** Moves a row from the route with a number, if any, to another one, if any. @returns Its number. */
+  /**
+   * Moves one series from the binding `id` to the binding `to`; either may be absent. @returns The id of
+   * `to`.
+   */
   move(id: number, to: Binding | undefined): number {
     if (to !== undefined && to.rows++ === 0) {
       to.id = this.#free.pop() ?? this.#bindings.length;

@@ -1,12 +1,12 @@
 import { absent, Interner } from "../../series/interner.ts";
 
-/** A map whose keys are bytes that are not copied for a look-up. */
+/** A map whose keys are ranges of bytes. A lookup reads them in place, without a copy. */
 export class ByteCache<Value> {
   readonly #keys = new Interner();
   readonly #values: Value[] = [];
   readonly #last = new Int32Array(32);
 
-  /** About what it takes, with its values. */
+  /** An estimate of the memory that keys and values use. */
   get sizeBytes(): number {
     return this.#keys.sizeBytes + 200 * this.#values.length;
   }
@@ -16,8 +16,8 @@ export class ByteCache<Value> {
   }
 
   /**
-   * @param place - Look-ups with the same one mostly have the same key, or the one that was added after
-   *   it. Then they need no hash.
+   * @param place - A hint, such as a label's position. Lookups with the same hint mostly repeat the last
+   *   key or ask for the one added after it, and then need no hash.
    */
   get(bytes: DataView, begin: number, end: number, place = 0): Value | undefined {
     const last = this.#last[place & 31] ?? 0;
@@ -29,7 +29,7 @@ export class ByteCache<Value> {
     return this.#values[id];
   }
 
-  /** The key must be new. */
+  /** Adds an entry. The key must not be in the map yet. */
   add(bytes: DataView, begin: number, end: number, value: Value): Value {
     this.#values[this.#keys.add(bytes, begin, end)] = value;
     return value;

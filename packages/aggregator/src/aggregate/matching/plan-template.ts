@@ -1,10 +1,10 @@
 /**
  * Series that the same rules match mostly have plans that differ only in the values of the labels that
- * rollups keep. So the plans of the first one serve for the others:
+ * the rules keep. So the plans of the first series serve as a template for the others:
  *
  * ```text
  * first series    requests{code="200",pod="a"}    by_code{code="200"}
- * template                                        by_code{the label at place 1}
+ * template                                        by_code{the label at position 1}
  * next series     requests{code="404",pod="b"}    by_code{code="404"}
  * ```
  */
@@ -15,13 +15,16 @@ import { viewOf } from "../../series/interner.ts";
 import { maxLabelBytes, type SeriesIndex } from "../../series/series-index.ts";
 import { typeLabel } from "./series-type.ts";
 
-/** A label of an output: the place of one of the series, or one that the rule gives. */
+/**
+ * A label of an output: the position of an input label to copy, or the bytes of a label that the rule
+ * sets.
+ */
 type Part = number | Uint8Array;
 
 const key = Buffer.alloc(2 * maxLabelBytes);
 const keyBytes = viewOf(key);
 
-/** See the head of the file. */
+/** The plans of one series, with placeholders for the values of the labels that are copied. */
 export class PlanTemplate {
   readonly #patterns: readonly { readonly plan: Plan; readonly parts: readonly Part[] }[];
 
@@ -35,8 +38,10 @@ export class PlanTemplate {
   }
 
   /**
-   * @param labels - Of a series whose plans are shared with others. No rollup may set one of them.
-   * @returns Undefined if the values of labels can decide more than the keys of the plans.
+   * @param labels - The labels of a series that shares its outputs with others. No rule may overwrite
+   *   one of them.
+   * @returns Undefined if label values can change more than the plans' label sets, so no template would
+   *   be right.
    */
   static of(
     labels: readonly Tag[],
@@ -44,12 +49,16 @@ export class PlanTemplate {
     plans: readonly Plan[],
   ): PlanTemplate | undefined {
     if (labels.some(({ name }) => name === typeLabel) || !plans.every(isPlain)) return undefined;
-    // Metrics of one name are in the order of their values.
+    // Rollups with the same name are sorted by their label values, so their order could differ between
+    // series.
     const names = new Set(newMetrics.map(({ id }) => nameOfKey(keyOfId(id))));
     return names.size < newMetrics.length ? undefined : new PlanTemplate(labels, plans);
   }
 
-  /** The plans of the series in a row, which has the same selection and type as the first one. */
+  /**
+   * The plans of the series in `row`, which must have the same selection and type as the template's
+   * series.
+   */
   // Hot: once for each output. See test/bench/aggregator.
   plansOf(index: SeriesIndex, row: number, tenant: string): readonly Plan[] {
     const plans: Plan[] = [];
@@ -69,7 +78,10 @@ export class PlanTemplate {
   }
 }
 
-/** Whether all its labels are in its key, under their own names, and leave room for any series'. */
+/**
+ * Whether a plan can become a template: it has no later rollup, no renamed label, and a key that fits
+ * the buffer.
+ */
 function isPlain({ key, steps, typeLabel }: Plan): boolean {
   if (key.length > maxLabelBytes || steps.some(({ type }) => type === "rollup")) return false;
   return typeLabel === "none" || !key.includes(`exported_${typeLabel}`);

@@ -12,37 +12,40 @@ import {
 } from "@quorate/rules";
 import { typeLabel } from "./series-type.ts";
 
-/** The rules that can concern the series of one name, between two of their cut-overs. */
+/** A time range between two cut-overs, in which the rules that can match one metric name do not change. */
 export interface Scope {
   readonly fromMillis: number;
   readonly untilMillis: number;
-  /** Until when windows of earlier rules wait for samples; -Infinity if none does beyond its begin. */
+  /**
+   * Until when windows of the previous rules stay open for late samples; -Infinity if that is not after
+   * `fromMillis`.
+   */
   readonly waitedMillis: number;
-  /** Whether there are none, and were none before. */
+  /** Whether no rule can match the name in this range, and none could earlier. */
   readonly isEmpty: boolean;
-  /** Equal for equal rules, in any process. */
+  /** A hash of the rules in force, the same in every process that has the same rules and settings. */
   readonly signature: string;
 }
 
-/** A version of a rule of any kind. */
+/** One version of a mapping, rollup or aggregation rule. */
 export type AnyVersion = Version | AggregationVersion;
 
-/** Of a filter or of a selector. */
+/** A pattern for one label's value, from an M3 filter or a PromQL selector. */
 type Pattern = Pick<FilterClause["pattern"], "text" | "matches" | "literals">;
 
-/** The rules of all namespaces, by what their filters ask of labels. */
+/** The rules of all namespaces, indexed by the labels and patterns that they match on. */
 export class RuleIndex {
   readonly #namespaces: ReadonlyMap<string, CompiledRules>;
   readonly #salt: string;
-  /** By the name of a label. */
+  /** The patterns that rules have for each label name. */
   readonly #patterns = new Map<string, PatternSet>();
-  /** Of M3's rules. */
+  /** All versions of mapping and rollup rules. */
   readonly #all: readonly Version[];
-  /** Of aggregation rules, by id and cut-over. */
+  /** When each version of an aggregation rule ends, by rule id and cut-over. */
   readonly #ends = new Map<string, number>();
   readonly #namespaceOf = new Map<AnyVersion, string>();
 
-  /** @param salt - Whatever else decides what becomes of a series. */
+  /** @param salt - The settings that also affect plans. They become part of each scope's signature. */
   constructor(namespaces: ReadonlyMap<string, CompiledRules>, salt: string) {
     this.#namespaces = namespaces;
     this.#salt = JSON.stringify([salt, [...namespaces.keys()].sort()]);
@@ -57,7 +60,8 @@ export class RuleIndex {
       for (const version of aggregations.versions) {
         this.#namespaceOf.set(version, namespace);
         this.#ends.set(`${version.uuid} ${version.fromMillis}`, version.untilMillis);
-        // Series of different names never share a selection.
+        // Patterns for `__name__` are not needed here, because series of different names never share a
+        // selection.
         for (const matcher of version.selector.alternatives.flat())
           if (matcher.label !== "__name__") add(matcher.label, matcher);
       }
@@ -65,12 +69,12 @@ export class RuleIndex {
     this.#all = [...namespaces.values()].flatMap(({ versions }) => versions);
   }
 
-  /** Until when a version of an aggregation rule holds; -Infinity if there is no such version. */
+  /** When a version of an aggregation rule stops being in force; -Infinity if there is no such version. */
   endOf(rule: string, fromMillis: number): number {
     return this.#ends.get(`${rule} ${fromMillis}`) ?? -Infinity;
   }
 
-  /** Whether filters ask for a label. */
+  /** Whether any rule has a pattern for this label. */
   asksFor(label: string): boolean {
     return this.#patterns.has(label);
   }
@@ -80,7 +84,7 @@ export class RuleIndex {
     return namespaceLabels.includes(label) || this.#patterns.get(label)?.isTrivial === false;
   }
 
-  /** The same for values of a label that no rule tells apart. */
+  /** A string that is equal for all values of a label that no rule tells apart. */
   classOf(label: string, value: string): string {
     const isNamespace = namespaceLabels.includes(label) && this.#namespaces.has(value);
     const matching = this.#patterns.get(label)?.matching(value) ?? [];
@@ -88,9 +92,10 @@ export class RuleIndex {
   }
 
   /**
-   * The versions of rules that can match series of a name.
+   * The versions of rules that can match series with this metric name.
    *
-   * @param hasNameLabel - Whether they have a label `name`. Otherwise filters see their name there.
+   * @param hasNameLabel - Whether the series have a label `name`. If not, M3's filters on `name` see the
+   *   metric name.
    */
   candidates(name: string, hasNameLabel: boolean): readonly AnyVersion[] {
     const fitting = (tag: string): ReadonlySet<string> =>
@@ -108,7 +113,7 @@ export class RuleIndex {
     return [...ofM3, ...others];
   }
 
-  /** @param candidates - From {@link RuleIndex.candidates}. */
+  /** The scope that contains `atMillis`. @param candidates - The result of {@link RuleIndex.candidates}. */
   scopeAt(candidates: readonly AnyVersion[], atMillis: number): Scope {
     let [fromMillis, untilMillis] = [-Infinity, Infinity];
     const hash = createHash("sha256").update(this.#salt);
@@ -125,7 +130,7 @@ export class RuleIndex {
     let waitedMillis = -Infinity;
     for (const { untilMillis: ended, snapshot } of candidates) {
       if (ended > atMillis) continue;
-      // A rule whose filter has changed ends here without another one that begins.
+      // The end of a version also starts a scope: the rule's next version may no longer match this name.
       fromMillis = Math.max(fromMillis, ended);
       waitedMillis = Math.max(waitedMillis, ended + (snapshot.options?.latenessMillis ?? 0));
     }
@@ -139,7 +144,7 @@ export class RuleIndex {
     return matchSeries(this.#namespaces, metric, atMillis);
   }
 
-  /** Which labels of a metric can decide its outputs. */
+  /** Tells for each label of a metric, by position, whether its value can affect the outputs. */
   keptBy(metric: Metric, atMillis: number): readonly boolean[] {
     const rollups = this.#rollupsOf(metric, atMillis);
     const { aggregations } = this.match(metric, atMillis);
@@ -151,7 +156,7 @@ export class RuleIndex {
     );
   }
 
-  /** Whether a rule for a metric adds a label with the name of one that the metric has. */
+  /** Whether a matching rule sets a label that the metric already has. */
   setsLabelOf(metric: Metric, atMillis: number): boolean {
     const added = [
       ...this.#rollupsOf(metric, atMillis).flatMap(({ ruleTags }) => ruleTags),
@@ -175,12 +180,12 @@ export class RuleIndex {
   }
 }
 
-/** Those that `namespaceOf` reads. */
+/** The labels from which `namespaceOf` takes a series' namespace. */
 const namespaceLabels = ["namespace", "__m3_namespace__"];
 
-/** The different patterns that filters have for one label. */
+/** The distinct patterns that rules have for one label. */
 class PatternSet {
-  /** Whether any value fits all of them. */
+  /** Whether all patterns are `*`, so that the label's value never matters. */
   isTrivial = true;
   readonly #texts = new Set<string>();
   readonly #byValue = new Map<string, string[]>();
@@ -200,7 +205,7 @@ class PatternSet {
     return this;
   }
 
-  /** The texts of those that a value fits. */
+  /** The texts of the patterns that match a value. */
   matching(value: string): readonly string[] {
     const others = this.#others.filter((pattern) => pattern.matches(value));
     return [...(this.#byValue.get(value) ?? []), ...others.map(({ text }) => text)];

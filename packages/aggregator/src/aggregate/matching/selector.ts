@@ -1,13 +1,13 @@
 /**
- * Finds out which rules concern a series, by as few of its labels as decide that. Rules are matched
- * once for all series that agree in those:
+ * Finds the rules that match a series, looking only at what can decide that. Rules are then matched once for
+ * all series that agree in these two things:
  *
  * ```text
  * requests{code="200",pod="a"}    1. its name: the rules that can match, by time (a scope)
  *                                 2. the names of its labels, and which patterns their values fit
  * ```
  *
- * A series of a name that no rule can match takes only the first step.
+ * If no rule can match its metric name, a series needs only the first step.
  */
 import {
   dropsSamples,
@@ -32,49 +32,52 @@ import { ByteCache } from "./byte-cache.ts";
 import type { AnyVersion, RuleIndex, Scope } from "./rule-index.ts";
 import { type SeriesType, seriesTypes } from "./series-type.ts";
 
-/** What happens to the samples of a series, apart from its outputs. */
+/** What happens to the samples of an input series, apart from which outputs they go into. */
 export interface Disposition {
-  /** Whether it has outputs, on this instance or on others. Only then it takes a row. */
+  /** Whether it has outputs, on this instance or another. Only then does it get a row in the series table. */
   readonly isTracked: boolean;
   readonly isPassedThrough: boolean;
-  /** Whether it was passed on until the last cut-over, and so needs a staleness marker. */
+  /**
+   * Whether the series passed through before the last cut-over and no longer does, so it needs a
+   * staleness marker.
+   */
   readonly wasPassedThrough: boolean;
-  /** Whether rules ask for something that cannot be made of its native histograms. */
+  /** Whether a rule asks for an aggregation that is impossible for the series' native histograms. */
   readonly isUnfit: boolean;
-  /** The cut-over from which this holds. */
+  /** The cut-over from which this disposition applies. */
   readonly fromMillis: number;
 }
 
-/** Series that the same rules match, and that have labels of the same names. */
+/** A class of input series that have the same label names and match the same rules. */
 export interface Selection extends Disposition {
   readonly id: number;
-  /** Whether receivers get originals, and no rule drops these without aggregating them. */
+  /** Whether pass-through is on and no rule drops these series outright. */
   readonly isKept: boolean;
-  /** Whether no rule concerns any series of its name, and none has to be marked stale. */
+  /** Whether no rule has ever concerned this metric name, so its series need no lookup and no marker. */
   readonly isUntouched: boolean;
   readonly metric: MetricRules;
   readonly scope: Scope;
-  /** By their places, the labels that decide the outputs; undefined if each series has its own. */
+  /** Which labels, by position, decide the outputs; undefined if each series has outputs of its own. */
   readonly keeps: readonly boolean[] | undefined;
 }
 
-/** The series of one name. */
+/** The rules that can match the series of one metric name. */
 export interface MetricRules {
   readonly name: string;
   readonly hasNameLabel: boolean;
   readonly candidates: readonly AnyVersion[];
-  /** Those that were asked for, the last one first. */
+  /** The scopes that have been looked up, newest lookup first. */
   readonly scopes: NumberedScope[];
 }
 
 interface NumberedScope {
   readonly id: number;
   readonly scope: Scope;
-  /** If it is empty, by {@link typeNumber}. */
+  /** The selection for each {@link typeNumber}. Used only if the scope has no rules. */
   readonly selections: (Selection | undefined)[];
 }
 
-/** See the head of the file. It holds for one state of the rules. */
+/** Finds and caches the selection of each series. A selector is valid for one state of the rules. */
 export class Selector {
   readonly #rules: RuleIndex;
   readonly #index: SeriesIndex;
@@ -87,12 +90,12 @@ export class Selector {
   readonly #labelClasses = new ByteCache<number>();
   readonly #classes = new Map<string, number>();
   readonly #selections = new ByteCache<Selection>();
-  /** By the numbers that labels have in the index; 0 if not known yet. */
+  /** The class of each label, by its id in the series index; 0 if not known yet. */
   #classesById: Int32Array = new Int32Array(0);
   #removedLabels = 0;
   #lastId = 0;
 
-  /** @param notice - Is told the name of each metric once. */
+  /** @param notice - Called once with each metric name that is seen. */
   constructor(
     rules: RuleIndex,
     index: SeriesIndex,
@@ -106,17 +109,18 @@ export class Selector {
     this.#asksForName = rules.asksFor("name");
   }
 
-  /** About what it has cached. */
+  /** An estimate of the memory that the caches use. */
   get sizeBytes(): number {
     const caches = [this.#names, this.#labelNames, this.#labelClasses, this.#selections];
     return caches.reduce((sum, { sizeBytes }) => sum + sizeBytes, 400 * this.#lastId);
   }
 
   /**
-   * @param type - Undefined if the request does not say it.
-   * @param labelIds - {@link SeriesIndex.missedLabels} of this series, which save reading its bytes again.
+   * @param type - The type that the request states, if any.
+   * @param labelIds - {@link SeriesIndex.missedLabels} of this series, which saves reading its bytes
+   *   again.
    */
-  // Hot: once for each sample that is passed on. See test/bench/aggregator.
+  // Hot: once for each pass-through sample. See test/bench/aggregator.
   select(
     series: SeriesRef,
     type: SeriesType | undefined,
@@ -143,15 +147,18 @@ export class Selector {
     );
   }
 
-  /** The rules for series of a name at an instant. */
+  /** The scope of a metric name that contains `atMillis`. */
   scopeAt(name: string, hasNameLabel: boolean, atMillis: number): Scope {
     return this.#numberedScope(this.#metricNamed(name, hasNameLabel), atMillis).scope;
   }
 
-  /** Puts the classes of labels into the key, if all are known. @returns How many they are. */
+  /**
+   * Writes the cached class of each label into `key`. @returns The number of labels; undefined if one is
+   * not cached.
+   */
   #recall(labelIds: Int32Array): number | undefined {
     const { removedLabels, missedLabelCount: count } = this.#index;
-    // The number of a label that is gone may stand for another one.
+    // The id of a removed label can be reused, which would make the cache wrong.
     if (removedLabels !== this.#removedLabels) this.#classesById = new Int32Array(0);
     this.#removedLabels = removedLabels;
     const classes = this.#classesById;
@@ -163,7 +170,7 @@ export class Selector {
     return count;
   }
 
-  /** The same by their bytes. */
+  /** Writes the class of each label into `key`, computed from its bytes. @returns The number of labels. */
   #classify({ bytes, begin, end }: SeriesRef, labelIds: Int32Array | undefined): number {
     let place = 0;
     for (let at = begin; at < end; place++) {
@@ -179,7 +186,8 @@ export class Selector {
   #metricOf(series: SeriesRef): MetricRules {
     const { bytes, end } = series;
     let begin = series.begin;
-    // Only capitals and digits sort before it.
+    // `__name__` is nearly always the first label: only names with a capital or digit first sort before
+    // it.
     while (!isMetricName(bytes, begin)) begin = fieldEnd(bytes, begin);
     const nameEnd = fieldEnd(bytes, begin);
     const named =
@@ -188,7 +196,7 @@ export class Selector {
         name: labelAt(bytes, begin, nameEnd).value,
         metrics: [],
       });
-    // Where no filter asks for it, it is safe to assume that there is such a label.
+    // If no filter asks for the label `name`, its presence does not matter, and the search is skipped.
     let hasNameLabel = !this.#asksForName;
     for (let at = nameEnd; at < end && !hasNameLabel; at = fieldEnd(bytes, at))
       hasNameLabel = isPlainName(bytes, at);
@@ -215,10 +223,10 @@ export class Selector {
     return numbered;
   }
 
-  /** A number other than 0 for all labels of this name whose values no rule tells apart. */
+  /** The class of a label: a number, never 0, shared by all its values that no rule tells apart. */
   #classOf(bytes: DataView, begin: number, end: number, place: number): number {
     const nameBegin = contentOf(bytes, begin);
-    // With the tag behind it, a name has four bytes at least.
+    // The interner needs four bytes or more, so the tag after the label name is included.
     const nameEnd = fieldEnd(bytes, nameBegin) + 1;
     const { id, isRead } =
       this.#labelNames.get(bytes, nameBegin, nameEnd, place) ??
@@ -245,7 +253,7 @@ export class Selector {
   ): Selection {
     const labels = series.key();
     const metric = prometheusMetric(decodeLabels(labels));
-    // Counters and gauges differ only in their outputs.
+    // The type can default to gauge here, because a counter would differ only in its outputs.
     const planned = { metric, key: labels, stream: "", tenant: "", type: type ?? "gauge", scope };
     const planOf = (matched: Matched) => {
       const made = planFor(matched, planned, this.#options);
@@ -274,7 +282,7 @@ export class Selector {
   }
 }
 
-/** A number from 0 on. */
+/** A small array index for a series type; 0 for an unknown type. */
 export function typeNumber(type: SeriesType | undefined): number {
   return type === undefined ? 0 : 1 + seriesTypes.indexOf(type);
 }

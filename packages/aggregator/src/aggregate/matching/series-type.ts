@@ -8,20 +8,20 @@ export interface TypeException {
   readonly name: string;
 }
 
-/** Far above the names of any installation. */
+/** Bounds the remembered metric names; far more than any installation has. */
 const maxNames = 100_000;
 
 /**
- * Tells counters from gauges where a request does not: by the metadata that senders of remote write 1.0
- * deliver now and then, or else by the name.
+ * Decides whether a metric is a counter or a gauge when a request does not say. It goes by the metadata
+ * that senders of remote write 1.0 send from time to time, or else by the name's suffix.
  */
 export class MetricTypes {
-  /** By name, the tenants whose metadata contradicts it. */
+  /** The tenants whose metadata contradicts a metric's suffix, by metric name. */
   readonly #exceptions = new Map<string, Set<string>>();
   #size = 0;
-  /** Names of series that end in `_total`, without that. */
+  /** The metric names seen with the suffix `_total`, stored without it. */
   readonly #totals = new Set<string>();
-  /** The name that was asked for last. */
+  /** A cache for the name that was looked up last. */
   #last = { name: "", isCounter: false };
 
   get exceptions(): readonly TypeException[] {
@@ -41,24 +41,25 @@ export class MetricTypes {
     return this.#exceptions.get(name)?.has(tenant) === true ? this.typeOf(tenant, name) : undefined;
   }
 
-  /** @returns Whether a type has changed. */
+  /** Records the type in a family's metadata. @returns Whether a type has changed. */
   learn(tenant: string, { name, type }: Pick<FamilyMetadata, "name" | "type">): boolean {
     switch (type) {
       case 1:
-        // In OpenMetrics the family `x` has the counter `x_total`, and Go has gauges `x` beside those.
+        // OpenMetrics calls the family of the counter `x_total` just `x`, and Go's client has gauges
+        // named `x` too.
         return !this.#totals.has(name) && this.#set(tenant, name, true);
       case 2:
         return this.#set(tenant, name, false);
       case 3:
       case 4:
-        // Histograms, and those of present values.
+        // Type 3 is a histogram, whose buckets are counters; 4 is a gauge histogram.
         return this.#set(tenant, `${name}_bucket`, type === 3);
       default:
         return false;
     }
   }
 
-  /** Notes that series have this name. @returns Whether a type has changed. */
+  /** Records that a series with this name exists. @returns Whether that has changed a type. */
   notice(name: string): boolean {
     if (!name.endsWith("_total") || this.#totals.size >= maxNames) return false;
     const family = name.slice(0, -"_total".length);
