@@ -29,7 +29,7 @@ const rules = ["anyone", "senders", "user", "keys", "root"];
 
 interface Row {
   readonly listener: string;
-  /** Empty for gRPC. */
+  /** The HTTP method; empty for gRPC. */
   readonly method: string;
   readonly path: string;
   readonly rule: string;

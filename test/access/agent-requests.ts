@@ -22,7 +22,6 @@ export function consulToken(user: string): Proof {
   return { hasCertificate: false, headers: { "x-consul-token": `${user}:${password}` } };
 }
 
-/** See the head of the file. */
 export class AgentRequests {
   readonly #programs: Programs;
   #session = "";

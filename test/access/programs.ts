@@ -42,7 +42,7 @@ const listeners = [
 /** A port of one of the programs. */
 export type Listener = (typeof listeners)[number];
 
-/** See the head of the file. The other programs are the user `alice`, but for an agent with a password. */
+/** A member and the programs around it. Those sign in as `alice`, except for an agent with a password. */
 export class Programs implements AsyncDisposable {
   readonly setup: Setup;
   readonly urls: Readonly<Record<Listener, string>>;

@@ -41,7 +41,7 @@ export function messageOf({ path }: RoutedMethod): object {
   return path.endsWith(".Watch/Watch") ? { create_request: { key } } : {};
 }
 
-/** Undefined if there is no connection. */
+/** Sends a request; resolves to undefined if there is no connection. */
 export function ask(
   url: string,
   method: string,

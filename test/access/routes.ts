@@ -26,7 +26,10 @@ export const rpcMethods: ReadonlyMap<string, RoutedMethod> = new Map(
     .map((method) => [method.path, method]),
 );
 
-/** By the names of their listeners in the table. Nothing is started, and nothing connects. */
+/**
+ * Returns the routes by the names of their listeners in the table. Nothing is started, and nothing
+ * connects.
+ */
 export async function httpRoutes(): Promise<Readonly<Record<string, readonly Route[]>>> {
   const client = connect({ endpoints: "127.0.0.1:1" });
   const aggregator = aggregatorLine.parse(["--remote-write-url=none"], {});

@@ -20,7 +20,7 @@ type State = (host: string) => readonly Impairment[];
 export class History {
   readonly hosts: Hosts;
   readonly journal: Journal;
-  /** From the start of the witnesses to their end. */
+  /** The time from the start of the witnesses to their end. */
   readonly watched: Span;
   readonly restores: readonly Restore[];
 

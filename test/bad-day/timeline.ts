@@ -4,7 +4,7 @@ import { type Entry, type Finding, groupBy } from "./journal.ts";
 /** How far before a finding the records of its witness are shown, and how many of them. */
 const contextMillis = 10_000;
 const contextCount = 8;
-/** So many findings of each witness are shown. */
+/** The most findings that are shown for each witness. */
 const shownFindings = 2;
 
 /** One line for an entry. */

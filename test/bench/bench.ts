@@ -29,7 +29,7 @@ export type Progress = (line: string) => void;
 /** What a run needs from its owner. */
 export interface BenchDependencies {
   readonly progress: Progress;
-  /** For `--profile`. */
+  /** The folder that `--profile` writes to. */
   readonly profileFolder: string;
 }
 

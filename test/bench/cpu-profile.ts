@@ -4,7 +4,7 @@
  */
 import { readFile, writeFile } from "node:fs/promises";
 
-/** As the inspector's protocol defines `Profiler.Profile`, as far as it is read here. */
+/** The parts of the inspector protocol's `Profiler.Profile` that are read here. */
 interface CpuProfile {
   readonly nodes: readonly ProfileNode[];
   /** Ids of nodes. */
@@ -18,7 +18,7 @@ interface ProfileNode {
   readonly callFrame: {
     readonly functionName: string;
     readonly url: string;
-    /** From 0. */
+    /** The line, counted from 0. */
     readonly lineNumber: number;
   };
 }

@@ -42,7 +42,7 @@ const certificateMillis = 86_400_000;
 /** What the machine spent on a store between two moments. */
 export interface Usage extends Memory {
   readonly cpuSeconds: number;
-  /** Of the worst member; undefined of etcd. */
+  /** The event loop's usage on the worst member; undefined for etcd. */
   readonly loop: LoopUsage | undefined;
   /**
    * Share of the time in which the thread of the worst member's event loop waited for a processor:
@@ -54,7 +54,7 @@ export interface Usage extends Memory {
 /** How to start a {@link Peer}. */
 export interface PeerOptions {
   readonly members: number;
-  /** With TLS there is a certificate for this peer, with users a token of root. */
+  /** How clients get access: with TLS there is a certificate for this peer, with users a token of root. */
   readonly access: Access;
   /** Where CPU profiles of Quorate's members go; undefined for none. */
   readonly profileFolder: string | undefined;

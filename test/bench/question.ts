@@ -15,7 +15,7 @@ export interface Scale {
   readonly watchers: number;
   readonly leases: number;
   readonly manyKeys: number;
-  /** Of the rows of scale. */
+  /** The number of watchers in the rows that measure scale. */
   readonly manyWatchers: number;
   readonly manyLeases: number;
   readonly manyConnections: number;
@@ -28,14 +28,14 @@ export interface Scale {
 
 /** One measurement of one peer. */
 export interface Sample {
-  /** Of the row in the table; a question may have several. */
+  /** The name of the row in the table; a question may have several. */
   readonly row: string;
   /** What one operation is: "put", "event", "key". */
   readonly unit: string;
   /** Who made the load: "raw", "h2load", "-". */
   readonly client: string;
   readonly operations: number;
-  /** With those that the client did not wait for. @default as many as `operations` */
+  /** The operations served, including those that the client did not wait for. @default `operations` */
   readonly servedOperations?: number;
   readonly seconds: number;
   readonly latencies: Latencies | undefined;

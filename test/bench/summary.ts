@@ -15,7 +15,7 @@ export function rowWith(access: Access, row: string): string {
 export interface PlacedSample extends Sample {
   readonly peer: StoreKind;
   readonly members: number;
-  /** From 0; samples of both peers with one number were measured one after the other. */
+  /** The repetition, from 0. Samples of both peers with one number were measured one after the other. */
   readonly repetition: number;
 }
 
@@ -51,12 +51,12 @@ export interface PeerSummary {
 /** Quorate by etcd, pair by pair of neighbouring samples; undefined where either has none. */
 export interface Ratios {
   readonly rate: Spread | undefined;
-  /** Of the processor time for an operation. */
+  /** The ratio of the processor time for an operation. */
   readonly cpu: Spread | undefined;
   readonly p99: Spread | undefined;
-  /** Of the slowest answers. */
+  /** The ratio of the slowest responses. */
   readonly slowest: Spread | undefined;
-  /** Of the most memory that was resident at one time. */
+  /** The ratio of the peaks of resident memory. */
   readonly peak: Spread | undefined;
 }
 

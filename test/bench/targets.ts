@@ -67,7 +67,7 @@ const keptShareMin = 0.8;
 export interface Verdict {
   readonly target: Target;
   readonly client: string;
-  /** Undefined when it could not be found: nothing to compare with. */
+  /** The measured value; undefined when there was nothing to compare with. */
   readonly found: Spread | undefined;
   /** By which part of the bound it is missed, 0 when it is met; undefined as `found`. */
   readonly shortBy: number | undefined;

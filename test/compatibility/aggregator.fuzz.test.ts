@@ -54,7 +54,7 @@ for (let at = 0; transfer.readUInt32LE(at) > 0; at += 4 + transfer.readUInt32LE(
   parts.push(transfer.subarray(at + 4, at + 4 + transfer.readUInt32LE(at)));
 }
 
-/** Up to the last window of bcf8506 for each series: results now go on until their series end. */
+/** Cuts each series at the last window that bcf8506 sent: results now go on until their series end. */
 function asFarAs(results: string, name: string): string {
   const lines = (text: string) => text.split("\n").map((line) => line.split(" "));
   const ends = new Map(lines(expected(name)).map(([series, millis]) => [series, Number(millis)]));

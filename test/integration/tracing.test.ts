@@ -30,7 +30,7 @@ interface Span {
   readonly id: string;
   readonly parentId: string;
   readonly name: string;
-  /** With those of the resource. */
+  /** The span's attributes, together with those of the resource. */
   readonly attributes: Readonly<Record<string, unknown>>;
 }
 

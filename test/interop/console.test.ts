@@ -44,7 +44,7 @@ async function tellAgent(path: string, body?: object): Promise<void> {
   assert.equal(response.status, 200, await response.text());
 }
 
-/** Of the present view: by day on a wide screen, and by night on a narrow one. */
+/** Checks the present view: by day on a wide screen, and by night on a narrow one. */
 async function checkAccessible(): Promise<void> {
   await page.evaluate(`globalThis.axe ?? eval(${JSON.stringify(axe.source)}); 0`);
   for (const [colorScheme, width] of [

@@ -297,7 +297,7 @@ async function resultsOf(
   );
 }
 
-/** Around the instant at which a window is closed and sent. */
+/** Causes a fault around the time at which a window is closed and sent. */
 async function fail(round: number, victim: Replica): Promise<void> {
   const names = Object.keys(faults);
   await pause(windowMillis - (Date.now() % windowMillis) + ((round * 137) % 1_000));

@@ -16,7 +16,7 @@ import { freePorts } from "../support/free-port.ts";
 import { TcpProxy } from "../support/tcp-proxy.ts";
 
 const program = fileURLToPath(new URL("../../node_modules/.bin/quorate-agent", import.meta.url));
-/** Of checks and of nodes; a probe's interval is shorter. */
+/** The TTL of checks and of nodes; a probe's interval is shorter. */
 const ttlSeconds = 10;
 const withinMillis = (ttlSeconds + 5) * 1_000;
 const names = Array.from({ length: 10 }, (_, place) => `s${place}`);
@@ -89,7 +89,7 @@ class Host implements AsyncDisposable {
   }
 }
 
-/** It lives while it listens. */
+/** A service that lives while it listens. */
 interface Service {
   readonly host: Host;
   readonly port: number;

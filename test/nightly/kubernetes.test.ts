@@ -15,7 +15,7 @@ const skip =
   binaries === "" && "KUBERNETES_BINARIES names no folder with kube-apiserver and kubectl";
 const manifests = join(import.meta.dirname, "../../deploy/kubernetes");
 
-/** It listens on loopback, and has no node, webhook or other server to call. */
+/** Starts an API server that listens on loopback, and has no node, webhook or other server to call. */
 function startApiServer(store: ClusterProcesses, port: number, token: string): ChildProgram {
   const [key, tokens] = [join(store.directory, "key.pem"), join(store.directory, "tokens.csv")];
   const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });

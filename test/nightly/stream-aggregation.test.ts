@@ -45,7 +45,7 @@ const ofWindow = [
 ];
 /** After deduplication, vmagent's `last` of several series with the same time is any of them. */
 const ofDeduplicated = ofWindow.filter((output) => output !== "last");
-/** They remember something from window to window. */
+/** The outputs that keep state from window to window. */
 const ofHistory = [
   ...["total", "total_prometheus", "increase", "increase_prometheus", "rate_sum", "rate_avg"],
   ...["sum_samples_total", "histogram_bucket"],
@@ -180,7 +180,10 @@ async function run(
   );
 }
 
-/** Those that the manual names. They change no `increase()` or `sum_over_time()` of vmagent's results. */
+/**
+ * Whether the manual names a difference. Those change no `increase()` or `sum_over_time()` of vmagent's
+ * results.
+ */
 function isKnownDifference(point: Point, found: Matrix, expected: Matrix): boolean {
   const { labels, atMillis } = point;
   if (atMillis % slotMillis !== 0 || labels === '__name__="tock"') return false;
@@ -240,7 +243,10 @@ class Traffic {
     this.#deathMillis = beginMillis + runMillis / 2;
   }
 
-  /** With odd times, so that none is on the edge of a window; of those with one time, the greatest last. */
+  /**
+   * Returns the samples before `endMillis`. Their timestamps are odd, so that none is on the edge of a
+   * window; among samples with one timestamp, the greatest is last.
+   */
   until(endMillis: number): readonly Sample[] {
     const scraped = [this.#one, this.#pair].flatMap((each) => each.scrapeUntil(endMillis));
     const all = [...this.#waiting, ...scraped];

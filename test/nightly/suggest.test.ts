@@ -41,7 +41,7 @@ const shopPanels: readonly string[] = [
   'max(shop_pause_seconds{quantile="0.99"})',
 ];
 
-/** Its file of alerts and recording rules. */
+/** The shop's alerts and recording rules. */
 const shopRules: readonly Readonly<Record<string, string>>[] = [
   {
     alert: "ShopErrors",
@@ -255,7 +255,7 @@ async function startAggregator(
   return program;
 }
 
-/** So that the histograms of all members have something in them. */
+/** Keeps writing, so that the histograms of all members have something in them. */
 function keepWriting({ endpoints }: ClusterProcesses): AsyncDisposable {
   const stopped = new AbortController();
   const writers = endpoints.map(async (endpoint) => {

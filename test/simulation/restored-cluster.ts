@@ -35,7 +35,6 @@ export function worldAfter({ plan, random, coverage }: World, options: WorldOpti
   return new World({ ...calm, roundTripMillis: 0 }, coverage, judges, options);
 }
 
-/** See the head of the file. */
 export async function restoreAndChange(world: World, backup: Backup): Promise<void> {
   const stage = new Stage(world);
   const { random } = stage;

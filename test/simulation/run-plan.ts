@@ -22,7 +22,7 @@ export interface RunResult {
   readonly failure: RunFailure | undefined;
   readonly virtualMillis: number;
   readonly coverage: CoverageJson;
-  /** Of everything that happened, in order: equal when two runs were the same (D2). */
+  /** A hash of everything that happened, in order: equal when two runs were the same (D2). */
   readonly traceHash: string;
 }
 

@@ -16,7 +16,7 @@ export interface AggregatorSetup {
   /** The content of a rule file. */
   readonly rules: object;
   readonly flags: readonly string[];
-  /** Beside PATH and HOME. @default none */
+  /** Environment variables besides PATH and HOME. @default none */
   readonly environment?: Readonly<Record<string, string>>;
 }
 
@@ -51,7 +51,7 @@ export class AggregatorProgram implements AsyncDisposable {
     return aggregator;
   }
 
-  /** Of its store. */
+  /** The endpoints of the aggregator's store. */
   get endpoints(): readonly string[] {
     return this.#cluster.endpoints;
   }

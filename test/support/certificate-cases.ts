@@ -37,7 +37,6 @@ const isRevoked = [/certificate revoked/, /serial [0-9a-f]+ is revoked/] as cons
 const misused = [/bad certificate/, /not valid for client authentication/] as const;
 const below = (issuer: Issued): Issued => issue("user", { issuer });
 
-/** See the top of the file. */
 export const certificateCases: readonly CertificateCase[] = [
   { title: "of a trusted intermediate CA", chain: [user] },
   { title: "of a CA below the trusted one", chain: [below(twig), twig] },

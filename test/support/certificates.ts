@@ -7,7 +7,7 @@ import { DerTag, encodeDer, encodeObjectId } from "@quorate/platform/tls";
 
 /** A certificate and its key. */
 export interface Issued {
-  /** In PEM. */
+  /** The certificate in PEM. */
   readonly cert: string;
   readonly key: string;
   readonly der: Buffer;
@@ -25,7 +25,7 @@ export interface Profile {
   readonly hosts?: readonly string[];
   /** @default any use */
   readonly usages?: readonly ("server" | "client")[];
-  /** From now. @default [-1, 30] */
+  /** The certificate's validity, in days from now. @default [-1, 30] */
   readonly validDays?: readonly [from: number, to: number];
   /** @default random */
   readonly serial?: number;

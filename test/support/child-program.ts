@@ -82,7 +82,6 @@ export class ChildProgram implements AsyncDisposable {
     return await program.end();
   }
 
-  /** Of the operating system. */
   get pid(): number {
     return this.#child.pid ?? 0;
   }
@@ -112,7 +111,7 @@ export class ChildProgram implements AsyncDisposable {
     return await this.#match(pattern, () => this.#stdout);
   }
 
-  /** As {@link ChildProgram.output}, of the error output. */
+  /** Works like {@link ChildProgram.output}, on the error output. */
   async errorOutput(pattern: RegExp): Promise<string> {
     return await this.#match(pattern, () => this.#stderr);
   }

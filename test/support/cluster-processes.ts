@@ -52,7 +52,6 @@ export interface ClusterOptions {
   readonly electionMillis?: number;
 }
 
-/** See the head of the file. */
 export class ClusterProcesses implements AsyncDisposable {
   readonly members: readonly MemberProcess[];
   /** Removed when the cluster is closed. */

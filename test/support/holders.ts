@@ -23,18 +23,17 @@ export interface HoldersOptions {
   readonly name: string;
   /** Copies of the service. */
   readonly services: number;
-  /** Of everything that they hold. */
+  /** The TTL of everything that the holders hold. */
   readonly ttlSeconds: number;
   /** A client for one of them. */
   readonly connect: () => Client;
 }
 
-/** Between two looks at what is wrong, and after a failure. */
+/** The pause between two looks at what is wrong, and after a failure. */
 const pauseMillis = 250;
 /** How long somebody needs the lock. */
 const lockMillis = 1_000;
 
-/** See the head of the file. */
 export class Holders implements AsyncDisposable {
   readonly #options: HoldersOptions;
   readonly #clients: Client[] = [];

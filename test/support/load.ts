@@ -16,7 +16,7 @@ const keyCount = 5;
 /** What became of a call. */
 export type Outcome =
   | { readonly kind: "done"; readonly revision: number }
-  /** It never took effect, or was a read. */
+  /** The call never took effect, or was a read. */
   | { readonly kind: "failed"; readonly code: string }
   | { readonly kind: "unknown"; readonly code: string };
 
@@ -43,7 +43,7 @@ export interface Write extends Call {
 /** What a read, or a conditional write that did not apply, saw of a key. */
 export interface Read extends Call {
   readonly isSerializable: boolean;
-  /** Undefined: the key was not there, or the call failed. */
+  /** What the read returned; undefined if the key was not there or the call failed. */
   readonly seen: { readonly value: string; readonly modRevision: number } | undefined;
 }
 
@@ -52,12 +52,11 @@ export function pairOf(key: string): string {
   return `${key}/pair`;
 }
 
-/** See the head of the file. */
 export class Load implements AsyncDisposable {
   /** Begins all keys and values. */
   readonly prefix: string;
   readonly writes: Write[] = [];
-  /** In the order of the calls of each client. */
+  /** The reads, in the order of the calls of each client. */
   readonly reads: Read[] = [];
   readonly #clients: readonly Client[];
   readonly #loops: readonly Promise<void>[];

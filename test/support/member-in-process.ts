@@ -7,10 +7,10 @@ import { noopLogger } from "@quorate/platform";
 import { loadOptions, startServer } from "@quorate/server";
 import { freePorts } from "./free-port.ts";
 
-/** See {@link startMemberInProcess}. */
+/** A member that {@link startMemberInProcess} has started. */
 export interface MemberInProcess extends AsyncDisposable {
   readonly endpoint: string;
-  /** For files of the test; it is removed with the member. */
+  /** A directory for files of the test; it is removed with the member. */
   readonly directory: string;
 }
 

@@ -56,7 +56,6 @@ export interface ProcessEnd {
   readonly signal: NodeJS.Signals | undefined;
 }
 
-/** One member; see the head of the file. */
 export class MemberProcess {
   readonly name: string;
   readonly host: string;

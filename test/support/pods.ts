@@ -52,7 +52,7 @@ const root = fileURLToPath(new URL("../../", import.meta.url));
 const read = (name: string): string => readFileSync(join(root, "deploy/kubernetes", name), "utf8");
 const waitMillis = 120_000;
 
-/** See the head of the file. A pod is named after its workload and a number, as `quorate-0`. */
+/** The running pods. Each is named after its workload and a number, as `quorate-0`. */
 export class Pods implements AsyncDisposable {
   readonly #directory = mkdtempSync(join(tmpdir(), "quorate-pods-"));
   readonly #kustomization = parse(read("kustomization.yaml")) as {
@@ -75,7 +75,7 @@ export class Pods implements AsyncDisposable {
     return pods;
   }
 
-  /** Of all replicas, and of each daemon set on one node. */
+  /** The names of the pods of all replicas, and of each daemon set on one node. */
   get names(): readonly string[] {
     return this.#resources.flatMap(({ metadata, spec }) =>
       spec?.template === undefined
@@ -140,7 +140,7 @@ export class Pods implements AsyncDisposable {
     return await this.#pod(name).program.end();
   }
 
-  /** Of a named port. */
+  /** The URL of a pod's named port. */
   url(name: string, portName: string): string {
     const { address, container } = this.#pod(name);
     const port = container.ports.find((each) => each.name === portName)?.containerPort;

@@ -49,7 +49,7 @@ export class Prometheus implements AsyncDisposable {
     return new Prometheus(`http://${address}`, program, directory);
   }
 
-  /** Such as `3.5.0`. */
+  /** Returns a text such as `3.5.0`. */
   async version(): Promise<string> {
     const signal = AbortSignal.timeout(waitMillis);
     const response = await fetch(`${this.url}/api/v1/status/buildinfo`, { signal });

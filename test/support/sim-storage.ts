@@ -19,7 +19,6 @@ export interface SimStorageSetting {
   readonly store?: Partial<StoreOptions>;
 }
 
-/** See the head of the file. */
 export function openSimStorage(
   options: StorageOptions,
   setting: SimStorageSetting,

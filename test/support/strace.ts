@@ -18,7 +18,7 @@ export interface Injection {
   readonly paths: readonly string[];
   /** Which call of a thread it is, from 1; `N+` for all from the Nth. */
   readonly when: string;
-  /** As `strace` writes it: `signal=KILL`, `error=EIO`, `delay_enter=500000`. */
+  /** The fault in the syntax of `strace`: `signal=KILL`, `error=EIO`, `delay_enter=500000`. */
   readonly what: string;
 }
 

@@ -41,7 +41,7 @@ export interface OneofSchema {
   readonly kind: "oneof";
   readonly name: string;
   readonly protoName: string;
-  /** Of the union of its members, for example `RequestOpRequest`. */
+  /** The name of the union of the oneof's members, for example `RequestOpRequest`. */
   readonly typeName: string;
   readonly members: readonly FieldSchema[];
 }

@@ -7,7 +7,7 @@ export interface HistoryFacts {
   readonly compactRevision: number;
   readonly keys: number;
   readonly sizeInUseBytes: number;
-  /** Undefined: no limit. */
+  /** The store's quota; undefined if there is no limit. */
   readonly quotaBytes: number | undefined;
   /** Time since the last compaction, or else since the process started; undefined if unknown. */
   readonly quietMillis: number | undefined;

@@ -1,7 +1,7 @@
 /** A field of a message as its .proto file declares it, for what reads messages of any type. */
 export interface MessageField {
   readonly number: number;
-  /** As written in the .proto file, such as `create_revision`. */
+  /** The field's name in the .proto file, such as `create_revision`. */
   readonly name: string;
   readonly type: ScalarType | EnumField | MessageTypeField;
   /** Keys of maps are strings. @default "single" */

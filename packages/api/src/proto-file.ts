@@ -5,6 +5,6 @@ export interface ProtoFile {
   readonly dependencies: readonly string[];
   /** Full names of the services, methods, messages and enums that it declares. */
   readonly symbols: readonly string[];
-  /** Its `google.protobuf.FileDescriptorProto`, encoded. */
+  /** The file's encoded `google.protobuf.FileDescriptorProto`. */
   readonly base64: string;
 }

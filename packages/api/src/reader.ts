@@ -43,11 +43,11 @@ const unsafePiece = 0x2000000;
 // Hot: every request and every peer answer passes here.
 export class Reader {
   readonly bytes: Uint8Array;
-  /** Of the next byte to read. */
+  /** The position of the next byte to read. */
   offset: number;
-  /** Behind the last byte of the message being read. */
+  /** The position after the last byte of the message being read. */
   end: number;
-  /** Of `bytes`; V8 calls into C++ each time that it is asked for. */
+  /** The cached `bytes.buffer`; V8 calls into C++ each time that it is asked for. */
   #buffer: ArrayBufferLike | undefined;
   #depth = 1;
   /** The last 64-bit varint: bits 0-27, 28-55, 56-63. */

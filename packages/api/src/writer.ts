@@ -30,7 +30,7 @@ const uint64Max = 2n ** 64n - 1n;
 // Hot: every answer and every peer message passes here.
 export class Writer {
   readonly bytes: Uint8Array;
-  /** Of the next byte to write. */
+  /** The position of the next byte to write. */
   offset = 0;
   readonly #lengths: readonly number[];
   #nextLength = 0;

@@ -74,7 +74,7 @@ const endpointFaultTexts: ReadonlySet<string> = new Set([
   text("not-primary-lessor"),
 ]);
 
-/** These have no effect for certain, although their gRPC code alone would leave that open. */
+/** Texts of errors that certainly had no effect, although their gRPC code alone would leave that open. */
 const definiteTexts: ReadonlySet<string> = new Set([
   oldAuthRevisionText,
   ...refusedTexts,
@@ -118,7 +118,6 @@ const transportCodes: ReadonlyMap<number, TransportErrorCode> = new Map<number, 
   ],
 );
 
-/** See the file comment. */
 export function classifyError(call: FailedCall): CallErrorClass {
   const error = toError(call);
   const isEndpointAtFault =

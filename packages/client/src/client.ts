@@ -410,7 +410,10 @@ export class Client implements AsyncDisposable {
     });
   }
 
-  /** As {@link Client.withToken}, but it signs in as another user, and again when it has to. */
+  /**
+   * Returns a client like that of {@link Client.withToken}, which signs in as another user, and again
+   * when it has to.
+   */
   withUser(auth: AuthOptions): Client {
     const { token: _token, endpointSyncMillis: _sync, ...kept } = this.#core.options;
     return new Client({ ...kept, endpoints: this.endpoints, namespace: this.#namespace, auth });

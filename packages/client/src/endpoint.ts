@@ -36,7 +36,7 @@ export const maxDialMillis = 20_000;
  * @internal
  */
 export class Endpoint {
-  /** As the caller wrote it. */
+  /** The endpoint as the caller wrote it. */
   readonly name: string;
   readonly #options: ResolvedOptions;
   readonly #runtime: Runtime;
@@ -162,7 +162,7 @@ export class Endpoint {
     return isUp;
   }
 
-  /** As `connect`, for a write, which cannot be repeated: an idle connection is tested first. */
+  /** Connects for a write, which cannot be repeated: unlike `connect`, tests an idle connection first. */
   async connectTested(waitMillis: number, signal: AbortSignal | undefined): Promise<boolean> {
     const untilMillis = this.#now() + waitMillis;
     if (!(await this.connect(waitMillis, signal))) return false;

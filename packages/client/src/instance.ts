@@ -151,7 +151,10 @@ function bodyProblems(body: {
   return problems;
 }
 
-/** Without a prototype, so that a row's `__proto__` or `constructor` is a key like any other. */
+/**
+ * Copies into an object without a prototype, so that `__proto__` or `constructor` is a key like any
+ * other.
+ */
 function copyMetadata(metadata: unknown): Readonly<Record<string, string>> {
   const copy: Record<string, string> = Object.create(null);
   if (typeof metadata !== "object" || metadata === null) return copy;

@@ -6,7 +6,7 @@ import type { Channel, ChannelCall } from "./channel.ts";
 export interface OpenAttempt<Outcome> {
   readonly channel: Channel;
   readonly call: ChannelCall;
-  /** Undefined if it failed in a way that says nothing about the other attempts. */
+  /** Resolves to undefined if the attempt failed in a way that says nothing about the other attempts. */
   readonly outcome: Promise<Outcome | undefined>;
 }
 

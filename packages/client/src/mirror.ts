@@ -35,7 +35,11 @@ export interface MirrorOptions<Row> {
    * by its number of keys, which does not show a changed value. @default Infinity
    */
   readonly reloadMillis?: number;
-  /** With more keys the range is taken for a mistake, and the old rows stay. @default Infinity */
+  /**
+   * The most keys to mirror. A larger range is taken for a mistake, and the old rows stay.
+   *
+   * @default Infinity
+   */
   readonly maxRows?: number;
   /** Pairs in one response of a read. @default 1000 */
   readonly pageSize?: number;
@@ -48,7 +52,7 @@ export interface MirrorOptions<Row> {
 /** A change of one row. */
 export interface MirrorChange<Row> {
   readonly key: string;
-  /** Undefined: the key was deleted. */
+  /** The new row; undefined if the key was deleted. */
   readonly row: Row | undefined;
   readonly previous: Row | undefined;
   /** When it happened. For a deletion that a reload has found, the revision of the reload. */
@@ -167,7 +171,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     })();
   }
 
-  /** As {@link Mirror.updates}, with errors thrown unless they are transient. */
+  /** Iterates over {@link Mirror.updates}, and throws errors unless they are transient. */
   [Symbol.asyncIterator](): AsyncGenerator<MirrorUpdate<Row>, void, undefined> {
     return this.updates((error) => {
       if (!(error instanceof EtcdError && error.isTransient)) throw error;
@@ -256,7 +260,7 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     this.#closer.abort();
   }
 
-  /** As {@link Mirror.close}. */
+  /** Calls {@link Mirror.close}. */
   [Symbol.dispose](): void {
     this.close();
   }

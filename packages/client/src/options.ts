@@ -133,7 +133,7 @@ const bufferNames: OptionNames<WatchBufferOptions> = {
   eventsMax: true,
 };
 
-/** With those that the `runtime` of another client has. */
+/** The names that `runtime` may have, including those in the `runtime` of another client. */
 const runtimeNames: OptionNames<Runtime> = {
   clock: true,
   timers: true,

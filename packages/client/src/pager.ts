@@ -48,7 +48,7 @@ const pageOptionNames: OptionNames<PageOptions> = {
 /** Clients whose server has no RangeStream, so that each client tries it only once. */
 const withoutRangeStream = new WeakSet<Transport>();
 
-/** See the file comment. @internal */
+/** Reads a range page by page. @internal */
 export async function* readPages(
   transport: Transport,
   range: WireRange,

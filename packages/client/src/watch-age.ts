@@ -42,7 +42,7 @@ export class WatchAge {
   /** The probe whose revision the watch has not reached yet. */
   #open: Probe | undefined;
   #revision = 0;
-  /** Of the last read or event. */
+  /** The revision of the last read or event. */
   #changedRevision = 0;
   #count = 0;
 
@@ -53,7 +53,7 @@ export class WatchAge {
     this.#asOfMillis = this.#now();
   }
 
-  /** For how long the picture may have been outdated. A few seconds are normal. */
+  /** How long the watched data may have been outdated. A few seconds are normal. */
   get millis(): number {
     return this.#now() - this.#asOfMillis;
   }

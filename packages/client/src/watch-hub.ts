@@ -87,7 +87,7 @@ const tokenReasons: ReadonlySet<string> = new Set([
   watchCancelReasons["user-empty"],
 ]);
 
-/** See the file comment. @internal */
+/** @internal */
 export class WatchHub {
   readonly #transport: Transport;
   readonly #registrations = new Map<WatchSubscriber, Registration>();

@@ -21,7 +21,7 @@ export interface WatchOptions {
   readonly previous?: boolean;
   /** Reports only one kind of change. @default both */
   readonly only?: "puts" | "deletes";
-  /** Also reports progress when nothing changes. @default false */
+  /** Whether to report progress even when nothing changes. @default false */
   readonly progress?: boolean;
   /** Ends the watch: iteration then throws. @default none */
   readonly signal?: AbortSignal;

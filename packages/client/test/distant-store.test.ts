@@ -109,7 +109,7 @@ function start(given: Partial<Network>, options: Partial<ClientOptions> = {}, se
   return { client, network, counts, pass, settle, interrupt };
 }
 
-/** With TLS, and a second between the client and a follower, and between that and the others. */
+/** Delays with TLS, and a second between the client and a follower, and between that and the others. */
 const distant = { connectMillis: 3_000, roundTripMillis: 1_000, responseMillis: 4_000 };
 const clusters = ["a:1", "a:1,b:1,c:1,d:1,e:1"];
 
@@ -162,7 +162,7 @@ test("A deadline includes the login", async () => {
   assert.equal(counts.requests, 1);
 });
 
-/** As `quoratectl lock` holds its lease of 10 s: it is lost after 7.5 s. */
+/** The margin that `quoratectl lock` uses: its lease of 10 s counts as lost after 7.5 s. */
 const marginMillis = 2_500;
 
 test("A lease is kept while responses are slow, and never counts from their arrival", async () => {

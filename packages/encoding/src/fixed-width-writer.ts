@@ -110,7 +110,7 @@ export function joinChunks(chunks: readonly Uint8Array[]): Uint8Array {
 const two32 = 2 ** 32;
 const word = new DataView(new ArrayBuffer(8));
 
-/** Below this size a copy is cheaper than another chunk in a vectored write. */
+/** The size below which a copy is cheaper than another chunk in a vectored write. */
 const ownChunkBytes = 2048;
 
 /** How many bytes {@link FixedWidthWriter.bytes} copies of a value: all of it, or none. */

@@ -63,7 +63,7 @@ export interface PortServerDependencies {
   onRefused?(reason: RefusedReason, peer: string, tlsProblem?: string): void;
 }
 
-/** See {@link PortServerDependencies.onRefused}. */
+/** Why a connection was refused or lost before it was passed on. */
 export type RefusedReason =
   | "connection-cap"
   | "first-bytes-timeout"

@@ -14,7 +14,7 @@ export interface MethodTable {
 /** The meaning of a request's headers. */
 export type RequestHead =
   | { readonly kind: "call"; readonly call: CallHead }
-  /** Not a call. The response consists only of headers. */
+  /** The request is not a call. The response consists only of headers. */
   | { readonly kind: "refusal"; readonly refusal: Refusal }
   /** Violates HTTP (RFC 9113, 8.1.1). */
   | { readonly kind: "malformed" };

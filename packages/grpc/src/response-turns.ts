@@ -5,9 +5,9 @@ const maxWaitingCalls = 10_000;
 
 /** A call that waits for its turn. */
 export interface TurnWaiter {
-  /** It may go on, or has to wait again. */
+  /** The call's turn has come: it goes on, or waits again. */
   onTurn(): void;
-  /** It gets no turn, and must end. */
+  /** The call gets no turn, and must end. */
   onNoTurn(): void;
 }
 

@@ -518,7 +518,7 @@ describe("LoopBudget", () => {
 /** Connections on a budget that allows one chunk in each turn, and defers the others. */
 class Connections {
   readonly loop = new TestEventLoop();
-  /** Its time never suffices for a second chunk. */
+  /** A budget whose time never suffices for a second chunk. */
   readonly budget = new LoopBudget({ sliceMillis: 0, maxHeldBytes: 1_000_000 }, this.loop);
   readonly log: string[] = [];
   readonly #shared = {

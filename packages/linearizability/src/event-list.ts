@@ -14,7 +14,7 @@
  */
 import { isCompleted, type Operation } from "./history.ts";
 
-/** See the head of the file. Operations are identified by their number. */
+/** A list of the calls and returns of operations, which are identified by their number. */
 export class EventList {
   /** Entry `id` is the call of operation `id`, entry `count + id` its return. */
   readonly #next: Int32Array;

@@ -11,7 +11,7 @@ import { assert } from "@quorate/encoding";
 
 const wordBits = 16;
 
-/** The placed operations; see the head of the file. */
+/** The set of operations that the search has placed. */
 export class PlacedSet {
   readonly #completedCount: number;
   /** One bit for each operation. The pending ones start at a new word. */

@@ -67,7 +67,7 @@ interface Path {
 /** A configuration on the current path, and the operations to try next. */
 interface Frame<State> {
   readonly state: State;
-  /** Undefined at the beginning. */
+  /** The operations placed so far; undefined at the beginning. */
   readonly path: Path | undefined;
   /** If a pending operation was placed last, the state before it; otherwise undefined. */
   readonly stateBefore: State | undefined;

@@ -28,9 +28,9 @@ export type LeaderRequestKind = (typeof LeaderRequestKind)[keyof typeof LeaderRe
 export type LeaderResponse =
   | { readonly kind: "ok"; readonly payload: Uint8Array }
   | { readonly kind: "not-leader" }
-  /** It was never sent. */
+  /** The request was never sent. */
   | { readonly kind: "unsent" }
-  /** It was sent and may have taken effect. */
+  /** The request was sent and may have taken effect. */
   | { readonly kind: "lost" };
 
 /** Handles a request on the leader; undefined when this member does not lead. */

@@ -21,7 +21,6 @@ export interface MemberDependencies extends Runtime {
   readonly observer?: MemberObserver;
 }
 
-/** See {@link MemberDependencies.observer}. */
 export interface MemberObserver {
   /** An entry was applied to the state. */
   onApplied(entry: Entry, applied: AppliedEntry): void;

@@ -61,7 +61,7 @@ import { ProposalRouter } from "./proposals/proposal-router.ts";
 import { ListenedRead, ReadQueue, type QueuedRead, type ReadListener } from "./reads/read-queue.ts";
 import { RequestSpans } from "./request-spans.ts";
 
-/** See the head of the file. */
+/** One replica of the store: consensus, log, state and leases, on injected time, disk and network. */
 export class Member {
   readonly state: StateMachine;
   readonly leases: LeaseRouter;
@@ -82,7 +82,7 @@ export class Member {
   readonly #spans: RequestSpans | undefined;
   readonly #reports: ReportExchange;
   readonly #corruptionCheck: CorruptionCheck;
-  /** In the order in which they are closed. */
+  /** The member's parts, in the order in which they are closed. */
   readonly #parts: readonly MemberPart[];
   /**
    * End of the log when it was opened. An entry is applied only once it is durable here, so no
@@ -299,7 +299,7 @@ export class Member {
     return this.#reads.size;
   }
 
-  /** Since when a peer has been connected, in monotonic milliseconds. */
+  /** The time since which a peer has been connected, in monotonic milliseconds. */
   connectedSince(memberId: MemberId): number | undefined {
     return this.#context.transport.connectedSince(memberId);
   }

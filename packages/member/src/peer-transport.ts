@@ -13,7 +13,7 @@ export interface ClusterDescription {
   readonly isFresh: boolean;
   /** The log entry up to which it is true. */
   readonly appliedIndex: number;
-  /** Empty if the responding member is new itself. */
+  /** The cluster's members; empty if the responding member is new itself. */
   readonly members: readonly DescribedMember[];
   readonly removedIds: readonly bigint[];
 }
@@ -21,7 +21,7 @@ export interface ClusterDescription {
 /** One member of a description. */
 export interface DescribedMember {
   readonly id: bigint;
-  /** Empty until it has started. */
+  /** The member's name; empty until it has started. */
   readonly name: string;
   readonly peerUrls: readonly string[];
 }
@@ -43,7 +43,7 @@ export interface PeerTransport {
   send(to: MemberId, kind: FrameKind, chunks: readonly Uint8Array[]): boolean;
   /** Connects to new peers and disconnects from those no longer listed. */
   setPeers(peers: readonly PeerAddress[]): void;
-  /** Since when a peer has been connected, in monotonic milliseconds; undefined when it is not. */
+  /** The time since which a peer has been connected, in monotonic milliseconds; undefined when it is not. */
   connectedSince(memberId: MemberId): number | undefined;
   /**
    * Streams a snapshot to a peer on a connection of its own, with back-pressure.

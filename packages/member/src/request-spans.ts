@@ -33,12 +33,11 @@ interface TracedRequest {
 
 type Dependencies = Pick<MemberContext, "clock" | "timing" | "memberId" | "leadingTerm">;
 
-/** See the head of the file. */
 export class RequestSpans implements MemberPart {
   readonly #tracing: Tracing;
   readonly #context: Dependencies;
   readonly #peers = new Set<MemberId>();
-  /** Not yet applied, by sequence number, oldest first. */
+  /** The traced requests that are not yet applied, by sequence number, oldest first. */
   readonly #traced = new Map<number, TracedRequest>();
   /** The `traceparent` of own requests that the peers do not know yet, by sequence number. */
   readonly #unannounced = new Map<number, string>();
@@ -151,7 +150,7 @@ export class RequestSpans implements MemberPart {
   }
 }
 
-/** None for a malformed entry, which is for the state machine to report. */
+/** Returns no requests for a malformed entry, which is for the state machine to report. */
 function requestsOf(data: Uint8Array): ReturnType<typeof decodeBatch> {
   try {
     return decodeBatch(data);

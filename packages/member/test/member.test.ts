@@ -12,7 +12,7 @@ import { Ticker } from "../src/consensus/ticker.ts";
 import { SimCluster, type SimWrite } from "./support/sim-cluster.ts";
 import type { SimNode } from "./support/sim-node.ts";
 
-/** At which times a member ticks, in virtual milliseconds. */
+/** Returns the times at which a member ticks, in virtual milliseconds. */
 function ticksOf(tickMillis: number, seed: number, ticks: number, isLed: boolean): number[] {
   const scheduler = new SimScheduler();
   const times: number[] = [];

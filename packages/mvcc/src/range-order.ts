@@ -14,7 +14,7 @@ export interface RangePair {
   readonly value: Uint8Array | undefined;
 }
 
-/** Below 0 if `left` comes before `right`. */
+/** Returns a number below 0 if `left` comes before `right`. */
 export type PairOrder = (left: RangePair, right: RangePair) => number;
 
 /** The order of an answer, for pairs that come in key order; undefined if they stay in it. */

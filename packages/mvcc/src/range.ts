@@ -1,7 +1,7 @@
 import type { Key } from "./key.ts";
 import type { Revision } from "./revision.ts";
 
-/** By what a range answer is sorted; as etcd's `RangeRequest.SortTarget`. */
+/** The field by which a range's result is sorted, as etcd's `RangeRequest.SortTarget`. */
 export type SortTarget = "key" | "version" | "create" | "mod" | "value";
 
 /** Order of a range answer; `none` is key order, with a quirk (see {@link RangeQuery.limit}). */

@@ -39,7 +39,7 @@ export interface OperationCounters {
   putSizeBytes: number;
 }
 
-/** See {@link WriteTxn}. Hot: one object serves all transactions of a store, one after another. */
+/** The store's {@link WriteTxn}. Hot: one object serves all transactions, one after another. */
 export class StoreTxn implements WriteTxn {
   /**
    * Events for watchers, in order; empty if there are none to notify. Each transaction has a new

@@ -522,5 +522,5 @@ type CompactionHash = Omit<HashKvResult, "revision">;
 
 const maxRemovalWaitMillis = 120_000;
 
-/** As many as etcd keeps. */
+/** The number of hashes that etcd keeps, too. */
 const maxCompactionHashes = 10;

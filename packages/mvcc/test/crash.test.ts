@@ -75,7 +75,7 @@ test("C37 no mark is told before a sync has come back", { skip: straceMissing },
 /** What a backend does while crashes strike, and the units that may be left. */
 interface CrashCase {
   readonly title: string;
-  /** Before any crash. */
+  /** Sets the case up, before any crash. */
   prepare(backend: Backend, copy: string): Promise<void>;
   /** Every file operation in here is a place for a crash. */
   run(backend: Backend, copy: string): Promise<unknown>;

@@ -37,8 +37,7 @@ export function m3Specs(
       const last = types.filter((each) => each === "Last");
       return steps.length === 0 ? spec("histogram-latest", last) : [];
     }
-    if (type === "gauge-histogram")
-      return steps.length === 0 ? spec("histogram-latest", sum) : [];
+    if (type === "gauge-histogram") return steps.length === 0 ? spec("histogram-latest", sum) : [];
     return isTotalOnly(totalSteps) ? spec("histogram-growth", sum, totalSteps) : [];
   }
   const isForwarded = steps[0]?.type === "rollup";
@@ -115,7 +114,10 @@ export function conversionSpecs(key: SeriesKey, type: SeriesType): readonly Outp
  * @param isOnlyInput - Whether this is the output's only input series. A counter then defaults to `Last`,
  *   not to `Sum`.
  */
-export function defaultAggregationsOf(type: SeriesType, isOnlyInput: boolean): readonly AggregationType[] {
+export function defaultAggregationsOf(
+  type: SeriesType,
+  isOnlyInput: boolean,
+): readonly AggregationType[] {
   if (type === "timer") return defaultAggregationTypes.timer;
   const isSummed = type.startsWith("delta") || (type.startsWith("counter") && !isOnlyInput);
   return defaultAggregationTypes[isSummed ? "counter" : "gauge"];

@@ -128,7 +128,10 @@ export function planFor(
       add(pipeline, increaseSpecs(keyOfId(second.id), type, second.aggregations, ops.slice(2)));
     } else if (ops.some((op) => op.type === "rollup")) {
       // The steps before the rollup run separately for each input series, and give one value per window.
-      const types = orDefault(aggregations, type === "timer" ? ["Sum"] : defaultAggregationsOf(type, true));
+      const types = orDefault(
+        aggregations,
+        type === "timer" ? ["Sum"] : defaultAggregationsOf(type, true),
+      );
       add(pipeline, m3Specs(key, type, types, ops, true), series.stream);
       isOwn = true;
     } else if (mayPassThrough && storagePolicies.length > 0) {
@@ -147,8 +150,7 @@ export function planFor(
   const isUnfit = hasMatch && plans.length === 0;
   const isKept = mayPassThrough && keepsSamples(result);
   const converted = isKept ? conversionSpecs(key, series.type) : [];
-  for (const spec of converted)
-    plans.push(planOf(spec.key, "", tenant, spec, convertedWindow));
+  for (const spec of converted) plans.push(planOf(spec.key, "", tenant, spec, convertedWindow));
   const isConverted = converted.length > 0;
   return {
     plans,

@@ -24,7 +24,7 @@ export interface Manual {
   readonly name: string;
   /** Begins in lower case, without a full stop. */
   readonly summary: string;
-  /** Such as `SERIES...`; optional ones in brackets. Absent: the command takes none. */
+  /** The operands, such as `SERIES...`, with optional ones in brackets; absent if the command takes none. */
   readonly operands?: string;
   /** More than the summary says, in whole sentences. */
   readonly details?: string;

@@ -31,15 +31,15 @@ export interface FileEntry {
    * as written, although YAML takes it for a number.
    */
   readonly items?: ReadonlyArray<{ readonly text: string; readonly value: unknown }>;
-  /** Present if the value is a map. */
+  /** The value, if it is a map. */
   readonly entries?: readonly FileEntry[];
-  /** Present if the value is a list of maps. */
+  /** The value, if it is a list of maps. */
   readonly maps?: ReadonlyArray<readonly FileEntry[]>;
 }
 
 /** What a file contains. */
 export interface ParsedFile {
-  /** Absent if the file is empty or cannot be read. */
+  /** The file's entries; absent if it is empty or cannot be read. */
   readonly entries?: readonly FileEntry[];
   readonly problems: readonly string[];
 }
@@ -110,7 +110,7 @@ function typeOf({ takesMap, isRepeatable }: Setting<unknown>): string {
   return isRepeatable ? "a list" : "a single text";
 }
 
-/** Undefined if the value is of another type. */
+/** Returns an entry's value as texts, or undefined if it is of another type. */
 function textsOf({ items, entries }: FileEntry, takesMap: boolean): readonly string[] | undefined {
   if (takesMap && entries?.every((each) => each.items?.length === 1)) {
     return entries.map((each) => `${each.key}: ${each.items?.[0]?.text}`);

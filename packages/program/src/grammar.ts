@@ -28,7 +28,7 @@ export function parseSize(text: string): number | undefined {
 
 /** Where a program listens. */
 export interface Address {
-  /** Empty for all interfaces. An IPv6 address has no brackets. */
+  /** The host; empty for all interfaces. An IPv6 address has no brackets. */
   readonly host: string;
   /** 0 takes a free one. */
   readonly port: number;

@@ -14,7 +14,7 @@ export interface Declaration {
   readonly aliases?: readonly string[];
   /** Stands for the value in the help, such as `FILE`. */
   readonly placeholder?: string;
-  /** As a user would write it. Without one, the value may be undefined. */
+  /** The default, as a user would write it. Without one, the value may be undefined. */
   readonly default?: string;
   /** A flag that must be set whenever this one is. */
   readonly needs?: string;
@@ -30,7 +30,7 @@ export interface Setting<Value> extends Declaration {
   readonly takesMap?: boolean;
   /** What was expected, if a file must not give it an empty value. Otherwise that counts as not set. */
   readonly insteadOfEmpty?: string;
-  /** Among {@link Setting.fields}: whether each map must have it. */
+  /** Whether each map must have this setting, if it is one of {@link Setting.fields}. */
   readonly isRequired?: boolean;
   /** Makes it a list of maps with these keys; see {@link sections}. */
   readonly fields?: Settings;

@@ -23,14 +23,14 @@ interface Change {
 /** The configurations of a log, by index. */
 export class ConfigurationHistory {
   #base: Change;
-  /** Ascending by index, all above the base. */
+  /** The changes above the base, ascending by index. */
   #changes: Change[] = [];
 
   constructor(index: number, configuration: Configuration) {
     this.#base = { index, configuration };
   }
 
-  /** In force now. */
+  /** The configuration in force now. */
   get latest(): Configuration {
     return (this.#changes.at(-1) ?? this.#base).configuration;
   }
@@ -40,13 +40,13 @@ export class ConfigurationHistory {
     return (this.#changes.at(-1) ?? this.#base).index;
   }
 
-  /** In force just before {@link latest}; the same one if the log holds no older one. */
+  /** The configuration in force just before {@link latest}; the same one if the log holds no older one. */
   get previous(): Configuration {
     if (this.#changes.length === 0) return this.#base.configuration;
     return (this.#changes.at(-2) ?? this.#base).configuration;
   }
 
-  /** In force at `index`, which is at or above the base. */
+  /** The configuration in force at `index`, which is at or above the base. */
   at(index: number): Configuration {
     assert(index >= this.#base.index, "configuration is asked for below the compacted index");
     return (this.#changes.findLast((change) => change.index <= index) ?? this.#base).configuration;

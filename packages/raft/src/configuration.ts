@@ -7,13 +7,13 @@ import type { LogIndex, MemberId, Term } from "./entry.ts";
  * not empty the configuration is joint and decisions need a majority of both sets (thesis §4.3).
  */
 export interface Configuration {
-  /** Ascending. */
+  /** The voters, ascending. */
   readonly voters: readonly MemberId[];
-  /** Ascending; empty unless joint. */
+  /** The outgoing voters, ascending; empty unless the configuration is joint. */
   readonly votersOutgoing: readonly MemberId[];
-  /** Ascending; receive the log, do not vote. */
+  /** The members that receive the log and do not vote, ascending. */
   readonly learners: readonly MemberId[];
-  /** Ascending; voters of the outgoing set that become learners when the joint phase ends. */
+  /** The outgoing voters that become learners when the joint phase ends, ascending. */
   readonly learnersNext: readonly MemberId[];
 }
 
@@ -31,7 +31,7 @@ export interface ConfigurationEntry {
   readonly context: Uint8Array;
 }
 
-/** Up to which entry a snapshot covers the log. The state itself is sent and stored separately. */
+/** The last log entry that a snapshot covers. The state itself is sent and stored separately. */
 export interface SnapshotMark {
   readonly index: LogIndex;
   readonly term: Term;

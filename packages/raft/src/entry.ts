@@ -42,7 +42,6 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/** See {@link Entry}. */
 export type EntryKind = "normal" | "configuration";
 
 /** The size of an entry for every limit in bytes: its data and a fixed overhead. */

@@ -55,7 +55,7 @@ interface Remembered {
   committedIndex: LogIndex;
 }
 
-/** See the head of the file. Takes O(members that ever sent something) of memory. */
+/** Remembers what each peer has acknowledged. Takes O(members that ever sent something) of memory. */
 export class PeerAcknowledgements {
   readonly #remembered = new Map<MemberId, Remembered>();
 

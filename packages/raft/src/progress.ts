@@ -33,9 +33,9 @@ export class Progress {
   /** First index of the next append. */
   next: number;
   state: ProgressState = "probe";
-  /** In `probe`: a message was sent and has no response yet. */
+  /** Whether a message was sent in the state `probe` and has no response yet. */
   isPaused = false;
-  /** In `snapshot`: the index of the snapshot that is being sent. */
+  /** The index of the snapshot that is being sent, in the state `snapshot`. */
   pendingSnapshot = 0;
   /** Whether the follower has responded since the last quorum check. */
   isRecentlyActive = true;

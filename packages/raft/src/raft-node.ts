@@ -619,7 +619,7 @@ export class RaftNode {
     return !isCommitted && isVoter(this.#log.previousConfiguration, id);
   }
 
-  /** After a restart: whether another member may have a more complete log than this one. */
+  /** Whether, after a restart, another member may have a more complete log than this one. */
   #mustYield(): boolean {
     return this.#recovery?.allowsLeader(this.#log.last) === false;
   }

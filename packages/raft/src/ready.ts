@@ -32,9 +32,9 @@ export interface ReadState {
  * are applied after the state is installed.
  */
 export interface Ready {
-  /** Undefined when unchanged. */
+  /** The new soft state; undefined when unchanged. */
   readonly softState: SoftState | undefined;
-  /** Undefined when unchanged. */
+  /** The new hard state; undefined when unchanged. */
   readonly hardState: HardState | undefined;
   /** A snapshot that replaces the log and the state, received from the leader. */
   readonly snapshot: SnapshotMark | undefined;

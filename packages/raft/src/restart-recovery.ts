@@ -53,7 +53,7 @@ export interface Standing {
 /** How long the cautious phase lasts, as a multiple of `recoveryTicks`. */
 const cautiousRounds = 3;
 
-/** Decides what a restarted member may do; see the head of the file. */
+/** Decides what a restarted member may do. */
 export class RestartRecovery {
   readonly #memberId: MemberId;
   readonly #recoveryTicks: number;

@@ -42,7 +42,7 @@ export type ConfigurationResult =
       readonly kind: "accepted";
       readonly index: LogIndex;
       readonly term: Term;
-      /** In force from now on; joint when more than one voter changes. */
+      /** The configuration in force from now on; joint when more than one voter changes. */
       readonly configuration: Configuration;
     }
   | {

@@ -27,7 +27,7 @@ export interface RaftStatus {
   readonly isYielding: boolean;
   /** Read requests not yet confirmed: this node's, and on a leader also those of its followers. */
   readonly pendingReads: number;
-  /** Undefined unless leader. */
+  /** What only a leader knows; undefined on other nodes. */
   readonly leadership: LeaderStatus | undefined;
 }
 

@@ -185,10 +185,10 @@ export async function findPlace(
 }
 
 /**
- * Waits until the place is at the head of the queue; see the file comment.
+ * Waits until the place is at the head of the queue.
  *
- * @throws {@link SessionLostError}, {@link WaitCancelledError} or {@link ForeignKeyError}, after
- *   leaving the queue; or the store's error.
+ * @throws {@link SessionLostError}, {@link WaitCancelledError} or {@link ForeignKeyError}, after leaving
+ *   the queue; or the store's error.
  * @internal
  */
 export function waitForHead(
@@ -205,7 +205,7 @@ export function waitForHead(
   });
 }
 
-/** As {@link waitForHead}, but leaves the queue instead of waiting. @internal */
+/** Works like {@link waitForHead}, but leaves the queue instead of waiting. @internal */
 export async function tryForHead(
   place: QueuePlace,
   signal: AbortSignal | undefined,

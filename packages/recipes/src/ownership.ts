@@ -96,7 +96,7 @@ export class Ownership implements AsyncDisposable {
     return { key: this.key, token: this.token };
   }
 
-  /** As unlocking or resigning. If that fails, it is retried for as long as the session lives. */
+  /** Unlocks or resigns. If that fails, it is retried for as long as the session lives. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.lose("released");
     await abandonPlace(this.#place);

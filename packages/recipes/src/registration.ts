@@ -81,7 +81,7 @@ const retryBounds = { firstMillis: 100, lastMillis: 5_000 };
 /** Time between two reads of a row that may disappear with its lease. */
 const lookMillis = 1_000;
 
-/** An instance that is kept registered; see the file comment. */
+/** An instance that is kept registered. */
 export class Registration implements AsyncDisposable {
   readonly key: string;
   readonly #client: Client;
@@ -195,7 +195,7 @@ export class Registration implements AsyncDisposable {
     await session?.[Symbol.asyncDispose]();
   }
 
-  /** As {@link Registration.close}. */
+  /** Calls {@link Registration.close}. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

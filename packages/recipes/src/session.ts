@@ -40,7 +40,7 @@ export async function openSession(client: Client, options: SessionOptions = {}):
   return new Session(client, lease);
 }
 
-/** See {@link openSession}. */
+/** A lease that is kept alive, for locks and elections. {@link openSession} makes one. */
 export class Session implements AsyncDisposable {
   readonly client: Client;
   readonly lease: Lease;
@@ -84,7 +84,7 @@ export class Session implements AsyncDisposable {
     await this.lease.revoke(options);
   }
 
-  /** As {@link Session.close}. If that fails, the session expires on its own. */
+  /** Closes the session. If that fails, the session expires on its own. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.lease[Symbol.asyncDispose]();
   }

@@ -67,7 +67,7 @@ export class MemoryStore {
     this.#expireLeases();
   }
 
-  /** For `ClientOptions.runtime`. All clients use the same store. */
+  /** A channel factory for `ClientOptions.runtime`. All clients use the same store. */
   get factory(): ChannelFactory {
     return (): Channel => ({
       connect: () => Promise.resolve(this.#isRunning),

@@ -13,7 +13,7 @@ export class ScriptedChannel implements Channel {
   readonly #answerers = new Map<string, Answerer>();
   readonly #silent = new Set<string>();
 
-  /** For `ClientOptions.runtime`. */
+  /** A channel factory for `ClientOptions.runtime`. */
   get factory(): ChannelFactory {
     return () => this;
   }

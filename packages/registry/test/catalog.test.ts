@@ -209,19 +209,22 @@ testHost(
   },
 );
 
-testHost("an instance is removed when it has been critical without a break for deregisterAfterMillis", async (host) => {
-  await host.add(["a"], { deregisterAfterMillis: 30_000 });
-  await host.add(["b"]);
-  await host.wait(35_000);
-  await host.report(["a"], "passing");
-  await host.wait(39_000);
-  assert.equal(idsOf(host.catalog.service("web").instances), "ab");
-  await host.wait(4_000);
-  assert.equal(idsOf(host.catalog.service("web").instances), "b");
-  assert.throws(() => host.node.report("a", { status: "passing", output: "", by: "a" }), {
-    code: "not-found",
-  });
-});
+testHost(
+  "an instance is removed when it has been critical without a break for deregisterAfterMillis",
+  async (host) => {
+    await host.add(["a"], { deregisterAfterMillis: 30_000 });
+    await host.add(["b"]);
+    await host.wait(35_000);
+    await host.report(["a"], "passing");
+    await host.wait(39_000);
+    assert.equal(idsOf(host.catalog.service("web").instances), "ab");
+    await host.wait(4_000);
+    assert.equal(idsOf(host.catalog.service("web").instances), "b");
+    assert.throws(() => host.node.report("a", { status: "passing", output: "", by: "a" }), {
+      code: "not-found",
+    });
+  },
+);
 
 testHost("a node that stays dead is removed, and an external one never", async (host) => {
   const writer = new CatalogWriter(host.catalog);
@@ -238,19 +241,22 @@ testHost("a node that stays dead is removed, and an external one never", async (
   assert.equal(idsOf(host.catalog.service("web").instances), "external");
 });
 
-testHost("an invalid registration is rejected, and an invalid row in the store is skipped", async (host) => {
-  const register = (...given: Parameters<typeof serviceOf>): Promise<void> =>
-    host.node.register(serviceOf(...given), { by: "test" });
-  await host.add(["a"]);
-  await assert.rejects(register("b", { port: 65_536 }), /Cannot register "b": port/);
-  await assert.rejects(register("b", { checks: [checkOf("a")] }), /another service/);
-  const checks = Array.from({ length: 51 }, (_, place) => checkOf(`${place}`));
-  await assert.rejects(register("b", { checks }), /more than 50 checks/);
-  const key = host.catalog.keys.instance("host", serviceOf("a"));
-  await host.catalog.waitFor((await host.client.put(key, "{")).revision, 1_000);
-  assert.deepEqual([...host.catalog.invalid], [[key, "the value is not JSON"]]);
-  assert.equal(idsOf(host.catalog.service("web").instances), "");
-});
+testHost(
+  "an invalid registration is rejected, and an invalid row in the store is skipped",
+  async (host) => {
+    const register = (...given: Parameters<typeof serviceOf>): Promise<void> =>
+      host.node.register(serviceOf(...given), { by: "test" });
+    await host.add(["a"]);
+    await assert.rejects(register("b", { port: 65_536 }), /Cannot register "b": port/);
+    await assert.rejects(register("b", { checks: [checkOf("a")] }), /another service/);
+    const checks = Array.from({ length: 51 }, (_, place) => checkOf(`${place}`));
+    await assert.rejects(register("b", { checks }), /more than 50 checks/);
+    const key = host.catalog.keys.instance("host", serviceOf("a"));
+    await host.catalog.waitFor((await host.client.put(key, "{")).revision, 1_000);
+    assert.deepEqual([...host.catalog.invalid], [[key, "the value is not JSON"]]);
+    assert.equal(idsOf(host.catalog.service("web").instances), "");
+  },
+);
 
 testHost("the index of a service changes with that service only", async (host) => {
   await host.add(["a"]);
@@ -271,26 +277,29 @@ testHost("the index of a service changes with that service only", async (host) =
   );
 });
 
-testHost("the catalog shows Registry's instances, and Registry finds the catalog's healthy ones", async (host) => {
-  const registry = new Registry(host.world.connect());
-  const own = { service: "web", id: "r", address: "10.0.0.9:90", tags: ["blue"] };
-  const registration = await registry.register(own);
-  await host.add(["a", "b", "c"]);
-  await host.report(["b"], "warning");
-  await host.report(["c"], "critical");
-  await host.wait(200);
-  const { instances } = await registry.resolve("web");
-  assert.deepEqual(instances.map(({ id, address }) => `${id} ${address}`).sort(), [
-    "host:a 10.0.0.1:80",
-    "host:b 10.0.0.1:80",
-    "r 10.0.0.9:90",
-  ]);
-  const [first, ...others] = host.catalog.service("web").instances;
-  assert.deepEqual([first && hostPortOf(first), first?.definition.tags], [own.address, own.tags]);
-  assert.equal(idsOf(others), "abc", "copies are not shown");
-  await registration.close();
-  assert.equal(idsOf(host.catalog.service("web").instances), "abc");
-});
+testHost(
+  "the catalog shows Registry's instances, and Registry finds the catalog's healthy ones",
+  async (host) => {
+    const registry = new Registry(host.world.connect());
+    const own = { service: "web", id: "r", address: "10.0.0.9:90", tags: ["blue"] };
+    const registration = await registry.register(own);
+    await host.add(["a", "b", "c"]);
+    await host.report(["b"], "warning");
+    await host.report(["c"], "critical");
+    await host.wait(200);
+    const { instances } = await registry.resolve("web");
+    assert.deepEqual(instances.map(({ id, address }) => `${id} ${address}`).sort(), [
+      "host:a 10.0.0.1:80",
+      "host:b 10.0.0.1:80",
+      "r 10.0.0.9:90",
+    ]);
+    const [first, ...others] = host.catalog.service("web").instances;
+    assert.deepEqual([first && hostPortOf(first), first?.definition.tags], [own.address, own.tags]);
+    assert.equal(idsOf(others), "abc", "copies are not shown");
+    await registration.close();
+    assert.equal(idsOf(host.catalog.service("web").instances), "abc");
+  },
+);
 
 testHost("readService returns the same instances as a new Catalog", async (host) => {
   const { client, node, catalog } = host;

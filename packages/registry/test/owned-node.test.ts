@@ -137,35 +137,48 @@ testSite("a new directory adopts the services of its own host only", async (site
   assert.equal(await site.found(), "");
 });
 
-testSite("an agent whose node another host has taken reports that, and gets the node back later", async (site) => {
-  const node = await site.start();
-  await add(node, "x");
-  const { id: lease } = await site.client.lease.grant(30);
-  await site.client.put(site.catalog.keys.alive("a"), "rival", { lease });
-  await new CatalogWriter(site.catalog).deregisterNode("a");
-  assert.equal(await site.found(), "");
-  await assert.rejects(add(node, "y"), /a living host has that name/);
-  await site.wait(30_000);
-  assert.equal(await site.found(), "a/x@a:80");
-});
+testSite(
+  "an agent whose node another host has taken reports that, and gets the node back later",
+  async (site) => {
+    const node = await site.start();
+    await add(node, "x");
+    const { id: lease } = await site.client.lease.grant(30);
+    await site.client.put(site.catalog.keys.alive("a"), "rival", { lease });
+    await new CatalogWriter(site.catalog).deregisterNode("a");
+    assert.equal(await site.found(), "");
+    await assert.rejects(add(node, "y"), /a living host has that name/);
+    await site.wait(30_000);
+    assert.equal(await site.found(), "a/x@a:80");
+  },
+);
 
-testSite("an operator's change is adopted, even by an agent that was stopped; other changes are undone", async (site) => {
-  const node = await site.start();
-  await Promise.all([add(node, "x"), add(node, "y"), add(node, "z", { enableTagOverride: true })]);
-  const operator = new CatalogWriter(site.catalog);
-  await operator.setMaintenance("a", "x", maintenance);
-  await node.writer.register("a", serviceOf("z", { port: 81, tags: ["set"] }));
-  await node.writer.register("a", serviceOf("stray"));
-  assert.equal(await site.found(), "a/y@a:80,a/z@a:80");
-  await site.stop(node);
-  await operator.deregister("a", "y");
-  const next = await site.start();
-  assert.equal(await site.found(), "a/z@a:80");
-  await next.writer.deregister("a", "z");
-  assert.equal(await site.found(), "a/z@a:80");
-  assert.deepEqual(next.own.instance("z")?.definition.tags, ["set"]);
-  assert.equal((await site.client.range({ prefix: site.catalog.keys.request("a", "") })).count, 0);
-});
+testSite(
+  "an operator's change is adopted, even by an agent that was stopped; other changes are undone",
+  async (site) => {
+    const node = await site.start();
+    await Promise.all([
+      add(node, "x"),
+      add(node, "y"),
+      add(node, "z", { enableTagOverride: true }),
+    ]);
+    const operator = new CatalogWriter(site.catalog);
+    await operator.setMaintenance("a", "x", maintenance);
+    await node.writer.register("a", serviceOf("z", { port: 81, tags: ["set"] }));
+    await node.writer.register("a", serviceOf("stray"));
+    assert.equal(await site.found(), "a/y@a:80,a/z@a:80");
+    await site.stop(node);
+    await operator.deregister("a", "y");
+    const next = await site.start();
+    assert.equal(await site.found(), "a/z@a:80");
+    await next.writer.deregister("a", "z");
+    assert.equal(await site.found(), "a/z@a:80");
+    assert.deepEqual(next.own.instance("z")?.definition.tags, ["set"]);
+    assert.equal(
+      (await site.client.range({ prefix: site.catalog.keys.request("a", "") })).count,
+      0,
+    );
+  },
+);
 
 testSite("only its own agent removes a critical instance", async (site) => {
   const node = await site.start();
@@ -262,33 +275,33 @@ testSite("readers see no change while a restore is repaired", async (site) => {
   assert.deepEqual([...seen], ["y"]);
 });
 
-testSite("a restore does not make the agent yield to an earlier boot of its own host", async (site) => {
-  const first = await site.start();
-  await add(first, "x");
-  const backup = site.world.store.copy();
-  await site.stop(first);
-  await site.start({ address: "rebooted" });
-  site.world.store.restart(backup);
-  for (let look = 0; look < 10; look += 1) assert.match(await site.found(), /^a\/x@/);
-});
-
 testSite(
-  "an id that is registered again during an outage inherits no state",
+  "a restore does not make the agent yield to an earlier boot of its own host",
   async (site) => {
-    const node = await site.start();
-    await add(node, "x");
-    await add(node, "y", { checks: [checkOf("y", { deregisterAfterMillis: 60_000 })] });
-    await site.wait(15_000);
-    site.world.store.stop();
-    await site.wait(70_000);
-    for (const id of ["x", "y"]) await node.deregister(id);
-    await node.register(serviceOf("x", { checks: [checkOf("x", hour)] }), { by: "test" });
-    await node.register(serviceOf("y"), { by: "test" });
-    site.world.store.start();
-    await site.wait(10_000);
-    assert.equal(await site.found(), "a/y@a:80");
+    const first = await site.start();
+    await add(first, "x");
+    const backup = site.world.store.copy();
+    await site.stop(first);
+    await site.start({ address: "rebooted" });
+    site.world.store.restart(backup);
+    for (let look = 0; look < 10; look += 1) assert.match(await site.found(), /^a\/x@/);
   },
 );
+
+testSite("an id that is registered again during an outage inherits no state", async (site) => {
+  const node = await site.start();
+  await add(node, "x");
+  await add(node, "y", { checks: [checkOf("y", { deregisterAfterMillis: 60_000 })] });
+  await site.wait(15_000);
+  site.world.store.stop();
+  await site.wait(70_000);
+  for (const id of ["x", "y"]) await node.deregister(id);
+  await node.register(serviceOf("x", { checks: [checkOf("x", hour)] }), { by: "test" });
+  await node.register(serviceOf("y"), { by: "test" });
+  site.world.store.start();
+  await site.wait(10_000);
+  assert.equal(await site.found(), "a/y@a:80");
+});
 
 testSite("metadata in another order do not count as a change", async (site) => {
   const node = await site.start();

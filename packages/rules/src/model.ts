@@ -57,13 +57,13 @@ export interface RuleSnapshot {
   readonly name: string;
   readonly tombstoned: boolean;
   readonly cutoverNanos: bigint;
-  /** Such as `name:http_requests service:api-*`; see `filter`. In aggregation rules a selector. */
+  /** A tag filter, such as `name:http_requests service:api-*`; in aggregation rules a series selector. */
   readonly filter: string;
   readonly lastUpdatedAtNanos: bigint;
   readonly lastUpdatedBy: string;
   /** Added to every metric that the rule applies to. */
   readonly tags: readonly Tag[];
-  /** Absent if it has none. */
+  /** The rule's options; absent if it has none. */
   readonly options?: RuleOptions;
 }
 
@@ -77,7 +77,7 @@ export interface RuleOptions {
 
 /** One version of a {@link MappingRule}. */
 export interface MappingSnapshot extends RuleSnapshot {
-  /** In the order of their numbers. None: the default of the metric's type. */
+  /** The aggregation types, in the order of their numbers; none means the default of the metric's type. */
   readonly aggregations: readonly AggregationType[];
   readonly storagePolicies: readonly StoragePolicy[];
   readonly dropPolicy: DropPolicy;
@@ -192,7 +192,7 @@ export type Transformation = (typeof transformations)[number];
 /** All namespaces that there are or were. */
 export interface Namespaces {
   readonly namespaces: readonly Namespace[];
-  /** As of a {@link RuleSet}. */
+  /** What is stored but does not fit this model, as in {@link RuleSet.unsupported}. */
   readonly unsupported?: readonly string[];
 }
 

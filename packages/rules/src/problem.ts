@@ -2,16 +2,16 @@
 export interface RuleProblem {
   /** An error keeps rules from being stored; a warning says that they hardly do what is meant. */
   readonly severity: "error" | "warning";
-  /** Within the document, such as `mappingRules[2].storagePolicies[0]`. */
+  /** The place in the document, such as `mappingRules[2].storagePolicies[0]`. */
   readonly path: string;
-  /** Such as `mapping rule "cpu"`; absent if it is no single rule's. */
+  /** The rule, such as `mapping rule "cpu"`; absent if the problem is not of a single rule. */
   readonly rule?: string;
   readonly message: string;
   /** Two rules want the same name: M3's API answers 409, and 400 for all else. */
   readonly isConflict?: boolean;
-  /** In the text that the rules were read from, if they were; from 1. */
+  /** The line, from 1, if the rules were read from a text. */
   readonly line?: number;
-  /** From 1. */
+  /** The column, from 1. */
   readonly column?: number;
 }
 

@@ -110,7 +110,7 @@ test("mistakes in an aggregation rule are named with what would be right", () =>
     assert.throws(() => read(rule), { name: "RuleDocumentError", message }, rule);
 });
 
-/** As it is in stores. It must stay readable, and keep its meaning. */
+/** A rule as existing stores hold it. It must stay readable, and keep its meaning. */
 const stored =
   '{"format":1,"versions":{},"rules":{"of":"",' +
   '"stamps":[["1000000000","2000000000","ann"],["5000000000","6000000000","ann"]],"history":[' +

@@ -66,7 +66,7 @@ test("parseFilter says what is wrong, where, and what would be right", () => {
     });
 });
 
-/** Undefined where a filter or an id is refused. */
+/** Returns undefined where a filter or an id is refused. */
 function answerOf(matches: () => boolean): boolean | undefined {
   try {
     return matches();

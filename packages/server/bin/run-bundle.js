@@ -60,7 +60,7 @@ function readCache(path) {
   return crc32(compiled) === file.readUInt32LE(compiled.length) ? compiled : undefined;
 }
 
-/** As `require.resolve("lmdb")`, which takes a thirtieth of a start to read how packages export. */
+/** Replaces `require.resolve("lmdb")`, which takes a thirtieth of a start to read how packages export. */
 function findLmdb() {
   const places = require.resolve.paths("lmdb") ?? [];
   const found = places.map((place) => join(place, "lmdb/dist/index.cjs")).find(existsSync);

@@ -34,7 +34,7 @@ export interface ConsoleDependencies {
   readonly rpc: Pick<RpcServer, "accept">;
   /** Stricter than the guard of etcd's APIs, which accepts any host name by default. */
   readonly guard: GuardOptions;
-  /** For reading the metrics of the other members. */
+  /** The TLS settings for reading the metrics of the other members. */
   readonly tls: TlsSettings | undefined;
   readonly dataDirectory: string;
   readonly timers: Timers;
@@ -199,7 +199,7 @@ function tlsFlagsOf(tls: TlsSettings | undefined): Record<string, string | undef
   return { cacert: tls?.trustedCaFile, cert: own?.clientCertFile, key: own?.clientKeyFile };
 }
 
-/** Among the packages of the program that runs. */
+/** Finds a file of a package that is installed with the running program. */
 function findInstalled(name: string, path: string): string {
   const main = realpathSync(process.argv[1] ?? process.execPath);
   const found = (createRequire(main).resolve.paths(name) ?? [])

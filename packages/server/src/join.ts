@@ -47,7 +47,7 @@ export interface JoinDependencies {
 export interface KnownCluster {
   readonly clusterId: bigint;
   readonly memberId: bigint;
-  /** Those of all members. */
+  /** The peer URLs of all members. */
   readonly peerUrls: readonly string[];
 }
 
@@ -138,7 +138,7 @@ export async function identify(
   return isNew ? join({ cluster, member }, others, dependencies) : identityInLog;
 }
 
-/** For a log without entries: its own ids count, and it gets its entries from the leader. */
+/** The bootstrap of a log without entries: the log's own ids count, and the entries come from the leader. */
 const identityInLog: Bootstrap = { memberId: 1n, clusterId: 0n, initialCluster: undefined };
 
 /** Listens on the peer URLs as a newcomer, until a cluster has this process as a member. */

@@ -43,7 +43,7 @@ import { openCertificates } from "./tls/member-certificates.ts";
 interface Cause {
   readonly isRemoved: boolean;
   readonly reason: string;
-  /** Undefined if the data are too damaged to say whose they are. */
+  /** The cluster that the data belong to; undefined if they are too damaged to tell. */
   readonly known: KnownCluster | undefined;
 }
 

@@ -21,7 +21,7 @@ import { runCommand } from "./run-command.ts";
 
 /** What runs after each backup. */
 export interface BackupCommandOptions {
-  /** For `/bin/sh -c`. */
+  /** The command, as `/bin/sh -c` takes it. */
   readonly text: string;
   readonly timeoutMillis: number;
 }
@@ -79,7 +79,7 @@ export class BackupCommand {
     return true;
   }
 
-  /** After the signal has aborted: resolves when the command has ended. */
+  /** Resolves when the command has ended. Call it after the signal has aborted. */
   async close(): Promise<void> {
     this.#retry?.cancel();
     await this.#running;

@@ -34,7 +34,7 @@ export function damaged(what: string, cause?: unknown): BoltError {
 /** A row with its key; both are views into a page. */
 export type BoltRow = readonly [key: Buffer, value: Buffer];
 
-/** See the head of the file. All methods throw {@link BoltError}. */
+/** Reads a bbolt database file. All methods throw {@link BoltError}. */
 export class BoltReader {
   /** Of all pages, used or free. */
   readonly sizeBytes: number;

@@ -47,7 +47,7 @@ export class BoltWriter {
   #nextPage = 2;
   readonly #buckets = new Map<string, number>();
   #name: string | undefined;
-  /** From the parents of leaves upwards. */
+  /** The levels of branch pages, from the parents of leaves upwards. */
   #levels: Level[] = [];
   /** The elements of the open leaf, and their values one after the other. */
   #elements: { readonly key: string; readonly valueBytes: number }[] = [];

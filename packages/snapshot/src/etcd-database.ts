@@ -32,7 +32,7 @@ export interface SnapshotWriteOptions {
 
 /** The next bytes of a snapshot. */
 export interface SnapshotChunk {
-  /** At most 256 KiB; borrowed until the chunk is sent. */
+  /** The chunk's data, at most 256 KiB; borrowed until the chunk is sent. */
   readonly bytes: Uint8Array;
   /** Bytes of the database after these; the checksum does not count. */
   readonly remainingBytes: number;

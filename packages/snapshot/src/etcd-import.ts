@@ -43,7 +43,11 @@ export interface Restored {
 const sliceBytes = 1024 * 1024;
 const maxStagedBytes = 64 * 1024 * 1024;
 
-/** See the head of the file. @throws {@link BoltError}, the signal's reason, the backend's errors */
+/**
+ * Copies an etcd database into a backend.
+ *
+ * @throws {@link BoltError}, the signal's reason, the backend's errors
+ */
 export async function importEtcdDatabase(
   source: BoltReader,
   backend: Backend,

@@ -9,10 +9,10 @@ export interface SnapshotSummary {
   /** CRC-32C of the names and rows of all buckets. */
   readonly hash: number;
   readonly revision: number;
-  /** Those that exist at the revision. */
+  /** The number of keys that exist at the revision. */
   readonly keys: number;
   readonly sizeBytes: number;
-  /** Of the file's schema; empty before etcd 3.6. */
+  /** The version of the file's schema; empty before etcd 3.6. */
   readonly storageVersion: string;
   /** False for a copy of `member/snap/db`. */
   readonly hasChecksum: boolean;

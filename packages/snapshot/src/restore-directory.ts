@@ -45,7 +45,7 @@ export class RestoreError extends Error {
   override readonly name = "RestoreError";
 }
 
-/** See the head of the file. @throws {@link RestoreError}, the reason of the signal */
+/** Makes a member's directories from a snapshot. @throws {@link RestoreError}, the reason of the signal */
 export async function restoreDirectory(
   source: RestoreSource,
   target: Directories,

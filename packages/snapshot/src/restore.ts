@@ -33,7 +33,11 @@ export interface RestoreOptions extends RestoreSource {
   readonly server: FirstStart & { readonly member: NodeStorageOptions };
 }
 
-/** See the head of the file. @throws {@link RestoreError}, and what opening a new directory throws */
+/**
+ * Restores a snapshot file into a new data directory.
+ *
+ * @throws {@link RestoreError}, and what opening a new directory throws
+ */
 export async function restoreSnapshot(options: RestoreOptions): Promise<Restored> {
   const { member } = options.server;
   const { dataDirectory, walDirectory: givenLog } = member;

@@ -4,7 +4,7 @@ import { onAbort, type Timer, type Timers } from "@quorate/platform";
 
 /** Why a command did not succeed. */
 export interface CommandFailure {
-  /** As in "it exited with status 1". */
+  /** What went wrong, worded like "it exited with status 1". */
   readonly problem: string;
   /** The end of what it wrote to standard output and standard error. */
   readonly output: string;

@@ -74,13 +74,13 @@ type BackupSource = SnapshotSource &
 interface BackupFile {
   readonly path: string;
   readonly atMillis: number;
-  /** Empty for a backup itself. */
+  /** What follows the backup's name in the file's name; empty for a backup itself. */
   readonly suffix: string;
 }
 
 /** Follows the name of a backup that is being written. */
 const partSuffix = ".part";
-/** After a failure. Also the longest wait, so that a step of the clock is noticed. */
+/** The pause after a failure. It is also the longest wait, so that a step of the clock is noticed. */
 const retryMillis = 60_000;
 /** A file is flushed in steps, because one large flush holds up those of the log. */
 const syncStepBytes = 8 * 1024 * 1024;

@@ -44,7 +44,7 @@ export interface AuthListener {
   changed(): void;
 }
 
-/** See the head of the file. Each change is staged in the buckets `auth...` at once. */
+/** Users, roles and permissions. Each change is staged in the buckets `auth...` at once. */
 export class AuthTable {
   readonly #backend: Backend;
   readonly #users = new Map<string, User>();
@@ -87,7 +87,7 @@ export class AuthTable {
     return this.#isEnabled;
   }
 
-  /** See the head of the file. */
+  /** The auth revision, which grows with every change of users or roles. */
   get revision(): number {
     return this.#revision;
   }

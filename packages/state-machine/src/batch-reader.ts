@@ -19,18 +19,18 @@ export const batchVersion = 1;
  */
 // Hot: every entry that another member proposed passes here, request by request.
 export class BatchReader {
-  /** Of the sub-batch: who proposed it. */
+  /** The member that proposed the current sub-batch. */
   member = 0n;
-  /** Of the sub-batch: number of its first request. */
+  /** The sequence number of the sub-batch's first request. */
   firstSequence = 0;
-  /** Of the sub-batch: where it begins and ends in the data. */
+  /** Where the sub-batch begins and ends in the data. */
   batchBegin = 0;
   batchEnd = 0;
-  /** Of the request. */
+  /** The sequence number of the current request. */
   sequence = 0;
   kind: RequestKind = "put";
   authRevision = 0;
-  /** Of the request: where its bytes begin and end in the data. */
+  /** Where the request's bytes begin and end in the data. */
   begin = 0;
   end = 0;
   readonly #reader: ByteReader;

@@ -24,7 +24,7 @@ export interface RequestId {
 
 /** What a proposer puts into a batch. */
 export interface ProposedRequest {
-  /** See {@link RequestId}. */
+  /** The request's number, as in {@link RequestId}. */
   readonly sequence: number;
   readonly kind: RequestKind;
   /** Auth revision at which the permissions were checked; 0 while auth is off. */

@@ -13,7 +13,7 @@ export function toDowngradeVersion(version: string): string {
 
 /** The version that a cluster serves. */
 export interface ClusterVersion {
-  /** As `3.7.0`. */
+  /** The version, such as `3.7.0`. */
   readonly version: string;
   /** Whether the cluster is being downgraded to it. */
   readonly isDowngrade: boolean;

@@ -6,13 +6,13 @@ import { ByteReader, ByteReaderError, ByteWriter } from "./bytes.ts";
  * The same shape as the consensus package's `Configuration`, which is assignable to it.
  */
 export interface MemberConfiguration {
-  /** Ascending. */
+  /** The voters, ascending. */
   readonly voters: readonly bigint[];
-  /** Ascending; empty unless two sets must agree. */
+  /** The outgoing voters, ascending; empty unless two sets must agree. */
   readonly votersOutgoing: readonly bigint[];
-  /** Ascending. */
+  /** The learners, ascending. */
   readonly learners: readonly bigint[];
-  /** Ascending; voters of the outgoing set that become learners. */
+  /** The outgoing voters that become learners, ascending. */
   readonly learnersNext: readonly bigint[];
 }
 

@@ -7,14 +7,14 @@ export interface InitialMember {
   readonly id: bigint;
   /** Name in the initial cluster setting; how a process finds itself. */
   readonly name: string;
-  /** Sorted. */
+  /** The member's peer URLs, sorted. */
   readonly peerUrls: readonly string[];
 }
 
 /** What all initial members compute from the same setting. */
 export interface InitialCluster {
   readonly clusterId: bigint;
-  /** Ascending by id. */
+  /** The members, ascending by id. */
   readonly members: readonly InitialMember[];
 }
 

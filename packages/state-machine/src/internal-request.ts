@@ -9,13 +9,13 @@ export interface LeaseExpireRequest {
    * because the next leader may have renewed the leases.
    */
   readonly term: number;
-  /** At least one. */
+  /** The ids of the leases that expire; at least one. */
   readonly ids: readonly bigint[];
 }
 
 /** The version that all members can serve. */
 export interface ClusterVersionRequest {
-  /** As `3.7.0`. */
+  /** The version, such as `3.7.0`. */
   readonly version: string;
 }
 

@@ -8,7 +8,7 @@ import type { DecodedRequest } from "./request.ts";
 export interface KeyChange {
   readonly operation: "put" | "delete" | "lease-revoke" | "lease-expire";
   readonly key: Key;
-  /** As in the request; absent for a single key. */
+  /** The range end of the request; absent for a single key. */
   readonly rangeEnd?: Key;
   /** Keys that were written or deleted; at least 1. */
   readonly count: number;

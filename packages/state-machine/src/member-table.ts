@@ -23,11 +23,11 @@ import { idOfRowKey, rowKeyOfId } from "./row-key.ts";
 /** A member of the cluster. */
 export interface MemberRecord {
   readonly id: bigint;
-  /** Empty until the member has started and published itself. */
+  /** The member's name; empty until it has started and published itself. */
   readonly name: string;
-  /** Sorted. */
+  /** The member's peer URLs, sorted. */
   readonly peerUrls: readonly string[];
-  /** Empty until the member has started and published itself. */
+  /** The member's client URLs; empty until it has started and published itself. */
   readonly clientUrls: readonly string[];
   /** Added as a learner: receives the log without a vote. */
   readonly isLearner: boolean;
@@ -42,7 +42,7 @@ export interface MemberAttributes {
 
 /** What the checks of membership changes need. */
 export interface MemberView {
-  /** Ascending by id. */
+  /** The members, ascending by id. */
   readonly members: readonly MemberRecord[];
   /** Whether the id belonged to a member that was removed. */
   isRemoved(id: bigint): boolean;
@@ -96,12 +96,11 @@ export class MemberTable implements MemberView {
     return [...this.#removed].sort((left, right) => (left < right ? -1 : 1));
   }
 
-  /** Members that vote as soon as they have responded; see the head of the file. */
+  /** Members that were added to vote, but count as learners until they have responded to the leader. */
   get awaitedVoters(): ReadonlySet<bigint> {
     return this.#awaitedVoters;
   }
 
-  /** See {@link MemberView.isRemoved}. */
   isRemoved(id: bigint): boolean {
     return this.#removed.has(id);
   }

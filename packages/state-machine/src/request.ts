@@ -39,7 +39,7 @@ export interface RequestMessages {
   "delete-range": DeleteRangeRequest;
   txn: TxnRequest;
   compact: CompactionRequest;
-  /** With the final id and TTL: see `normalizeLeaseGrant`. */
+  /** A grant with its final id and TTL, which `normalizeLeaseGrant` sets. */
   "lease-grant": LeaseGrantRequest;
   "lease-revoke": LeaseRevokeRequest;
   "lease-expire": LeaseExpireRequest;

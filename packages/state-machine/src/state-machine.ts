@@ -65,7 +65,7 @@ export interface ConfigurationEntry {
   readonly kind: "configuration";
   readonly index: number;
   readonly term: number;
-  /** In force from this entry on. */
+  /** The configuration in force from this entry on. */
   readonly configuration: MemberConfiguration;
   /** Made by `encodeMemberChange`; empty when no member's data changes. */
   readonly context: Uint8Array;
@@ -92,7 +92,7 @@ export interface AppliedBatch<Batch extends HeldBatch> {
 
 /** Tuning that does not change what an entry does. */
 export interface StateMachineOptions {
-  /** See the store's options. @default the store's defaults */
+  /** Options of the multi-version store. @default the store's defaults */
   readonly store?: Partial<StoreOptions>;
 }
 
@@ -296,7 +296,7 @@ export class StateMachine {
     return this.#store.range(toRangeQuery(request));
   }
 
-  /** As {@link StateMachine.range}, in pieces at one pinned revision. @throws as `range` */
+  /** Reads like {@link StateMachine.range}, in pieces at one pinned revision. @throws as `range` */
   openRange(request: RangeRequest): RangeCursor {
     this.#checkUsable();
     return this.#store.openRange(toRangeQuery(request));

@@ -45,7 +45,7 @@ async function hashAfter(log: TestLog, index: number): Promise<string> {
 /** Passes everything on to a backend, but throws at the write for which none are left. */
 class FaultyWrites {
   left = Number.POSITIVE_INFINITY;
-  /** It would be a refusal, had the request not begun to change something. */
+  /** An error that would be a refusal, had the request not begun to change something. */
   readonly fault = new CompactedError(1, 2);
 
   of(backend: Backend): Backend {

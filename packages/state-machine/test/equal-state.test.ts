@@ -164,7 +164,10 @@ class Unlucky {
   }
 }
 
-/** As the member that proposed the entry and holds its requests decoded, from memory of its own. */
+/**
+ * Applies an entry as the member that proposed it does, which holds its requests decoded in its own
+ * memory.
+ */
 function applyAsProposer(machine: StateMachine, entry: CommittedEntry): readonly RequestOutcome[] {
   let found = 0;
   const { outcomes, batches } = machine.apply(entry, {

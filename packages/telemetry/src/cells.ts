@@ -13,7 +13,7 @@ export class CounterSeries implements Counter {
   }
 }
 
-/** See {@link CounterSeries}. */
+/** One series of a gauge, as {@link CounterSeries} is one of a counter. */
 export class GaugeSeries implements Gauge {
   value = 0;
 

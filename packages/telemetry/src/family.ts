@@ -46,7 +46,7 @@ type Cell = CounterSeries | GaugeSeries | HistogramSeries;
 interface Child {
   readonly labels: Readonly<Record<string, string>>;
   readonly cell: Cell;
-  /** For histograms: the labels of each bucket. */
+  /** The labels of each bucket, if this is a histogram. */
   readonly bucketLabels: readonly Readonly<Record<string, string>>[];
 }
 

@@ -20,7 +20,7 @@ export class ReplayError extends Error {
 }
 
 /**
- * The state of a log during replay; see the head of the file.
+ * The state of a log during replay.
  *
  * Invariant: `#entries` are contiguous and the first has index `#firstIndex`. Entries below
  * `#firstIndex` were in segments that are deleted, or are covered by the snapshot.

@@ -21,7 +21,6 @@ export interface WalOptions {
   readonly segmentBytes: number;
 }
 
-/** See {@link WalOptions}. */
 export const defaultWalOptions: WalOptions = { segmentBytes: 64 * 1024 * 1024 };
 
 /** What a log needs from outside. */

@@ -57,7 +57,7 @@ export interface RecoveredSegments {
 }
 
 /**
- * Reads and repairs the log; see the head of the file.
+ * Reads and repairs the log.
  *
  * @param expected - Whose log it must be. One of another cluster or member is refused.
  */
@@ -210,7 +210,7 @@ export function toCorrupt(path: string, { offset }: ScannedRecord, error: unknow
   return new WalCorruptError({ path, offset, problem: error.message }, error);
 }
 
-/** Only the newest segment may have a torn tail; see the head of the file. */
+/** Refuses a segment with a torn tail, which only the newest segment may have. */
 function checkComplete(segment: SegmentFile, scanned: SegmentScan): void {
   if (scanned.tail.kind !== "torn") return;
   const { problem } = scanned.tail;

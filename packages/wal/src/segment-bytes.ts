@@ -63,6 +63,6 @@ export function lengthWithoutZeros(bytes: Uint8Array): number {
   return length;
 }
 
-/** It fits into the cache of a processor. */
+/** A step is small enough to fit into the cache of a processor. */
 const stepBytes = 512 * 1024;
 const zeros = new Uint8Array(128 * 1024);

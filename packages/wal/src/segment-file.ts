@@ -44,7 +44,7 @@ export function preparedName(sequence: number): string {
   return `${hex(sequence)}${preparedSuffix}`;
 }
 
-/** See {@link preparedName}. */
+/** The ending of the name of a segment in preparation. */
 export const preparedSuffix = ".prepared";
 
 /**

@@ -117,7 +117,7 @@ export interface ClosedLog {
   readonly files: SimFileSystem;
   /** The paths of its segments, in order. */
   readonly paths: readonly string[];
-  /** Its content, as returned by {@link describe}. */
+  /** The log's content, as returned by {@link describe}. */
   readonly state: string;
 }
 

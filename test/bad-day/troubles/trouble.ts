@@ -5,7 +5,7 @@ import type { Hosts } from "../hosts.ts";
 
 /** One occurrence of a trouble, with all its choices made. */
 export interface Episode {
-  /** Its line in the plan. */
+  /** The episode's line in the plan. */
   readonly says: string;
   /** Causes the trouble, ends it, and returns when it is over. What it throws fails the day. */
   play(day: Day): Promise<void>;

@@ -22,7 +22,7 @@ export interface RegisterCall extends Entry {
 /** One by etcd's client. */
 export interface Operation extends RegisterCall {
   readonly member: string;
-  /** Absent after an error. */
+  /** The revision of the response; absent after an error. */
   readonly revision?: number;
 }
 

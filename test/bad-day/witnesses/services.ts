@@ -86,7 +86,7 @@ function judgeNode(history: History, name: string, reader: Reader, node: string)
   });
 }
 
-/** Not even an agent that has just started, or was cut off, may say that there is no `web`. */
+/** No agent may say that there is no `web`, not even one that has just started or was cut off. */
 function judgeEmptyLists(history: History, { who, lists }: Reader): Finding[] {
   const absences = history.hosts.clients.map((node) => absencesOf(history, node));
   const own = lists.filter(({ service }) => service === "web");

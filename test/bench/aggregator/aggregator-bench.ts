@@ -86,7 +86,7 @@ async function measurePassing(count: number): Promise<Row> {
   return ["us a sample passed on", await new Run(load, aggregator, peer).whenWarm(delivery)];
 }
 
-/** By TCP, where no line is lost. vmagent has no StatsD. */
+/** Measures StatsD over TCP, where no line is lost. vmagent has no StatsD. */
 async function measureStatsd(load: SeriesLoad): Promise<Row> {
   await using aggregator = await startAggregator("drop");
   const socket = connect(aggregator.statsd);
@@ -123,7 +123,7 @@ function remoteWrite(load: SeriesLoad, isShuffled = false): Delivery {
 class Run {
   readonly contenders: readonly Contender[];
   readonly series: number;
-  /** Of each contender. */
+  /** The slowest response of each contender. */
   readonly slowestMillis: number[];
   readonly #requests: number;
   #scrapes = 0;
@@ -135,7 +135,7 @@ class Run {
     this.#requests = requests;
   }
 
-  /** As {@link Run.scrape}, once the series are known and the code is compiled. */
+  /** Measures with {@link Run.scrape}, once the series are known and the code is compiled. */
   async whenWarm(delivery: Delivery): Promise<readonly number[]> {
     await this.scrape(2, delivery);
     return await this.scrape(6, delivery);

@@ -61,7 +61,7 @@ export async function startAggregator(originals: "drop" | "send"): Promise<Aggre
   };
 }
 
-/** Such as `vmagent-20260101-000000-tags-v1.154.1`. */
+/** Returns a text such as `vmagent-20260101-000000-tags-v1.154.1`. */
 export async function vmagentVersion(binary: string): Promise<string> {
   const { stdout, stderr } = await ChildProgram.run(binary, ["-version"]);
   return (stdout + stderr).trim() || "vmagent of an unknown version";
@@ -94,7 +94,7 @@ export async function startVmagent(binary: string): Promise<Contender> {
   };
 }
 
-/** Of all series of a metric that a program shows about itself. */
+/** Sums all series of a metric that a program shows about itself. */
 async function sumOf(url: string, metric: string): Promise<number> {
   const lines = (await (await fetch(`${url}/metrics`)).text()).split("\n");
   return lines

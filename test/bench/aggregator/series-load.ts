@@ -30,7 +30,7 @@ export class SeriesLoad {
   readonly #name: string;
   readonly #services: number;
   readonly #random = new SeededRandom(1n);
-  /** Encoded once, since that takes longer than to aggregate them. */
+  /** The requests are encoded once, since that takes longer than to aggregate them. */
   readonly #encoded: { readonly bytes: Buffer; readonly ends: Uint32Array }[] = [];
 
   /** @param count - Of series; a multiple of {@link requestSeries}. */

@@ -20,7 +20,7 @@ export interface DiscoveryServer extends AsyncDisposable {
 
 const consulBinary = process.env["CONSUL_BINARY"] ?? "consul";
 
-/** Such as `Consul v1.7.3`. */
+/** Returns a text such as `Consul v1.7.3`. */
 export async function consulVersion(): Promise<string> {
   const { stdout } = await ChildProgram.run(consulBinary, ["version"], {
     environment: { CHECKPOINT_DISABLE: "1" },

@@ -52,7 +52,7 @@ export class Workload implements Disposable {
     return this.#dns((at) => this.#service(at));
   }
 
-  /** For a service of one instance, which is Consul's best case. */
+  /** Measures DNS for a service of one instance, which is Consul's best case. */
   async dnsOfSingle(): Promise<number> {
     const body = { Name: "single", Address: "127.2.0.1", Port: 8_000 };
     await this.#call("PUT", "agent/service/register", JSON.stringify(body));

@@ -62,7 +62,6 @@ const sendBufferBytesAtFirst = 2_048;
 const noBytes = Buffer.alloc(0);
 const tlsScheme = "https://";
 
-/** See the head of the file. */
 export class GrpcConnection implements FrameSink {
   readonly #socket: Socket;
   readonly #authority: string;
@@ -70,7 +69,7 @@ export class GrpcConnection implements FrameSink {
   readonly #scanner = new FrameScanner(this);
   readonly #streams = new StreamTable<Stream>();
   readonly #stalled = new Set<Stream>();
-  /** Of the user who calls; empty for none. */
+  /** The token of the calling user; empty for none. */
   readonly #token: string;
   readonly #repeatedBlock: Buffer;
   #firstPath: string | undefined;

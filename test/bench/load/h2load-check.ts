@@ -45,7 +45,7 @@ export async function checked(
 interface Done {
   /** Answered while h2load waited. */
   readonly operations: number;
-  /** With those that it no longer waited for when its time was up: the store worked for them. */
+  /** The operations that the store served, including those that h2load no longer waited for at the end. */
   readonly servedOperations: number;
   readonly failures: number;
 }

@@ -29,7 +29,7 @@ export async function runKeepAliveLoad(spec: KeepAliveLoad): Promise<LoadResult>
 }
 
 interface StreamBounds {
-  /** By the clock of `performance.now`. */
+  /** The time to stop, by the clock of `performance.now`. */
   readonly end: number;
   readonly inFlight: number;
 }

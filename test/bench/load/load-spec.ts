@@ -137,7 +137,7 @@ export interface Latencies {
 
 /** What a load measured. */
 export interface LoadResult {
-  /** Those that succeeded. */
+  /** The number of operations that succeeded. */
   readonly operations: number;
   readonly seconds: number;
   readonly latencies: Latencies;
@@ -153,7 +153,7 @@ export type LoadRequest =
   | { readonly id: number; readonly spec: LoadSpec }
   | { readonly stop: true };
 
-/** Its answer. */
+/** The response to a {@link LoadRequest}. */
 export type LoadAnswer =
   | { readonly id: number; readonly result: LoadResult }
   | { readonly id: number; readonly error: string };

@@ -16,7 +16,7 @@ import type { Operation } from "./load-spec.ts";
 
 /** Requests of one kind, framed before the measurement as far as that is possible. */
 export interface RequestSource {
-  /** Of the method that the request of a position calls. */
+  /** The path of the method that the request at `index` calls. */
   path(index: number): string;
   /** How many there are before they end; undefined when they repeat for ever. */
   readonly count: number | undefined;
@@ -35,7 +35,7 @@ const preparedMax = 100_000;
 /** Longer than any measurement. */
 const leaseTtlSeconds = 3_600;
 
-/** By how much answers of equal content can differ in size. */
+/** The most by which responses of equal content can differ in size. */
 const headerBytesMax = 32;
 
 /** Keys have a fixed width, so their order is that of the numbers. */

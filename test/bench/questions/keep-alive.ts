@@ -6,7 +6,7 @@ export interface KeepAliveVariant {
   readonly group: QuestionGroup;
   readonly leases: (scale: Scale) => number;
   readonly leaseIdFirst: number;
-  /** Of a stream, on their way at one time. */
+  /** The number of renewals that one stream has on their way at a time. */
   readonly renewalsInFlight: number;
 }
 

@@ -70,7 +70,7 @@ export interface ComparedStore {
   readonly memberId: bigint;
 }
 
-/** One run of a scenario against one store; see the file comment. */
+/** One run of a scenario against one store. */
 export class Scenario {
   readonly kind: StoreKind;
   readonly store: ComparedStore;
@@ -117,7 +117,7 @@ export class Scenario {
     return await this.#send(method, encoded, title, options);
   }
 
-  /** As {@link Scenario.call} with bytes that need not be a message. */
+  /** Works like {@link Scenario.call}, with bytes that need not be a message. */
   async callBytes<Request, RequestInit, Response, ResponseInit>(
     method: UnaryMethod<Request, RequestInit, Response, ResponseInit>,
     request: Uint8Array,

@@ -53,7 +53,7 @@ export class WatchSession {
     this.create(prefix, { ...parts, end: this.#names.endOf(prefix) });
   }
 
-  /** As {@link WatchSession.create}, for a key outside the scenario. */
+  /** Works like {@link WatchSession.create}, for a key outside the scenario. */
   createRaw(key: Text, { end = "", ...rest }: WatchParts = {}): void {
     const value = { ...rest, key: bytes(key), rangeEnd: bytes(end) };
     this.send({ requestUnion: { case: "createRequest", value } });

@@ -26,7 +26,7 @@ interface AccessState {
   readonly untilIndex: number;
   readonly atMillis: number;
   readonly isEnabled: boolean;
-  /** By role. */
+  /** The permissions of each role. */
   readonly permissions: ReadonlyMap<string, readonly Permission[]>;
   /** Roles by user. */
   readonly roles: ReadonlyMap<string, ReadonlySet<string>>;
@@ -74,7 +74,7 @@ function placesIn({ revisions }: Truth) {
   };
 }
 
-/** Those that may have counted for a request, as far as time tells. */
+/** Returns the states that may have counted for a request, as far as time tells. */
 function statesDuring(
   states: readonly AccessState[],
   { operation, outcome, callMillis, returnMillis }: KvRecord,

@@ -21,7 +21,7 @@ import { check } from "./check-failure.ts";
 
 /** What the replicas were given, and what one receiver got. */
 export interface AggregatorHistory {
-  /** Those of a series in the order of time. */
+  /** The input samples; those of one series are in the order of time. */
   readonly samples: readonly Sample[];
   /** Whether the receiver gets the samples, too. */
   readonly passesOriginals: boolean;

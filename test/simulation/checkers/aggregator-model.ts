@@ -26,7 +26,7 @@ const lookbackMillis = 300_000;
 
 export class AggregatorModel {
   readonly #timing: AggregatorTiming;
-  /** By metric and service. */
+  /** The samples, grouped by metric and service. */
   readonly #groups = new Map<string, Map<string, Sample[]>>();
 
   constructor(samples: readonly Sample[], timing: AggregatorTiming) {
@@ -40,7 +40,7 @@ export class AggregatorModel {
     }
   }
 
-  /** Of the window [end - length, end), under the version of the rule that holds in it. */
+  /** The expected result of the window [end - length, end), under the version of the rule in force in it. */
   expected({ metric, is }: ModelRule, service: string, endMillis: number): Expected {
     const startMillis = endMillis - this.#timing.windowMillis;
     const all = [...(this.#groups.get(`${metric} ${service}`)?.values() ?? [])].map((series) =>

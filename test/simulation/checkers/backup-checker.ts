@@ -10,7 +10,7 @@ import { check } from "./check-failure.ts";
 /** What a restore must bring back. */
 export interface Content {
   readonly revision: number;
-  /** By key. */
+  /** The pairs, by key. */
   readonly pairs: ReadonlyMap<string, TruthPair>;
   readonly leases: ReadonlySet<bigint>;
   readonly users: ReadonlySet<string>;

@@ -7,7 +7,7 @@ export interface ConsulInput {
   readonly key: string;
   readonly value: string;
   readonly session: string;
-  /** For `cas`: the value that had the index. No value of that key is written twice. */
+  /** The value that had the index that a `cas` names. No value of that key is written twice. */
   readonly expected: string;
 }
 

@@ -12,17 +12,19 @@ import { DiskWatch, type RecoveredView } from "./durability-disk-watch.ts";
 import type { LogView } from "./durability-log-view.ts";
 import { messagesOf } from "./raft-frames.ts";
 
-/** See the head of the file. */
 export class DurabilityChecker implements WorldObserver {
   readonly #coverage: Coverage;
   readonly #watches = new Map<SimFileSystem, DiskWatch>();
   readonly #byMember = new Map<MemberId, DiskWatch>();
   /** The newest that is committed. */
   #configuration: Configuration = toConfiguration([]);
-  /** Those that were appended behind it, by index and term: in force where they were. */
+  /**
+   * Configurations appended after the committed one, by index and term. Each is in force where it was
+   * appended.
+   */
   readonly #appended = new Map<string, ConfigurationAt>();
   #appliedIndex = 0;
-  /** By the term of a leader: terms of the entries that ends of its appends named. */
+  /** The terms of the entries that the ends of a leader's appends named, by the term of that leader. */
   readonly #sent = new Map<number, Map<number, number>>();
 
   constructor(coverage: Coverage) {

@@ -30,7 +30,7 @@ export class DiskWatch {
   readonly #onConfiguration: (entry: Entry) => void;
   #written = new LogView();
   #durable = new LogView();
-  /** Not known durable yet; in the order of the chain. */
+  /** The records that are not yet known to be durable, in the order of the chain. */
   #pending: LogRecord[] = [];
   #lastDurableCrc: number | undefined;
   #lastWrittenCrc: number | undefined;
@@ -104,7 +104,7 @@ export class DiskWatch {
     return (this.#isRunning && this.#isExcused) || index <= this.#forgottenIndex;
   }
 
-  /** Not all that the process wrote since its start was seen: it knows more than is on its disk. */
+  /** Whether some writes of the process since its start were not seen: it knows more than is on its disk. */
   get hasLostWrites(): boolean {
     return this.#hasLostWrites;
   }
@@ -260,7 +260,7 @@ export class DiskWatch {
 
 const none = { sinceLast: [], sinceBefore: [] };
 
-/** Behind the last record that says something: marks behind it are not waited for. */
+/** The position after the last record with content: sync marks that follow it are not waited for. */
 function endOfContent(records: readonly LogRecord[]): number {
   return records.findLastIndex(({ content }) => content.kind !== "sync-mark") + 1;
 }

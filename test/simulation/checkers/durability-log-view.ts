@@ -36,7 +36,7 @@ export class LogView {
     return this.#hardState?.votedFor;
   }
 
-  /** Undefined beyond the log and inside the snapshot, but at its end. */
+  /** Returns undefined beyond the log, and before the last entry that the snapshot covers. */
   termAt(index: number): number | undefined {
     return index === this.#baseIndex ? this.#baseTerm : this.#terms[index - this.#baseIndex - 1];
   }

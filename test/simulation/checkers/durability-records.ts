@@ -16,7 +16,7 @@ export interface LogRecord {
   readonly offset: number;
   /** All of it, framing included. */
   readonly bytes: Uint8Array;
-  /** Its checksum, which covers that of the record before. */
+  /** The record's checksum, which covers that of the record before. */
   readonly crc: number;
   readonly previousCrc: number;
   readonly content: RecordContent;

@@ -4,13 +4,13 @@ import { toText, type KvAnswer } from "../history/kv-records.ts";
 import type { TruthEvent } from "../history/truth.ts";
 import type { KvChange } from "./kv-replay.ts";
 
-/** Undefined for equal answers. */
+/** Describes how two answers differ; undefined if they are equal. */
 export function differenceOfAnswers(expected: KvAnswer, seen: KvAnswer): string | undefined {
   if (isDeepStrictEqual(expected, seen)) return undefined;
   return `the answer is ${toText(seen)}, right is ${toText(expected)}`;
 }
 
-/** Undefined when a revision changed what an operation changes. */
+/** Describes how a revision's events differ from an operation's changes; undefined if they are equal. */
 export function differenceOfChanges(
   expected: readonly KvChange[],
   events: readonly TruthEvent[],

@@ -82,7 +82,7 @@ class Overlay {
   readonly changes: KvChange[] = [];
   readonly #replay: KvReplay;
   readonly #base: number;
-  /** Undefined for what was deleted. */
+  /** The pairs that the overlay has changed; undefined marks a deleted key. */
   readonly #own = new Map<string, KvPair | undefined>();
 
   constructor(replay: KvReplay, base: number) {

@@ -13,7 +13,7 @@ import { CheckFailure } from "./check-failure.ts";
 import { differenceOfChanges } from "./kv-difference.ts";
 import type { KvReplay } from "./kv-replay.ts";
 
-/** See the head of the file. Values of puts are unique and so tell whose they are. */
+/** Matches writes to revisions. Values of puts are unique and so tell whose they are. */
 export class WriteClaims {
   readonly #truth: Truth;
   readonly #replay: KvReplay;

@@ -12,7 +12,6 @@ import { check } from "./check-failure.ts";
 /** Entries between two looks at a state beside those that change it. */
 const entriesPerLook = 32;
 
-/** See the head of the file. */
 export class MembersChecker implements WorldObserver {
   readonly #coverage: Coverage;
   /** All that were ever members. */

@@ -27,7 +27,7 @@ export interface MinorityView {
   wasOpenSince(from: MemberId, to: MemberId, atMillis: number): boolean;
 }
 
-/** Since when a process is as it is. */
+/** A process, the leader that it knows, and the time since which both are unchanged. */
 interface Standing {
   readonly process: object;
   readonly leader: MemberId | undefined;

@@ -12,15 +12,14 @@ import type { ObservedProcess } from "../world/observer.ts";
 import { check } from "./check-failure.ts";
 import type { LogView } from "./durability-log-view.ts";
 
-/** See the head of the file. */
 export class RaftChanges {
   readonly #coverage: Coverage;
   readonly #writtenLog: (process: ObservedProcess) => LogView | undefined;
-  /** By index: terms of the entries of configurations that were sent and not yet applied. */
+  /** The terms of configuration entries that were sent and not yet applied, by index. */
   readonly #sent = new Map<number, Set<number>>();
-  /** By term: index of its leader's first entry. */
+  /** The index of the leader's first entry in each term. */
   readonly #firstOfTerm = new Map<number, number>();
-  /** By learner: index of the change that added it. */
+  /** The index of the change that added each learner. */
   readonly #learnersSince = new Map<MemberId, number>();
   #appliedIndex = 0;
 

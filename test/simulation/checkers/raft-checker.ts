@@ -12,17 +12,16 @@ import { RaftChanges } from "./raft-changes.ts";
 import { messagesOf } from "./raft-frames.ts";
 import { RaftVotes } from "./raft-votes.ts";
 
-/** See the head of the file. */
 export class RaftChecker implements WorldObserver {
   readonly #coverage: Coverage;
   readonly #writtenLog: (process: ObservedProcess) => LogView | undefined;
   readonly #votes: RaftVotes;
   readonly #changes: RaftChanges;
-  /** By term. */
+  /** The leader of each term. */
   readonly #leaders = new Map<number, MemberId>();
-  /** By index, then by term: what an entry holds and the term before it. */
+  /** What each entry holds and the term before it, by index and then by term. */
   readonly #entries = new Map<number, Map<number, EntryMark>>();
-  /** By index. */
+  /** The committed entries, by index. */
   readonly #committed: (CommittedMark | undefined)[] = [];
   #committedIndex = 0;
 

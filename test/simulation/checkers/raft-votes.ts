@@ -12,7 +12,7 @@ interface Vote {
 /** One vote a term, whatever happened to the process and its disk in between (C8, C14, B16). */
 export class RaftVotes {
   readonly #coverage: Coverage;
-  /** By member and term. */
+  /** The votes, by member and term. */
   readonly #votes = new Map<string, Vote>();
   readonly #running = new Map<MemberId, ObservedProcess>();
   /** Members whose disks have lied or forgotten. */

@@ -14,7 +14,7 @@ import { check } from "./check-failure.ts";
 export class StateHashChecker implements WorldObserver {
   readonly #coverage: Coverage;
   readonly #hashes = new Map<number, { readonly hash: string; readonly from: string }>();
-  /** By applied index. */
+  /** The store's revision at each applied index. */
   readonly #revisions: (number | undefined)[] = [];
 
   constructor(coverage: Coverage) {

@@ -45,7 +45,7 @@ interface RowPlace {
   readonly transactionEnd: number;
 }
 
-/** See `packages/mvcc/src/backend/memory-file.ts`. */
+/** The offsets of the two heads in the format of `packages/mvcc/src/backend/memory-file.ts`. */
 const headOffsets = [512, 1024];
 const transactionHeadBytes = 8;
 const rowHeadBytes = 8;

@@ -139,7 +139,10 @@ async function forget(world: World, machine: Machine, strike: () => void): Promi
   throw new CheckFailure("B16", what);
 }
 
-/** Its disk is not to be trusted: it may refuse to serve, and may not know what it promised. */
+/**
+ * Marks a machine whose disk is not to be trusted: it may refuse to serve, and may not know what it
+ * promised.
+ */
 export function suspect(world: World, machine: Machine): void {
   machine.isDoubtful = true;
   world.truth.forgetful.add(machine.memberId);

@@ -5,7 +5,6 @@ import type { Machine } from "../world/machine.ts";
 import type { World } from "../world/world.ts";
 import type { Blow, Strikes, Undo } from "./strike.ts";
 
-/** See the head of the file. */
 export const diskStrikes: Strikes<"slow-disk" | "disk-error" | "full-disk" | "early-flush"> = {
   "slow-disk": ({ machine, random, hit }) => {
     // Of what is slow as a whole a process asks for more.

@@ -6,7 +6,6 @@ import { canLoseDisk, isWhole } from "./join-faults.ts";
 import { linksOf } from "./network-faults.ts";
 import type { Strikes } from "./strike.ts";
 
-/** See the head of the file. */
 export const membershipStrikes: Strikes<"transfer" | "add-member" | "remove-member" | "wipe"> = {
   transfer: ({ world, machine, hit }) => {
     const leader = world.leader();

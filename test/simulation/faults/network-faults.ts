@@ -6,7 +6,6 @@ import { allPaths, between, type Path } from "../world/peer-network.ts";
 import type { World } from "../world/world.ts";
 import type { Blow, Strikes, Undo } from "./strike.ts";
 
-/** See the head of the file. */
 export const networkStrikes: Strikes<
   | ("isolate" | "split" | "one-way" | "flap" | "clog" | "reset" | "half-open" | "bad-links")
   | ("cut-clients" | "reset-clients" | "half-open-clients")

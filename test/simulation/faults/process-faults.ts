@@ -5,7 +5,6 @@ import { encodeFrame } from "../checkers/raft-frames.ts";
 import type { Machine } from "../world/machine.ts";
 import type { Blow, Strikes, Undo } from "./strike.ts";
 
-/** See the head of the file. */
 export const processStrikes: Strikes<
   | ("crash" | "crash-at-effect" | "crash-all" | "restart" | "move" | "pause" | "pause-client")
   | ("step-down" | "clock-jump")

@@ -11,7 +11,7 @@ export interface Blow {
   /** The fault's own stream: its details are drawn from it. */
   readonly random: SeededRandom;
   readonly forMillis: number;
-  /** To be called when it strikes somebody: only then is it told and counted. */
+  /** Call this when the fault strikes somebody: only then is it reported and counted. */
   readonly hit: () => void;
 }
 

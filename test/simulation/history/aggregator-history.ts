@@ -20,7 +20,7 @@ export interface ReceiverHistory {
   readonly name: string;
   /** Everything that has arrived, stored or not. */
   readonly sent: readonly SentSample[];
-  /** In the order of time. */
+  /** The windows that were sent, in the order of time. */
   readonly windows: readonly SentWindow[];
   /** Values by time, by {@link seriesOf}. */
   readonly stored: ReadonlyMap<string, ReadonlyMap<number, Sample["value"]>>;

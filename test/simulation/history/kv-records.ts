@@ -16,7 +16,7 @@ export interface KvKeys {
 export interface KvPut {
   readonly kind: "put";
   readonly key: string;
-  /** Unique in the run: it identifies this operation in the store's history. */
+  /** A value that is unique in the run: it identifies this operation in the store's history. */
   readonly value: string;
   /** Whether the pair before is asked for. */
   readonly previous: boolean;
@@ -91,9 +91,9 @@ export type KvAnswer =
 /** What became of an operation as its client knows it. */
 export type KvOutcome =
   | { readonly kind: "ok"; readonly memberId: bigint; readonly answer: KvAnswer }
-  /** It failed, and will never take effect (P6). */
+  /** The operation failed, and will never take effect (P6). */
   | { readonly kind: "error"; readonly code: string }
-  /** It may have taken effect, may still do so, or never. */
+  /** The operation may have taken effect, may still do so, or never. */
   | { readonly kind: "unknown"; readonly code: string };
 
 /** One operation of one client. */

@@ -52,6 +52,6 @@ export interface LeaseHistory {
    * that was not seen.
    */
   readonly healedMillis: number | undefined;
-  /** Until when leases were watched. */
+  /** The time until which leases were watched. */
   readonly endMillis: number;
 }

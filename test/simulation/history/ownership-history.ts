@@ -19,7 +19,7 @@ export interface FencedWrite extends CallWindow {
   readonly token: number;
   /** latin1 of the key that was written. */
   readonly resource: string;
-  /** Unique in the run. */
+  /** A value that is unique in the run. */
   readonly value: string;
   readonly outcome:
     | { readonly kind: "done"; readonly revision: number }
@@ -50,6 +50,6 @@ export interface OwnershipHistory {
   readonly ownerships: readonly Ownership[];
   readonly writes: readonly FencedWrite[];
   readonly beliefs: readonly OwnershipBelief[];
-  /** In the order of each observer. */
+  /** The leaders that were observed, in the order in which each observer saw them. */
   readonly observed: readonly ObservedLeader[];
 }

@@ -18,7 +18,7 @@ export interface RegistryEvent {
 /** Something that must come true once all is well again. */
 export interface Expected {
   readonly askedMillis: number;
-  /** Undefined when it did not. */
+  /** The time at which it came true; undefined if it never did. */
   readonly reachedMillis: number | undefined;
   readonly withinMillis: number;
 }

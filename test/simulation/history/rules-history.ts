@@ -10,7 +10,7 @@ export interface RuleChangeRecord {
    * `made`: confirmed; `refused`: certainly not made, now or later; `unknown`: the store never said.
    */
   readonly outcome: "made" | "refused" | "unknown";
-  /** Of the rule set with the change, if it was confirmed. */
+  /** The revision of the rule set with the change, if that was confirmed. */
   readonly revision: number;
 }
 

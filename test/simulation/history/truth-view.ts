@@ -3,7 +3,7 @@ import type { Truth, TruthEvent, TruthPair } from "./truth.ts";
 /** One change of a key, in the order of revisions. */
 interface KeyState {
   readonly revision: number;
-  /** Undefined once deleted. */
+  /** The key's pair; undefined once it is deleted. */
   readonly pair: TruthPair | undefined;
 }
 

@@ -54,11 +54,11 @@ export interface TruthAccessChange {
 
 /** What a finished run really did. */
 export interface Truth {
-  /** From revision 2 on, without gaps. */
+  /** All revisions from 2 on, without gaps. */
   readonly revisions: readonly TruthRevision[];
-  /** In log order. */
+  /** The events of leases, in log order. */
   readonly leases: readonly TruthLeaseEvent[];
-  /** In log order. */
+  /** The changes of users and roles, in log order. */
   readonly accessChanges: readonly TruthAccessChange[];
   /** Revisions that were compacted at, in log order. */
   readonly compactions: readonly { readonly revision: number; readonly atMillis: number }[];

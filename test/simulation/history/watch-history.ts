@@ -4,7 +4,7 @@ import type { TruthEvent } from "./truth.ts";
 /** What a watcher asked for. */
 export interface WatchWish {
   readonly key: string;
-  /** As on the wire: empty for one key, a zero byte for "to the end". */
+  /** The range end as on the wire: empty for one key, a zero byte for "to the end". */
   readonly rangeEnd: string;
   /** First revision wanted; 0 for the one after the creation. */
   readonly startRevision: number;
@@ -43,7 +43,7 @@ export type WatchStep =
       /** The watcher's own wish. */
       readonly isAsked: boolean;
       readonly reason: string;
-      /** Not 0: history that the watcher still needs is gone. */
+      /** A value other than 0 means that history which the watcher still needs is gone. */
       readonly compactRevision: number;
       /**
        * What the client says it would have gone on from: less than its progress where that was told
@@ -69,7 +69,7 @@ export interface CatchUp {
   /** Revision that a linearizable read gave. */
   readonly revision: number;
   readonly askedMillis: number;
-  /** Undefined: never. */
+  /** The time at which the mirror reached the revision; undefined if it never did. */
   readonly reachedMillis: number | undefined;
   /** What is allowed. */
   readonly withinMillis: number;

@@ -11,7 +11,7 @@ export interface Mutant {
   readonly needsSeeds?: boolean;
   /** Theme of every second plan in the search. @default none */
   readonly focus?: Focus;
-  /** From the root of the repository. */
+  /** The file's path from the root of the repository. */
   readonly file: string;
   /** Occurs exactly once there. */
   readonly find: string;

@@ -22,7 +22,7 @@ export function drawPlan(seed: bigint, focus?: Focus): Plan {
   return theme === "distance" || distance.chance(0.15) ? atDistance(plan, distance) : plan;
 }
 
-/** After these only the others can tell a member what it has forgotten. */
+/** The faults after which only the others can tell a member what it has forgotten. */
 const forgetful: readonly FaultKind[] = ["stale-copy", "lying-sync", "lost-write"];
 
 /**

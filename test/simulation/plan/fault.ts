@@ -33,15 +33,15 @@ const kinds = {
   clog: [2, 2],
   /** Connections between members break (B10). */
   reset: [3, 2],
-  /** They are dead, and nobody is told (B10). */
+  /** Connections between members are dead, and nobody is told (B10). */
   "half-open": [2, 2],
   /** Loss, duplication and disorder of the messages of consensus, and slow links (B10). */
   "bad-links": [2, 2],
   /** Clients of a machine are cut off. */
   "cut-clients": [2, 1],
-  /** Their connections break. */
+  /** The connections of a machine's clients break. */
   "reset-clients": [3, 1],
-  /** Their connections are dead, and nobody is told (B10). */
+  /** The connections of a machine's clients are dead, and nobody is told (B10). */
   "half-open-clients": [2, 1],
   /** Syncs take long, or reads and all else that a process waits for as well (B11). */
   "slow-disk": [2, 1],

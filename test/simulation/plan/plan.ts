@@ -29,7 +29,7 @@ export const workloadKinds = [
 /** One of {@link workloadKinds}. */
 export type WorkloadKind = (typeof workloadKinds)[number];
 
-/** See the head of the file. Times are virtual milliseconds. */
+/** The plan of one run. Times are virtual milliseconds. */
 export interface Plan {
   /** What the streams of the run are drawn from, decimal. */
   readonly seed: string;

@@ -246,7 +246,7 @@ function send(
   return call("PUT", `kv/${key}${query}`, value);
 }
 
-/** Undefined for a failure. */
+/** Returns a reply as the model's output; undefined for a failure. */
 function outputOf(verb: Verb, reply: Reply): string | undefined {
   const { status, text } = reply;
   if (text.startsWith("invalid session")) return "invalid session";

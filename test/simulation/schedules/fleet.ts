@@ -8,13 +8,13 @@ import { CheckFailure } from "../checkers/check-failure.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
 import type { Stage } from "./stage.ts";
 
-/** Of TTL checks and of nodes. */
+/** The TTL of checks and of nodes. */
 export const ttlMillis = 8_000;
-/** After which a critical instance is removed, and a dead node. */
+/** The time after which a critical instance or a dead node is removed. */
 export const removalMillis = 10_000;
 /** What every promise allows beside one TTL. */
 const slackMillis = 5_000;
-/** Between two heartbeats, and two probes. */
+/** The interval between two heartbeats, and between two probes. */
 const beatMillis = 2_000;
 const kinds = ["ttl", "tcp", "none"] as const;
 
@@ -29,7 +29,7 @@ export interface Service {
   readonly host: string;
   readonly id: string;
   readonly port: number;
-  /** Its check. Without one it is healthy as long as its host is. */
+  /** The kind of the service's health check. Without one it is healthy as long as its host is. */
   readonly kind: (typeof kinds)[number];
   state: "living" | "dead" | "deregistered";
 }
@@ -37,14 +37,14 @@ export interface Service {
 /** The hosts of one schedule. */
 export class Fleet {
   readonly services: Service[] = [];
-  /** Those that run. */
+  /** The agents that run. */
   readonly agents: Set<Agent> = new Set();
   readonly #stage: Stage;
-  /** Of a host that has no services, and is never disturbed. */
+  /** The catalog of a host that has no services, and is never disturbed. */
   readonly #witness: Catalog;
   readonly #registry: Registry;
   readonly #cutOff = new Set<Agent>();
-  /** Of the hosts whose agents have a data directory. */
+  /** The disks of the hosts whose agents have a data directory. */
   readonly #disks = new Map<string, SimFileSystem>();
   #isSteady = false;
 

@@ -14,7 +14,7 @@ export interface Cast {
   readonly leader: Machine;
   readonly helper: Machine;
   readonly away: Machine;
-  /** Of the leader alone. */
+  /** A client that talks only to the leader. */
   readonly client: Client;
 }
 

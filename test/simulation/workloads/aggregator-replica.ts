@@ -37,7 +37,6 @@ interface Life {
 /** Time until a supervisor starts an ended process again. */
 const restartMillis = 500;
 
-/** See the head of the file. */
 export class AggregatorReplica {
   readonly name: string;
   readonly #options: ReplicaOptions;

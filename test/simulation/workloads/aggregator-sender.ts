@@ -27,7 +27,6 @@ export interface SenderOptions {
 
 const tickMillis = 400;
 
-/** See the head of the file. */
 export class AggregatorSender {
   readonly #name: string;
   readonly #options: SenderOptions;

@@ -33,13 +33,12 @@ const prefix = "aggregator/";
 const namespace = "default";
 const windowMillis = 2_000;
 const ttlSeconds = 2;
-/** Of a shard set that has sent something. */
+/** The key, below a shard set's prefix, that exists once the shard set has sent something. */
 const firstSentKey = `sent/${windowMillis}/r1`;
 const ruleOptions = { keys: ruleKeys, propagationDelayMillis: 10_000 };
-/** Beyond the time until clients are served: for a new leader, and to send what has piled up. */
+/** The time allowed after clients are served again: for a new leader, and to send what has piled up. */
 const catchUpMillis = 30_000;
 
-/** See the head of the file. */
 export const aggregatorWorkload: Workload = async (surroundings) => {
   const { world, random, connect, nowMillis } = surroundings;
   const operator = connect("operator");

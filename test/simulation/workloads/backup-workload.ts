@@ -7,7 +7,6 @@ import type { Workload } from "./workload.ts";
 /** The client's list of endpoints may change, and a member may not know the user root yet. */
 const expected = ["invalid-argument", "permission-denied"];
 
-/** See the head of the file. */
 export const backupWorkload: Workload = async ({ world, random, signal, connect }) => {
   const { client, timers } = connect("operator");
   const files: Buffer[] = [];

@@ -16,7 +16,7 @@ const actions = ["put", "delete", "get", "old", "set", "txn"] as const;
 /** What all clients of a run do alike. */
 export interface KvHabits {
   readonly folders: readonly string[];
-  /** In the folders; few, so that clients meet. */
+  /** The keys in the folders; few, so that clients meet. */
   readonly keys: readonly string[];
   /** Often named ones are done often. */
   readonly actions: readonly (typeof actions)[number][];

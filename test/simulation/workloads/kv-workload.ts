@@ -25,7 +25,6 @@ interface Load {
   readonly deathShare: number;
 }
 
-/** See the head of the file. */
 export const kvWorkload: Workload = async (surroundings) => {
   const { world, nowMillis } = surroundings;
   const recorder = new KvRecorder(nowMillis);

@@ -22,7 +22,6 @@ const transferCodes: readonly string[] = [
 ];
 const historyCodes = ["compacted", "future-revision"] as const;
 
-/** See the head of the file. */
 export const maintenanceWorkload: Workload = async (surroundings) => {
   const { world, random, signal, connect, count, nowMillis } = surroundings;
   const calls: MaintenanceCall[] = [];

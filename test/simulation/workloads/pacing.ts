@@ -88,7 +88,7 @@ export type RecordCall<Call extends CallWindow> = <Answer>(
   call: () => Promise<Answer>,
   /** What is noted; undefined for nothing. */
   note: (result: Attempt<Answer>) => Body<Call> | undefined,
-  /** As for {@link attempt}. */
+  /** Error codes that the call may also end with. */
   expected?: readonly string[],
 ) => Promise<boolean>;
 

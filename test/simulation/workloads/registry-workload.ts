@@ -22,7 +22,6 @@ interface LastRow {
   readonly askedMillis: number;
 }
 
-/** See the head of the file. */
 export const registryWorkload: Workload = async (surroundings) => {
   const { world, random, connect, count, nowMillis } = surroundings;
   const observers: RegistryObserver[] = [];
@@ -116,7 +115,7 @@ function register(client: Client, random: SeededRandom): Promise<Registration | 
   return orRefused(() => new Registry(client, { root }).register(instance, options));
 }
 
-/** Undefined for what a registry may refuse. */
+/** Returns undefined if the call fails with an error that a registry may give. */
 async function orRefused<Result>(call: () => Promise<Result>): Promise<Result | undefined> {
   try {
     return await call();

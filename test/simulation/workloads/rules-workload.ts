@@ -27,10 +27,9 @@ const ruleNames = ["a", "b", "c", "d"] as const;
 const options = { propagationDelayMillis: 10, maxRuleSetBytes: 1_000, maxNotes: 20 };
 /** A silent member is noticed by its connection after 15 s. */
 const caughtUpMillis = 35_000;
-/** From then on. */
+/** The time within which a reader that has caught up must see a change. */
 const withinMillis = 1_000;
 
-/** See the head of the file. */
 export const rulesWorkload: Workload = async (surroundings) => {
   const { world, connect, count, nowMillis } = surroundings;
   const changes: RuleChangeRecord[] = [];

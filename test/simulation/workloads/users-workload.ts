@@ -14,13 +14,12 @@ import type { Surroundings, Workload } from "./workload.ts";
 const prefix = "users/";
 /** All keys, and the folders that clients use. */
 const ranges = [prefix, `${prefix}0/`, `${prefix}1/`, `${prefix}2/`];
-/** As the clients are called; each has a role of the same name. */
+/** The users, named as the clients are; each has a role of the same name. */
 const names = ["c0", "c1", "c2", "c3", "c4"];
 /** Seen where a member has not heard yet that users must sign in, or that something has changed. */
 const behind = ["auth-revision-old", "user-empty"];
 const { READ, WRITE, READWRITE } = PermissionType;
 
-/** See the head of the file. */
 export const usersWorkload: Workload = async (surroundings) => {
   const { connect, world, nowMillis } = surroundings;
   const recorder = new KvRecorder(nowMillis, ["permission-denied", ...behind]);

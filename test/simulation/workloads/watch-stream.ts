@@ -13,7 +13,6 @@ import type { WatchLog } from "./watch-log.ts";
 
 const method = services.watch.watch;
 
-/** See the head of the file. */
 export class WatchStream {
   /** When the server has said something last. */
   heardMillis: number;

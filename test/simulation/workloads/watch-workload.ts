@@ -27,7 +27,6 @@ export interface Mirrored extends Surroundings {
  */
 export const catchUpMillis = 35_000;
 
-/** See the head of the file. */
 export const watchWorkload: Workload = async (surroundings) => {
   const { world, random, signal, connect, count, nowMillis } = surroundings;
   const known = { newest: 1, compacted: 0 };

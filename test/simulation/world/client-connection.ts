@@ -131,7 +131,7 @@ export class ClientConnection {
   readonly address: string;
   readonly toServer: Pipe;
   readonly toClient: Pipe;
-  /** Undefined once that end has given the connection up or was told that it is gone. */
+  /** The client's end; undefined once it has given the connection up or was told that it is gone. */
   client: ConnectionEnd | undefined;
   /** Undefined also before the server has accepted it. */
   server: ConnectionEnd | undefined;
@@ -171,7 +171,7 @@ export class ClientConnection {
     this.toClient.sendOut(() => this.#breakClient(words));
   }
 
-  /** It breaks: both ends hear of it, each in its time; what is under way is lost. */
+  /** Breaks the connection: both ends hear of it, each in its time; what is under way is lost. */
   reset(): void {
     const { random, scheduler } = this.#host;
     const words = random.pick(breakWords);

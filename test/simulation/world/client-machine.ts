@@ -8,7 +8,7 @@ import type { World } from "./world.ts";
 export class ClientMachine {
   readonly name: string;
   readonly client: Client;
-  /** For recipes and for waiting; they stop while the machine does. */
+  /** Timers for recipes and for waiting; they stop while the machine does. */
   readonly timers: ProcessTimers;
   readonly #clock: SimClock;
   readonly #world: World;

@@ -38,7 +38,7 @@ interface Cut {
 
 /** The process of a client. */
 export interface ClientProcess {
-  /** Unique. */
+  /** A name that no other client process has. */
   readonly name: string;
   /** Runs work as the process's own: now, or after a pause. */
   deliver(work: () => void): void;
@@ -46,7 +46,6 @@ export interface ClientProcess {
   readonly tell?: ((what: string) => void) | undefined;
 }
 
-/** See the head of the file. */
 export class ClientNetwork {
   readonly #options: ClientNetworkOptions;
   readonly #lives = new Map<string, ServerLife>();

@@ -13,7 +13,7 @@ export interface ArmedFault {
   readonly strike: (operation: SimOperation) => SimFault | undefined;
 }
 
-/** Of what a process may end while a fault of its disk lasts. */
+/** An error of which a process may end while a fault of its disk lasts. */
 export interface Excuse {
   /** What the operation failed with. */
   readonly errno: string;
@@ -31,7 +31,6 @@ export interface Slowness {
   readonly isEverything: boolean;
 }
 
-/** See the head of the file. */
 export class Disk {
   /** Longest delay of a sync while the disk is slow, whatever else makes it slow. */
   slowMillis = 0;

@@ -21,11 +21,10 @@ interface ArmedEffect {
   readonly strike: () => void;
 }
 
-/** See the head of the file. */
 export class Machine {
   readonly memberId: MemberId;
   readonly name: string;
-  /** Among the addresses of the run, from 0. */
+  /** The machine's index among the addresses of the run, from 0. */
   readonly place: number;
   readonly files: SimFileSystem;
   readonly disk: Disk;
@@ -86,7 +85,7 @@ export class Machine {
     return this.#moves > 0;
   }
 
-  /** Its member has refused to go on with this disk; it must be replaced. */
+  /** Whether the member has refused to go on with this disk, which must then be replaced. */
   get isRefused(): boolean {
     return this.refusal !== undefined;
   }

@@ -35,7 +35,7 @@ export interface ProcessOptions {
   readonly life: number;
   readonly bootstrap: Bootstrap;
   readonly random: SeededRandom;
-  /** It ended by itself. */
+  /** Called when the process has ended by itself. */
   readonly onEnd: (error: unknown) => void;
 }
 
@@ -50,7 +50,6 @@ interface Parts {
   readonly stopAdmitting: (() => void) | undefined;
 }
 
-/** See the head of the file. */
 export class MemberProcess implements ObservedProcess {
   readonly memberId: MemberId;
   readonly life: number;
@@ -110,7 +109,7 @@ export class MemberProcess implements ObservedProcess {
     return this.#parts?.streams.maxWatchBufferedBytes;
   }
 
-  /** Undefined while the disk is being opened. */
+  /** The member; undefined while the disk is being opened. */
   get member(): Member | undefined {
     return this.#parts?.member;
   }

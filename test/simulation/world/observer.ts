@@ -20,7 +20,7 @@ export interface ObservedProcess {
   readonly isQuarantined?: boolean | undefined;
   /** Requests on their way through the log; undefined while it starts. */
   readonly pendingProposals?: number | undefined;
-  /** Their bytes. */
+  /** The size of the pending proposals. */
   readonly pendingProposalBytes?: number | undefined;
   /** Linearizable reads that wait. */
   readonly pendingReads?: number | undefined;
@@ -39,7 +39,7 @@ export interface WorldObserver {
   machineAdded?(memberId: MemberId, files: SimFileSystem): void;
   /** A process has opened its disk and begins to take part. */
   started?(process: ObservedProcess): void;
-  /** It ended: by a crash (power or kill), an orderly close, or because it refused to go on. */
+  /** A process ended: by a crash (power or kill), an orderly close, or because it refused to go on. */
   ended?(process: ObservedProcess, how: EndKind): void;
   /** A frame leaves a process for a peer: before any fault of the network. */
   frameLeaves?(process: ObservedProcess, to: MemberId, kind: number, payload: Uint8Array): void;
@@ -57,7 +57,7 @@ export interface WorldObserver {
   readServed?(process: ObservedProcess, floorIndex: number): void;
   /** Role, term or leader changed as this process sees it. */
   softStateChanged?(process: ObservedProcess): void;
-  /** After every event of the simulation in which a process ran. Must be cheap. */
+  /** Called after every event of the simulation in which a process ran. Must be cheap. */
   stepped?(process: ObservedProcess): void;
 }
 

@@ -21,7 +21,7 @@ const redialMaxMillis = 200;
  * its death.
  */
 export class PeerLink {
-  /** Of the sender's machine; undefined when it is not connected or has noticed that it is not. */
+  /** The time of connecting, by the sender's clock; undefined when the link is down or known to be down. */
   connectedSince: number | undefined;
   /** Whether something on the way, or the other end, has forgotten the connection. */
   isForgotten = false;

@@ -41,7 +41,7 @@ export interface NetworkPath extends Path {
   readonly clogs: Set<symbol>;
   /** Sends on what waits because the path is clogged. */
   readonly held: (() => void)[];
-  /** Since when nothing new arrives; undefined while it works. */
+  /** The time since which nothing new arrives; undefined while the path works. */
   brokenSince: number | undefined;
 }
 
@@ -76,7 +76,6 @@ export interface PeerNetworkOptions {
   readonly onFailure: (error: Error) => void;
 }
 
-/** See the head of the file. */
 export class PeerNetwork {
   readonly options: PeerNetworkOptions;
   readonly #paths = new Map<string, NetworkPath>();

@@ -23,7 +23,6 @@ export interface ServeOptions {
   readonly writeBufferBytes: number;
 }
 
-/** See the head of the file. */
 export class ServerLife {
   readonly options: ServeOptions;
   readonly #answerLeaves: (path: string, frame: CallFrame) => void;

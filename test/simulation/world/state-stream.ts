@@ -11,7 +11,6 @@ const lookMillis = 250;
 /** Most pieces of a chunk: where a stream can break. */
 const piecesMax = 6;
 
-/** See the head of the file. */
 export class StateStream {
   readonly path: NetworkPath;
   /** Whether something on the way has forgotten the stream: nothing arrives any more. */

@@ -20,7 +20,6 @@ import type {
 } from "../history/truth.ts";
 import type { ObservedProcess, WorldObserver } from "./observer.ts";
 
-/** See the head of the file. */
 export class TruthRecorder implements WorldObserver, Truth {
   readonly revisions: TruthRevision[] = [];
   readonly leases: TruthLeaseEvent[] = [];

@@ -54,7 +54,6 @@ const spareAddresses = 8;
 /** How long a supervisor waits before it starts an ended process again. */
 const restartMillis = 500;
 
-/** See the head of the file. */
 export class World {
   readonly plan: Plan;
   readonly scheduler: SimScheduler = new SimScheduler();
@@ -63,11 +62,11 @@ export class World {
   readonly cluster: InitialCluster;
   readonly peers: PeerNetwork;
   readonly clients: ClientNetwork;
-  /** Undefined if members have no `--join`. */
+  /** The network for joining; undefined if members have no `--join`. */
   readonly joins: JoinNetwork | undefined;
   readonly machines: Machine[] = [];
   readonly clientMachines: ClientMachine[] = [];
-  /** Of the store that is there now; another one after {@link World.replaceStore}. */
+  /** The history of the current store; {@link World.replaceStore} begins another. */
   truth: TruthRecorder;
   readonly traceHash: TraceHash;
   /** Hears what members do. */

@@ -30,7 +30,7 @@ export class Pod {
   readonly labels: Labels;
   readonly #random: SeededRandom;
   readonly #counters = new Map<string, number>();
-  /** Of each counter; outlives restarts. */
+  /** The value last read of each counter; it outlives restarts. */
   readonly #lastRead = new Map<string, number>();
   /** The scrapes' worth of work that a counter has behind it when it is first read. */
   #age: number;

@@ -50,7 +50,7 @@ const originals = `{pod!="",__name__!="${dropped}"}`;
 export interface Windows extends Steps {
   /** Divides half a window, and is at most the time between two samples of a series. */
   readonly resolutionMillis: number;
-  /** Of the rules, if they have their own: their results go with a flush that is so much later. */
+  /** The rules' own lateness, if they have one: their results go with a flush that is so much later. */
   readonly latenessMillis?: number;
 }
 

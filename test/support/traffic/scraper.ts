@@ -27,7 +27,10 @@ export interface ScraperOptions {
   readonly services: Readonly<Record<string, number>>;
   /** How many scrapes a pod lives for, and runs for between restarts, on average; even. */
   readonly lifeScrapes: number;
-  /** From then on all series have the external label `region`, which ends none by a marker. */
+  /**
+   * The time from which all series have the external label `region`. No staleness marker ends the old
+   * series.
+   */
   readonly relabelMillis?: number;
 }
 

@@ -10,14 +10,14 @@ import { Scraper, type ScraperOptions } from "./scraper.ts";
 import { encodeMetadata, encodeSamples } from "./write-request.ts";
 
 export interface SenderOptions extends Omit<ScraperOptions, "metrics"> {
-  /** Its own, on the loopback interface. */
+  /** The sender's own address, on the loopback interface. */
   readonly address: string;
   /** How far its clock is ahead. */
   readonly aheadMillis: number;
   /** The longest that it keeps a sample, so that others may overtake it. */
   readonly delayMillis: number;
   readonly aggregatorUrl: string;
-  /** Undefined if the aggregator has to reject all its samples. */
+  /** The URL of Prometheus; undefined if the aggregator has to reject all of this sender's samples. */
   readonly prometheusUrl: string | undefined;
 }
 

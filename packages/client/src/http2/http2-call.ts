@@ -18,7 +18,7 @@ export interface Http2CallOptions {
 /** A flag for compression, and the length. */
 const prefixBytes = 5;
 
-/** For a response that is not gRPC's, such as a proxy's. */
+/** gRPC codes by HTTP status, for a response that is not gRPC's, such as a proxy's. */
 const codesOfHttp: ReadonlyMap<number, number> = new Map([
   [401, statusCode.unauthenticated],
   [403, statusCode.permissionDenied],
@@ -26,9 +26,9 @@ const codesOfHttp: ReadonlyMap<number, number> = new Map([
   ...[429, 502, 503, 504].map((status) => [status, statusCode.unavailable] as const),
 ]);
 
-/** See the head of the file. The texts of its errors are those that `classifyError` knows. */
+/** One gRPC call on a stream of HTTP/2. The texts of its errors are those that `classifyError` knows. */
 export class Http2Call {
-  /** Undefined once the call has ended. */
+  /** The call's stream; undefined once the call has ended. */
   #stream: ClientHttp2Stream | undefined;
   readonly #listener: BidiListener;
   readonly #options: Http2CallOptions;

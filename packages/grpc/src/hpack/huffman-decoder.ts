@@ -13,7 +13,7 @@ import { HpackError } from "./hpack-error.ts";
 /** Number of bits that index the lookup table. The codes of most characters in headers fit. */
 const shortBits = 8;
 
-/** For each value of the next 8 bits: symbol * 16 + code length, or 0 if the code is longer. */
+/** A table indexed by the next 8 bits: symbol * 16 + code length, or 0 if the code is longer. */
 const shortCodes = new Uint16Array(1 << shortBits);
 for (let symbol = 0; symbol < endOfString; symbol += 1) {
   const bits = codeBits[symbol] ?? 0;

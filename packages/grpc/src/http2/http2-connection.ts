@@ -38,7 +38,7 @@ export interface SharedByConnections {
 
 /** The owner of a connection. */
 export interface Http2ConnectionOwner {
-  /** See {@link RequestStreamsOwner.onRequest}. */
+  /** Receives a new request, as {@link RequestStreamsOwner.onRequest} does. */
   onRequest(stream: Http2Stream, list: HeaderList): void;
   /** The socket is closed and all streams have ended. */
   onClosed(): void;

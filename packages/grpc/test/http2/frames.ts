@@ -16,7 +16,7 @@ export interface Frame {
 export interface FrameHead {
   readonly type: number;
   readonly flags?: number;
-  /** With the reserved bit, if it is to be set. */
+  /** The stream's id, including the reserved bit if that is to be set. */
   readonly stream?: number;
   /** A false length of the payload. */
   readonly length?: number;

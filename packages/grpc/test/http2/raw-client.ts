@@ -41,10 +41,10 @@ export interface ReceivedFrame extends Frame {
 export interface Answer {
   readonly httpStatus: string | undefined;
   readonly grpcStatus: string | undefined;
-  /** As it came, percent-encoded. */
+  /** The message as received, percent-encoded. */
   readonly grpcMessage: string | undefined;
   readonly body: Buffer;
-  /** Of the RST_STREAM that ended the stream. */
+  /** The error code of the RST_STREAM that ended the stream. */
   readonly reset: string | undefined;
 }
 

@@ -45,7 +45,7 @@ export interface MapOutput {
 
 /** All pairs. Every change makes a new object. */
 export interface MapState {
-  /** In key order. */
+  /** The map's entries, in key order. */
   readonly pairs: ReadonlyMap<string, string>;
   /** The pairs as text. */
   readonly key: string;

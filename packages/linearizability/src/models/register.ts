@@ -13,16 +13,16 @@ export type RegisterInput =
 
 /** What an operation returns. */
 export type RegisterOutput =
-  /** To a read; undefined before the first write. */
+  /** The result of a read; `value` is undefined before the first write. */
   | { readonly kind: "value"; readonly value: string | undefined }
-  /** To a write. */
+  /** The result of a write. */
   | { readonly kind: "done" }
-  /** To a compare-and-set. */
+  /** The result of a compare-and-set. */
   | { readonly kind: "compared"; readonly isSet: boolean };
 
 /** The content of a register. */
 export interface RegisterState {
-  /** Undefined before the first write. */
+  /** The register's value; undefined before the first write. */
   readonly value: string | undefined;
 }
 

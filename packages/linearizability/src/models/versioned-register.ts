@@ -31,11 +31,11 @@ export type VersionedInput =
 
 /** What an operation returned. Only the fields that are present are compared. */
 export interface VersionedOutput {
-  /** For an `if`: whether all conditions held. */
+  /** Whether all conditions of an `if` held. */
   readonly succeeded?: boolean;
   /** The content before the change; `content` is undefined if the register did not exist. */
   readonly before?: { readonly content: VersionedValue | undefined };
-  /** For a deletion: whether the register existed. */
+  /** Whether the register existed before a deletion. */
   readonly existed?: boolean;
 }
 

@@ -56,7 +56,6 @@ type Work =
   | { readonly kind: "entries"; readonly entries: readonly Entry[]; next: number }
   | { readonly kind: "snapshot"; readonly mark: SnapshotMark; readonly durable: Promise<void> };
 
-/** See the head of the file. */
 export class Applier implements MemberPart {
   readonly #state: StateMachine;
   readonly #held: HeldBatches<MemberBatch>;
@@ -154,7 +153,7 @@ export class Applier implements MemberPart {
     this.#isStopped = true;
   }
 
-  /** After `close`: resolves when no snapshot is being installed. */
+  /** Resolves when no snapshot is being installed. Call it after `close`. */
   async finished(): Promise<void> {
     await this.#installing?.catch(() => undefined);
   }

@@ -18,9 +18,9 @@ export type Group = readonly MemberDigest[];
 
 /** The result of a comparison. */
 export interface Verdict {
-  /** Those that are taken to be right; empty if that cannot be decided. */
+  /** The members that are taken to be right; empty if that cannot be decided. */
   readonly reference: Group;
-  /** Those that are not to be trusted; empty if all agree. */
+  /** The members that are not to be trusted; empty if all agree. */
   readonly differing: Group;
 }
 

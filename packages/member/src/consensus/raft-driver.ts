@@ -70,7 +70,6 @@ interface UnfinishedReady {
   readonly onFinish: (() => void) | undefined;
 }
 
-/** See the head of the file. */
 export class RaftDriver implements MemberPart {
   readonly raft: RaftNode;
   readonly #wal: Pick<WriteAheadLog, "append" | "tick">;

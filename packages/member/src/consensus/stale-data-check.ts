@@ -74,7 +74,6 @@ export class StaleDirectoryError extends Error {
   }
 }
 
-/** See the head of the file. */
 export class StaleDataCheck implements MemberPart {
   readonly #memberId: MemberId;
   readonly #raft: RaftNode;

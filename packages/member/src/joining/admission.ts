@@ -45,7 +45,7 @@ export class Admission {
   readonly #member: Member;
   readonly #dependencies: AdmissionDependencies;
   readonly #attempts = new Map<bigint, Attempt>();
-  /** Since when this member has led without a connection to a peer. */
+  /** The time since which this member has led without a connection to each absent peer. */
   #absentSince = new Map<bigint, number>();
   #timer: Timer | undefined;
   #isDisarming = false;

@@ -19,7 +19,7 @@ export interface JoinRequest extends Newcomer {
 /** The response of a process that has no log either. */
 export interface EmptyResponse extends Newcomer {
   readonly kind: "empty";
-  /** Its `--join`, sorted. */
+  /** The URLs of the responding process' `--join`, sorted. */
   readonly joinUrls: readonly string[];
   /** Whether it has listened for a while without being dialled by a member of any cluster. */
   readonly isUnclaimed: boolean;
@@ -33,7 +33,7 @@ export interface MemberResponse {
   readonly standing: "member" | "removed" | "unknown";
   /** The members that the first log entry names, while no other entry has been applied; else none. */
   readonly founders: readonly Omit<Newcomer, "name">[];
-  /** Empty if no leader is known. */
+  /** The leader's URLs; empty if no leader is known. */
   readonly leaderUrls: readonly string[];
   /** Whether the member that the sender would replace is a learner. */
   readonly isLearner: boolean;

@@ -27,7 +27,7 @@ export class JoinRecord {
     this.#path = `${dataDirectory}/joining`;
   }
 
-  /** Undefined if there is no file. @throws Error if the file is damaged. */
+  /** Returns undefined if there is no file. @throws Error if the file is damaged. */
   async read(): Promise<JoinState | undefined> {
     const stat = await this.#files.stat(this.#path);
     if (stat === undefined) return undefined;

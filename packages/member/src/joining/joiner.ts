@@ -76,7 +76,7 @@ export class Joiner {
   readonly #askers = new Set<bigint>();
   /** Peer URLs of members that dialled this process; `--join` may be older than the cluster. */
   readonly #diallers = new Set<string>();
-  /** Undefined until the id is durable, and again once the cluster is chosen. */
+  /** This process' id; undefined until it is durable, and again once the cluster is chosen. */
   #id: bigint | undefined;
   #isLearner = false;
   #hasNewAsker = false;

@@ -47,7 +47,7 @@ export class RenewalBatch implements QueuedRead {
   readonly renewals: LeaseRenewal[] = [];
   /** Monotonic milliseconds at which they fail. */
   readonly endMillis: number;
-  /** Of the read, see {@link QueuedRead}. */
+  /** The deadline of the batch as a {@link QueuedRead}. */
   deadlineMillis = 0;
   /** The term in which they wait for a quorum. */
   term = 0;

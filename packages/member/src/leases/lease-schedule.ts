@@ -202,11 +202,11 @@ export class ScheduledLease {
   deadline: number;
   /** When it is checked next; the key of the heap. */
   checkAt: number;
-  /** Its expiry was proposed: it can no longer be renewed. */
+  /** Whether the lease's expiry was proposed, so that it can no longer be renewed. */
   isExpiring = false;
   /** Whether the log has, or may get, a checkpoint of it; see `lease-checkpoints.ts`. */
   checkpoint: "none" | "made" | "clearing";
-  /** Its index in the heap. */
+  /** The lease's index in the heap. */
   position = 0;
 
   constructor(record: LeaseRecord, deadline: number) {

@@ -50,7 +50,6 @@ type Dependencies = Pick<
   | "isQuarantined"
 >;
 
-/** See the head of the file. */
 export class LogCompactor implements MemberPart {
   readonly #raft: RaftNode;
   readonly #storage: OpenedStorage;

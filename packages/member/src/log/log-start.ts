@@ -35,7 +35,11 @@ export function appendRestoreEntry(wal: WriteAheadLog): Promise<void> {
   return whenDurable((done) => wal.append({ entries: [entry], hardState }, done));
 }
 
-/** See the head of the file. @returns What the log holds afterwards. */
+/**
+ * Compacts the start of a restored member's log, so that new members get a snapshot.
+ *
+ * @returns What the log holds afterwards.
+ */
 export async function compactLogStart(
   log: RecoveredLog,
   storage: {

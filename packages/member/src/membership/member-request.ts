@@ -17,7 +17,7 @@ import {
 /** A change, and the request that it belongs to. */
 export interface MemberRequest {
   readonly term: number;
-  /** Also stands in the log entry that makes the change. */
+  /** The request's id, which is also in the log entry that makes the change. */
   readonly requestId: RequestId;
   readonly change: RequestedMemberChange;
 }
@@ -26,9 +26,9 @@ export interface MemberRequest {
 export type MemberResponse =
   /** The change is in the leader's log. */
   | { readonly kind: "proposed" }
-  /** It is in no log: another change is under way, or the leader is new or about to step down. */
+  /** The change is in no log: another one is under way, or the leader is new or about to step down. */
   | { readonly kind: "later" }
-  /** It is in no log, and is not allowed. */
+  /** The change is not allowed, and is in no log. */
   | { readonly kind: "refused"; readonly error: MemberChangeError };
 
 const termBytes = 8;

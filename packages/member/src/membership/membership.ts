@@ -72,9 +72,9 @@ export type WantedMemberChange =
 
 /** How a change ended. */
 export type MemberChangeEnd =
-  /** It was applied here. `id` is the changed member, `members` are all of them now. */
+  /** The change was applied here. `id` is the changed member, `members` are all members now. */
   | { readonly kind: "changed"; readonly id: bigint; readonly members: readonly MemberRecord[] }
-  /** It will never take effect. */
+  /** The change will never take effect. */
   | { readonly kind: "refused"; readonly error: MemberChangeError }
   | { readonly kind: "failed"; readonly failure: ProposalFailure };
 
@@ -110,7 +110,6 @@ interface Pending {
   attempt: number;
 }
 
-/** See the head of the file. */
 export class Membership implements MemberPart {
   readonly #requests: LeaderRequests;
   readonly #dependencies: Dependencies;
@@ -208,7 +207,7 @@ export class Membership implements MemberPart {
     for (const pending of this.#pending.values()) this.#fail(pending, "stopped");
   }
 
-  /** On the leader: promotes members that were added as voters and have caught up. */
+  /** Promotes members that were added as voters and have caught up. Only the leader does this. */
   #admitVoters(): void {
     const { raft, state, schedule } = this.#dependencies;
     const { awaitedVoters } = state.members;

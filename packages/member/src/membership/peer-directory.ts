@@ -30,7 +30,6 @@ export interface PeerDirectoryDependencies {
 /** Most strangers; another one replaces the one that has been silent for longest. */
 const strangersMax = 16;
 
-/** See the head of the file. */
 export class PeerDirectory implements MemberPart {
   readonly #dependencies: PeerDirectoryDependencies;
   #known = new Map<MemberId, PeerAddress>();

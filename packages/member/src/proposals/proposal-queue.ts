@@ -64,7 +64,7 @@ export interface ProposalBatch<P> {
   readonly term: number;
   readonly firstSequence: number;
   readonly requests: readonly P[];
-  /** Encoded for the log. */
+  /** The batch, encoded for the log. */
   readonly data: Uint8Array;
 }
 
@@ -74,11 +74,10 @@ const wasteMax = 8;
 /** How exactly deadlines are kept. */
 const arrivalStepMillis = 10;
 
-/** See the head of the file. */
 // Hot: whatever can be done once per batch is not done per request.
 export class ProposalQueue<P extends Proposal<Outcome>, Outcome> implements MemberPart {
   readonly #options: ProposalQueueOptions;
-  /** Ascending by sequence. */
+  /** The requests that are in no batch yet, ascending by sequence. */
   #waiting: P[] = [];
   /**
    * Oldest first, which is how they are applied. Not a `Map`: V8 leaves entries in the tables that
@@ -188,7 +187,7 @@ export class ProposalQueue<P extends Proposal<Outcome>, Outcome> implements Memb
     return this.#inFlight.filter((batch) => batch.term === term);
   }
 
-  /** Requests that leaders of earlier terms took and lost wait again; see the head of the file. */
+  /** Puts back into the queue the requests that leaders of earlier terms took and lost. */
   beginTerm(term: number): void {
     const lost = this.#inFlight.filter((batch) => batch.term < term);
     this.#inFlight = this.#inFlight.filter((batch) => batch.term >= term);
@@ -262,7 +261,7 @@ export class ProposalQueue<P extends Proposal<Outcome>, Outcome> implements Memb
     this.#fail(waiting, { reason: "stopped", isUnknown: false });
   }
 
-  /** About the lowest number in the queue. O(1). */
+  /** Returns about the lowest sequence number in the queue. O(1). */
   #oldest(): number | undefined {
     const waiting = this.#waiting[0]?.sequence;
     const sent = this.#inFlight[0]?.firstSequence;

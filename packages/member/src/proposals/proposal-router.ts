@@ -43,7 +43,6 @@ interface StuckEntry {
   readonly batchId: number | undefined;
 }
 
-/** See the head of the file. */
 export class ProposalRouter implements MemberPart {
   /** What other members have forwarded to this one. */
   readonly forwards: ForwardedBatches;
@@ -117,7 +116,7 @@ export class ProposalRouter implements MemberPart {
     this.#queue.giveBack(refusal.forwardId);
   }
 
-  /** What the last connection lost must be resent; see the head of the file. */
+  /** Handles a new connection to a peer: what the last connection lost must be resent. */
   handleConnected(member: MemberId): void {
     this.#isHeld = false;
     this.#repeatTo.add(member);

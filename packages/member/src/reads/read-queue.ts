@@ -42,7 +42,7 @@ export type ReadListener = (failure: ReadFailure | undefined) => void;
 export interface QueuedRead {
   /** Monotonic milliseconds; set by the queue. */
   deadlineMillis: number;
-  /** It may take long, so the clock is checked after it. @default false */
+  /** Whether the read may take long, so that the clock is checked after it. @default false */
   readonly isLong?: boolean;
   /** Called once; see {@link ReadListener}. */
   settle(failure: ReadFailure | undefined): void;
@@ -79,7 +79,7 @@ export interface ReadQueueDependencies {
 interface Round {
   readonly requestId: number;
   readonly beganMillis: number;
-  /** Those that arrived after the previous round was asked for. */
+  /** The reads that arrived after the previous round was asked for. */
   reads: QueuedRead[];
   /** Whether it has taken so long that another round should follow. */
   isSlow: boolean;

@@ -25,9 +25,9 @@ const key = Buffer.from("counter");
 
 /** A write of a client, as the client saw it. */
 export interface SimWrite {
-  /** Unique. */
+  /** A value that no other write has. */
   readonly value: string;
-  /** Undefined while open or when nobody knows. */
+  /** How the write ended; undefined while it is open or when nobody knows. */
   outcome: { readonly revision: number } | "refused" | undefined;
 }
 

@@ -190,7 +190,7 @@ export interface OpenSnapshot extends BackendSnapshot {
 export interface SnapshotRow {
   readonly key: Key;
   readonly valueBytes: number;
-  /** Borrowed until the next row is asked for. */
+  /** The row's value, borrowed until the next row is asked for. */
   value(): Uint8Array;
 }
 

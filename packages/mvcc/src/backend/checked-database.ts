@@ -45,7 +45,7 @@ export class CheckedDatabase {
     return copyBorrowed(borrowed, this.valueBytes(bucket, key, borrowed));
   }
 
-  /** As `get`, for the row of a version that is no tombstone. Hot. */
+  /** Reads the row of a version that is no tombstone, as `get` would. Hot. */
   getVersion(main: number, sub: number): Uint8Array | undefined {
     let borrowed: Uint8Array | undefined;
     try {

@@ -29,7 +29,7 @@ export interface DatabaseEngine {
 export interface DatabaseEnvironment {
   /** A row's value as of the last `refresh`; borrowed until the next read of the environment. */
   get(bucket: BucketName, key: Key): Uint8Array | undefined;
-  /** As `get`, for the row of a version that is no tombstone. */
+  /** Reads the row of a version that is no tombstone, as `get` would. */
   getVersion(main: number, sub: number): Uint8Array | undefined;
   /**
    * Rows from `begin` (at least one byte long) up to `end`; the caller must finish or return it.
@@ -48,13 +48,13 @@ export interface DatabaseEnvironment {
    * @returns Resolves when the transaction is flushed to disk.
    */
   batch(writes: () => void): Promise<unknown>;
-  /** Inside of `batch`. */
+  /** Writes a row. Call it only inside `batch`. */
   put(bucket: BucketName, key: Key, value: Uint8Array): void;
   /**
    * Inside of `batch`: the row between `start` and `end` of a slab, which must not change any more.
    */
   putVersion(main: number, sub: number, isTombstone: boolean, slab: Slab): void;
-  /** Inside of `batch`. */
+  /** Removes a row. Call it only inside `batch`. */
   remove(bucket: BucketName, key: Key): void;
   /** Makes a compact copy safe to write to; other files are left alone. */
   startFreeList(): Promise<void>;

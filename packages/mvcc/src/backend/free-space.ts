@@ -10,7 +10,7 @@ export const maxReserveBytes: number = 128 * 1024 * 1024;
 
 /** What is taken on a disk, and for what. */
 export interface SpaceClaim {
-  /** As in "Cannot defragment the database". */
+  /** What needs the space, worded to follow "Cannot": "defragment the database". */
   readonly action: string;
   /** A file or directory on the disk. */
   readonly path: string;

@@ -61,7 +61,7 @@ export class LmdbEnvironment implements DatabaseEnvironment {
     return this.#buckets[bucket].getBinaryFast(key);
   }
 
-  /** As `get`, for the row of a version that is no tombstone. */
+  /** Reads the row of a version that is no tombstone, as `get` would. */
   getVersion(main: number, sub: number): Uint8Array | undefined {
     return this.#versions.getBinaryFast(this.#versionKey(main, sub, false));
   }

@@ -36,7 +36,7 @@ export interface MemoryBackendOptions {
    */
   readonly commitIntervalMillis?: number;
   readonly timers?: Timers;
-  /** For `snapshotTo` and `replaceWith`. */
+  /** The file system that `snapshotTo` and `replaceWith` use. */
   readonly fileSystem?: FileSystem;
 }
 

@@ -18,14 +18,14 @@ export interface ScanLayer {
 
 /** A place among the ordered row keys of a layer. */
 export interface LayerCursor {
-  /** Undefined after the last. */
+  /** The current key; undefined after the last. */
   readonly key: Key | undefined;
   advance(): void;
 }
 
 /** A walk over stored rows in order. */
 export interface StoredScan {
-  /** Undefined after the last row. */
+  /** The current row's key; undefined after the last row. */
   readonly key: Key | undefined;
   /** Value of the row; a borrowed one is valid until the next read of the database. */
   value(reusesBuffer: boolean): Uint8Array;

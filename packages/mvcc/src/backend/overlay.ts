@@ -67,7 +67,7 @@ export class Overlay {
     return value === undefined && bucket === "key" ? this.versions.get(key) : value;
   }
 
-  /** As `get`, for the row of a version that is no tombstone. */
+  /** Reads the row of a version that is no tombstone, as `get` would. */
   getVersion(main: number, sub: number): OverlayValue | undefined {
     if (main <= this.#writtenMain) {
       const written = this.#rows.key.get(revisionKey(main, sub, false));

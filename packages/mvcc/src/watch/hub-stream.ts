@@ -26,7 +26,6 @@ export interface StreamHost {
   forget(stream: HubStream): void;
 }
 
-/** See {@link WatchStream}. */
 export class HubStream implements WatchStream {
   readonly #hub: StreamHost;
   readonly #output: StreamOutput;

@@ -61,7 +61,7 @@ export class IntervalTree<Item> {
   }
 }
 
-/** Above every key, because keys hold no character beyond U+00FF. */
+/** A bound above every key, because keys hold no character beyond U+00FF. */
 const infinity: Key = "\uffff";
 
 class IntervalNode<Item> {

@@ -26,7 +26,7 @@ export class WatchEvent {
     this.#isCreation = isCreation;
   }
 
-  /** About the length of the wire form, in bytes. */
+  /** The approximate length of the wire form, in bytes. */
   get sizeBytes(): number {
     return this.#row.length;
   }

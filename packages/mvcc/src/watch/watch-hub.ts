@@ -77,22 +77,22 @@ export class WatchHub implements StreamHost {
     return stream;
   }
 
-  /** See {@link EventDispatcher.notify}. Hot. */
+  /** Delivers the events of one new revision, unless events are gathered. Hot. */
   notify(events: readonly WatchEvent[]): void {
     this.#dispatcher.notify(events);
   }
 
-  /** See {@link EventDispatcher.gather}. */
+  /** Keeps events pending until `deliver` is called. */
   gather(): void {
     this.#dispatcher.gather();
   }
 
-  /** See {@link EventDispatcher.deliver}. */
+  /** Delivers pending events. From now on `notify` does so at once. */
   deliver(): void {
     this.#dispatcher.deliver();
   }
 
-  /** See {@link EventDispatcher.settle}. */
+  /** Serves one stream's watchers out of turn, as {@link EventDispatcher.settle} describes. */
   settle(output: StreamOutput, watchers: Iterable<Watcher>): Revision {
     return this.#dispatcher.settle(output, watchers);
   }

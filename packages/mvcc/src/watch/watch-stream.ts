@@ -78,7 +78,7 @@ export type WatchRefusal = "duplicate-id" | "empty-range" | "negative-start-revi
  * from it once can be sent to all of them.
  */
 export interface WatchBatch {
-  /** For the header: revision of the last event when live, current revision during catch-up. */
+  /** The header's revision: that of the last event when live, the current one during catch-up. */
   readonly revision: Revision;
   /** `mvccpb.Event` wire bytes, shared between watchers: must not be changed. At least one. */
   readonly events: readonly Uint8Array[];

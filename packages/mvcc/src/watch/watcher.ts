@@ -21,7 +21,7 @@ export class Watcher {
   readonly output: StreamOutput;
   readonly group: WatcherGroup;
   readonly filter: WatchFilter;
-  /** As requested; 0 for "from now on". */
+  /** The start revision that was requested; 0 for "from now on". */
   readonly startRevision: number;
   /** The first revision whose events the watcher still has to get. */
   nextRevision: number;

@@ -16,7 +16,7 @@ export interface Aggregate {
   /** `without` and no labels keeps each series by itself; `by` and none merges all of a name. */
   readonly grouping: "by" | "without";
   readonly labels: readonly string[];
-  /** None: the rule only drops. */
+  /** The rule's outputs; none if the rule only drops. */
   readonly outputs: readonly AggregateOutput[];
   /** What {@link operators} work on. */
   readonly over: Quantity;
@@ -106,7 +106,7 @@ export const mergeableOutputs: readonly AggregateOutput["type"][] = [
 /** The label, with the value `true`, of the series that takes what is beyond {@link Aggregate.maxSeries}. */
 export const overflowLabel = "quorate_overflow";
 
-/** As {@link Aggregate.record}: results have the names of their inputs. */
+/** The value of {@link Aggregate.record} that gives outputs the names of their input series. */
 export const sameName = "${name}";
 
 /** The most that rules may ask for. */

@@ -33,13 +33,13 @@ export class AggregationIndex {
     }
   }
 
-  /** Those of any time that can match series of a name. */
+  /** The versions, of any time, that can match series of a name. */
   candidates(name: string): readonly AggregationVersion[] {
     const others = this.#others.filter(({ selector }) => selector.admitsName(name));
     return [...(this.#byName.get(name) ?? []), ...others];
   }
 
-  /** Those in force that match a series. */
+  /** The versions that are in force at `atMillis` and match a series. */
   match(metric: Pick<Metric, "name" | "labels">, atMillis: number): readonly AggregationVersion[] {
     if (this.versions.length === 0) return this.versions;
     return [...(this.#byName.get(metric.name) ?? []), ...this.#others].filter(

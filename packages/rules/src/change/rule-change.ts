@@ -22,7 +22,7 @@ export type RuleKind = "mapping" | "rollup" | "aggregation";
 /** Who changes rules, when, and from when on the change holds. */
 export interface ChangeOptions {
   readonly nowNanos: bigint;
-  /** See {@link suggestCutover}. */
+  /** The time at which the change takes effect; {@link suggestCutover} proposes one. */
   readonly cutoverNanos: bigint;
   readonly author: string;
   /** Gives each new rule its id, a UUID. */

@@ -19,7 +19,7 @@ export interface RuleDefinitions {
   readonly namespace?: string;
   readonly mappingRules: readonly MappingDefinition[];
   readonly rollupRules: readonly RollupDefinition[];
-  /** Absent if there never were any. */
+  /** The aggregation rules; absent if there never were any. */
   readonly aggregationRules?: readonly AggregationDefinition[];
 }
 
@@ -33,7 +33,7 @@ export interface RuleDefinition {
   readonly name: string;
   readonly filter: string;
   readonly tags: readonly Tag[];
-  /** Absent if it has none. */
+  /** The rule's options; absent if it has none. */
   readonly options?: RuleOptions;
 }
 

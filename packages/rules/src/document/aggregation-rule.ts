@@ -87,7 +87,7 @@ export function defaultRuleName(filter: string, { record }: Pick<Aggregate, "rec
   return record.includes("${") ? `${filter} as ${record}` : record;
 }
 
-/** As vmagent names its results: `${name}:1m_by_job_${output}`. */
+/** Returns the name that vmagent would give the outputs, such as `${name}:1m_by_job_${output}`. */
 export function conventionalName({
   intervalMillis,
   grouping,

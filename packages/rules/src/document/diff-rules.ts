@@ -19,9 +19,9 @@ export type RuleDifference =
 /** How a rule of one kind differs between two states. */
 export interface DifferenceOf<Kind extends RuleKind, Definition> {
   readonly kind: Kind;
-  /** Absent if the rule is new. */
+  /** The old definition; absent if the rule is new. */
   readonly before?: Definition;
-  /** Absent if the rule is deleted. */
+  /** The new definition; absent if the rule is deleted. */
   readonly after?: Definition;
   /** For a new or deleted rule, all that it says. */
   readonly fields: readonly FieldDifference[];
@@ -29,7 +29,7 @@ export interface DifferenceOf<Kind extends RuleKind, Definition> {
 
 /** One value that differs; `before` or `after` is absent if it has no such value. */
 export interface FieldDifference {
-  /** Such as `targets[0].storagePolicies`. */
+  /** The field's path, such as `targets[0].storagePolicies`. */
   readonly path: string;
   readonly before?: Plain;
   readonly after?: Plain;

@@ -1,6 +1,6 @@
 /** Limits of documents. A namespace with 10,000 rules stays well below all of them. */
 export const documentLimits = {
-  /** Of a text with all its documents. */
+  /** The longest text, with all its documents. */
   characters: 16_777_216,
   /** Levels of maps and lists. */
   depth: 64,

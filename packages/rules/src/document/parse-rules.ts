@@ -13,7 +13,7 @@ import { type Tree } from "./tree.ts";
 export class RuleDocumentError extends Error {
   override readonly name = "RuleDocumentError";
   readonly code = "malformed-rule-document";
-  /** At least one. */
+  /** The problems that were found; at least one. */
   readonly problems: readonly RuleProblem[];
 
   constructor(problems: readonly RuleProblem[]) {

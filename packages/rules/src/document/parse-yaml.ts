@@ -25,7 +25,7 @@ export interface SyntaxProblem extends Place {
 /** The documents of a text. They are of no use unless `problems` is empty. */
 export interface ParsedYaml {
   readonly documents: readonly Document.Parsed[];
-  /** At most 100. */
+  /** The syntax errors; at most 100. */
   readonly problems: readonly SyntaxProblem[];
   readonly placeAt: (offset: number) => Place;
 }

@@ -8,7 +8,7 @@ export interface PlainObject {
 
 /** How rules are written. */
 export interface PlainOptions {
-  /** With the ids of the stored rules, so that a rule can be renamed. @default false */
+  /** Whether to include the ids of the stored rules, so that a rule can be renamed. @default false */
   readonly ids?: boolean;
 }
 

@@ -55,7 +55,7 @@ class YamlReader {
   readonly #maxSize: number;
   /** Values and their characters, of all documents. */
   #size = 0;
-  /** Of this document. */
+  /** The number of values in the current document. */
   #values = 0;
 
   constructor(maxSize: number, offsets: TreeOffsets) {

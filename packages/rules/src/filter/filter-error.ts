@@ -6,9 +6,9 @@ export class FilterError extends Error {
   readonly filter: string;
   /** Index in {@link filter} of the character where the problem begins. */
   readonly position: number;
-  /** Such as `range "z-a" runs backwards`. */
+  /** What is wrong, such as `range "z-a" runs backwards`. */
   readonly problem: string;
-  /** Such as `write "a-z"`. */
+  /** What would be right, such as `write "a-z"`. */
   readonly remedy: string;
 
   /** Name of the rule, where it is known. */

@@ -20,7 +20,7 @@ import { parseAtoms, PatternProblem } from "./parse-atoms.ts";
 
 /** A compiled pattern. Matching takes time linear in the lengths of pattern and value. */
 export class Pattern {
-  /** As it was written. */
+  /** The pattern as it was written. */
   readonly text: string;
   readonly isNegated: boolean;
   readonly #body: Body;
@@ -60,7 +60,7 @@ export class Pattern {
   }
 }
 
-/** See {@link Pattern.literals}. */
+/** The type of {@link Pattern.literals}. */
 export type Literals =
   | { readonly kind: "values"; readonly values: readonly string[] }
   | { readonly kind: "start" | "end"; readonly text: string };
@@ -72,7 +72,10 @@ type Body =
 
 /** Most characters that alternatives are written out to for an index. */
 const expandedMax = 100_000;
-/** And at most so many times the length of the pattern: `{a,b}{c,d}…` doubles with each part. */
+/**
+ * Written-out alternatives are at most this many times as long as the pattern: `{a,b}{c,d}…` doubles
+ * with each part.
+ */
 const expansionMax = 32;
 
 function fits(body: Body, value: string): boolean {

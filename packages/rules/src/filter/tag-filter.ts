@@ -6,9 +6,9 @@ import { Pattern } from "./pattern.ts";
 
 /** Conditions on the tags of a metric, all of which must hold: `name:http_* service:!api-*`. */
 export class TagFilter {
-  /** As it was written. */
+  /** The filter as it was written. */
   readonly text: string;
-  /** In the order of their tags. None: every metric matches. */
+  /** The clauses, in the order of their tags. Without any, every metric matches. */
   readonly clauses: readonly FilterClause[];
 
   /** @internal Use {@link parseFilter}. */
@@ -60,7 +60,7 @@ export interface FilterClause {
 export interface CheckedClause {
   readonly tag: string;
   readonly pattern: string;
-  /** Undefined: the metric has no such tag. */
+  /** The tag's value; undefined if the metric has no such tag. */
   readonly value: string | undefined;
   readonly holds: boolean;
 }

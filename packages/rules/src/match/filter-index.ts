@@ -23,7 +23,7 @@ import { LiteralTree } from "./literal-tree.ts";
 export class FilterIndex {
   readonly #filters: readonly TagFilter[];
   readonly #byTag = new Map<string, TagEntry>();
-  /** Without a clause: they match every metric. */
+  /** The filters without a clause, which match every metric. */
   readonly #matchAll: number[] = [];
 
   constructor(filters: readonly TagFilter[]) {

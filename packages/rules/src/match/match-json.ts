@@ -14,11 +14,11 @@ export interface MatchJson {
   readonly id: string;
   readonly name: string;
   readonly tags: Readonly<Record<string, string>>;
-  /** Of the rules. */
+  /** The namespace of the rules. */
   readonly namespace: string;
   /** The instant that was asked for. */
   readonly time_ms: number;
-  /** Of the rule set as it is stored; 0: there is none. */
+  /** The version of the stored rule set; 0 if there is none. */
   readonly version: number;
   readonly existing: readonly StageJson[];
   readonly new_ids: readonly { readonly id: string; readonly stages: readonly StageJson[] }[];
@@ -98,7 +98,7 @@ export interface ExplainedRuleJson {
   readonly clauses: readonly {
     readonly tag: string;
     readonly pattern: string;
-    /** Null: the metric has no such tag. */
+    /** The tag's value; null if the metric has no such tag. */
     readonly value: string | null;
     readonly holds: boolean;
   }[];

@@ -9,13 +9,13 @@ import type {
 
 /** What the rules make of a metric. Equal results of one set of rules are the same object. */
 export interface MatchResult {
-  /** For the metric under its own id. The last stage that has begun holds. */
+  /** The stages of the metric under its own id. The last stage that has begun is in force. */
   readonly existing: readonly Stage[];
   /** Metrics that rollup rules make, in the order of their ids. */
   readonly newMetrics: readonly NewMetric[];
   /** A rollup rule that matches asks to keep the original, even if a collector would drop it. */
   readonly keepOriginal: boolean;
-  /** From this instant on the result may be another; undefined: never. */
+  /** The time from which the result may differ; undefined if it never does. */
   readonly expiresMillis: number | undefined;
 }
 
@@ -38,7 +38,7 @@ export interface Stage {
 /** The way of samples into the store. Without policies, drop and steps: as if there were no rules. */
 export interface AppliedPipeline extends RuleOptions {
   readonly storagePolicies: readonly StoragePolicy[];
-  /** None: the default of the metric's type. */
+  /** The aggregation types; none means the default of the metric's type. */
   readonly aggregations: readonly AggregationType[];
   readonly dropPolicy: DropPolicy;
   /** Steps behind the first aggregation. */

@@ -109,7 +109,7 @@ function matchAt(versions: readonly Version[], instant: number, idOf: IdOf): Mom
 }
 
 interface AppliedTarget {
-  /** Undefined: for the metric itself. */
+  /** The id of the new metric; undefined if the pipeline is for the metric itself. */
   readonly id: string | undefined;
   readonly pipeline: AppliedPipeline;
 }
@@ -121,7 +121,7 @@ function applyTargets(live: readonly RollupVersion[], idOf: IdOf): readonly Appl
     .flatMap((target) => applyTarget(target, idOf) ?? []);
 }
 
-/** Undefined if the metric lacks a tag for one of the steps. */
+/** Returns undefined if the metric lacks a tag for one of the steps. */
 export function applyTarget(
   { first, pipeline, rest }: Target,
   idOf: IdOf,

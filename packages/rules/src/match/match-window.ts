@@ -103,7 +103,7 @@ export class MatchWindow {
   }
 }
 
-/** Undefined: the metric lacks a tag. */
+/** The id that a rollup makes; undefined if the metric lacks a tag. */
 type Id = string | undefined;
 
 /** Metrics that the same versions match. */
@@ -111,9 +111,9 @@ interface Family {
   readonly versions: readonly Version[];
   /** All steps that make ids. */
   readonly rollups: readonly Rollup[];
-  /** By which of the ids there are, and which are equal. */
+  /** Templates of results, keyed by which of the ids exist and which are equal. */
   readonly templates: Map<string, MatchResult>;
-  /** By the ids that {@link rollups} give. */
+  /** Results, keyed by the ids that {@link rollups} give. */
   readonly results: Map<string, MatchResult>;
 }
 

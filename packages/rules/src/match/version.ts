@@ -45,7 +45,7 @@ interface VersionOf<Snapshot extends RuleSnapshot> {
 export interface Target {
   /** Makes the new metric; undefined: the pipeline is for the metric as it is. */
   readonly first: Rollup | undefined;
-  /** Without {@link AppliedPipeline.ops}. */
+  /** The pipeline without its {@link AppliedPipeline.ops}. */
   readonly pipeline: AppliedPipeline;
   readonly rest: readonly (Rollup | Exclude<PipelineOp, RollupOp>)[];
 }
@@ -55,7 +55,7 @@ export interface Rollup {
   readonly type: "rollup";
   readonly op: RollupOp;
   readonly newName: NewName;
-  /** Of {@link op}, sorted. */
+  /** The tags of {@link op}, sorted. */
   readonly tags: readonly string[];
   readonly ruleTags: readonly Tag[];
 }
@@ -63,7 +63,7 @@ export interface Rollup {
 /** The name of a new metric, cut where the name of the original goes. */
 export interface NewName {
   readonly start: string;
-  /** Undefined: the name of the original is not part of it. */
+  /** The text after the original's name; undefined if that name is not part of the new one. */
   readonly end: string | undefined;
 }
 

@@ -6,9 +6,9 @@ export interface Metric {
   readonly scheme: IdScheme;
   /** The id in the form of its scheme, tags in order. */
   readonly id: string;
-  /** Empty if it has none. */
+  /** The metric's name; empty if it has none. */
   readonly name: string;
-  /** Sorted by the bytes of their names, no name twice. */
+  /** The labels, sorted by the bytes of their names. No name occurs twice. */
   readonly labels: readonly Tag[];
   /**
    * What filters see: {@link labels}, and the name under each tag that filters may use for it. No

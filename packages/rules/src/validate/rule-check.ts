@@ -6,9 +6,9 @@ import { type ValidationSettings } from "./validation-settings.ts";
 /** Collects the problems of one rule. */
 export class RuleCheck {
   readonly settings: ValidationSettings;
-  /** Such as `mappingRules[2]`. */
+  /** The rule's place in the document, such as `mappingRules[2]`. */
   readonly path: string;
-  /** Such as `mapping rule "cpu"`. */
+  /** The rule as messages name it, such as `mapping rule "cpu"`. */
   readonly rule: string;
   /** Whether an error has been found in it. */
   hasErrors = false;
@@ -40,12 +40,12 @@ export class RuleCheck {
 
 /** What is known of the metrics that a rule applies to. */
 export interface MatchedMetrics {
-  /** Undefined: no setting says how to tell. */
+  /** The types of the matched metrics; undefined if no setting says how to tell. */
   readonly types: readonly MetricType[] | undefined;
   /** All of them are gauges, which may fall. */
   readonly areGauges: boolean;
   /** Tags that all of them have; undefined if the filter cannot be read. */
   readonly tags: ReadonlySet<string> | undefined;
-  /** Undefined if the filter cannot be read. */
+  /** The parsed filter; undefined if it cannot be read. */
   readonly filter: TagFilter | undefined;
 }

@@ -22,7 +22,10 @@ export interface Condition {
   readonly end: string;
   /** Whether every value that has {@link start}, and {@link end} behind it, matches. */
   readonly isWildcard: boolean;
-  /** If it has alternatives: each value that matches begins and ends as one of these says. */
+  /**
+   * The condition's alternatives, if it has any: each value that matches begins and ends as one of them
+   * says.
+   */
   readonly branches?: readonly Pick<Condition, "start" | "end">[] | undefined;
   /** The texts of conditions that it rules out: `!~ a.*|b.*` those for `a.*` and `b.*`. */
   readonly excluded?: readonly string[] | undefined;

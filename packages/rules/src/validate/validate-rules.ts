@@ -188,7 +188,7 @@ function checkRollupRule(rule: RollupDefinition, matched: MatchedMetrics, check:
   }
 }
 
-/** As for the aggregator's `--lateness`. */
+/** The greatest lateness of a rule, which is also the limit of the aggregator's `--lateness`. */
 const latenessMaxMillis = 86_400_000;
 
 function checkOptions({ options = {} }: RuleDefinition, check: RuleCheck): void {

@@ -28,7 +28,7 @@ export interface MetricTypeSettings {
   readonly typeTag: string;
   /** @default all */
   readonly allowed?: readonly MetricType[];
-  /** Those that may have several aggregation types. @default timer */
+  /** The metric types that may have several aggregation types. @default timer */
   readonly multiAggregationTypesEnabledFor?: readonly MetricType[];
 }
 
@@ -40,10 +40,10 @@ export interface PolicySettings {
 
 /** What rules may ask for. Whatever is left out is not limited. */
 export interface AllowedPolicies {
-  /** Such as `1m:40d`. */
+  /** The allowed storage policies, such as `1m:40d`. */
   readonly storagePolicies?: readonly string[];
-  /** For samples as they come in. */
+  /** The aggregation types allowed for input samples. */
   readonly firstLevelAggregationTypes?: readonly AggregationType[];
-  /** For what has been aggregated before. */
+  /** The aggregation types allowed for values that have been aggregated before. */
   readonly nonFirstLevelAggregationTypes?: readonly AggregationType[];
 }

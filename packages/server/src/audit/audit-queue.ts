@@ -8,9 +8,9 @@ export interface AuditQueueDependencies extends Pick<Runtime, "clock" | "timers"
   readonly droppedLines: Counter;
 }
 
-/** Of a change in memory, besides its keys. */
+/** The memory that a change takes besides its keys. */
 const overheadBytes = 200;
-/** About this much text is made in one turn of the event loop. */
+/** The approximate amount of text that is made in one turn of the event loop. */
 const sliceBytes = 256 * 1024;
 const retryMillis = 250;
 const closeMillis = 2_000;

@@ -36,7 +36,7 @@ export interface FeatureGate {
 const offAlpha: FeatureGate = { stage: "ALPHA", isOn: false };
 const onBeta: FeatureGate = { stage: "BETA", isOn: true };
 
-/** By name. */
+/** etcd's feature gates, by name. */
 export const featureGates: ReadonlyMap<string, FeatureGate> = new Map([
   ["AllAlpha", offAlpha],
   ["AllBeta", { stage: "BETA", isOn: false }],

@@ -21,11 +21,14 @@ export type LoadedOptions =
   | {
       readonly kind: "invalid";
       readonly problems: readonly string[];
-      /** As etcd: 2 for a flag that is unknown or cannot be parsed, 1 for everything else. */
+      /**
+       * The exit code, as in etcd: 2 for a flag that is unknown or cannot be parsed, 1 for everything
+       * else.
+       */
       readonly exitCode: 1 | 2;
     };
 
-/** In etcd's words, for operators who search the log for them. */
+/** Warnings about deprecated flags, in etcd's words, for operators who search the log for them. */
 const deprecated: ReadonlyMap<string, string> = new Map([
   ["max-snapshots", "--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8."],
   [

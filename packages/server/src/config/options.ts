@@ -40,7 +40,7 @@ export interface ClusterOptions {
 export interface MemberOptions {
   readonly name: string;
   readonly dataDirectory: string;
-  /** Undefined: inside the data directory. */
+  /** The log's directory; undefined if it is inside the data directory. */
   readonly walDirectory: string | undefined;
   readonly listenClientUrls: readonly string[];
   readonly listenPeerUrls: readonly string[];
@@ -56,9 +56,9 @@ export interface MemberOptions {
   readonly join?: JoinOptions | undefined;
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
-  /** Undefined: the default of the write-ahead log. */
+  /** The size of a segment; undefined for the default of the write-ahead log. */
   readonly walSegmentBytes: number | undefined;
-  /** Undefined: no limit. */
+  /** The quota; undefined if there is no limit. */
   readonly quotaBytes: number | undefined;
   /** Defragment before serving if that frees at least this much; 0: never. @default 0 */
   readonly bootstrapDefragmentBytes?: number;
@@ -73,7 +73,7 @@ export interface MemberOptions {
   readonly keepaliveTimeoutMillis: number;
   /** Which HTTP/2 implementation serves gRPC. */
   readonly grpcTransport: "native" | "grpc-js";
-  /** Undefined: all hosts. */
+  /** The hosts that are allowed; undefined allows all. */
   readonly hostAllowList: readonly string[] | undefined;
   /** Names of the console besides the member's own; `*` allows all. @default `hostAllowList` */
   readonly consoleHosts?: readonly string[];
@@ -147,7 +147,7 @@ export function completeSettings(given: ReadonlyMap<string, Setting>): Map<strin
   return settings;
 }
 
-/** Undefined for URLs that cannot be dialled: a wildcard address, or port 0 for any free port. */
+/** Returns undefined for URLs that cannot be dialled: a wildcard address, or port 0 for any free port. */
 function dialable(urls: string): string | undefined {
   return /\/\/(0\.0\.0\.0|\[::\])|:0(,|$)/.test(urls) ? undefined : urls;
 }

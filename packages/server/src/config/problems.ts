@@ -6,7 +6,10 @@ const maxSentences = 100;
 /** Everything wrong with the settings, collected so that it can be reported at once. */
 export class Problems {
   readonly sentences: string[] = [];
-  /** As etcd: 2 if a flag is unknown or its text cannot be parsed, 1 for everything else. */
+  /**
+   * The exit code, as in etcd: 2 if a flag is unknown or its text cannot be parsed, 1 for everything
+   * else.
+   */
   exitCode: 1 | 2 = 1;
 
   add(problem: string): void {
@@ -16,7 +19,7 @@ export class Problems {
     if (!this.sentences.includes(sentence)) this.sentences.push(sentence);
   }
 
-  /** For mistakes that only a command line can contain. */
+  /** Adds a mistake that only a command line can contain. */
   addUnreadable(sentence: string): void {
     this.add(sentence);
     this.exitCode = 2;

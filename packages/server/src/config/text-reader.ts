@@ -107,7 +107,7 @@ export class TextReader {
     else this.refuse(name, reason);
   }
 
-  /** For a text that etcd cannot parse either, which changes the exit code. */
+  /** Refuses a text that etcd cannot parse either, which changes the exit code. */
   #refuseUnreadable(name: string, reason: string): void {
     if (this.#isTyped(name)) this.#problems.addUnreadable(this.#sentence(name, reason));
     else this.refuse(name, reason);

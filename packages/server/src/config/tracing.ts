@@ -2,10 +2,10 @@ import type { TextReader } from "./text-reader.ts";
 
 /** Where a member sends its spans, and which. */
 export interface TracingOptions {
-  /** Of a collector that accepts OTLP over gRPC. */
+  /** The URL of a collector that accepts OTLP over gRPC. */
   readonly url: string;
   readonly serviceName: string;
-  /** Empty for none. */
+  /** The id of this instance in traces; empty for none. */
   readonly instanceId: string;
   /** The share of calls without a trace context that are traced, from 0 to 1. */
   readonly samplingRatio: number;

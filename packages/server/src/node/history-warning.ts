@@ -46,7 +46,7 @@ export function warnOfGrowingHistory(
   return { close: () => closed.abort() };
 }
 
-/** Undefined while the member may still have to apply compactions that the others have made. */
+/** Returns undefined while the member may still have to apply compactions that the others have made. */
 export function historyOf(member: Member): History | undefined {
   if (!member.hasJoined || member.isRestoring || member.leader === undefined) return undefined;
   const { store } = member.state;

@@ -16,7 +16,7 @@ const maxKept = 10;
 export class MassDeletions {
   readonly #instruments: Instruments;
   readonly #clock: Clock;
-  /** By revision, oldest first. */
+  /** The number of deleted keys by revision, oldest first. */
   readonly #keys = new Map<number, number>();
 
   constructor(instruments: Instruments, clock: Clock) {

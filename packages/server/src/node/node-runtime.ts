@@ -7,11 +7,11 @@ import type { NodeMetrics } from "./node-metrics.ts";
 /** What the parts of a server process share. */
 export interface NodeRuntime extends Runtime {
   readonly metrics: NodeMetrics;
-  /** Undefined while tracing is off. */
+  /** The exporter of spans; undefined while tracing is off. */
   readonly tracing: OtlpTracing | undefined;
   /** The limit of connections for each client listener. */
   readonly maxConnections: number;
-  /** Those for clients; undefined without any. */
+  /** The certificates for serving clients; undefined without any. */
   readonly certificates: Certificates | undefined;
   readonly peerSockets: PeerSockets;
 }

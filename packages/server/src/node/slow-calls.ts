@@ -1,7 +1,7 @@
 import { StatusCode, type RpcObserver } from "@quorate/grpc";
 import type { Clock, Logger } from "@quorate/platform";
 
-/** At most one line per second: a slow member is slow for thousands of requests. */
+/** The least time between two log lines: a slow member is slow for thousands of requests. */
 const pauseMillis = 1_000;
 
 /**

@@ -39,7 +39,6 @@ export interface PeerLinkOptions {
   readonly maxQueuedBytes: number;
 }
 
-/** See {@link PeerLinkOptions}. */
 export const defaultPeerLinkOptions: PeerLinkOptions = {
   connectTimeoutMillis: 2_000,
   minRetryMillis: 50,

@@ -37,7 +37,7 @@ interface Trouble {
 export class PeerReports {
   readonly #dependencies: PeerReportsDependencies;
   readonly #troubles = new Map<string, Trouble>();
-  /** For each peer whose last round trips were too long, how many, and the shortest of them. */
+  /** The peers whose last round trips were too long: how many were, and the shortest of them. */
   readonly #longRoundTrips = new Map<MemberId, { count: number; shortestMillis: number }>();
 
   constructor(dependencies: PeerReportsDependencies) {

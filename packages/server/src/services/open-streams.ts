@@ -10,7 +10,7 @@ import { toStatus } from "./status.ts";
  * leader after one to two; here they know at once, because its connections break.
  */
 const leaderLossElections = 2;
-/** After how many more election timeouts without a leader streams are ended, as in etcd. */
+/** The number of further election timeouts without a leader after which streams are ended, as in etcd. */
 const leaderlessElections = 3;
 
 /**
@@ -23,7 +23,7 @@ export class OpenStreams {
   readonly #context: ServiceContext;
   /** Each with a callback that releases its resources. */
   readonly #streams = new Map<RpcStream, () => void>();
-  /** Those with watches. */
+  /** The streams that have watches. */
   readonly #watches = new Set<RpcStream>();
   #timer: Timer | undefined;
   /** Whether there is a leader, or was one until a short while ago. */
@@ -56,7 +56,7 @@ export class OpenStreams {
     checkCall(this.#context, stream, isServedByLearner, this.#isLeaderKnown);
   }
 
-  /** As {@link OpenStreams.admit}, but ends a refused stream with its status and returns false. */
+  /** Works like {@link OpenStreams.admit}, but ends a refused stream with its status and returns false. */
   admitOrFail(stream: RpcStream, rules?: CallRules): boolean {
     try {
       this.admit(stream, rules);

@@ -12,7 +12,7 @@ export interface ServiceOptions {
   /** Largest request that enters the log, in bytes. */
   readonly requestBytesMax: number;
   readonly transactionOperationsMax: number;
-  /** Undefined: no limit. */
+  /** The quota; undefined if there is no limit. */
   readonly quotaBytes: number | undefined;
   readonly heartbeatMillis: number;
   readonly electionTimeoutMillis: number;

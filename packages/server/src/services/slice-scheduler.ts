@@ -19,7 +19,7 @@ export interface SlicedTask {
   readonly heldBytes: number | undefined;
   /** Whether the call has gone away, so that the task can be dropped. */
   readonly isCancelled: boolean;
-  /** As `UnaryCall.waitForTurn`. The task leaves the rotation meanwhile. @default it never waits */
+  /** Works like `UnaryCall.waitForTurn`. The task leaves the rotation meanwhile. @default it never waits */
   waitForTurn?(resume: () => void): boolean;
   /** Runs the next slice. Must not throw. Returns whether there is more to do. */
   runSlice(): boolean;
@@ -32,7 +32,6 @@ const defaultMaxHeldBytes = 256 * 1024 * 1024;
 /** Pause between slices of that one while clients are slow to read what was sent. */
 const pauseMillis = 50;
 
-/** See the top of the file. */
 export class SliceScheduler {
   readonly #clock: Clock;
   readonly #timers: Timers;
@@ -104,7 +103,7 @@ export class SliceScheduler {
 
   readonly #now = (): number => this.#clock.monotonicMillis();
 
-  /** As of the last count of unsent responses. */
+  /** Whether held and unsent responses have reached their limit, as of the last count of unsent ones. */
   get #isFull(): boolean {
     return this.#heldBytes + this.#unsent.bytes >= this.#maxHeldBytes;
   }

@@ -2,7 +2,7 @@ import { createSocket, type Socket } from "node:dgram";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
 
-/** Below are ports that well-known services have, in use or not. */
+/** The lowest port to use. Well-known services have ports below it, in use or not. */
 const firstPort = 10_000;
 /** Where the kernel of Linux begins to give ports to outgoing connections, if nobody chose. */
 const usualEphemeralPort = 32_768;

@@ -8,7 +8,7 @@ export interface TlsSettings {
   /** Certificate and key of this member, in PEM. */
   readonly certFile: string;
   readonly keyFile: string;
-  /** Those for connections that this member opens; the same if none are given. */
+  /** Certificate and key for connections that this member opens; those above if none are given. */
   readonly clientCertFile: string;
   readonly clientKeyFile: string;
   /** Make certificate and key unless they are there. @default they are given */
@@ -25,7 +25,7 @@ export interface TlsSettings {
   readonly isAddressChecked?: boolean;
   readonly minVersion: "TLSv1.2" | "TLSv1.3";
   readonly maxVersion: "TLSv1.2" | "TLSv1.3";
-  /** As OpenSSL names them; undefined: Node's choice. */
+  /** The ciphers, as OpenSSL names them; undefined leaves the choice to Node. */
   readonly ciphers: string | undefined;
 }
 
@@ -89,7 +89,7 @@ export function readTls(
   };
 }
 
-/** For `--auto-tls`: only if there are URLs with `https`, and no certificate is given. */
+/** Reads `--auto-tls`, which applies only if there are URLs with `https` and no certificate is given. */
 function readSelfSigned(
   reader: TextReader,
   side: "" | "peer-",

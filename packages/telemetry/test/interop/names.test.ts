@@ -61,7 +61,7 @@ describe("the catalogue and etcd", { skip: !isInstalled("etcd") }, () => {
 
 interface EtcdFamily {
   readonly type: string;
-  /** Undefined when there was no sample to look at. */
+  /** The names of the family's labels; undefined when there was no sample to look at. */
   labels: string[] | undefined;
   readonly bounds: string[];
 }

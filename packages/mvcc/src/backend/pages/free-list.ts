@@ -52,7 +52,7 @@ export class FreeRecord {
     }
   }
 
-  /** After the last words. */
+  /** Checks that the record is complete. Call it after the last words. */
   end(): void {
     if (this.#run > 0) this.#refuse(this.#page, "a run of free pages has no first page");
   }

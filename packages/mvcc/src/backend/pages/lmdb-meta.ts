@@ -55,7 +55,7 @@ export interface TreeRecord {
   /** Branches, leaves and the pages of large values. */
   readonly pages: number;
   readonly entries: number;
-  /** Undefined without rows. */
+  /** The root page; undefined if the tree has no rows. */
   readonly root: number | undefined;
 }
 

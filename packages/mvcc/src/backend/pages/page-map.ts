@@ -19,9 +19,9 @@ export class PageMap {
   readonly #lastPage: number;
   readonly #refuse: RefusePage;
   readonly #roles: Uint8Array;
-  /** Of a leaf: its branch. Of the first page of a value: its pages. */
+  /** A number for each page: a leaf has its branch, the first page of a value has the value's page count. */
   readonly #details: Uint32Array;
-  /** Of a leaf: which child of its branch. */
+  /** The position of each leaf among the children of its branch. */
   readonly #children: Uint16Array;
   /** Free pages after the end of the file, as begin and end. */
   readonly #freeBehind: { readonly begin: number; readonly end: number }[] = [];

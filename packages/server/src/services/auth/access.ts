@@ -27,9 +27,9 @@ import { hashOfToken, SimpleTokens, type Identity } from "./tokens.ts";
 
 /** How users are known. */
 export interface AccessOptions {
-  /** Undefined: simple tokens. */
+  /** The issuer of JSON web tokens; undefined if simple tokens are used. */
   readonly jwt: JwtTokens | undefined;
-  /** Of simple tokens that are not used. */
+  /** How long an unused simple token stays valid. */
   readonly tokenTtlMillis: number;
   readonly bcryptCost: number;
   /** Whether the common name of a client's certificate names its user. */
@@ -44,7 +44,6 @@ const defaultAccessOptions: AccessOptions = {
   hasCertificateUsers: false,
 };
 
-/** See the head of the file. */
 export class Access implements AuthListener {
   readonly passwords: Passwords;
   readonly #member: Member;
@@ -140,7 +139,7 @@ export class Access implements AuthListener {
     return { token, announcement: undefined };
   }
 
-  /** As {@link Access.identify}; undefined while nobody needs to sign in. */
+  /** Calls {@link Access.identify}, or returns undefined while nobody needs to sign in. */
   identityOf(call: RpcCall): Identity | undefined {
     return this.isEnabled ? this.identify(call) : undefined;
   }

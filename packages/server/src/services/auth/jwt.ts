@@ -28,9 +28,12 @@ export const jwtMethods: readonly string[] = [
 /** How tokens are signed. */
 export interface JwtSettings {
   readonly method: string;
-  /** In PEM; for the methods HS..., the secret itself. Undefined: this member only checks tokens. */
+  /**
+   * The signing key in PEM; for the methods HS..., the secret itself. Undefined if this member only
+   * checks tokens.
+   */
   readonly privateKey: Buffer | undefined;
-  /** In PEM. Undefined: made from the private key. */
+  /** The public key in PEM; undefined if it is made from the private key. */
   readonly publicKey: Buffer | undefined;
   readonly ttlMillis: number;
 }

@@ -13,7 +13,6 @@ const maxRunning = 2;
 const maxWaiting = 10_000;
 const maxRemembered = 10_000;
 
-/** See the head of the file. */
 export class Passwords {
   readonly #cost: number;
   #running = 0;

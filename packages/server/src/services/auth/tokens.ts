@@ -5,7 +5,7 @@ import type { Clock, Random } from "@quorate/platform";
 /** Who makes a call. */
 export interface Identity {
   readonly user: string;
-  /** At which the identity was confirmed; any later change of users or roles makes it void. */
+  /** The auth revision at which the identity was confirmed; any later change of users or roles voids it. */
   readonly authRevision: number;
 }
 
@@ -44,7 +44,7 @@ export class SimpleTokens {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #ttlMillis: number;
-  /** By hash; what was used last stands last. */
+  /** The tokens by their hash, the most recently used last. */
   readonly #tokens = new Map<string, { readonly user: string; readonly untilMillis: number }>();
   readonly #hashes = new TokenCache<string>();
 

@@ -13,7 +13,6 @@ import { noopLogger, type Logger } from "@quorate/platform";
 import { cancelledError, EmbeddedCallError, type Caller } from "./embedded-call.ts";
 import { EmbeddedStream, type StreamReceiver } from "./embedded-stream.ts";
 
-/** See the head of the file. */
 export class EmbeddedClient {
   readonly #methods: ReadonlyMap<string, RpcMethod>;
   readonly #logger: Logger;

@@ -27,7 +27,7 @@ interface KeptList extends ReadList {
  */
 export class SharedLists {
   readonly #context: ServiceContext;
-  /** By the bytes of the request. */
+  /** The kept lists, by the bytes of their request. */
   readonly #lists = new Map<Key, KeptList>();
   #bytes = 0;
 

@@ -16,7 +16,7 @@ export class UnsentResponses {
   #responses: { readonly call: RespondedCall; readonly untilMillis: number }[] = [];
   #bytes = 0;
 
-  /** As of the last {@link UnsentResponses.count}. */
+  /** The unsent bytes as of the last {@link UnsentResponses.count}. */
   get bytes(): number {
     return this.#bytes;
   }

@@ -75,7 +75,7 @@ class RenewalStream implements RenewalOwner {
   readonly #context: ServiceContext;
   readonly #stream: BidiStream;
   readonly #parts: RenewalStreamParts;
-  /** In the order of requests. Those before `#first` have been responded to. */
+  /** The renewals in the order of their requests. Those before `#first` have been responded to. */
   readonly #renewals: LeaseRenewal[] = [];
   #first = 0;
   /** Whether responses will be written at the end of this turn. */

@@ -25,7 +25,7 @@ class DatabaseHash implements SlicedTask {
   readonly #context: ServiceContext;
   readonly #reply: Reply<HashResponseInit>;
   readonly #buckets = [...bucketNames];
-  /** In the first of the buckets that are left. */
+  /** The key at which hashing goes on, in the first of the buckets that are left. */
   #begin: Key = "";
   #hash = 0;
 

@@ -83,7 +83,7 @@ export function watchMethods(context: ServiceContext, streams: OpenStreams): rea
 
 interface Watcher {
   readonly id: bigint;
-  /** See {@link encodeIdField}. */
+  /** The watcher's id, encoded by {@link encodeIdField}. */
   readonly idField: Uint8Array;
   readonly isFragmented: boolean;
   readonly hasProgress: boolean;
@@ -91,7 +91,7 @@ interface Watcher {
   hasNews: boolean;
   readonly key: Key;
   readonly rangeEnd: Key;
-  /** Undefined: nobody had to sign in. */
+  /** The user who created the watcher; undefined if nobody had to sign in. */
   readonly user: string | undefined;
 }
 
@@ -387,7 +387,7 @@ const refusalReasons: Readonly<Record<WatchRefusal, string>> = {
   "negative-start-revision": watchCancelReasons.compacted,
 };
 
-/** As etcd says it. */
+/** Words a denial as etcd does. */
 function denialOf(error: unknown): string {
   const { message } = toStatus(error);
   const reasons: readonly string[] = Object.values(watchCancelReasons);
