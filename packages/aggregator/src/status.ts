@@ -1,3 +1,4 @@
+import type { AggregatorState, AggregatorStatus } from "@quorate/placement/internal";
 import { type Clock, redactUrl } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import { formatDuration } from "@quorate/rules";
@@ -23,7 +24,7 @@ export class Status {
   }
 
   /** The body of `/status`. @remarks Asks the store for the leader. */
-  async report(warnings: readonly string[]): Promise<unknown> {
+  async report(warnings: readonly string[]): Promise<AggregatorStatus> {
     const { pipeline, shardSet, queue, shardSetNumber } = this.#sources.replica;
     const aggregation = pipeline?.aggregation;
     const leader = await this.#sources.replica.leader().catch(() => undefined);
@@ -76,7 +77,7 @@ export class Status {
     });
   }
 
-  state(): "starting" | "waiting for the disk" | "waiting for the store" | "leader" | "follower" {
+  state(): AggregatorState {
     const { pipeline, isReady, shardSet } = this.#sources.replica;
     if (pipeline?.isReady !== true) return "starting";
     if (pipeline.diskProblem !== undefined) return "waiting for the disk";

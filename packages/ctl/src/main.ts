@@ -16,8 +16,8 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
     // A command that forwards signals to a child program has its own listener, and handles them itself.
     if (process.listenerCount(signal) > 1) return;
     // A command that has to clean up listens for the abort. A second Ctrl-C exits at once.
-    const isHeard = getEventListeners(interruption.signal, "abort").length > 0;
-    if (interruption.signal.aborted || !isHeard) process.exit(exitCodes.interrupted);
+    const isHandled = getEventListeners(interruption.signal, "abort").length > 0;
+    if (interruption.signal.aborted || !isHandled) process.exit(exitCodes.interrupted);
     interruption.abort();
   });
 }

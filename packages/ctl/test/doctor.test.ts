@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
 import { connect, op } from "@quorate/client";
+import type { Diagnosis, Finding } from "@quorate/operations/doctor";
+import { readMemberFacts } from "@quorate/operations/members";
 import { CatalogKeys } from "@quorate/registry";
 import { startTestCluster, type TestCluster } from "@quorate/server/testing";
-import type { Diagnosis, Finding } from "../src/doctor/finding.ts";
-import { readMemberFacts } from "../src/doctor/member-facts.ts";
 import { type Outcome, quoratectl } from "./host.ts";
 
 /** They depend on the machine that runs the test. */

@@ -1,8 +1,10 @@
 import { setTimeout as pause } from "node:timers/promises";
+import { readInstanceStatus } from "@quorate/operations/aggregators";
+import { requestPath } from "@quorate/operations/io";
 import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { askInstance, checkUrls, defaultTimeoutMillis, readStatus } from "./instance-status.ts";
+import { checkUrls, requestOptionsOf } from "./instance-status.ts";
 import { openPlacement } from "./placement-access.ts";
 
 /** Flags of `quoratectl aggregator resign`. */
@@ -19,14 +21,18 @@ export async function resign(context: Context, { url, prefix }: ResignFlags): Pr
     throw new CommandLineError(["--url is missing: expected that of an instance"]);
   }
   checkUrls([url]);
-  const { output, globals, signal } = context;
-  const { id, state, shardSet, leader } = await readStatus(context, url);
+  const { output, signal } = context;
+  const options = await requestOptionsOf(context, [url]);
+  const { id, state, shardSet, leader } = await readInstanceStatus(url, options);
   if (state !== "leader") {
     output.note(`"${id}" does not lead${leader === null ? "" : `: "${leader.id}" does`}.`);
     return;
   }
   const authorization = await authorizationOf(context, prefix, shardSet ?? 0);
-  const { status, body } = await askInstance(context, url, "POST", "resign", authorization);
+  const { status, body } = await requestPath(url, "resign", options, {
+    method: "POST",
+    headers: authorization === undefined ? {} : { authorization },
+  });
   if (status === 401 || status === 403) {
     const needed = "--user, or --cert and --key, of a user who may write the aggregator's keys";
     throw new Failure("error", `"${id}" refuses to resign (${status}): expected ${needed}`);
@@ -34,9 +40,9 @@ export async function resign(context: Context, { url, prefix }: ResignFlags): Pr
   if (status !== 200) {
     throw new Failure("serverError", `"${id}" cannot resign: it answers ${status}: ${body}`);
   }
-  const end = performance.now() + (globals["command-timeout"] ?? defaultTimeoutMillis);
+  const end = performance.now() + options.timeoutMillis;
   while (performance.now() < end) {
-    const { leader: next } = await readStatus(context, url);
+    const { leader: next } = await readInstanceStatus(url, options);
     if (next?.id === id) {
       const problem = "no other replica runs; start one first";
       throw new Failure("error", `"${id}" leads shard set ${shardSet} again: ${problem}`);

@@ -1,10 +1,9 @@
 /** The page "Cluster". */
 import type { ClusterView, Diagnosis, MemberView } from "@quorate/console";
 import type { Route } from "@quorate/http";
-import { tlsOf } from "../aggregator/instance-status.ts";
-import { type MemberFacts, readMemberFacts } from "../doctor/member-facts.ts";
-import { toleranceOfMembers } from "../doctor/member-tolerance.ts";
+import { type MemberFacts, readMemberFacts, toleranceOfMembers } from "@quorate/operations/members";
 import type { Context } from "../program/context.ts";
+import { tlsOf } from "../program/tls.ts";
 import type { Endpoints } from "./endpoint.ts";
 import { readAccess } from "./users.ts";
 
@@ -25,7 +24,7 @@ export function clusterRoutes({ get }: Endpoints, { globals }: Context): readonl
     }),
     get("/doctor", async ({ client }): Promise<Diagnosis> => {
       // It needs much that would delay the first page.
-      const { diagnose } = await import("../doctor/diagnose.ts");
+      const { diagnose } = await import("@quorate/operations/doctor");
       return await diagnose(client, { tls: await tlsOf(globals) });
     }),
     get("/users", readAccess),

@@ -10,6 +10,7 @@ import type {
 } from "@quorate/console";
 import type { ServicePage } from "@quorate/console/internal";
 import type { Route } from "@quorate/http";
+import { outputOf, changeMaintenance } from "@quorate/operations/services";
 import { redactUrls, within } from "@quorate/platform";
 import {
   agentCheckId,
@@ -24,8 +25,6 @@ import {
 } from "@quorate/registry";
 import { defaultHistoryRoot, isProgram } from "@quorate/registry/internal";
 import { z } from "zod";
-import { outputOf } from "../services/instance-text.ts";
-import { changeMaintenance } from "../services/node-change.ts";
 import { type Catalogs, largeInstances, leftOutOf } from "./catalogs.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
 import { readServiceNames } from "./service-names.ts";

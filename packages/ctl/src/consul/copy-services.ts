@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { type CheckRegistration, parseCheck, parseService } from "@quorate/consul-api";
 import { parseWith } from "@quorate/consul-api/internal";
 import { HttpError } from "@quorate/http";
+import { openCatalog } from "@quorate/operations/services";
 import { counted } from "@quorate/operations/text";
 import {
   agentCheckId,
@@ -13,7 +14,6 @@ import {
   type ServiceDefinition,
 } from "@quorate/registry";
 import { z } from "zod";
-import { openCatalog } from "../services/catalog-access.ts";
 import type { Counts, Job } from "./job.ts";
 
 const pairs = z.record(z.string(), z.string()).nullish();

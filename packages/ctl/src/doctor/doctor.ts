@@ -1,10 +1,9 @@
+import { diagnose, type Diagnosis, type Finding } from "@quorate/operations/doctor";
 import { counted } from "@quorate/operations/text";
-import { tlsOf } from "../aggregator/instance-status.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import type { Output } from "../program/output.ts";
-import { diagnose } from "./diagnose.ts";
-import type { Diagnosis, Finding } from "./finding.ts";
+import { tlsOf } from "../program/tls.ts";
 
 /** Flags of `quoratectl doctor`. */
 export interface DoctorFlags {

@@ -1,6 +1,6 @@
 import { ServerError } from "@quorate/client";
 import { CommandLineError } from "@quorate/program";
-import { patiently } from "../member/members.ts";
+import { longCallOptions } from "../member/members.ts";
 import { confirm } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 
@@ -27,7 +27,7 @@ export async function compact(
       () =>
         client.compact(revision, {
           physical: flags.physical,
-          ...(flags.physical && patiently(context)),
+          ...(flags.physical && longCallOptions(context)),
         }),
     );
   } catch (error) {

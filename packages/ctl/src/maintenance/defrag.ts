@@ -1,7 +1,7 @@
-import { askStatus, endpointsOf, failureText, patiently } from "../member/members.ts";
+import { sizeText } from "@quorate/operations/text";
+import { askStatus, endpointsOf, failureText, longCallOptions } from "../member/members.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { sizeText } from "../program/readable.ts";
 
 /** Defragments members, one at a time. */
 export async function defrag(
@@ -21,7 +21,7 @@ export async function defrag(
       const { maintenance } = await context.memberClient(endpoint);
       await output.withProgress(
         () => `Defragmenting ${endpoint}, for ${took(0)}`,
-        () => maintenance.defragment({}, patiently(context)),
+        () => maintenance.defragment({}, longCallOptions(context)),
       );
       output.write(`Finished defragmenting etcd member[${endpoint}]. took ${took(3)}\n`);
       const { status } = await askStatus(context, endpoint);

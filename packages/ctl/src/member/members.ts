@@ -1,6 +1,7 @@
 import type { Member, StatusResponse } from "@quorate/api";
 import type { CallOptions, Client } from "@quorate/client";
-import { codeOf, messageOf } from "@quorate/platform";
+import { failureReason } from "@quorate/operations/io";
+import { codeOf } from "@quorate/platform";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 
@@ -59,7 +60,7 @@ export async function endpointsOf(
  * deadline the client would keep waiting for a member that is down. Without `--command-timeout`, the
  * client's own limits apply, which allow for a distant member.
  */
-export function briefly({ globals }: Context): CallOptions {
+export function quickCallOptions({ globals }: Context): CallOptions {
   const limitMillis = globals["command-timeout"];
   return limitMillis === undefined ? {} : { signal: AbortSignal.timeout(limitMillis) };
 }
@@ -68,7 +69,7 @@ export function briefly({ globals }: Context): CallOptions {
  * Call options for a call whose duration grows with the data: an hour, unless `--command-timeout` is
  * given.
  */
-export function patiently({ globals }: Context): CallOptions {
+export function longCallOptions({ globals }: Context): CallOptions {
   return { deadlineMillis: globals["command-timeout"] ?? 3_600_000 };
 }
 
@@ -76,7 +77,7 @@ export function patiently({ globals }: Context): CallOptions {
  * Connects to an endpoint after checking that it responds, so that a long deadline is not spent on a
  * dead one.
  */
-export async function reach(context: Context, endpoint: string): Promise<Client> {
+export async function connectIfAlive(context: Context, endpoint: string): Promise<Client> {
   const report = await askStatus(context, endpoint);
   if (report.status === undefined) throw report.error;
   return context.memberClient(endpoint);
@@ -88,7 +89,7 @@ export async function askStatus(context: Context, endpoint: string): Promise<Rep
   await context.credentials();
   try {
     const client = await context.memberClient(endpoint);
-    return { endpoint, status: await client.maintenance.status({}, briefly(context)) };
+    return { endpoint, status: await client.maintenance.status({}, quickCallOptions(context)) };
   } catch (error) {
     return { endpoint, error };
   }
@@ -124,5 +125,5 @@ export function failureText(error: unknown): string {
   const isLate =
     codeOf(error) === "deadline-exceeded" ||
     (error instanceof Error && error.cause instanceof Error && error.cause.name === "TimeoutError");
-  return isLate ? "no response in time" : messageOf(error).replace(/^\/\S+ failed: /, "");
+  return isLate ? "no response in time" : failureReason(error);
 }

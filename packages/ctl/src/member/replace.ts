@@ -2,6 +2,7 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { AlarmRequestAlarmAction, AlarmType, type Member } from "@quorate/api";
 import type { Client } from "@quorate/client";
+import { codeOf } from "@quorate/platform";
 import { confirm } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
@@ -39,15 +40,19 @@ export async function replace(
   });
   const isSuccessor = (each: Member): boolean =>
     each.id !== old.id && each.peerUrls.some((url) => peerUrls.includes(url));
-  await persist(context, `Cannot remove ${memberText(old)}`, {
+  await changeUntilDone(context, `Cannot remove ${memberText(old)}`, {
     isDone: (members) => members.every(({ id }) => id !== old.id),
     change: ({ cluster }) => cluster.memberRemove({ id: old.id }),
   });
   const byHand = `quoratectl member add ${old.name || "NAME"} --peer-urls ${peerUrls.join()}`;
-  const members = await persist(context, `Removed ${memberText(old)}, but cannot run "${byHand}"`, {
-    isDone: (now) => now.some(isSuccessor),
-    change: ({ cluster }) => cluster.memberAdd({ peerUrls, isLearner: old.isLearner }),
-  });
+  const members = await changeUntilDone(
+    context,
+    `Removed ${memberText(old)}, but cannot run "${byHand}"`,
+    {
+      isDone: (now) => now.some(isSuccessor),
+      change: ({ cluster }) => cluster.memberAdd({ peerUrls, isLearner: old.isLearner }),
+    },
+  );
   const { maintenance } = await context.client();
   const { DEACTIVATE } = AlarmRequestAlarmAction;
   await maintenance.alarm({ action: DEACTIVATE, memberId: old.id, alarm: AlarmType.CORRUPT });
@@ -96,10 +101,10 @@ async function checkReplaceable(
 }
 
 /** Retries a membership change, whose outcome may be unknown, until the member list shows it. */
-async function persist(
+async function changeUntilDone(
   context: Context,
   failure: string,
-  wish: {
+  goal: {
     readonly isDone: (members: readonly Member[]) => boolean;
     readonly change: (client: Client) => Promise<unknown>;
   },
@@ -109,12 +114,12 @@ async function persist(
   for (;;) {
     try {
       const { members } = await client.cluster.memberList({ linearizable: true });
-      if (wish.isDone(members)) return members;
-      await wish.change(client);
+      if (goal.isDone(members)) return members;
+      await goal.change(client);
     } catch (error) {
-      const text = failureText(error);
-      if (context.now() > endMillis || /permission denied|user name is empty/.test(text)) {
-        throw new Failure("error", `${failure}: ${text}`, error);
+      const isDenied = codeOf(error) === "permission-denied" || codeOf(error) === "user-empty";
+      if (context.now() > endMillis || isDenied) {
+        throw new Failure("error", `${failure}: ${failureText(error)}`, error);
       }
       await delay(retryMillis, undefined, { signal: context.signal });
     }

@@ -6,7 +6,7 @@ import { Failure } from "./failure.ts";
 export const yes: Setting<boolean> = toggle({ short: "y", help: "do not ask first" });
 
 /** What a dangerous command is about to do. */
-export interface Danger {
+export interface Confirmation {
   /**
    * Describes the danger in whole sentences, or returns undefined if there is none. Called only if the
    * text would be shown.
@@ -24,7 +24,7 @@ export interface Danger {
 export async function confirm(
   { terminal }: Context,
   flags: { readonly yes: boolean },
-  { describe, needsYes = false }: Danger,
+  { describe, needsYes = false }: Confirmation,
 ): Promise<void> {
   if (flags.yes || (terminal === undefined && !needsYes)) return;
   const danger = await describe();

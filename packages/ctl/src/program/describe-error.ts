@@ -1,4 +1,4 @@
-import { OperationError, type OperationErrorCode } from "@quorate/operations/io";
+import { OperationError, type OperationErrorCode, failureReason } from "@quorate/operations/io";
 import { codeOf } from "@quorate/platform";
 import { exitCodes, Failure } from "./failure.ts";
 
@@ -20,7 +20,7 @@ export function describeError(error: unknown): ErrorReport {
     return { message: error.message, exitCode: exitCodes[operationKinds[error.code]] };
   if (!(error instanceof Error)) return { message: String(error), exitCode: exitCodes.error };
   if (error.name === "TransportError") {
-    const reason = error.message.replace(/^\/\S+ failed: /, "");
+    const reason = failureReason(error);
     if (codeOf(error) === "unimplemented" || codeOf(error) === "resource-exhausted") {
       return {
         message: `The store rejects the request: ${reason}`,

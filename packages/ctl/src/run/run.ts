@@ -14,7 +14,7 @@ import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { definitionOf, describeInstance } from "../services/described-instance.ts";
 import type { InstanceFlags } from "../services/flags.ts";
-import { Presence } from "./presence.ts";
+import { Registration } from "./registration.ts";
 
 /** Flags of `quoratectl run`. Times are in milliseconds. */
 export interface RunFlags extends InstanceFlags {
@@ -45,7 +45,7 @@ export async function run(
   if (problems.length > 0) throw new CommandLineError(problems);
   const client = await context.client();
   await checkPermission(client, `${flags.prefix}registry/${service}/${id}`);
-  const presence = new Presence(client, {
+  const registration = new Registration(client, {
     instance,
     definition: definitionOf(service, described, flags),
     prefix: flags.prefix,
@@ -56,7 +56,7 @@ export async function run(
     ttlSeconds: Math.ceil(flags.ttl / 1_000),
     note: (sentence) => context.output.note(sentence),
   });
-  const code = await supervise(context, flags, command, presence);
+  const code = await supervise(context, flags, command, registration);
   if (code !== 0) throw new Failure(code, `The command ended with ${code}`);
 }
 
@@ -85,7 +85,7 @@ async function supervise(
   context: Context,
   flags: RunFlags,
   command: readonly string[],
-  presence: Presence,
+  registration: Registration,
 ): Promise<number> {
   const { timers } = (await context.client()).runtime;
   const [stop, ended] = [new AbortController(), new AbortController()];
@@ -93,7 +93,7 @@ async function supervise(
   let received: NodeJS.Signals | undefined;
   const pass = (name: NodeJS.Signals): void => send?.(name);
   const drain = async (): Promise<void> => {
-    await presence.end();
+    await registration.end();
     await sleep(timers, flags.drain, ended.signal);
     stop.abort();
   };
@@ -114,12 +114,12 @@ async function supervise(
     const stopping = { signal: stop.signal, graceMillis: flags.grace, signalName };
     return await runChild(unaborted, command, {}, stopping, (own) => {
       send = own;
-      presence.begin();
+      registration.begin();
     });
   } finally {
     ended.abort();
-    await presence.end();
-    await presence.close();
+    await registration.end();
+    await registration.close();
     ignoreAbort();
     for (const name of stoppingSignals) process.off(name, beginStop);
     for (const name of passedSignals) process.off(name, pass);

@@ -1,4 +1,5 @@
 import { compare } from "@quorate/client";
+import { changeMaintenance, changeNode, instancesWith } from "@quorate/operations/services";
 import { CommandLineError } from "@quorate/program";
 import type {
   Catalog,
@@ -12,7 +13,6 @@ import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { definitionOf, type DescribedInstance, describeInstance } from "./described-instance.ts";
 import type { InstanceFlags } from "./flags.ts";
-import { changeMaintenance, changeNode, instancesWith } from "./node-change.ts";
 import { catalogOf } from "./open.ts";
 
 /** Flags of commands that change an instance or a node. */

@@ -1,6 +1,6 @@
+import { describeCheck, failingChecks } from "@quorate/operations/services";
 import { hostPortOf, type Instance, isInMaintenance } from "@quorate/registry";
 import type { Output } from "../program/output.ts";
-import { describeCheck, failingChecks } from "./instance-text.ts";
 
 /** An instance as it is printed. The definitions of its checks are left out: they may have secrets. */
 export interface InstanceRow {

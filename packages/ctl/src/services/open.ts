@@ -1,6 +1,6 @@
+import { openCatalog } from "@quorate/operations/services";
 import type { Catalog } from "@quorate/registry";
 import type { Context } from "../program/context.ts";
-import { openCatalog } from "./catalog-access.ts";
 
 /** Reads the catalog for a command, and prints a note if the user may not read all of it. */
 export async function catalogOf({ client, output }: Context, prefix: string): Promise<Catalog> {

@@ -1,12 +1,11 @@
 import { nearestName } from "@quorate/encoding";
-import { formatInstant } from "@quorate/operations/text";
+import { formatInstant, oneLine } from "@quorate/operations/text";
 import { CommandLineError } from "@quorate/program";
 import { type Catalog, type HistoryEntry, readHistory } from "@quorate/registry";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
 import { type InstanceRow, toRow } from "./instance-row.ts";
-import { oneLine } from "./instance-text.ts";
 import { catalogOf } from "./open.ts";
 
 const statuses = ["passing", "warning", "critical", "maintenance"] as const;

@@ -1,9 +1,8 @@
-import { formatInstant } from "@quorate/operations/text";
+import { formatInstant, oneLine } from "@quorate/operations/text";
 import { NodeTimers, sleep } from "@quorate/platform";
 import { type Instance, type Service, serviceTopic } from "@quorate/registry";
 import type { Context } from "../program/context.ts";
 import { type InstanceRow, paintStatus, toRow } from "./instance-row.ts";
-import { oneLine } from "./instance-text.ts";
 import { catalogOf } from "./open.ts";
 
 type Instances = ReadonlyMap<string, Instance>;

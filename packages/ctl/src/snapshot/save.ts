@@ -1,7 +1,7 @@
 import type { StatusResponse } from "@quorate/api";
+import { sizeText } from "@quorate/operations/text";
 import { askStatus } from "../member/members.ts";
 import type { Context } from "../program/context.ts";
-import { sizeText } from "../program/readable.ts";
 import { replaceFile } from "../program/replace-file.ts";
 
 /** Saves a snapshot of the member that has the newest data. */

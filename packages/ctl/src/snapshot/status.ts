@@ -1,8 +1,8 @@
+import { sizeText } from "@quorate/operations/text";
 import { inspectSnapshot } from "@quorate/snapshot";
 import type { Context } from "../program/context.ts";
 import { printRows } from "../program/etcdctl-output.ts";
 import { Failure } from "../program/failure.ts";
-import { sizeText } from "../program/readable.ts";
 
 /** Verifies a snapshot file, and prints the same summary as etcdutl. */
 export async function status(

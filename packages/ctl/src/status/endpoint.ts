@@ -1,19 +1,19 @@
 /** `endpoint status`, `health` and `hashkv`, with the output of etcdctl. */
 import { AlarmRequestAlarmAction, type StatusResponse } from "@quorate/api";
 import { ServerError } from "@quorate/client";
+import { sizeText } from "@quorate/operations/text";
 import { alarmName } from "../maintenance/alarm.ts";
 import {
   askStatus,
-  briefly,
+  quickCallOptions,
   endpointsOf,
   failureText,
-  patiently,
-  reach,
+  longCallOptions,
+  connectIfAlive,
 } from "../member/members.ts";
 import type { Context } from "../program/context.ts";
 import { headerFields, printResult, printRows, wireForm } from "../program/etcdctl-output.ts";
 import { Failure } from "../program/failure.ts";
-import { sizeText } from "../program/readable.ts";
 
 interface Flags {
   readonly cluster: boolean;
@@ -106,8 +106,11 @@ export async function hashKv(
   const rows: string[][] = [];
   for (const endpoint of endpoints) {
     try {
-      const { maintenance } = await reach(context, endpoint);
-      const response = await maintenance.hashKv({ revision: flags.rev ?? 0 }, patiently(context));
+      const { maintenance } = await connectIfAlive(context, endpoint);
+      const response = await maintenance.hashKv(
+        { revision: flags.rev ?? 0 },
+        longCallOptions(context),
+      );
       form.push({ Endpoint: endpoint, HashKV: wireForm("HashKVResponse", response) });
       rows.push([endpoint, String(response.hash), String(response.hashRevision)]);
     } catch (error) {
@@ -120,7 +123,7 @@ export async function hashKv(
 
 async function healthProblem(context: Context, endpoint: string): Promise<string | undefined> {
   const client = await context.memberClient(endpoint);
-  const limit = briefly(context);
+  const limit = quickCallOptions(context);
   try {
     await client.get("health", limit);
   } catch (error) {

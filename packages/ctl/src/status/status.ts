@@ -1,8 +1,14 @@
 import type { Member } from "@quorate/api";
-import { tlsOf } from "../aggregator/instance-status.ts";
-import { readMetrics } from "../doctor/member-facts.ts";
-import { awaitedVotersOf, type MemberMetrics } from "../doctor/member-metrics.ts";
-import { replaceCommand } from "../doctor/replace-command.ts";
+import {
+  readMetrics,
+  awaitedVotersOf,
+  type MemberMetrics,
+  replaceCommand,
+  type MemberState,
+  toleranceOf,
+  unknownTolerance,
+} from "@quorate/operations/members";
+import { sizeText } from "@quorate/operations/text";
 import {
   askMembers,
   askStatus,
@@ -13,9 +19,8 @@ import {
 } from "../member/members.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { sizeText } from "../program/readable.ts";
 import { formatTable } from "../program/table.ts";
-import { type Standing, toleranceOf, unknownTolerance } from "./tolerance.ts";
+import { tlsOf } from "../program/tls.ts";
 
 /** One row of `quoratectl status`. The numbers are absent if the member does not respond. */
 interface MemberStatus {
@@ -50,7 +55,7 @@ export async function status(
   const asked = Promise.all(context.globals.endpoints.map((each) => askStatus(context, each)));
   const { listed, listProblem } = await knownMembers(context, asked);
   const reports = await askMembers(context, listed);
-  const heard = await askMetrics(context, reports, flags["metrics-url"]);
+  const scraped = await askMetrics(context, reports, flags["metrics-url"]);
   const statuses = reports.flatMap((report) => report?.status ?? []);
   // Alarms are taken from each member's status errors, because the Alarm call needs a quorum.
   const errors = [...new Set(statuses.flatMap((each) => each.errors))];
@@ -63,7 +68,7 @@ export async function status(
   // term.
   const term = Math.max(0, ...statuses.map((each) => (each.leader === 0n ? 0 : each.raftTerm)));
   const members = listed.map((member, index) => {
-    const metrics = heard.find(({ id }) => id === member.id.toString(16));
+    const metrics = scraped.find(({ id }) => id === member.id.toString(16));
     return {
       ...describe(member, reports[index], { committed, term }),
       software: metrics?.version,
@@ -71,24 +76,24 @@ export async function status(
       alarms: alarms.filter(({ id }) => id === member.id).map(({ type }) => type),
     };
   });
-  const standings = members.map((member, index): Standing => {
+  const states = members.map((member, index): MemberState => {
     const own = reports[index]?.status;
     const hasLeader = own?.leader !== 0n && own?.raftTerm === term;
-    return standingOf(member, { isLearner: listed[index]?.isLearner === true, hasLeader }, heard);
+    return stateOf(member, { isLearner: listed[index]?.isLearner === true, hasLeader }, scraped);
   });
-  const tolerance = listProblem === undefined ? toleranceOf(standings) : unknownTolerance;
+  const tolerance = listProblem === undefined ? toleranceOf(states) : unknownTolerance;
   const leader = members.find(({ state }) => state === "leader");
   const problems = [
     ...differentClusters(await asked),
     ...(listProblem === undefined ? [] : [listProblem]),
-    ...(leader === undefined && listProblem === undefined ? [noLeader(standings)] : []),
+    ...(leader === undefined && listProblem === undefined ? [noLeader(states)] : []),
     ...listed.flatMap((member, index) =>
       problemsOf(member, reports[index], leader === undefined ? undefined : members),
     ),
     ...alarms.map(({ id, type }) => {
       const member = listed.find((each) => each.id === id);
       const who = member === undefined ? `member ${id.toString(16)}` : memberText(member);
-      const remedy = remedyOf(type, id.toString(16), listProblem === undefined ? standings : []);
+      const remedy = remedyOf(type, id.toString(16), listProblem === undefined ? states : []);
       return `Alarm ${type} of ${who}: ${remedy}.`;
     }),
   ];
@@ -118,25 +123,25 @@ async function askMetrics(
   metricsUrls: readonly string[],
 ): Promise<readonly MemberMetrics[]> {
   const endpoints = reports.flatMap((report) => (report?.status ? report.endpoint : []));
-  const reach = { tls: await tlsOf(globals), timeoutMillis: globals["command-timeout"], signal };
-  return await readMetrics([...endpoints, ...metricsUrls], reach);
+  const options = { tls: await tlsOf(globals), timeoutMillis: globals["command-timeout"], signal };
+  return await readMetrics([...endpoints, ...metricsUrls], options);
 }
 
-function standingOf(
+function stateOf(
   { id, name, lagEntries, alarms }: MemberStatus,
   { isLearner, hasLeader }: { readonly isLearner: boolean; readonly hasLeader: boolean },
-  heard: readonly MemberMetrics[],
-): Standing {
-  const metrics = heard.find((each) => each.id === id);
+  scraped: readonly MemberMetrics[],
+): MemberState {
+  const metrics = scraped.find((each) => each.id === id);
   const isQuarantined = metrics?.isQuarantined ?? alarms.includes("CORRUPT");
   const own = lagEntries === undefined ? undefined : { hasLeader, isQuarantined, lagEntries };
   return {
     id,
     name,
     isLearner,
-    isAwaited: awaitedVotersOf(heard).includes(id),
+    isAwaited: awaitedVotersOf(scraped).includes(id),
     hasStarted: name !== "",
-    isRunning: own !== undefined || heard.some((each) => each.connectedMemberIds.includes(id)),
+    isRunning: own !== undefined || scraped.some((each) => each.connectedMemberIds.includes(id)),
     own,
   };
 }
@@ -145,7 +150,7 @@ function standingOf(
  * Advice for an alarm. Replacing a corrupt member is advised only if a majority is sound; otherwise its
  * data may be the right copy.
  */
-function remedyOf(alarm: string, id: string, members: readonly Standing[]): string {
+function remedyOf(alarm: string, id: string, members: readonly MemberState[]): string {
   if (alarm === "NOSPACE")
     return "writes are rejected until compact, defrag and alarm disarm have made room";
   if (alarm !== "CORRUPT") return "see its log";
@@ -228,7 +233,7 @@ function describe(
   };
 }
 
-function noLeader(members: readonly Standing[]): string {
+function noLeader(members: readonly MemberState[]): string {
   const voters = members.filter(({ isLearner, isAwaited }) => !isLearner && !isAwaited);
   const running = voters.filter(({ own }) => own !== undefined).length;
   return `No member that responds leads: ${running} of ${voters.length} voters respond, and a majority is ${Math.floor(voters.length / 2) + 1}.`;

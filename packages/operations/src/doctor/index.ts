@@ -1,1 +1,2 @@
-export {};
+export { diagnose } from "./diagnose.ts";
+export type { Diagnosis, Finding } from "./finding.ts";

@@ -3,3 +3,4 @@ export { type HttpRequest, openRequest, readBody, request } from "./http-request
 export { listenOn } from "./listen.ts";
 export { OperationError, type OperationErrorCode } from "./operation-error.ts";
 export { withTimeLimit } from "./time-limit.ts";
+export { failureReason, type RequestOptions, requestPath } from "./remote-calls.ts";

@@ -1,7 +1,7 @@
 import { type CallOptions, type Client, ServerError } from "@quorate/client";
 import { NodeTimers, within } from "@quorate/platform";
 import { Catalog } from "@quorate/registry";
-import { Failure } from "../program/failure.ts";
+import { OperationError } from "../io/operation-error.ts";
 
 /** A catalog that has been read, and follows the store until it is closed. */
 export interface OpenCatalog {
@@ -17,7 +17,7 @@ const readMillis = 30_000;
  * Reads the catalog.
  *
  * @param prefix - The key prefix under which `catalog/` and `registry/` are stored.
- * @throws Errors of the store; {@link Failure} if the user may not read the catalog, or it takes too
+ * @throws Errors of the store; {@link OperationError} if the user may not read the catalog, or it takes too
  *   long.
  */
 export async function openCatalog(
@@ -32,8 +32,8 @@ export async function openCatalog(
     mayRead(client, registryRoot, options),
   ]);
   if (!hasCatalog)
-    throw new Failure(
-      "serverError",
+    throw new OperationError(
+      "bad-response",
       `Cannot read the catalog: the user may not read all of "${root}"`,
     );
   // If the user may not read the registry, an empty prefix inside the catalog stands in for it.
@@ -44,7 +44,10 @@ export async function openCatalog(
   await within(new NodeTimers(), readMillis, catalog.start());
   if (catalog.ageMillis === Infinity) {
     catalog.close();
-    throw new Failure("badConnection", "Cannot read the catalog: the store has not sent it in 30s");
+    throw new OperationError(
+      "unreachable",
+      "Cannot read the catalog: the store has not sent it in 30s",
+    );
   }
   return { catalog, deniedPrefix: hasRegistry ? undefined : registryRoot };
 }

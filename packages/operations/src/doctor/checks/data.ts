@@ -1,15 +1,14 @@
 /** Checks the store's data: alarms, space, deletions and backups. */
 import { isHistoryGrowing } from "@quorate/api/internal";
-import { counted } from "@quorate/operations/text";
-import { sizeText } from "../../program/readable.ts";
-import type { DeletionFacts } from "../deletion-facts.ts";
-import type { Facts } from "../facts.ts";
-import { type Finding, type Step, step } from "../finding.ts";
-import type { MemberFacts } from "../member-facts.ts";
-import { votersOf } from "../member-tolerance.ts";
-import { replaceCommand } from "../replace-command.ts";
-import { nameOf, shellWord, spanOf, timeOf } from "../wording.ts";
-import { type HeardMember, heardMembers, ifAny } from "./heard.ts";
+import type { MemberFacts } from "../../members/member-facts.ts";
+import { votersOf } from "../../members/member-tolerance.ts";
+import { replaceCommand } from "../../members/replace-command.ts";
+import { counted, sizeText, shellWord } from "../../text/index.ts";
+import type { DeletionFacts } from "../facts/deletions.ts";
+import type { Facts } from "../facts/gather.ts";
+import { type Finding, type Step, step, findingIfAny } from "../finding.ts";
+import { nameOf, roughDuration, timeOf } from "../wording.ts";
+import { type ScrapedMember, scrapedMembers } from "./scraped-members.ts";
 
 const quotaShare = 0.8;
 const minFragmentedBytes = 128 * 1024 * 1024;
@@ -21,25 +20,25 @@ const keepCompacted = step(
 );
 
 /** Findings about alarms, the quota, compaction and fragmentation. */
-export function judgeSpace(facts: Facts): readonly Finding[] {
-  const members = heardMembers(facts);
-  const quota = judgeQuota(members);
-  const history = judgeHistory(members, facts.nowMillis);
+export function checkSpace(facts: Facts): readonly Finding[] {
+  const members = scrapedMembers(facts);
+  const quota = checkQuota(members);
+  const history = checkHistory(members, facts.nowMillis);
   return [
-    ...judgeCorruption(facts.cluster.members),
+    ...checkCorruption(facts.cluster.members),
     // The remedy for the quota includes compacting and defragmenting, so those findings are then left
     // out.
-    ...(quota.length > 0 ? quota : [...history, ...judgeFragmentation(members)]),
+    ...(quota.length > 0 ? quota : [...history, ...checkFragmentation(members)]),
   ];
 }
 
-function judgeCorruption(members: readonly MemberFacts[]): readonly Finding[] {
+function checkCorruption(members: readonly MemberFacts[]): readonly Finding[] {
   const corrupt = members.filter(
     ({ metrics }) => metrics?.isQuarantined === true || metrics?.alarms.includes("CORRUPT"),
   );
   const voters = votersOf(members);
   const isMinority = 2 * voters.filter((each) => corrupt.includes(each)).length < voters.length;
-  return ifAny(corrupt.map(nameOf), {
+  return findingIfAny(corrupt.map(nameOf), {
     code: "corrupt",
     severity: "critical",
     summary:
@@ -59,8 +58,8 @@ function judgeCorruption(members: readonly MemberFacts[]): readonly Finding[] {
   });
 }
 
-function judgeQuota(members: readonly HeardMember[]): readonly Finding[] {
-  const usage = ({ name, sizeBytes = 0, sizeInUseBytes = 0, quotaBytes }: HeardMember): string =>
+function checkQuota(members: readonly ScrapedMember[]): readonly Finding[] {
+  const usage = ({ name, sizeBytes = 0, sizeInUseBytes = 0, quotaBytes }: ScrapedMember): string =>
     `${name}: ${sizeText(sizeBytes)}${quotaBytes === undefined ? "" : ` of ${sizeText(quotaBytes)}`}, ${sizeText(sizeInUseBytes)} in use`;
   const remedy = (...last: readonly string[]): readonly Step[] => [
     step(
@@ -74,7 +73,7 @@ function judgeQuota(members: readonly HeardMember[]): readonly Finding[] {
   ];
   const full = members.filter(({ alarms }) => alarms.includes("NOSPACE"));
   if (full.length > 0)
-    return ifAny(full.map(usage), {
+    return findingIfAny(full.map(usage), {
       code: "quota-exceeded",
       severity: "critical",
       summary:
@@ -84,7 +83,7 @@ function judgeQuota(members: readonly HeardMember[]): readonly Finding[] {
   const near = members.filter(
     ({ sizeBytes = 0, quotaBytes = Infinity }) => sizeBytes > quotaShare * quotaBytes,
   );
-  return ifAny(near.map(usage), {
+  return findingIfAny(near.map(usage), {
     code: "quota-near",
     severity: "warning",
     summary: "The database has more than 80% of its quota. At 100% the cluster accepts no writes.",
@@ -92,7 +91,7 @@ function judgeQuota(members: readonly HeardMember[]): readonly Finding[] {
   });
 }
 
-function judgeHistory(members: readonly HeardMember[], nowMillis: number): readonly Finding[] {
+function checkHistory(members: readonly ScrapedMember[], nowMillis: number): readonly Finding[] {
   const member = members.find((each) => {
     const { revision = 0, keys = 0, sizeInUseBytes = 0, isAutoCompacting } = each;
     const sinceMillis = each.compactedAtMillis ?? each.startedAtMillis;
@@ -106,7 +105,7 @@ function judgeHistory(members: readonly HeardMember[], nowMillis: number): reado
   if (member === undefined) return [];
   const { revision = 0, compactRevision, keys = 0, sizeInUseBytes = 0, quotaBytes } = member;
   const quota = quotaBytes === undefined ? "" : `; the quota is ${sizeText(quotaBytes)}`;
-  return ifAny(
+  return findingIfAny(
     [
       `${revision - compactRevision} revisions of ${counted(keys, "key")} take ${sizeText(sizeInUseBytes)}${quota}`,
     ],
@@ -119,13 +118,13 @@ function judgeHistory(members: readonly HeardMember[], nowMillis: number): reado
   );
 }
 
-function judgeFragmentation(members: readonly HeardMember[]): readonly Finding[] {
+function checkFragmentation(members: readonly ScrapedMember[]): readonly Finding[] {
   const cases = members.flatMap(({ name, sizeBytes = 0, sizeInUseBytes = sizeBytes }) => {
     const unused = sizeBytes - sizeInUseBytes;
     if (unused < Math.max(minFragmentedBytes, sizeInUseBytes)) return [];
     return `${name}: ${sizeText(unused)} of ${sizeText(sizeBytes)} are unused`;
   });
-  return ifAny(cases, {
+  return findingIfAny(cases, {
     code: "fragmented",
     severity: "notice",
     summary: "More than half of the database file is unused. New data reuse that space.",
@@ -137,12 +136,12 @@ function judgeFragmentation(members: readonly HeardMember[]): readonly Finding[]
  * The compact command. It needs `--physical`, or the following defragmentation would copy history that
  * is not yet removed.
  */
-function compact(members: readonly HeardMember[]): string {
+function compact(members: readonly ScrapedMember[]): string {
   return `quoratectl compact ${Math.max(...members.map(({ revision = 0 }) => revision))} --physical`;
 }
 
 /** Findings about mass deletions, except those whose keys have been restored. */
-export function judgeDeletions({ deletions }: Facts): readonly Finding[] {
+export function checkDeletions({ deletions }: Facts): readonly Finding[] {
   return deletions
     .filter(({ range }) => range?.isBack !== true)
     .map((deletion) => {
@@ -179,7 +178,7 @@ function undelete({ revision, isInHistory, range }: DeletionFacts): readonly Ste
 }
 
 /** Findings about scheduled backups. A backup's age is measured by its member's own clock. */
-export function judgeBackups(facts: Facts): readonly Finding[] {
+export function checkBackups(facts: Facts): readonly Finding[] {
   const failing: string[] = [];
   const overdue: string[] = [];
   const uncopied: string[] = [];
@@ -188,14 +187,14 @@ export function judgeBackups(facts: Facts): readonly Finding[] {
     backups,
     nowMillis = facts.nowMillis,
     startedAtMillis = nowMillis,
-  } of heardMembers(facts)) {
+  } of scrapedMembers(facts)) {
     if (backups === undefined) continue;
     if (backups.isCommandFailing === true) uncopied.push(`its last run failed on ${name}`);
     const { intervalMillis, lastAtMillis, failures } = backups;
     const ageMillis = nowMillis - (lastAtMillis ?? startedAtMillis);
     const last =
-      lastAtMillis === undefined ? "it has none" : `its last is ${spanOf(ageMillis)} old`;
-    const line = `${name} should save one every ${spanOf(intervalMillis)}; ${last}`;
+      lastAtMillis === undefined ? "it has none" : `its last is ${roughDuration(ageMillis)} old`;
+    const line = `${name} should save one every ${roughDuration(intervalMillis)}; ${last}`;
     // The failure count may be old, so it matters only if a backup is due. A running backup gets up to
     // five minutes.
     const isDue =
@@ -205,7 +204,7 @@ export function judgeBackups(facts: Facts): readonly Finding[] {
   }
   const save = step("Save one meanwhile:", "quoratectl snapshot save backup.db");
   return [
-    ...ifAny(failing, {
+    ...findingIfAny(failing, {
       code: "backup-failing",
       severity: "warning",
       summary: "Backups fail.",
@@ -216,13 +215,13 @@ export function judgeBackups(facts: Facts): readonly Finding[] {
         save,
       ],
     }),
-    ...ifAny(uncopied, {
+    ...findingIfAny(uncopied, {
       code: "backup-command-failing",
       severity: "warning",
       summary: "The command that runs after each backup fails.",
       steps: [step("The member's log has the output of its --backup-command.")],
     }),
-    ...ifAny(overdue, {
+    ...findingIfAny(overdue, {
       code: "backup-overdue",
       severity: "warning",
       summary: "No backup was saved for two intervals.",

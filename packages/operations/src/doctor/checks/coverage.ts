@@ -1,8 +1,8 @@
-import { counted } from "@quorate/operations/text";
-import type { Facts } from "../facts.ts";
-import type { Diagnosis, Gap } from "../finding.ts";
+import { counted } from "../../text/index.ts";
+import type { Facts } from "../facts/gather.ts";
+import type { Diagnosis, Unchecked } from "../finding.ts";
 import { nameOf } from "../wording.ts";
-import { type HeardMember, heardMembers } from "./heard.ts";
+import { type ScrapedMember, scrapedMembers } from "./scraped-members.ts";
 
 /** Lists what the doctor examined, and what it could not examine and why. */
 export function coverageOf(facts: Facts): Pick<Diagnosis, "checked" | "unchecked"> {
@@ -12,7 +12,7 @@ export function coverageOf(facts: Facts): Pick<Diagnosis, "checked" | "unchecked
       checked: [],
       unchecked: [{ what: "all that the store knows", why: "no member can be read" }],
     };
-  const members = heardMembers(facts);
+  const members = scrapedMembers(facts);
   const checked = [counted(members.length, "member")];
   if (!("error" in catalog))
     checked.push(
@@ -41,7 +41,7 @@ export function coverageOf(facts: Facts): Pick<Diagnosis, "checked" | "unchecked
         members.length > 0 ? "its metrics cannot be read" : `${member.error}; see --metrics-url`;
       return [{ what: `disk, clock, space, certificates and backups of ${nameOf(member)}`, why }];
     }),
-    ...gapsOf(members),
+    ...unreportedBy(members),
     ...Array.from(unread, ([why, whats]) => ({ what: whats.join(", "), why })),
     ...(denied === undefined
       ? []
@@ -50,9 +50,9 @@ export function coverageOf(facts: Facts): Pick<Diagnosis, "checked" | "unchecked
   return { checked, unchecked };
 }
 
-function gapsOf(members: readonly HeardMember[]): readonly Gap[] {
+function unreportedBy(members: readonly ScrapedMember[]): readonly Unchecked[] {
   const others = members.filter(({ nowMillis }) => nowMillis === undefined).map(({ name }) => name);
-  const gaps: Gap[] = [];
+  const gaps: Unchecked[] = [];
   if (others.length > 0)
     gaps.push({
       what: `disks, clocks and deletions of ${others.join(", ")}`,

@@ -1,13 +1,13 @@
 /** What the doctor says of facts that a test cannot bring about quickly. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { InstanceStatus } from "../src/aggregator/instance-status.ts";
-import { judge } from "../src/doctor/diagnose.ts";
-import type { Facts } from "../src/doctor/facts.ts";
-import type { MemberFacts } from "../src/doctor/member-facts.ts";
-import { type MemberMetrics, toMemberMetrics } from "../src/doctor/member-metrics.ts";
-import { MetricsPage } from "../src/doctor/metrics-page.ts";
-import { shellWord } from "../src/doctor/wording.ts";
+import type { AggregatorStatus } from "@quorate/placement/internal";
+import { checkFacts } from "../src/doctor/diagnose.ts";
+import type { Facts } from "../src/doctor/facts/gather.ts";
+import type { MemberFacts } from "../src/members/member-facts.ts";
+import { type MemberMetrics, toMemberMetrics } from "../src/members/member-metrics.ts";
+import { MetricsPage } from "../src/members/metrics-page.ts";
+import { shellWord } from "../src/text/index.ts";
 
 const now = Date.UTC(2027, 0, 1);
 const [minute, day, mb] = [60_000, 86_400_000, 1_000_000];
@@ -44,7 +44,7 @@ function silent(id: string, facts: Partial<MemberFacts> = {}): MemberFacts {
 }
 
 const cluster = (...members: MemberFacts[]): Partial<Facts> => ({
-  cluster: { members, silentEndpoints: [] },
+  cluster: { members, unreachableEndpoints: [] },
 });
 const one = (lines: string, facts: Partial<MemberFacts> = {}) =>
   cluster(member("a", lines, facts), member("b"), member("c"));
@@ -88,20 +88,20 @@ etcd_server_version{server_version="3.7.1"} 1
 quorate_grpc_connections 0`),
 ) as MemberMetrics;
 
-function aggregator(status: Partial<InstanceStatus>, placedIds: string[] = []): Partial<Facts> {
+function aggregator(fields: Partial<AggregatorStatus>, placedIds: string[] = []): Partial<Facts> {
   const own = { id: "x", url: "http://x:7206" };
-  const said = {
+  const status: AggregatorStatus = {
     id: "x",
     state: "leader",
     shardSet: 0,
     leader: own,
     queue: {},
     receivers: [],
-    ...status,
+    ...fields,
   };
   return {
     aggregators: {
-      instances: [{ ...own, status: said }],
+      instances: [{ ...own, status }],
       missing: [],
       placedIds,
       isUsed: true,
@@ -203,15 +203,15 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
 ];
 
 for (const [name, facts, codes, said = /./] of cases) {
-  test(`judge finds ${codes || "nothing"} with ${name}`, () => {
-    const diagnosis = judge({ ...healthy, ...facts });
+  test(`checkFacts finds ${codes || "nothing"} with ${name}`, () => {
+    const diagnosis = checkFacts({ ...healthy, ...facts });
     assert.equal(diagnosis.findings.map(({ code }) => code).join(" "), codes);
     assert.match(JSON.stringify(diagnosis), said);
   });
 }
 
 test("other people's text makes no line and no command of its own", () => {
-  const { findings } = judge({ ...healthy, ...aggregator({ warnings: ["a\n    $ echo b"] }) });
+  const { findings } = checkFacts({ ...healthy, ...aggregator({ warnings: ["a\n    $ echo b"] }) });
   assert.deepEqual(findings[0]?.details, ['"x": a $ echo b']);
   assert.deepEqual(
     ["a/b", "", "a b; $(c)", "it's", "--all", "a\nb", "a\\'"].map((text) => shellWord(text, "KEY")),

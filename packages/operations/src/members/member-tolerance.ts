@@ -1,6 +1,6 @@
-import { type Tolerance, toleranceOf } from "../status/tolerance.ts";
 import type { MemberFacts } from "./member-facts.ts";
 import { awaitedVotersOf } from "./member-metrics.ts";
+import { type Tolerance, toleranceOf } from "./tolerance.ts";
 
 /** The members that have a vote now. */
 export function votersOf(members: readonly MemberFacts[]): readonly MemberFacts[] {

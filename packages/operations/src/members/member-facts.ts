@@ -5,11 +5,17 @@
  * neither a quorum nor a user. If the list cannot be read (without a quorum nobody can sign in), the
  * client's endpoints are scraped, and their metrics give the IDs of the other members.
  */
-import type { Client } from "@quorate/client";
+import { type Client, ServerError } from "@quorate/client";
 import { redactUrl } from "@quorate/platform";
+import {
+  askAnyEndpoint,
+  callOptionsOf,
+  type RequestOptions,
+  failureReason,
+  requestPath,
+} from "../io/remote-calls.ts";
 import { type MemberMetrics, toMemberMetrics } from "./member-metrics.ts";
 import { MetricsPage } from "./metrics-page.ts";
-import { askAny, callOf, get, type Reach, whyNot } from "./reach.ts";
 
 /** A member with its metrics, or with the reason why they could not be read. */
 export interface MemberFacts {
@@ -43,7 +49,7 @@ export interface ClusterFacts {
   /** Why the member list could not be read. */
   readonly listError?: string;
   /** Endpoints of the client whose metrics could not be read. */
-  readonly silentEndpoints: readonly { readonly url: string; readonly error: string }[];
+  readonly unreachableEndpoints: readonly { readonly url: string; readonly error: string }[];
   /** Endpoints that belong to another cluster: they know none of the listed members. @default none */
   readonly foreignEndpoints?: readonly string[];
 }
@@ -73,17 +79,17 @@ const maxUrlsOfMember = 4;
  */
 export async function readMemberFacts(
   client: Client,
-  reach: Reach = {},
+  options: RequestOptions = {},
   metricsUrls: readonly string[] = [],
 ): Promise<ClusterFacts> {
-  const isSecure = reach.tls !== undefined || client.hasCertificate;
+  const isSecure = options.tls !== undefined || client.hasCertificate;
   const endpoints = client.endpoints.map((endpoint) => toUrl(endpoint, isSecure));
-  const list = await readList(client, reach);
+  const list = await readList(client, options);
   const advertised = list.members.flatMap(({ clientUrls }) => clientUrls.slice(0, maxUrlsOfMember));
   // All members are scraped at the same moment, so that their Raft indexes can be compared.
   const urls = [...new Set([...endpoints, ...advertised, ...metricsUrls])];
-  const scrapes = await Promise.all(urls.map((url) => scrape(url, reach)));
-  reach.signal?.throwIfAborted();
+  const scrapes = await Promise.all(urls.map((url) => scrape(url, options)));
+  options.signal?.throwIfAborted();
   const listed = list.error === undefined ? list.members : membersKnownTo(scrapes);
   const isListed = (id: string): boolean => listed.some((member) => member.id === id);
   const foreignEndpoints = scrapes.flatMap(({ url, metrics }) =>
@@ -97,7 +103,7 @@ export async function readMemberFacts(
       .map((member) => toFacts(member, listed, scrapes, list.senderId))
       .sort((one, other) => one.name.localeCompare(other.name) || one.id.localeCompare(other.id)),
     ...(list.error !== undefined && { listError: list.error }),
-    silentEndpoints: scrapes.flatMap(({ url, error }) =>
+    unreachableEndpoints: scrapes.flatMap(({ url, error }) =>
       error !== undefined && endpoints.includes(url) ? [{ url: redactUrl(url), error }] : [],
     ),
   };
@@ -110,10 +116,10 @@ export async function readMemberFacts(
  */
 export async function readMetrics(
   endpoints: readonly string[],
-  reach: Reach,
+  options: RequestOptions,
 ): Promise<readonly MemberMetrics[]> {
-  const urls = new Set(endpoints.map((endpoint) => toUrl(endpoint, reach.tls !== undefined)));
-  const scrapes = await Promise.all([...urls].map((url) => scrape(url, reach)));
+  const urls = new Set(endpoints.map((endpoint) => toUrl(endpoint, options.tls !== undefined)));
+  const scrapes = await Promise.all([...urls].map((url) => scrape(url, options)));
   return scrapes.flatMap(({ metrics }) => metrics ?? []);
 }
 
@@ -122,19 +128,17 @@ function toUrl(endpoint: string, isSecure: boolean): string {
   return `${isSecure ? "https" : "http"}://${endpoint}`;
 }
 
-async function readList(client: Client, reach: Reach): Promise<MemberList> {
+async function readList(client: Client, options: RequestOptions): Promise<MemberList> {
   // This first call also connects and signs in, so by default it keeps the client's own, longer limits.
-  const asked = await askAny(client, reach, ({ deadlineMillis: _limit, ...call }) =>
+  const asked = await askAnyEndpoint(client, options, ({ deadlineMillis: _limit, ...call }) =>
     client.cluster.memberList(
       { linearizable: false },
-      { ...(reach.timeoutMillis !== undefined && callOf(reach)), ...call },
+      { ...(options.timeoutMillis !== undefined && callOptionsOf(options)), ...call },
     ),
   );
   if ("errors" in asked) {
-    const refusal = asked.errors.find(
-      (error) => error instanceof Error && error.name === "ServerError",
-    );
-    return { members: [], error: whyNot(refusal ?? asked.errors[0]) };
+    const rejection = asked.errors.find((error) => error instanceof ServerError);
+    return { members: [], error: failureReason(rejection ?? asked.errors[0]) };
   }
   const { header, members } = asked.response;
   return {
@@ -145,12 +149,12 @@ async function readList(client: Client, reach: Reach): Promise<MemberList> {
   };
 }
 
-async function scrape(url: string, reach: Reach): Promise<Scrape> {
+async function scrape(url: string, options: RequestOptions): Promise<Scrape> {
   if (!/^https?:/.test(url)) return { url, error: `Cannot read metrics at ${url}: not HTTP` };
-  const { now = Date.now } = reach;
+  const { now = Date.now } = options;
   try {
     const beginMillis = now();
-    const { status, body } = await get(url, "metrics", reach);
+    const { status, body } = await requestPath(url, "metrics", options);
     const endMillis = now();
     const metrics = status === 200 ? toMemberMetrics(new MetricsPage(body)) : undefined;
     if (metrics === undefined)
@@ -160,7 +164,7 @@ async function scrape(url: string, reach: Reach): Promise<Scrape> {
     const offsetMillis = metrics.nowMillis - beginMillis - errorMillis;
     return { url, metrics, clock: { offsetMillis, errorMillis } };
   } catch (error) {
-    return { url, error: whyNot(error) };
+    return { url, error: failureReason(error) };
   }
 }
 
@@ -181,17 +185,17 @@ function toFacts(
   scrapes: readonly Scrape[],
   senderId: string | undefined,
 ): MemberFacts {
-  const heard = scrapes.flatMap(({ metrics }) =>
+  const scraped = scrapes.flatMap(({ metrics }) =>
     metrics !== undefined && all.some(({ id }) => id === metrics.id) ? [metrics] : [],
   );
   const { url, metrics, clock } = scrapes.find((each) => each.metrics?.id === member.id) ?? {};
   if (url === undefined || metrics === undefined) {
-    const isConnected = heard.some((other) => other.connectedMemberIds.includes(member.id));
+    const isConnected = scraped.some((other) => other.connectedMemberIds.includes(member.id));
     const isRunning = isConnected || senderId === member.id;
-    const error = whySilent(member, scrapes);
+    const error = whyUnreachable(member, scrapes);
     return { ...member, isLeader: false, isReachable: false, error, isRunning };
   }
-  const commitIndex = Math.max(...heard.map((each) => each.commitIndex ?? 0));
+  const commitIndex = Math.max(...scraped.map((each) => each.commitIndex ?? 0));
   const { appliedIndex, isLeader } = metrics;
   return {
     ...member,
@@ -205,7 +209,7 @@ function toFacts(
   };
 }
 
-function whySilent({ clientUrls, peerUrls }: Listed, scrapes: readonly Scrape[]): string {
+function whyUnreachable({ clientUrls, peerUrls }: Listed, scrapes: readonly Scrape[]): string {
   const tried = scrapes.find(({ url }) => clientUrls.includes(url));
   if (tried !== undefined)
     return tried.error ?? `Another member responds at ${redactUrl(tried.url)}`;

@@ -1,11 +1,9 @@
-import { counted } from "@quorate/operations/text";
-import type { Facts } from "../facts.ts";
-import { type Finding, step } from "../finding.ts";
-import { shellWord } from "../wording.ts";
-import { ifAny } from "./heard.ts";
+import { counted, shellWord } from "../../text/index.ts";
+import type { Facts } from "../facts/gather.ts";
+import { type Finding, step, findingIfAny } from "../finding.ts";
 
 /** Findings about agents and services. Nodes and instances in maintenance are not reported. */
-export function judgeCatalog({ catalog }: Facts): readonly Finding[] {
+export function checkCatalog({ catalog }: Facts): readonly Finding[] {
   if ("error" in catalog) return [];
   const dead = catalog.nodes.filter(({ isAlive, isInMaintenance }) => !isAlive && !isInMaintenance);
   const down = catalog.services.filter(
@@ -15,7 +13,7 @@ export function judgeCatalog({ catalog }: Facts): readonly Finding[] {
     .slice(0, 3)
     .map(({ name }) => `quoratectl services show ${shellWord(name, "SERVICE")}`);
   return [
-    ...ifAny(
+    ...findingIfAny(
       down.map(({ name, failing: [first, ...others] }) => {
         const more = others.length === 0 ? "" : ` (and ${others.length} more)`;
         return `${JSON.stringify(name)}: instance ${JSON.stringify(first?.id)}${more} fails ${first?.why}`;
@@ -32,7 +30,7 @@ export function judgeCatalog({ catalog }: Facts): readonly Finding[] {
         ],
       },
     ),
-    ...ifAny(
+    ...findingIfAny(
       dead.map(
         ({ name, instances }) => `${JSON.stringify(name)}, with ${counted(instances, "instance")}`,
       ),
@@ -53,7 +51,7 @@ export function judgeCatalog({ catalog }: Facts): readonly Finding[] {
         ],
       },
     ),
-    ...ifAny(
+    ...findingIfAny(
       catalog.invalidRows.map(({ key, problem }) => `${JSON.stringify(key)}: ${problem}`),
       {
         code: "catalog-invalid",

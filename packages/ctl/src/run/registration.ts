@@ -7,15 +7,9 @@
  * the first copy's registration.
  */
 import { type Client, EtcdError, type Lease, Mirror } from "@quorate/client";
-import {
-  Deadline,
-  LinkedSignal,
-  messageOf,
-  onAbort,
-  redactUrls,
-  sleep,
-  within,
-} from "@quorate/platform";
+import { failureReason } from "@quorate/operations/io";
+import { oneLine } from "@quorate/operations/text";
+import { Deadline, LinkedSignal, onAbort, redactUrls, sleep, within } from "@quorate/platform";
 import { type CheckState, HistoryRecorder, type Instance, type Status } from "@quorate/registry";
 import {
   type ProgramOutcome,
@@ -23,11 +17,10 @@ import {
   type ProgramRowsOptions,
 } from "@quorate/registry/internal";
 import { type ActiveProbe, AllowedTargets, runProbe, Thresholds } from "@quorate/registry/probes";
-import { oneLine } from "../services/instance-text.ts";
 
-/** Options of a {@link Presence}. */
-export interface PresenceOptions extends Omit<ProgramRowsOptions, "onView"> {
-  /** The health check. Without one, the program is healthy until {@link Presence.end}. */
+/** Options of a {@link Registration}. */
+export interface RegistrationOptions extends Omit<ProgramRowsOptions, "onView"> {
+  /** The health check. Without one, the program is healthy until {@link Registration.end}. */
   readonly probe: ActiveProbe | undefined;
   readonly intervalMillis: number;
   readonly timeoutMillis: number;
@@ -44,9 +37,9 @@ const retryMillis = 500;
 const maxOutputLength = 4_096;
 
 /** The registration of one program in the store, from its start to its end. */
-export class Presence {
+export class Registration {
   readonly #client: Client;
-  readonly #options: PresenceOptions;
+  readonly #options: RegistrationOptions;
   readonly #rows: ProgramRows;
   readonly #history: HistoryRecorder;
   readonly #ended = new AbortController();
@@ -63,7 +56,7 @@ export class Presence {
   #keeping: Promise<void> | undefined;
   #lastNote = "";
 
-  constructor(client: Client, options: PresenceOptions) {
+  constructor(client: Client, options: RegistrationOptions) {
     this.#client = client;
     this.#options = options;
     this.#history = new HistoryRecorder(client, `${options.prefix}history/`);
@@ -87,7 +80,7 @@ export class Presence {
       await within(this.#client.runtime.timers, this.#leaveMillis, this.#keeping);
   }
 
-  /** Writes the pending entries of the health history. Call it after {@link Presence.end}. */
+  /** Writes the pending entries of the health history. Call it after {@link Registration.end}. */
   async close(): Promise<void> {
     await this.#history.close();
   }
@@ -162,7 +155,7 @@ export class Presence {
           lease?.release();
           lease = undefined;
         }
-        const why = messageOf(error).replace(/^\/\S+ failed: /, "");
+        const why = failureReason(error);
         this.#note(`is not registered; trying again: ${why}`);
       }
     } while (await sleep(this.#client.runtime.timers, retryMillis, signal));

@@ -1,4 +1,5 @@
-import type { Tolerance } from "../status/tolerance.ts";
+import type { Tolerance } from "../members/tolerance.ts";
+import { firstOf } from "./wording.ts";
 
 /** A problem and its remedy. All texts are single lines, and may quote untrusted names and errors. */
 export interface Finding {
@@ -18,7 +19,7 @@ export interface Step {
 }
 
 /** Something that could not be checked. */
-export interface Gap {
+export interface Unchecked {
   readonly what: string;
   readonly why: string;
 }
@@ -30,10 +31,18 @@ export interface Diagnosis {
   readonly tolerance: Tolerance;
   /** What was examined, such as `3 members`. */
   readonly checked: readonly string[];
-  readonly unchecked: readonly Gap[];
+  readonly unchecked: readonly Unchecked[];
 }
 
 /** A step with its commands. */
 export function step(text: string, ...commands: readonly string[]): Step {
   return { text, commands };
+}
+
+/** One finding whose details list the cases; no finding if there are no cases. */
+export function findingIfAny(
+  cases: readonly string[],
+  finding: Omit<Finding, "details">,
+): readonly Finding[] {
+  return cases.length === 0 ? [] : [{ ...finding, details: firstOf(cases) }];
 }

@@ -1,4 +1,5 @@
 import type { Check, Instance } from "@quorate/registry";
+import { oneLine } from "../text/index.ts";
 
 /** The checks of an instance and of its node that do not pass. */
 export function failingChecks({ node, checks }: Instance): readonly Check[] {
@@ -17,11 +18,6 @@ export function outputOf({ notes, output, definition, status, by }: Check): stri
   if (definition === undefined) return output || notes;
   if (output !== "" || by !== "" || status !== "critical") return output;
   return definition.probe.kind === "ttl" ? "no heartbeat within its TTL" : "it has no result";
-}
-
-/** Collapses all white space in a text, including line breaks, into single spaces. */
-export function oneLine(text: string): string {
-  return text.replace(/\s+/g, " ").trim();
 }
 
 function shortened(text: string): string {

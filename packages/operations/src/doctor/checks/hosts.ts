@@ -1,9 +1,9 @@
 /** Checks the members' hosts: disks, clocks and certificates. */
-import { sizeText } from "../../program/readable.ts";
-import type { Facts } from "../facts.ts";
-import { type Finding, step } from "../finding.ts";
-import { spanOf, timeOf } from "../wording.ts";
-import { heardMembers, ifAny } from "./heard.ts";
+import { sizeText } from "../../text/index.ts";
+import type { Facts } from "../facts/gather.ts";
+import { type Finding, step, findingIfAny } from "../finding.ts";
+import { roughDuration, timeOf } from "../wording.ts";
+import { scrapedMembers } from "./scraped-members.ts";
 
 /**
  * A disk with less free space counts as full: the WAL allocates segments of 64 MB, and prepares one
@@ -16,8 +16,8 @@ const maxOffsetMillis = 1_000;
 const renewMillis = 7 * 86_400_000;
 
 /** Findings about free space and slow syncs. */
-export function judgeDisks(facts: Facts): readonly Finding[] {
-  const members = heardMembers(facts);
+export function checkDisks(facts: Facts): readonly Finding[] {
+  const members = scrapedMembers(facts);
   const disks = members.flatMap(({ name, disks: own, sizeInUseBytes = 0 }) =>
     own.map(({ directory, freeBytes }) => ({
       line: `${name}: ${sizeText(freeBytes)} free for its ${directory} directory`,
@@ -41,7 +41,7 @@ export function judgeDisks(facts: Facts): readonly Finding[] {
         : [],
   );
   return [
-    ...ifAny(
+    ...findingIfAny(
       disks.flatMap(({ line, isFull }) => (isFull ? line : [])),
       {
         code: "disk-full",
@@ -50,7 +50,7 @@ export function judgeDisks(facts: Facts): readonly Finding[] {
         steps: [makeRoom, step("Then start the member again if it has stopped.")],
       },
     ),
-    ...ifAny(
+    ...findingIfAny(
       disks.flatMap(({ line, isFull, isLow }) => (isLow && !isFull ? line : [])),
       {
         code: "disk-low",
@@ -60,7 +60,7 @@ export function judgeDisks(facts: Facts): readonly Finding[] {
         steps: [makeRoom],
       },
     ),
-    ...ifAny(slow, {
+    ...findingIfAny(slow, {
       code: "disk-slow",
       severity: "warning",
       summary:
@@ -79,8 +79,8 @@ export function judgeDisks(facts: Facts): readonly Finding[] {
  * Findings about clocks that differ by more than a second, even allowing for the error of the
  * measurement.
  */
-export function judgeClocks(facts: Facts): readonly Finding[] {
-  const clocks = heardMembers(facts).flatMap(({ name, clock }) =>
+export function checkClocks(facts: Facts): readonly Finding[] {
+  const clocks = scrapedMembers(facts).flatMap(({ name, clock }) =>
     clock ? [{ name, ...clock }] : [],
   );
   const latest = Math.max(
@@ -93,9 +93,9 @@ export function judgeClocks(facts: Facts): readonly Finding[] {
   if (!doMembersDiffer && latest <= maxOffsetMillis && earliest >= -maxOffsetMillis) return [];
   const cases = clocks.map(
     ({ name, offsetMillis }) =>
-      `${name} is ${spanOf(offsetMillis)} ${offsetMillis < 0 ? "behind" : "ahead of"} this host`,
+      `${name} is ${roughDuration(offsetMillis)} ${offsetMillis < 0 ? "behind" : "ahead of"} this host`,
   );
-  return ifAny(cases, {
+  return findingIfAny(cases, {
     code: "clocks-differ",
     severity: "warning",
     summary: doMembersDiffer
@@ -106,8 +106,8 @@ export function judgeClocks(facts: Facts): readonly Finding[] {
 }
 
 /** Findings about the members' certificates, and that of the user. */
-export function judgeCertificates(facts: Facts): readonly Finding[] {
-  const members = heardMembers(facts);
+export function checkCertificates(facts: Facts): readonly Finding[] {
+  const members = scrapedMembers(facts);
   const all = members.flatMap(({ name, certificates }) =>
     certificates.map(({ listener, usage, expiresAtMillis }) => ({
       what: `${name}: the ${usage === "ca" ? "CA" : usage} certificate for ${listener}s`,
@@ -125,19 +125,19 @@ export function judgeCertificates(facts: Facts): readonly Finding[] {
     failedCertificateReloads.map((listener) => `${name}: those for ${listener}s`),
   );
   return [
-    ...ifAny(ending(-Infinity, facts.nowMillis), {
+    ...findingIfAny(ending(-Infinity, facts.nowMillis), {
       code: "certificate-expired",
       severity: "critical",
       summary: "Certificates have expired, so new connections fail.",
       steps,
     }),
-    ...ifAny(ending(facts.nowMillis, facts.nowMillis + renewMillis), {
+    ...findingIfAny(ending(facts.nowMillis, facts.nowMillis + renewMillis), {
       code: "certificate-expiring",
       severity: "warning",
       summary: "Certificates expire within a week. New connections will then fail.",
       steps,
     }),
-    ...ifAny(refused, {
+    ...findingIfAny(refused, {
       code: "certificate-reload-failed",
       severity: "warning",
       summary:

@@ -1,12 +1,11 @@
-/** Checks that aggregators run and that their results arrive, and reports recent changes of rules. */
-import { counted } from "@quorate/operations/text";
+/** Checks that aggregators run and that their results arrive. */
+import type { AggregatorStatus } from "@quorate/placement/internal";
 import { parseDuration } from "@quorate/platform";
-import type { InstanceStatus } from "../../aggregator/instance-status.ts";
-import type { AggregatorFacts, RuleChange } from "../aggregator-facts.ts";
-import type { Facts } from "../facts.ts";
-import { type Finding, step } from "../finding.ts";
-import { firstOf, shellWord, spanOf, timeOf } from "../wording.ts";
-import { ifAny } from "./heard.ts";
+import { counted, shellWord } from "../../text/index.ts";
+import type { AggregatorFacts } from "../facts/aggregators.ts";
+import type { Facts } from "../facts/gather.ts";
+import { type Finding, step, findingIfAny } from "../finding.ts";
+import { roughDuration, timeOf } from "../wording.ts";
 
 /** Rejections older than this are no longer reported. */
 const recentMillis = 10 * 60_000;
@@ -24,21 +23,21 @@ const remedies: Readonly<Record<string, string>> = {
 };
 
 /** Findings about the instances of the aggregator. A cluster that never had one has none. */
-export function judgeAggregators({ aggregators, nowMillis }: Facts): readonly Finding[] {
+export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Finding[] {
   if ("error" in aggregators || !aggregators.isUsed) return [];
   const all = aggregators.instances.flatMap(({ status }) => status ?? []);
   const leaders = all.filter(({ state }) => state === "leader");
   return [
-    ...judgeLeaders(aggregators, all),
-    ...judgeReceivers(leaders, nowMillis),
-    ...ifAny(leaders.flatMap(lagOf), {
+    ...checkLeaders(aggregators, all),
+    ...checkReceivers(leaders, nowMillis),
+    ...findingIfAny(leaders.flatMap(lagOf), {
       code: "aggregator-lagging",
       severity: "warning",
       summary:
         "Results are late. A receiver takes none, or a sender delivers old samples, for which windows wait.",
       steps: [step("See the queue and the receivers' errors:", showStatus)],
     }),
-    ...ifAny(
+    ...findingIfAny(
       all.flatMap((status) => rejectionsOf(status, nowMillis)),
       {
         code: "samples-rejected",
@@ -52,7 +51,7 @@ export function judgeAggregators({ aggregators, nowMillis }: Facts): readonly Fi
         ],
       },
     ),
-    ...ifAny(all.flatMap(problemsOf), {
+    ...findingIfAny(all.flatMap(problemsOf), {
       code: "aggregator-misconfigured",
       severity: "warning",
       summary: "Aggregators report problems with their rules, placement or disk.",
@@ -61,9 +60,9 @@ export function judgeAggregators({ aggregators, nowMillis }: Facts): readonly Fi
   ];
 }
 
-function judgeLeaders(
+function checkLeaders(
   { instances, missing, placedIds, prefix }: AggregatorFacts,
-  all: readonly InstanceStatus[],
+  all: readonly AggregatorStatus[],
 ): readonly Finding[] {
   const leaderless = new Set([
     ...missing.map(({ shardSet }) => `shard set ${shardSet}: none of its instances runs`),
@@ -92,13 +91,13 @@ function judgeLeaders(
     `quoratectl del --prefix ${shellWord(prefix, "PREFIX")}`,
   );
   return [
-    ...ifAny([...leaderless], {
+    ...findingIfAny([...leaderless], {
       code: "aggregator-no-leader",
       severity: "critical",
       summary: "No aggregator leads, so no results are sent.",
       steps: instances.length > 0 ? [start] : [start, forget],
     }),
-    ...ifAny(down, {
+    ...findingIfAny(down, {
       code: "aggregator-down",
       severity: "warning",
       summary: "Aggregators do not respond.",
@@ -112,7 +111,10 @@ function judgeLeaders(
   ];
 }
 
-function judgeReceivers(leaders: readonly InstanceStatus[], nowMillis: number): readonly Finding[] {
+function checkReceivers(
+  leaders: readonly AggregatorStatus[],
+  nowMillis: number,
+): readonly Finding[] {
   const receivers = leaders.flatMap((leader) => leader.receivers);
   const failing = receivers.flatMap(({ url, isFailing, lastError }) =>
     isFailing ? `${url}: ${lastError?.reason}` : [],
@@ -131,7 +133,7 @@ function judgeReceivers(leaders: readonly InstanceStatus[], nowMillis: number): 
     },
   );
   return [
-    ...ifAny(failing, {
+    ...findingIfAny(failing, {
       code: "receiver-failing",
       severity: "critical",
       summary:
@@ -143,7 +145,7 @@ function judgeReceivers(leaders: readonly InstanceStatus[], nowMillis: number): 
         ),
       ],
     }),
-    ...ifAny(rejecting, {
+    ...findingIfAny(rejecting, {
       code: "results-rejected",
       severity: "warning",
       summary: "A receiver rejects results, which are lost there.",
@@ -157,15 +159,15 @@ function judgeReceivers(leaders: readonly InstanceStatus[], nowMillis: number): 
   ];
 }
 
-function lagOf({ id, windows = [] }: InstanceStatus): readonly string[] {
+function lagOf({ id, windows = [] }: AggregatorStatus): readonly string[] {
   return windows.flatMap(({ window, lagSeconds }) =>
     lagSeconds > Math.max(minLagSeconds, (2 * (parseDuration(window) ?? 0)) / 1_000)
-      ? `${JSON.stringify(id)}: windows of ${window} are ${spanOf(lagSeconds * 1_000)} late`
+      ? `${JSON.stringify(id)}: windows of ${window} are ${roughDuration(lagSeconds * 1_000)} late`
       : [],
   );
 }
 
-function rejectionsOf(status: InstanceStatus, nowMillis: number): readonly string[] {
+function rejectionsOf(status: AggregatorStatus, nowMillis: number): readonly string[] {
   const { id, refusedSamples = {}, lastRefusedMillis = {} } = status;
   return Object.entries(lastRefusedMillis).flatMap(([cause, atMillis]) => {
     if (cause === "repeated" || nowMillis - atMillis > recentMillis) return [];
@@ -176,7 +178,7 @@ function rejectionsOf(status: InstanceStatus, nowMillis: number): readonly strin
   });
 }
 
-function problemsOf(status: InstanceStatus): readonly string[] {
+function problemsOf(status: AggregatorStatus): readonly string[] {
   const { id, shardSet, state, storeProblem, sameIdAt = [], warnings = [], rules } = status;
   if (state === "starting") return [];
   const lost = rules?.lost?.namespaces ?? [];
@@ -190,39 +192,4 @@ function problemsOf(status: InstanceStatus): readonly string[] {
     ...(rules?.unreadable ?? []).map(({ problem }) => `it cannot read rules: ${problem}`),
     ...warnings,
   ].map((problem) => `${JSON.stringify(id)}: ${problem}`);
-}
-
-/** Reports recent changes of rules as notices, since only their author can tell whether they are mistakes. */
-export function judgeRuleChanges({ ruleChanges, nowMillis }: Facts): readonly Finding[] {
-  return "error" in ruleChanges ? [] : ruleChanges.map((change) => toNotice(change, nowMillis));
-}
-
-function toNotice(change: RuleChange, nowMillis: number): Finding {
-  const { namespace, version, author, reason, atMillis, cutoverMillis, earlierChanges } = change;
-  const verbs = { add: "added", change: "changed", delete: "deleted" };
-  const word = shellWord(namespace, "NAMESPACE");
-  const undo = change.isNamespaceDeleted
-    ? "quoratectl rules apply -f FILE"
-    : version > 1
-      ? `quoratectl rules rollback ${word} --to ${version - 1}`
-      : `quoratectl rules delete ${word} --all`;
-  return {
-    code: "rules-changed",
-    severity: "notice",
-    summary:
-      `The rules of ${JSON.stringify(namespace)} were changed at ${timeOf(atMillis)} by ${JSON.stringify(author)}. ` +
-      `Version ${version} ${cutoverMillis > nowMillis ? "takes" : "took"} effect at ${timeOf(cutoverMillis)}.`,
-    details: [
-      ...firstOf(change.rules.map(({ op, name }) => `${verbs[op]} ${JSON.stringify(name)}`)),
-      ...(reason === "" ? [] : [`reason: ${reason}`]),
-      ...(earlierChanges === 0 ? [] : [`${counted(earlierChanges, "change")} came shortly before`]),
-    ],
-    steps: [
-      step(
-        "If series are missing or wrong since then, take the change back:",
-        `quoratectl rules history ${word}`,
-        undo,
-      ),
-    ],
-  };
 }

@@ -1,7 +1,7 @@
 import type { CallOptions, Client } from "@quorate/client";
 import { isInMaintenance } from "@quorate/registry";
-import { openCatalog } from "../services/catalog-access.ts";
-import { describeCheck, failingChecks } from "../services/instance-text.ts";
+import { describeCheck, failingChecks } from "../../services/check-text.ts";
+import { openCatalog } from "../../services/open-catalog.ts";
 
 /** The state of agents and services, from the catalog. */
 export interface CatalogFacts {

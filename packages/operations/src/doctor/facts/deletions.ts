@@ -1,8 +1,8 @@
 import type { Client } from "@quorate/client";
 import { NodeTimers, within } from "@quorate/platform";
-import type { ClusterFacts } from "./member-facts.ts";
-import type { MassDeletion } from "./member-metrics.ts";
-import { callOf, type Reach, timeoutOf } from "./reach.ts";
+import { callOptionsOf, type RequestOptions, timeoutOf } from "../../io/remote-calls.ts";
+import type { ClusterFacts } from "../../members/member-facts.ts";
+import type { MassDeletion } from "../../members/member-metrics.ts";
 
 /** A recent mass deletion. */
 export interface DeletionFacts extends MassDeletion {
@@ -34,7 +34,7 @@ export async function readDeletionFacts(
   client: Client | undefined,
   { members }: ClusterFacts,
   sinceMillis: number,
-  reach: Reach,
+  options: RequestOptions,
 ): Promise<readonly DeletionFacts[]> {
   const all = members.flatMap(({ metrics }) => metrics ?? []);
   const recent = all.flatMap(({ massDeletions, nowMillis = 0 }) =>
@@ -46,7 +46,7 @@ export async function readDeletionFacts(
     const isInHistory = deletion.revision > compactRevision;
     const range =
       client !== undefined && isInHistory && deletion.keys <= maxKeysRead
-        ? await readRange(client, deletion.revision, reach).catch(() => undefined)
+        ? await readRange(client, deletion.revision, options).catch(() => undefined)
         : undefined;
     facts.push({ ...deletion, isInHistory, ...(range !== undefined && { range }) });
   }
@@ -56,19 +56,20 @@ export async function readDeletionFacts(
 async function readRange(
   client: Client,
   revision: number,
-  reach: Reach,
+  options: RequestOptions,
 ): Promise<DeletionFacts["range"]> {
   await using watcher = client.watch({ prefix: "" }, { startRevision: revision, only: "deletes" });
-  const batch = (await within(new NodeTimers(), timeoutOf(reach), watcher.batches().next()))?.value;
+  const batch = (await within(new NodeTimers(), timeoutOf(options), watcher.batches().next()))
+    ?.value;
   const keys = (batch?.kind === "events" ? batch.events : [])
     .flatMap(({ kv }) => (kv.modRevision === revision ? [kv.key] : []))
     .sort((one, other) => Buffer.compare(one, other));
   const [first, last] = [keys[0], keys.at(-1)];
   if (first === undefined || last === undefined) return undefined;
   const range = { begin: first, end: Buffer.concat([last, Buffer.of(0)]) };
-  const options = { ...callOf(reach), countOnly: true };
-  const before = await client.range(range, { ...options, revision: revision - 1 });
-  const after = await client.range(range, options);
+  const counting = { ...callOptionsOf(options), countOnly: true };
+  const before = await client.range(range, { ...counting, revision: revision - 1 });
+  const after = await client.range(range, counting);
   const [firstKey, lastKey] = [Buffer.from(first).toString(), Buffer.from(last).toString()];
   return {
     prefix: commonPrefix(firstKey, lastKey),

@@ -1,11 +1,11 @@
 /** Fault tolerance: how many more members may fail before the cluster loses its quorum. */
-import { counted } from "@quorate/operations/text";
+import { counted } from "../text/index.ts";
 
 /** A member that lags by more entries does not count as working. etcd rejects requests at the same lag. */
 export const maxLagEntries = 5_000;
 
 /** The state of a member, as far as fault tolerance depends on it. */
-export interface Standing {
+export interface MemberState {
   /** The member ID in hexadecimal. */
   readonly id: string;
   readonly name: string;
@@ -23,7 +23,7 @@ export interface Standing {
 }
 
 /** Why a voter does not count as working. `not reached`: it runs, but does not respond to this host. */
-export type Hindrance =
+export type NotCountedReason =
   | "unstarted"
   | "down"
   | "not reached"
@@ -44,7 +44,7 @@ export interface Tolerance {
   readonly notCounted: readonly {
     readonly id: string;
     readonly name: string;
-    readonly why: Hindrance;
+    readonly why: NotCountedReason;
   }[];
   /** The result in one or two sentences. */
   readonly summary: string;
@@ -61,11 +61,11 @@ export const unknownTolerance: Tolerance = {
 };
 
 /** Computes the fault tolerance from the states of all members of a cluster. */
-export function toleranceOf(members: readonly Standing[]): Tolerance {
+export function toleranceOf(members: readonly MemberState[]): Tolerance {
   if (members.every(({ own }) => own === undefined)) return unknownTolerance;
   const wanted = members.filter(({ isLearner }) => !isLearner);
   const notCounted = wanted.flatMap((member) => {
-    const why = hindranceOf(member);
+    const why = whyNotCounted(member);
     return why === undefined ? [] : { id: member.id, name: member.name, why };
   });
   const voters = wanted.filter(({ isAwaited }) => !isAwaited).length;
@@ -81,7 +81,12 @@ export function toleranceOf(members: readonly Standing[]): Tolerance {
   return { failures, voters, working, majority, notCounted, summary };
 }
 
-function hindranceOf({ own, isRunning, hasStarted, isAwaited }: Standing): Hindrance | undefined {
+function whyNotCounted({
+  own,
+  isRunning,
+  hasStarted,
+  isAwaited,
+}: MemberState): NotCountedReason | undefined {
   if (!isRunning) return hasStarted ? "down" : "unstarted";
   if (isAwaited || !hasStarted) return "catching up";
   if (own === undefined) return "not reached";

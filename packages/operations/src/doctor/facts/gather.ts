@@ -3,18 +3,19 @@ import { X509Certificate } from "node:crypto";
 import { type Client, EtcdError } from "@quorate/client";
 import { NodeFileSystem } from "@quorate/platform";
 import {
-  type AggregatorFacts,
-  readAggregatorFacts,
-  readRuleChanges,
-  type RuleChange,
-} from "./aggregator-facts.ts";
-import { type CatalogFacts, readCatalogFacts } from "./catalog-facts.ts";
-import { type DeletionFacts, readDeletionFacts } from "./deletion-facts.ts";
-import { type ClusterFacts, readMemberFacts } from "./member-facts.ts";
-import { askAny, callOf, type Reach, whyNot } from "./reach.ts";
+  askAnyEndpoint,
+  callOptionsOf,
+  type RequestOptions,
+  failureReason,
+} from "../../io/remote-calls.ts";
+import { type ClusterFacts, readMemberFacts } from "../../members/member-facts.ts";
+import { type AggregatorFacts, readAggregatorFacts } from "./aggregators.ts";
+import { type CatalogFacts, readCatalogFacts } from "./catalog.ts";
+import { type DeletionFacts, readDeletionFacts } from "./deletions.ts";
+import { readRuleChanges, type RuleChange } from "./rule-changes.ts";
 
 /** What the doctor examines, and how it connects. */
-export interface DoctorOptions extends Reach {
+export interface DoctorOptions extends RequestOptions {
   /** How far back deletions and changes of rules are reported. @default an hour */
   readonly sinceMillis?: number;
   /** The data directory of a member on this host, whose disk is then checked. @default none */
@@ -30,7 +31,7 @@ export interface DoctorOptions extends Reach {
 }
 
 /** Stands in for a part of the facts that could not be read. */
-export interface Unread {
+export interface ReadFailure {
   readonly error: string;
 }
 
@@ -45,10 +46,13 @@ export interface Facts {
    */
   readonly hasQuorum: boolean | undefined;
   readonly deletions: readonly DeletionFacts[];
-  readonly catalog: CatalogFacts | Unread;
-  readonly aggregators: AggregatorFacts | Unread;
-  readonly ruleChanges: readonly RuleChange[] | Unread;
-  readonly localDisk: { readonly path: string; readonly freeBytes: number } | Unread | undefined;
+  readonly catalog: CatalogFacts | ReadFailure;
+  readonly aggregators: AggregatorFacts | ReadFailure;
+  readonly ruleChanges: readonly RuleChange[] | ReadFailure;
+  readonly localDisk:
+    | { readonly path: string; readonly freeBytes: number }
+    | ReadFailure
+    | undefined;
   /** When the caller's own client certificate expires. */
   readonly ownExpiresAtMillis: number | undefined;
 }
@@ -56,13 +60,13 @@ export interface Facts {
 /** Reads all facts about a cluster. @throws Only the reason of `options.signal`. */
 export async function gatherFacts(client: Client, options: DoctorOptions): Promise<Facts> {
   const { now = Date.now, sinceMillis = 3_600_000, aggregatorUrls = [], dataDirectory } = options;
-  const call = callOf(options);
+  const call = callOptionsOf(options);
   const cluster = await readMemberFacts(client, options, options.metricsUrls);
   // The quorum is tested second, so that connecting and signing in do not count against its time limit.
-  const hasQuorum = await askQuorum(client, options);
+  const hasQuorum = await testQuorum(client, options);
   const nowMillis = now();
   const store = hasQuorum === false ? undefined : client;
-  const read = async <Part>(part: (client: Client) => Promise<Part>): Promise<Part | Unread> =>
+  const read = async <Part>(part: (client: Client) => Promise<Part>): Promise<Part | ReadFailure> =>
     store === undefined ? { error: "the store serves no reads" } : await part(store).catch(unread);
   const [deletions, catalog, aggregators, ruleChanges, localDisk] = await Promise.all([
     readDeletionFacts(store, cluster, sinceMillis, options),
@@ -88,13 +92,13 @@ export async function gatherFacts(client: Client, options: DoctorOptions): Promi
   };
 }
 
-function unread(error: unknown): Unread {
-  return { error: whyNot(error) };
+function unread(error: unknown): ReadFailure {
+  return { error: failureReason(error) };
 }
 
 /** Tests the quorum with MemberList, the only linearizable read that every user may make. */
-async function askQuorum(client: Client, reach: Reach): Promise<boolean | undefined> {
-  const asked = await askAny(client, reach, (call) =>
+async function testQuorum(client: Client, options: RequestOptions): Promise<boolean | undefined> {
+  const asked = await askAnyEndpoint(client, options, (call) =>
     client.cluster.memberList({ linearizable: true }, call),
   );
   if ("response" in asked) return true;

@@ -1,25 +1,6 @@
 import type { CallOptions, Client } from "@quorate/client";
-import { PlacementStore } from "@quorate/placement";
-import { redactUrl } from "@quorate/platform";
 import { RuleStore } from "@quorate/rule-store";
 import { definitionsOf, diffRules } from "@quorate/rules";
-import { findInstancesIn, type FoundInstances } from "../aggregator/find-instances.ts";
-import { type InstanceStatus, toStatus } from "../aggregator/instance-status.ts";
-import { toMillis } from "../rules/rule-access.ts";
-import { callOf, get, type Reach, whyNot } from "./reach.ts";
-
-/** The aggregator instances that are registered in the store, or that were given by URL. */
-export interface AggregatorFacts extends Omit<FoundInstances, "instances"> {
-  /** The key prefix of the aggregators. */
-  readonly prefix: string;
-  readonly instances: readonly {
-    readonly url: string;
-    /** The instance's id in the store; absent if the instance was given by URL. */
-    readonly id?: string;
-    readonly status?: InstanceStatus;
-    readonly error?: string;
-  }[];
-}
 
 /** The last change of the rules of a namespace. */
 export interface RuleChange {
@@ -34,40 +15,6 @@ export interface RuleChange {
   /** Number of earlier changes to the namespace's rules within the reported period. */
   readonly earlierChanges: number;
   readonly isNamespaceDeleted: boolean;
-}
-
-/**
- * Finds the aggregator instances, and reads the status of each. @throws Errors of the store, unless URLs
- * are given.
- */
-export async function readAggregatorFacts(
-  client: Client,
-  options: Reach & {
-    readonly aggregatorUrls?: readonly string[];
-    readonly aggregatorPrefix?: string;
-  },
-): Promise<AggregatorFacts> {
-  const { aggregatorUrls: urls = [], aggregatorPrefix: prefix } = options;
-  const store = new PlacementStore(client, prefix === undefined ? {} : { prefix });
-  const found =
-    urls.length === 0
-      ? await findInstancesIn(store, callOf(options))
-      : { instances: urls.map((url) => ({ url })), missing: [], placedIds: [], isUsed: true };
-  const instances = await Promise.all(
-    found.instances.map(async (instance) => {
-      const url = redactUrl(instance.url);
-      try {
-        return {
-          ...instance,
-          url,
-          status: toStatus(url, await get(instance.url, "status", options)),
-        };
-      } catch (error) {
-        return { ...instance, url, error: whyNot(error) };
-      }
-    }),
-  );
-  return { ...found, prefix: store.prefix, instances };
 }
 
 /**
@@ -110,4 +57,8 @@ export async function readRuleChanges(
     });
   }
   return changes;
+}
+
+function toMillis(nanos: bigint): number {
+  return Number(nanos / 1_000_000n);
 }

@@ -1,26 +1,27 @@
 import type { Client } from "@quorate/client";
-import { oneLine } from "../services/instance-text.ts";
-import { type DoctorOptions, type Facts, gatherFacts } from "./facts.ts";
+import { toleranceOfMembers } from "../members/member-tolerance.ts";
+import { oneLine } from "../text/index.ts";
+import { checkAggregators } from "./checks/aggregators.ts";
+import { checkCatalog } from "./checks/catalog.ts";
+import { coverageOf } from "./checks/coverage.ts";
+import { checkBackups, checkDeletions, checkSpace } from "./checks/data.ts";
+import { checkCertificates, checkClocks, checkDisks } from "./checks/hosts.ts";
+import { checkMembers } from "./checks/members.ts";
+import { checkRuleChanges } from "./checks/rule-changes.ts";
+import { type DoctorOptions, type Facts, gatherFacts } from "./facts/gather.ts";
 import type { Diagnosis, Finding } from "./finding.ts";
-import { judgeAggregators, judgeRuleChanges } from "./judges/aggregators.ts";
-import { judgeCatalog } from "./judges/catalog.ts";
-import { coverageOf } from "./judges/coverage.ts";
-import { judgeBackups, judgeDeletions, judgeSpace } from "./judges/data.ts";
-import { judgeCertificates, judgeClocks, judgeDisks } from "./judges/hosts.ts";
-import { judgeMembers } from "./judges/members.ts";
-import { toleranceOfMembers } from "./member-tolerance.ts";
 
-const judges: readonly ((facts: Facts) => readonly Finding[])[] = [
-  judgeMembers,
-  judgeSpace,
-  judgeDisks,
-  judgeDeletions,
-  judgeCertificates,
-  judgeClocks,
-  judgeBackups,
-  judgeCatalog,
-  judgeAggregators,
-  judgeRuleChanges,
+const checks: readonly ((facts: Facts) => readonly Finding[])[] = [
+  checkMembers,
+  checkSpace,
+  checkDisks,
+  checkDeletions,
+  checkCertificates,
+  checkClocks,
+  checkBackups,
+  checkCatalog,
+  checkAggregators,
+  checkRuleChanges,
 ];
 
 const severities: readonly Finding["severity"][] = ["critical", "warning", "notice"];
@@ -32,13 +33,13 @@ const severities: readonly Finding["severity"][] = ["critical", "warning", "noti
  *   unchecked.
  */
 export async function diagnose(client: Client, options: DoctorOptions = {}): Promise<Diagnosis> {
-  return judge(await gatherFacts(client, options));
+  return checkFacts(await gatherFacts(client, options));
 }
 
 /** Runs all checks on the facts. Does no I/O. */
-export function judge(facts: Facts): Diagnosis {
+export function checkFacts(facts: Facts): Diagnosis {
   // Texts are made single lines: a line break in a name or an error could pose as a suggested command.
-  const findings = judges
+  const findings = checks
     .flatMap((each) => each(facts))
     .map(({ code, severity, summary, details, steps }) => ({
       code,

@@ -1,5 +1,5 @@
-import { formatInstant } from "@quorate/operations/text";
-import type { MemberFacts } from "./member-facts.ts";
+import type { MemberFacts } from "../members/member-facts.ts";
+import { formatInstant } from "../text/index.ts";
 
 const maxListed = 10;
 
@@ -9,7 +9,7 @@ export function nameOf({ name, id }: Pick<MemberFacts, "name" | "id">): string {
 }
 
 /** Formats the absolute value of a duration, rounded: `1.5s`, `12m`, `3h`, `9d`. */
-export function spanOf(millis: number): string {
+export function roughDuration(millis: number): string {
   const seconds = Math.abs(millis) / 1_000;
   if (seconds < 120) return `${Number(seconds.toFixed(seconds < 10 ? 1 : 0))}s`;
   if (seconds < 7_200) return `${Math.round(seconds / 60)}m`;
@@ -25,14 +25,4 @@ export function timeOf(millis: number): string {
 export function firstOf(lines: readonly string[]): readonly string[] {
   const rest = lines.length - maxListed;
   return rest > 0 ? [...lines.slice(0, maxListed), `and ${rest} more`] : lines;
-}
-
-/**
- * Quotes untrusted text as one word of a command that the user will paste into a shell.
- *
- * @param placeholder - Returned instead if the text cannot be quoted safely, or looks like a flag.
- */
-export function shellWord(text: string, placeholder: string): string {
-  if (/^-|[\\\p{C}\ufffd]|[^\S ]| {2}/u.test(text)) return placeholder;
-  return /^[\w./:@][\w./:@=,-]*$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }

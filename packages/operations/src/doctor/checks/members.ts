@@ -1,17 +1,17 @@
 /** Checks that the members run, agree on a leader, and can tolerate one more failure. */
-import { counted } from "@quorate/operations/text";
-import { maxLagEntries } from "../../status/tolerance.ts";
-import type { Facts } from "../facts.ts";
+import type { MemberFacts } from "../../members/member-facts.ts";
+import { toleranceOfMembers, votersOf } from "../../members/member-tolerance.ts";
+import { replaceCommand } from "../../members/replace-command.ts";
+import { maxLagEntries } from "../../members/tolerance.ts";
+import { counted } from "../../text/index.ts";
+import type { Facts } from "../facts/gather.ts";
 import { type Finding, type Step, step } from "../finding.ts";
-import type { MemberFacts } from "../member-facts.ts";
-import { toleranceOfMembers, votersOf } from "../member-tolerance.ts";
-import { replaceCommand } from "../replace-command.ts";
 import { nameOf } from "../wording.ts";
 
 /** Findings about members and their quorum. */
-export function judgeMembers(facts: Facts): readonly Finding[] {
-  const { members, silentEndpoints, listError, foreignEndpoints = [] } = facts.cluster;
-  const errors = silentEndpoints.map(({ error }) => error);
+export function checkMembers(facts: Facts): readonly Finding[] {
+  const { members, unreachableEndpoints, listError, foreignEndpoints = [] } = facts.cluster;
+  const errors = unreachableEndpoints.map(({ error }) => error);
   if (members.length === 0)
     return [
       facts.hasQuorum === false ? unreachable(errors) : refused([listError ?? "", ...errors]),
@@ -26,9 +26,9 @@ export function judgeMembers(facts: Facts): readonly Finding[] {
   if (outage?.code === "no-quorum") return [outage];
   return [
     ...(outage === undefined ? [] : [outage]),
-    ...members.flatMap((member) => judgeMember(member, members)),
-    ...(outage === undefined ? judgeTolerance(members) : []),
-    ...judgeVersions(members),
+    ...members.flatMap((member) => checkMember(member, members)),
+    ...(outage === undefined ? checkTolerance(members) : []),
+    ...checkVersions(members),
   ];
 }
 
@@ -143,7 +143,7 @@ function noLeader(members: readonly MemberFacts[]): Finding {
   };
 }
 
-function judgeMember(member: MemberFacts, all: readonly MemberFacts[]): readonly Finding[] {
+function checkMember(member: MemberFacts, all: readonly MemberFacts[]): readonly Finding[] {
   const { metrics, id, lagEntries = 0 } = member;
   const name = nameOf(member);
   const warn = (code: string, summary: string, ...steps: Finding["steps"]): readonly Finding[] => [
@@ -205,7 +205,7 @@ function judgeMember(member: MemberFacts, all: readonly MemberFacts[]): readonly
   return [{ code: "learner", severity: "notice", summary, details: [], steps: [promote] }];
 }
 
-function judgeTolerance(members: readonly MemberFacts[]): readonly Finding[] {
+function checkTolerance(members: readonly MemberFacts[]): readonly Finding[] {
   const { voters, majority, notCounted, working: sure } = toleranceOfMembers(members);
   // A voter that is "not reached" is connected to the others, so it probably works. It has its own
   // finding.
@@ -226,7 +226,7 @@ function judgeTolerance(members: readonly MemberFacts[]): readonly Finding[] {
   ];
 }
 
-function judgeVersions(members: readonly MemberFacts[]): readonly Finding[] {
+function checkVersions(members: readonly MemberFacts[]): readonly Finding[] {
   const known = members.filter(({ metrics }) => metrics?.version !== undefined);
   if (new Set(known.map(({ metrics }) => metrics?.version)).size < 2) return [];
   return [

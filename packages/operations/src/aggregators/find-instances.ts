@@ -1,0 +1,63 @@
+import type { CallOptions, Client } from "@quorate/client";
+import { PlacementStore } from "@quorate/placement";
+import { parseFields } from "@quorate/platform";
+import { parseHttpUrl } from "@quorate/program";
+
+/** A running aggregator instance, as its election key describes it. */
+export interface FoundInstance {
+  readonly id: string;
+  readonly url: string;
+  readonly shardSet: number;
+}
+
+/** The running instances, compared with the placement. */
+export interface FoundInstances {
+  /** The key prefix of the aggregators. */
+  readonly prefix: string;
+  readonly instances: readonly FoundInstance[];
+  /** Shard sets without a running instance, each with the ids that the placement assigns to it. */
+  readonly missing: readonly { readonly shardSet: number; readonly ids: readonly string[] }[];
+  /** The ids of all instances that should run, according to the placement. */
+  readonly placedIds: readonly string[];
+  /** Whether there is a placement, or an instance has ever left a key. */
+  readonly isUsed: boolean;
+}
+
+/**
+ * Finds the running instances. Leaders and followers each have an election key with their id and URL.
+ *
+ * @param prefix - The key prefix of the aggregators; by default `quorate-aggregator/`.
+ */
+export async function findInstances(
+  client: Client,
+  prefix?: string,
+  options: CallOptions = {},
+): Promise<FoundInstances> {
+  const store = new PlacementStore(client, prefix === undefined ? {} : { prefix });
+  const begin = `${store.prefix}shard-sets/`;
+  const [stored, { kvs }] = await Promise.all([
+    store.get(options),
+    client.range({ prefix: begin }, { ...options, sort: { by: "create-revision" } }),
+  ]);
+  const instances = kvs.flatMap((kv) => {
+    const [, shardSet] = /^(\d+)\/leader\//.exec(kv.keyText().slice(begin.length)) ?? [];
+    const { id, url } = shardSet === undefined ? {} : parseFields(kv.text());
+    // A value of any other form was written by another program.
+    const isOurs =
+      typeof id === "string" && typeof url === "string" && parseHttpUrl(url) !== undefined;
+    return isOurs ? [{ id, url, shardSet: Number(shardSet) }] : [];
+  });
+  const expected = new Map<number, string[]>(stored === undefined ? [[0, []]] : []);
+  for (const { id, shardSet, shards } of stored?.placement.instances ?? []) {
+    // An instance whose shards are all leaving need not run any more.
+    if (shards.every(({ state }) => state === "leaving")) continue;
+    expected.set(shardSet, [...(expected.get(shardSet) ?? []), id]);
+  }
+  const running = new Set(instances.map(({ shardSet }) => shardSet));
+  const missing = [...expected]
+    .filter(([shardSet]) => !running.has(shardSet))
+    .map(([shardSet, ids]) => ({ shardSet, ids }));
+  const placedIds = [...expected.values()].flat();
+  const isUsed = stored !== undefined || kvs.length > 0;
+  return { prefix: store.prefix, instances, missing, placedIds, isUsed };
+}

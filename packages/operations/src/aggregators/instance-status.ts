@@ -1,0 +1,55 @@
+import type { AggregatorStatus } from "@quorate/placement/internal";
+import { parseFields, redactUrl, toFields } from "@quorate/platform";
+import { OperationError } from "../io/operation-error.ts";
+import { failureReason, type RequestOptions, requestPath } from "../io/remote-calls.ts";
+
+/** An instance to ask. Its id and shard set are known only if it was found in the store. */
+export interface InstanceAddress {
+  readonly url: string;
+  readonly id?: string | undefined;
+  readonly shardSet?: number | undefined;
+}
+
+/** An instance with its status, or with the reason why that could not be read. Its URL has no secrets. */
+export interface InstanceReport extends InstanceAddress {
+  readonly status?: AggregatorStatus;
+  readonly error?: string | undefined;
+}
+
+/** Gets `/status` of an instance. @throws {@link OperationError} unless an aggregator responds there. */
+export async function readInstanceStatus(
+  url: string,
+  options: RequestOptions,
+): Promise<AggregatorStatus> {
+  const { status, body } = await requestPath(url, "status", options);
+  const value = parseFields(body);
+  if (status === 200 && isStatus(value)) return value;
+  const problem = `it answers ${status}, expected the status of an aggregator`;
+  throw new OperationError(
+    "bad-response",
+    `Cannot read the status of ${redactUrl(url)}: ${problem}`,
+  );
+}
+
+/** Gets the status of several instances at once. @throws Only the reason of `options.signal`. */
+export async function readInstanceReports(
+  instances: readonly InstanceAddress[],
+  options: RequestOptions,
+): Promise<readonly InstanceReport[]> {
+  const reports = instances.map(async (instance) => {
+    const shown = { ...instance, url: redactUrl(instance.url) };
+    try {
+      return { ...shown, status: await readInstanceStatus(instance.url, options) };
+    } catch (error) {
+      options.signal?.throwIfAborted();
+      return { ...shown, error: failureReason(error) };
+    }
+  });
+  return await Promise.all(reports);
+}
+
+/** Recognizes an aggregator's status by fields that no other program has at `/status`. */
+function isStatus(value: unknown): value is AggregatorStatus {
+  const { id, state, receivers } = toFields(value);
+  return typeof id === "string" && typeof state === "string" && Array.isArray(receivers);
+}

@@ -1,0 +1,36 @@
+import type { Client } from "@quorate/client";
+import { PlacementStore } from "@quorate/placement";
+import { findInstances, type FoundInstances } from "../../aggregators/find-instances.ts";
+import { type InstanceReport, readInstanceReports } from "../../aggregators/instance-status.ts";
+import { callOptionsOf, type RequestOptions } from "../../io/remote-calls.ts";
+
+/** The aggregator instances that are registered in the store, or that were given by URL. */
+export interface AggregatorFacts extends Omit<FoundInstances, "instances"> {
+  readonly instances: readonly InstanceReport[];
+}
+
+/** Finds the aggregator instances, and reads the status of each. @throws Errors of the store, unless URLs are given. */
+export async function readAggregatorFacts(
+  client: Client,
+  options: RequestOptions & {
+    readonly aggregatorUrls?: readonly string[];
+    readonly aggregatorPrefix?: string;
+  },
+): Promise<AggregatorFacts> {
+  const { aggregatorUrls: urls = [], aggregatorPrefix } = options;
+  const { prefix } = new PlacementStore(
+    client,
+    aggregatorPrefix === undefined ? {} : { prefix: aggregatorPrefix },
+  );
+  const found =
+    urls.length === 0
+      ? await findInstances(client, prefix, callOptionsOf(options))
+      : {
+          prefix,
+          instances: urls.map((url) => ({ url })),
+          missing: [],
+          placedIds: [],
+          isUsed: true,
+        };
+  return { ...found, instances: await readInstanceReports(found.instances, options) };
+}

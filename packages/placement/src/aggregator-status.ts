@@ -1,0 +1,84 @@
+import type { MatcherStatus } from "@quorate/rule-store";
+
+/**
+ * The JSON body of an aggregator instance's `GET /status`. The aggregator writes it; `quoratectl`, the
+ * doctor and the console read it.
+ *
+ * An optional field is absent while the instance starts, or in the response of an earlier release.
+ */
+export interface AggregatorStatus {
+  readonly id: string;
+  readonly state: AggregatorState;
+  /** The instance's shard set; null if the placement does not list the instance. */
+  readonly shardSet: number | null;
+  readonly placementVersion?: number | null;
+  /** The leader of the shard set; null if the instance knows none. */
+  readonly leader: { readonly id: string; readonly url: string } | null;
+  readonly fencingToken?: number | null;
+  /** Why the instance cannot use the store, and therefore accepts no samples. */
+  readonly storeProblem?: string | undefined;
+  /** URLs of other instances that run with the same id. */
+  readonly sameIdAt?: readonly string[];
+  readonly settings?: {
+    /** The flag `--originals`: whether input series pass through. */
+    readonly originals: "drop" | "send";
+    readonly latenessSeconds: number;
+    readonly storagePolicies: readonly string[];
+  };
+  readonly windows?: readonly WindowStatus[] | undefined;
+  /** Number of input series that the instance tracks. */
+  readonly series?: number | undefined;
+  /** Number of output series. */
+  readonly outputs?: number;
+  /** Number of samples ingested. */
+  readonly samples?: number | undefined;
+  /** Number of samples that the instance has rejected, by cause. */
+  readonly refusedSamples?: Readonly<Record<string, number>> | undefined;
+  /** The time of the last rejection for each cause, in Unix milliseconds. */
+  readonly lastRefusedMillis?: Readonly<Record<string, number>> | undefined;
+  /** The results that wait to be sent to the receivers. */
+  readonly queue: {
+    readonly samples?: number | undefined;
+    readonly bytes?: number | undefined;
+    readonly ageSeconds?: number;
+  };
+  readonly receivers: readonly ReceiverStatus[];
+  readonly warnings?: readonly string[];
+  readonly rules?: MatcherStatus;
+}
+
+/** Whether an instance leads its shard set, follows, or cannot work yet. */
+export type AggregatorState =
+  | "starting"
+  | "waiting for the disk"
+  | "waiting for the store"
+  | "leader"
+  | "follower";
+
+/** The progress of all windows of one length. Times are in ISO 8601, and null before the first window. */
+export interface WindowStatus {
+  /** The length of the windows, such as `1m`. */
+  readonly window: string;
+  readonly closedUntil?: string | null;
+  readonly sentUntil: string | null;
+  /** How long the oldest unsent results are overdue. */
+  readonly lagSeconds: number;
+}
+
+/** The state of remote write to one receiver. Counts are since the instance started. */
+export interface ReceiverStatus {
+  /** The receiver's URL, without user and password. */
+  readonly url: string;
+  /** Whether the receiver accepts nothing at present, or nothing of one tenant. */
+  readonly isFailing: boolean;
+  readonly lastError?: { readonly atMillis: number; readonly reason: string } | undefined;
+  readonly lastSuccessMillis?: number | undefined;
+  /** Number of requests that were sent again. */
+  readonly retries?: number;
+  /** Number of samples that the receiver has accepted. */
+  readonly accepted?: number;
+  /** Number of samples that a new leader sent again, and that the receiver already had. */
+  readonly repeated?: number;
+  /** Number of other samples that the receiver has rejected, by cause. */
+  readonly refused?: Readonly<Record<string, number>>;
+}
