@@ -6,7 +6,7 @@ import { InputError } from "./input-error.ts";
 import type { InputBudget } from "./input-limits.ts";
 import { LabelScanner } from "./label-scanner.ts";
 import type { NativeHistogram } from "./native-histogram.ts";
-import { readSample, type SampleTaker } from "./read-sample.ts";
+import { readSample, type SampleConsumer } from "./read-sample.ts";
 import type { Scratch } from "./scratch.ts";
 import {
   type FamilyMetadata,
@@ -16,13 +16,17 @@ import {
 } from "./series-batch.ts";
 
 /**
- * Checks a request of remote write 1.0 and notes where its parts lie. Senders sort the labels and
- * write them first; then the request is in normal form as it came, and no label is decoded.
+ * Validates a remote write 1.0 request and builds an index of where each series lies in its bytes. Most
+ * senders write sorted labels first in each series. Such a request is already in the normal form (see
+ * `batch-writer.ts`), so no label needs decoding.
  */
-// Hot: every sample passes here.
-export class BatchScanner implements SampleTaker {
+// Hot: runs for every sample.
+export class BatchScanner implements SampleConsumer {
   readonly budget: InputBudget;
-  /** Whether a series has to be written anew. The index is of no use then. */
+  /**
+   * Set if the request is not in normal form. It must then be rewritten, and this scan's index is
+   * invalid.
+   */
   needsRewrite = false;
   readonly #reader: Reader;
   readonly #view: DataView;
@@ -35,19 +39,22 @@ export class BatchScanner implements SampleTaker {
   readonly #histograms = new Map<number, NativeHistogram | OpaqueHistogram>();
   readonly #metadata: FamilyMetadata[] = [];
 
-  /** @param isNormal - Whether it is known to be in normal form. Only then it can have notes. */
+  /**
+   * @param isNormal - Whether the bytes are known to be in normal form. Labels are then not validated,
+   *   and the extra fields of that form (notes) are allowed.
+   */
   constructor(bytes: Uint8Array, budget: InputBudget, isNormal: boolean, scratch: Scratch) {
     this.budget = budget;
     this.#reader = new Reader(bytes);
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.#labels = isNormal ? undefined : new LabelScanner(bytes);
-    // Few series have less than 128 bytes.
+    // Estimate the number of series: few are shorter than 128 bytes.
     const expected = 1 + (bytes.length >>> 7);
     this.#layout = new Int32Array(scratch.take("layout", 4 * expected * seriesLayout.stride));
     this.#numbers = new Float64Array(scratch.take("numbers", 16 * expected));
   }
 
-  /** @throws DecodeError if it is not protobuf; InputError past a limit. */
+  /** @throws DecodeError if the request is not valid protobuf; InputError if it exceeds a limit. */
   scan(compressed: Uint8Array | undefined, skipped: readonly Skipped[]): SeriesBatch {
     const reader = this.#reader;
     const maxSeries = this.budget.max("series");
@@ -137,7 +144,7 @@ export class BatchScanner implements SampleTaker {
     layout[at + seriesLayout.hash + 1] = hash[1] ?? 0;
   }
 
-  /** The length of most series has two bytes, for which the reader takes its long way. */
+  /** Reads the length of a series, with a fast path for the usual two-byte varint. */
   #readLength(): number {
     const reader = this.#reader;
     const content = reader.offset + 2;
@@ -148,7 +155,7 @@ export class BatchScanner implements SampleTaker {
     return length;
   }
 
-  /** Moves behind the labels that begin a series. */
+  /** Moves the reader past the labels at the start of a series, and returns the offset where they end. */
   #scanLabels(): number {
     const reader = this.#reader;
     if (this.#labels === undefined) {
@@ -185,7 +192,7 @@ export class BatchScanner implements SampleTaker {
       const right = 'content-type "application/x-protobuf;proto=io.prometheus.write.v2.Request"';
       throw new InputError("remote write 1.0", `it is a request of version 2.0, expected ${right}`);
     }
-    // Nothing unknown is passed on.
+    // Unknown fields must not reach receivers, so the request is rewritten without them.
     this.needsRewrite = true;
     this.#reader.skipUnknown(tag, field === 1);
   }

@@ -7,11 +7,11 @@ import { Scratch } from "./scratch.ts";
 import { type SeriesBatch, seriesLayout } from "./series-batch.ts";
 import { staleMarker } from "./stale-marker.ts";
 
-/** Collects parts of a batch, and makes a request of them by copying their bytes. */
+/** Selects series and samples of a batch, and copies their bytes into a new remote write request. */
 export class BatchSelection {
   readonly #batch: SeriesBatch;
   readonly #keepsMetadata: boolean;
-  /** For each series and each sample, 1 if it is kept. */
+  /** Flags by series index (`#series`) and by sample index (`#samples`); 1 means selected. */
   #series: Uint8Array | undefined;
   #samples: Uint8Array | undefined;
   #sampleCount = 0;
@@ -22,7 +22,7 @@ export class BatchSelection {
     this.#keepsMetadata = keepsMetadata;
   }
 
-  /** Keeps the exemplars of a series. */
+  /** Selects a series with its exemplars. Its samples are selected separately, with `keepSample`. */
   keepSeries(series: number): void {
     (this.#series ??= new Uint8Array(this.#batch.seriesCount))[series] = 1;
   }
@@ -33,7 +33,10 @@ export class BatchSelection {
     this.#sampleCount += 1;
   }
 
-  /** Keeps all of the series from one, which is not the first, up to another. */
+  /**
+   * Selects the series from index `begin` up to but excluding `end`, with all samples. `begin` must be
+   * above 0.
+   */
   keepWhole(begin: number, end: number): void {
     const { layout, seriesCount, sampleCount } = this.#batch;
     const firstSample = layout[(begin - 1) * seriesLayout.stride + seriesLayout.samplesEnd] ?? 0;
@@ -43,21 +46,24 @@ export class BatchSelection {
     this.#sampleCount += endSample - firstSample;
   }
 
-  /** Adds a staleness marker that the batch does not have. */
+  /** Appends a staleness marker for a series, in addition to the samples selected from the batch. */
   addMarker(key: SeriesKey, timestampMillis: number): void {
     this.#markers.push([key, timestampMillis]);
   }
 
   /**
-   * @returns The batch itself if the sender's body is all of it; undefined if nothing is kept. Any
-   *   other result is borrowed from the scratch, and takes the place of a batch that was read there.
+   * Builds a batch from the selection.
+   *
+   * @returns Undefined if nothing is selected. The original batch if all of it is selected and the
+   *   sender's compressed body can be forwarded. Otherwise a new batch in the memory of `scratch`, which
+   *   invalidates any batch that was read into that scratch before.
    */
   finish(scratch: Scratch = new Scratch()): SeriesBatch | undefined {
     const { bytes, compressed, metadata, sampleCount } = this.#batch;
     const kept = this.#keepsMetadata ? metadata : [];
     const samples = this.#sampleCount + this.#markers.length;
     if (this.#series === undefined && samples === 0 && kept.length === 0) return undefined;
-    // Only a batch that came in normal form has `compressed`, and such a one has no notes.
+    // A batch has `compressed` only if it arrived in normal form, so there are no notes to strip.
     const isWhole = this.#sampleCount === sampleCount && this.#series?.includes(0) !== true;
     if (compressed !== undefined && isWhole && samples === sampleCount && kept === metadata)
       return this.#batch;
@@ -77,7 +83,7 @@ export class BatchSelection {
 
   #copySeries(writer: BatchWriter): void {
     const { bytes, layout, seriesCount } = this.#batch;
-    // Series that follow each other and are kept whole are copied at once.
+    // Adjacent series that are selected completely are copied as one run of bytes.
     let [runBegin, runEnd] = [0, 0];
     for (let series = 0, sample = 0; series < seriesCount; series++) {
       const place = series * seriesLayout.stride;
@@ -100,7 +106,7 @@ export class BatchSelection {
     writer.raw(bytes.subarray(runBegin, runEnd));
   }
 
-  /** Copies a series without its notes, and without samples that are not kept. */
+  /** Copies one series field by field, leaving out its notes and the samples that are not selected. */
   #copyFields(writer: BatchWriter, place: number, firstSample: number): void {
     const { bytes, layout } = this.#batch;
     const reader = new Reader(

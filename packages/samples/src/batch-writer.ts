@@ -1,15 +1,16 @@
 /**
- * Writes the normal form of samples, into which every input is translated. It is a request of remote
- * write 1.0, so that what no rule touches goes on as a copy of its bytes:
+ * Writes the normal form, into which every input format is translated. The normal form is a remote write
+ * 1.0 request, so pass-through samples can be forwarded by copying bytes. Extra fields, called notes,
+ * carry what remote write 1.0 cannot express:
  *
  * ```text
- * WriteRequest  1 timeseries  1 labels      first, as a SeriesKey has them
+ * WriteRequest  1 timeseries  1 labels      first, encoded as in a SeriesKey
  *                             2 samples     3 exemplars     4 histograms
- *                             11 to 15      notes: last, and never sent on
+ *                             11 to 15      notes: last, and never sent to receivers
  *               3 metadata    1 type, 2 name of the family, 4 help, 5 unit
  * ```
  *
- * The aggregator's journal holds this form: the numbers of fields and kinds are a data format.
+ * The aggregator's journal stores this form, so the numbers of fields and kinds must not change.
  */
 import { varintSize, writeVarint, writeVarint64 } from "@quorate/encoding";
 import { encodeHistogram } from "./encode-histogram.ts";
@@ -20,21 +21,27 @@ import type { NativeHistogram } from "./native-histogram.ts";
 import type { SeriesKind } from "./sample-sink.ts";
 import { isStaleMarker } from "./stale-marker.ts";
 
-/** What remote write 1.0 cannot say of a series. It holds for all its samples in one entry. */
+/**
+ * Properties of a series that remote write 1.0 cannot express. They apply to all samples of one
+ * `timeseries` entry.
+ */
 export interface SeriesNotes {
-  /** `set`: each value stands for a member, and different ones are counted. */
+  /**
+   * The type of the series. In a StatsD `set`, each value is the hash of a member, and distinct ones are
+   * counted.
+   */
   readonly kind?: SeriesKind | "set" | undefined;
-  /** The values are added to the last one, as StatsD's `+2|g` is. */
+  /** Whether each value is a relative change to the gauge's previous value, like StatsD's `+2|g`. */
   readonly isChange?: boolean;
-  /** When a counter was 0; 0 if the sender does not say. */
+  /** The time at which the counter started from 0; 0 if the sender does not state it. */
   readonly startMillis?: number;
-  /** How many measurements each value of a timer stands for. @default 1 */
+  /** The number of measurements that each timer value stands for: 1 / sample rate. @default 1 */
   readonly weight?: number;
-  /** Tells apart series with equal labels, such as those of two OTLP resources. */
+  /** An id that distinguishes series with equal labels, such as those of two OTLP resources. */
   readonly stream?: Uint8Array | undefined;
 }
 
-/** Tags of the notes. */
+/** The protobuf tags of the extra fields in which {@link SeriesNotes} are encoded. */
 export const noteTags = {
   isChange: 0x58,
   weight: 0x61,
@@ -43,21 +50,21 @@ export const noteTags = {
   startMillis: 0x78,
 } as const;
 
-/** Kinds by their numbers in a note. */
+/** The series kinds, indexed by the number that encodes each in the `kind` field. */
 export const noteKinds = [undefined, "counter", "gauge", "delta", "timer", "set"] as const;
 
-/** See the head of the file. */
-// Hot: every sample that does not come as remote write 1.0.
+/** Encodes series, samples and metadata in the normal form: remote write 1.0 with extra fields (notes). */
+// Hot: runs for every sample that does not arrive as remote write 1.0.
 export class BatchWriter {
   readonly budget: InputBudget;
   #bytes: Buffer;
   #view: DataView;
   #at = 0;
-  /** Where the content of the open series begins. Two bytes before it are kept for its length. */
+  /** The offset of the current series' content. The two bytes before it are reserved for its length. */
   #seriesBegin = 0;
   readonly #skipped = new Map<SkipReason, Skipped>();
 
-  /** @param room - To write to at first. */
+  /** @param room - The initial buffer. A larger one replaces it when it is full. */
   constructor(budget: InputBudget, room: ArrayBuffer = new ArrayBuffer(0)) {
     this.budget = budget;
     this.#bytes = Buffer.from(room);
@@ -68,7 +75,10 @@ export class BatchWriter {
     return [...this.#skipped.values()];
   }
 
-  /** @param labels - Valid and sorted, all or the first ones; {@link raw} adds more. */
+  /**
+   * Starts a series. @param labels - Encoded, valid and sorted labels. {@link raw} can append further
+   * ones.
+   */
   beginSeries(labels: SeriesKey | Uint8Array): void {
     this.#reserve(3);
     this.#bytes[this.#at] = 0x0a;
@@ -77,7 +87,10 @@ export class BatchWriter {
     this.raw(labels);
   }
 
-  /** Copies fields that are encoded already. A string has a character for each byte. */
+  /**
+   * Appends protobuf fields that are already encoded. A string is read as Latin-1: one character per
+   * byte.
+   */
   raw(fields: string | Uint8Array): void {
     this.#reserve(fields.length);
     if (typeof fields === "string") this.#bytes.write(fields, this.#at, "latin1");
@@ -98,12 +111,15 @@ export class BatchWriter {
     bytes[begin + 1] = this.#at - begin - 2;
   }
 
-  /** One of kind `delta` needs that kind in the notes, too. */
+  /** Appends a native histogram sample. If its kind is `delta`, also pass that kind to `endSeries`. */
   histogram(timestampMillis: number, histogram: NativeHistogram): void {
     this.field(0x22, encodeHistogram(histogram, timestampMillis));
   }
 
-  /** A message or a text: within a series 0x1a for an exemplar, outside 0x1a for metadata. */
+  /**
+   * Appends a length-delimited protobuf field. Tag 0x1a is an exemplar inside a series, and metadata
+   * outside.
+   */
   field(tag: number, content: Uint8Array): void {
     this.#reserve(6);
     this.#integer(tag, content.length);
@@ -123,7 +139,10 @@ export class BatchWriter {
     writeVarint(this.#bytes, begin - 2, length);
   }
 
-  /** Counts what was left out. @param example - What is wrong, and what would be right. */
+  /**
+   * Counts skipped samples by reason. @param example - An error message; the first for each reason is
+   * kept.
+   */
   skip(reason: SkipReason, example: string, count = 1): void {
     const before = this.#skipped.get(reason) ?? { reason, count: 0, example };
     this.#skipped.set(reason, { ...before, count: before.count + count });

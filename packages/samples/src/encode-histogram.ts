@@ -2,11 +2,11 @@ import { varintSize, writeVarint } from "@quorate/encoding";
 import type { Buckets, NativeHistogram } from "./native-histogram.ts";
 
 /**
- * Encodes a native histogram as remote write has it; `histogram.ts` lists the fields. The
- * timestamp comes first, so that it is found without reading the rest.
+ * Encodes a native histogram as a remote write `Histogram` message; `histogram.ts` lists the fields. The
+ * timestamp is written first, so that it can be read without parsing the rest.
  *
- * Whole numbers take less room, but receivers want them to add up to the count. That is not so after
- * a NaN was observed, which is in no bucket.
+ * The integer encoding is smaller, but receivers require that its buckets add up to the count. An
+ * observed NaN is counted but lies in no bucket, so such a histogram gets the float encoding.
  */
 export function encodeHistogram(histogram: NativeHistogram, timestampMillis: number): Uint8Array {
   const { kind, hasReset, count, sum, schema, zeroThreshold, zeroCount } = histogram;
@@ -19,7 +19,7 @@ export function encodeHistogram(histogram: NativeHistogram, timestampMillis: num
   const writer = new FieldWriter(96 + 20 * (positive.counts.length + negative.counts.length));
   writer.varint(15, timestampMillis);
   if (isWhole) writer.varint(1, count);
-  // With fractions, the last digit of the count may be less than that of the buckets.
+  // Floating-point rounding can leave the count slightly below the sum of the buckets: use the larger.
   else writer.double(2, Math.max(count, inBuckets));
   writer.double(3, sum);
   writer.varint(4, zigzag(schema));
@@ -32,9 +32,9 @@ export function encodeHistogram(histogram: NativeHistogram, timestampMillis: num
   return writer.finish();
 }
 
-/** Writes the fields of a message. */
+/** Writes protobuf fields into a buffer of fixed size. */
 class FieldWriter {
-  /** Has room for everything. */
+  /** The output buffer. It never grows, so the caller must ask for enough room. */
   readonly #bytes: Buffer;
   #at = 0;
 
@@ -52,7 +52,7 @@ class FieldWriter {
     this.#at = this.#bytes.writeDoubleLE(value, this.#at);
   }
 
-  /** Writes spans, then counts: whole ones as their differences. */
+  /** Writes the spans of the buckets and then their counts. Integer counts are delta-encoded. */
   buckets(firstField: number, { indexes, counts }: Buckets, isWhole: boolean): void {
     let end = 0;
     for (let at = 0; at < indexes.length;) {
@@ -85,14 +85,14 @@ class FieldWriter {
   }
 }
 
-/** Says that counts may fall. Prometheus has it for histograms of `delta`, too. */
+/** Prometheus' reset hint `GAUGE`: the counts may decrease. It is also used for delta histograms. */
 const gaugeHint = 3;
 
 function sumOf(numbers: readonly number[]): number {
   return numbers.reduce((sum, each) => sum + each, 0);
 }
 
-/** `0, -1, 1, -2` become `0, 1, 2, 3`. */
+/** Protobuf's zigzag encoding of signed integers: `0, -1, 1, -2` become `0, 1, 2, 3`. */
 function zigzag(value: number): number {
   return value < 0 ? -2 * value - 1 : 2 * value;
 }

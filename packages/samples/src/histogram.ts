@@ -7,11 +7,11 @@ import {
   toSchema,
 } from "./native-histogram.ts";
 import type { InputBudget } from "./input-limits.ts";
-import type { SampleTaker } from "./read-sample.ts";
+import type { SampleConsumer } from "./read-sample.ts";
 import { isStaleMarker, staleMarker } from "./stale-marker.ts";
 
 /**
- * Reads a native histogram, which is the same in both versions of remote write:
+ * Reads a native histogram. The message is the same in remote write 1.0 and 2.0:
  *
  * ```text
  * Histogram  1 count_int      2 count_float
@@ -22,17 +22,17 @@ import { isStaleMarker, staleMarker } from "./stale-marker.ts";
  *           14 reset_hint     15 timestamp
  * ```
  *
- * A span is a gap and the number of buckets that follow it. Their counts are there as they are, or
- * each as its difference to the one before:
+ * A span is a gap followed by a number of consecutive buckets. Float counts are absolute, and integer
+ * counts are deltas from the previous bucket:
  *
  * ```text
  * spans (2, 2), (1, 1)   deltas 5, -1, 3    counts 5, 4, 7 of buckets 2, 3, 5
  * ```
  *
- * One whose sum is the stale marker ends its series, as a sample with that value does.
+ * A histogram whose sum is the staleness marker is reported as an ordinary staleness marker.
  */
-export function readHistogram(reader: Reader, view: DataView, taken: SampleTaker): void {
-  const { budget } = taken;
+export function readHistogram(reader: Reader, view: DataView, consumer: SampleConsumer): void {
+  const { budget } = consumer;
   budget.spend("native histograms");
   const outerEnd = reader.enter();
   const [positive, negative] = [
@@ -58,10 +58,10 @@ export function readHistogram(reader: Reader, view: DataView, taken: SampleTaker
   }
   reader.leave(outerEnd);
   if (isStaleMarker(sum)) {
-    taken.sample(timestampMillis, staleMarker);
+    consumer.sample(timestampMillis, staleMarker);
     return;
   }
-  takeHistogram(taken, timestampMillis, {
+  emitHistogram(consumer, timestampMillis, {
     kind: resetHint === 3 ? "gauge" : "counter",
     hasReset: resetHint === 1,
     count,
@@ -74,9 +74,12 @@ export function readHistogram(reader: Reader, view: DataView, taken: SampleTaker
   });
 }
 
-/** Takes a histogram in a schema that Prometheus stores, or says what is wrong with it. */
-export function takeHistogram(
-  taken: Pick<SampleTaker, "histogram">,
+/**
+ * Validates a native histogram and hands it to `consumer`, reduced to a schema that Prometheus stores. An
+ * invalid or unsupported histogram is handed over as a description of its problem.
+ */
+export function emitHistogram(
+  consumer: Pick<SampleConsumer, "histogram">,
   timestampMillis: number,
   histogram: Omit<NativeHistogram, "positive" | "negative"> & {
     readonly positive: Buckets | undefined;
@@ -87,53 +90,53 @@ export function takeHistogram(
   if (schema < schemaMin || schema > finestSchema) {
     const problem = schema === customSchema ? "custom buckets" : `schema ${schema}`;
     const right = `one with schema ${schemaMin} to ${schemaMax}`;
-    taken.histogram(timestampMillis, {
+    consumer.histogram(timestampMillis, {
       problem: `A native histogram has ${problem}, expected ${right}`,
     });
   } else if (positive === undefined || negative === undefined) {
     const problem = "The buckets of a native histogram are not as its spans say";
-    taken.histogram(timestampMillis, {
+    consumer.histogram(timestampMillis, {
       problem: `${problem}, expected a count of 0 or more for each`,
     });
   } else if (![count, zeroCount, zeroThreshold].every(isSize)) {
     const numbers = `${count} values, ${zeroCount} of them up to ${zeroThreshold}`;
-    taken.histogram(timestampMillis, {
+    consumer.histogram(timestampMillis, {
       problem: `A native histogram has ${numbers}, expected 0 or more`,
     });
   } else {
     const whole = { ...histogram, positive, negative };
-    taken.histogram(timestampMillis, schema > schemaMax ? toSchema(whole, schemaMax) : whole);
+    consumer.histogram(timestampMillis, schema > schemaMax ? toSchema(whole, schemaMax) : whole);
   }
 }
 
-/** Buckets from the counts of some that follow each other; undefined if one is no count. */
+/** Collects the non-empty buckets of a native histogram. `finish` returns undefined if any was invalid. */
 export class BucketList {
   readonly #indexes: number[] = [];
   readonly #counts: number[] = [];
-  #isSound = true;
+  #isValid = true;
 
   add(index: number, count: number): void {
-    // Beyond it, no schema has buckets.
-    if (!isSize(count) || Math.abs(index) >= 2 ** 31) this.#isSound = false;
+    // A count must be finite and not negative, and no schema has bucket indexes beyond 32 bits.
+    if (!isSize(count) || Math.abs(index) >= 2 ** 31) this.#isValid = false;
     if (count === 0) return;
     this.#indexes.push(index);
     this.#counts.push(count);
   }
 
   finish(): Buckets | undefined {
-    return this.#isSound ? { indexes: this.#indexes, counts: this.#counts } : undefined;
+    return this.#isValid ? { indexes: this.#indexes, counts: this.#counts } : undefined;
   }
 }
 
-/** Reads the buckets of one sign. */
+/** Reads either the positive or the negative buckets of a native histogram. */
 class SideReader {
   readonly #reader: Reader;
   readonly #view: DataView;
   readonly #budget: InputBudget;
-  /** Gap and length of each in turn. */
+  /** The spans as a flat list: gap, length, gap, length, and so on. */
   readonly #spans: number[] = [];
   readonly #counts: number[] = [];
-  /** The last count that was read as a difference. */
+  /** The count of the previous bucket, to which the next delta is added. */
   #last = 0;
 
   constructor(reader: Reader, view: DataView, budget: InputBudget) {
@@ -143,9 +146,9 @@ class SideReader {
   }
 
   /**
-   * Reads a field if it belongs here.
+   * Reads the current field if it holds this side's spans, deltas or counts, and returns whether it did.
    *
-   * @param first - Number of the field with the spans; those of deltas and counts follow.
+   * @param first - The field number of the spans. Deltas and counts have the next two numbers.
    */
   read(tag: number, first: number): boolean {
     const reader = this.#reader;
@@ -160,7 +163,10 @@ class SideReader {
     return true;
   }
 
-  /** Undefined if spans and counts do not fit together. */
+  /**
+   * Combines the spans and counts into buckets; undefined if they contradict each other or a count is
+   * invalid.
+   */
   buckets(): Buckets | undefined {
     const [spans, counts] = [this.#spans, this.#counts];
     const buckets = new BucketList();
@@ -189,7 +195,7 @@ class SideReader {
     reader.leave(outerEnd);
   }
 
-  /** Reads one number, or several that are packed. */
+  /** Appends the bucket counts of a repeated protobuf field: a single number, or a packed list. */
   #readAll(type: number, read: () => number): void {
     const reader = this.#reader;
     if (type !== WireType.BYTES) {
@@ -208,17 +214,20 @@ class SideReader {
 
 const bucketLimit = "buckets of native histograms";
 
-/** SDKs of OpenTelemetry begin with this one. Prometheus stores histograms of up to `schemaMax`. */
+/**
+ * The highest schema accepted. OpenTelemetry's SDKs start with it; it is reduced to `schemaMax` on
+ * reading.
+ */
 const finestSchema = 20;
 
-/** Buckets between bounds that somebody has chosen. */
+/** The schema number that marks a native histogram with custom bucket bounds. */
 const customSchema = -53;
 
 function isSize(value: number): boolean {
   return value >= 0 && value < Infinity;
 }
 
-/** `0, 1, 2, 3` stand for `0, -1, 1, -2`. */
+/** Decodes protobuf's zigzag encoding: `0, 1, 2, 3` stand for `0, -1, 1, -2`. */
 function fromZigzag(value: number): number {
   return value % 2 === 0 ? value / 2 : -(value + 1) / 2;
 }

@@ -2,23 +2,26 @@ import { InputError } from "./input-error.ts";
 import type { Input, InputFormat, PackedInput } from "./sample-sink.ts";
 import { unpack } from "./unpack.ts";
 
-/** A request with samples, as it came in. */
+/** An HTTP request that carries samples, with its body still compressed. */
 export interface HttpRequest {
   readonly method: string;
-  /** With or without a query. */
+  /** The URL's path, which may include a query string. */
   readonly path: string;
-  /** Names in lower case, as Node has them. */
+  /** The headers, with names in lower case as Node provides them. */
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
   readonly body: Uint8Array;
-  /** Who sent it, such as `10.0.0.7`. */
+  /** The sender's address, such as `10.0.0.7`. */
   readonly source: string;
   readonly receivedMillis: number;
 }
 
-/** Largest body that is taken, also unpacked. Prometheus sends some 500 KB at a time. */
+/**
+ * The maximum size of a request body, compressed or decompressed. Prometheus sends about 500 KB at a
+ * time.
+ */
 export const maxInputBytes: number = 64 * 1024 * 1024;
 
-/** How samples are sent to a path. */
+/** The protocols in which samples arrive over HTTP. The URL's path selects the protocol. */
 export type InputProtocol = "remote-write" | "otlp" | "m3";
 
 const protocols: Readonly<Record<string, InputProtocol>> = {
@@ -29,10 +32,10 @@ const protocols: Readonly<Record<string, InputProtocol>> = {
   "/api/v1/json/write": "m3",
 };
 
-/** The paths that take samples. */
+/** The URL paths that accept samples. */
 export const inputPaths: readonly string[] = Object.keys(protocols);
 
-/** Which protocol a path belongs to; undefined if it takes no samples. */
+/** Returns the protocol of a URL path; undefined if the path accepts no samples. */
 export function inputProtocol(path: string): InputProtocol | undefined {
   if (Object.hasOwn(protocols, path)) return protocols[path];
   const bare = path.replace(/\?.*$/s, "").replace(/(?<=.)\/$/, "");
@@ -40,16 +43,16 @@ export function inputProtocol(path: string): InputProtocol | undefined {
 }
 
 /**
- * Unpacks a request and tells its format. Whether the samples are sound, `readInput` finds out.
+ * Decompresses an HTTP request and detects its format. The samples are validated later, by `readInput`.
  *
- * @throws {@link InputError} with the status of the response.
+ * @throws {@link InputError} with the HTTP status to respond with.
  */
 export function httpInput(request: HttpRequest): Input {
   const input = packedHttpInput(request);
   return { ...input, bytes: input.bytes ?? unpack(request.body, "snappy", maxInputBytes) };
 }
 
-/** The same, but remote write is left in Snappy, for `readBatch` to unpack. */
+/** Works like {@link httpInput}, but leaves a remote write body compressed for `readBatch` to decompress. */
 export function packedHttpInput(request: HttpRequest): PackedInput {
   const { method, path, body, source, receivedMillis } = request;
   const protocol = inputProtocol(path);
@@ -61,7 +64,7 @@ export function packedHttpInput(request: HttpRequest): PackedInput {
     throw new InputError("samples", `the method is ${method}, expected POST`, { status: 405 });
   }
   const format = formatOf(protocol, headerOf(request, "content-type"));
-  // The first senders of remote write did not say that they compress.
+  // Early remote write senders compress with Snappy without sending `content-encoding`.
   const usual = protocol === "remote-write" ? "snappy" : "identity";
   const encoding = headerOf(request, "content-encoding") || usual;
   return {
@@ -75,7 +78,10 @@ export function packedHttpInput(request: HttpRequest): PackedInput {
   };
 }
 
-/** A tenant's id as Mimir and Cortex allow it. @throws {@link InputError} */
+/**
+ * Parses the header `X-Scope-OrgID`. @throws {@link InputError} unless it is a tenant id that Mimir
+ * allows.
+ */
 export function parseTenant(header: HttpRequest["headers"][string]): string | undefined {
   const tenant = String(header ?? "").trim();
   if (tenant === "") return undefined;
@@ -85,7 +91,7 @@ export function parseTenant(header: HttpRequest["headers"][string]): string | un
   throw new InputError("samples", `X-Scope-OrgID is ${shown}, expected ${right}`);
 }
 
-/** Value of a header in lower case; empty if there is none. */
+/** Returns a header's value, trimmed and in lower case; empty if the header is missing. */
 export function headerOf({ headers }: Pick<HttpRequest, "headers">, name: string): string {
   return String(headers[name] ?? "")
     .trim()
@@ -96,7 +102,7 @@ function formatOf(protocol: InputProtocol, contentType: string): InputFormat {
   if (protocol === "remote-write" && contentType === "application/x-protobuf")
     return "prometheus-1";
   const [type = "", ...parameters] = contentType.split(";").map((part) => part.trim());
-  const refuse = (expected: string): never => {
+  const reject = (expected: string): never => {
     const problem = `content-type is "${contentType}", expected ${expected}`;
     throw new InputError("samples", problem, { status: 415 });
   };
@@ -109,14 +115,14 @@ function formatOf(protocol: InputProtocol, contentType: string): InputFormat {
         if (message === version2) return "prometheus-2";
       }
       const proto = "prometheus.WriteRequest or proto=io.prometheus.write.v2.Request";
-      return refuse(`application/x-protobuf, with proto=${proto}`);
+      return reject(`application/x-protobuf, with proto=${proto}`);
     }
     case "otlp":
       if (type === "application/json") return "otlp-json";
       if (type === "application/x-protobuf") return "otlp";
-      return refuse("application/x-protobuf or application/json");
+      return reject("application/x-protobuf or application/json");
     case "m3":
-      // M3 does not look at the type, and examples with curl send that of forms.
+      // Accept any content type: M3 ignores it, and its curl examples send the type of HTML forms.
       return "m3";
   }
 }

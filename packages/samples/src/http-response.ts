@@ -4,7 +4,7 @@ import type { InputCounts } from "./input-counts.ts";
 import { InputError } from "./input-error.ts";
 import type { InputFormat } from "./sample-sink.ts";
 
-/** The response to a request with samples. */
+/** The HTTP response to a request that carried samples. */
 export interface HttpResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
@@ -15,7 +15,7 @@ const text = { "content-type": "text/plain; charset=utf-8" };
 const json = { "content-type": "application/json" };
 const protobuf = { "content-type": "application/x-protobuf" };
 
-/** The response to a request that was taken, with what was left out of it. */
+/** Builds the response to an accepted request. It reports any skipped samples as the format prescribes. */
 export function responseToTaken(format: InputFormat, counts: InputCounts): HttpResponse {
   const { samples, histograms, exemplars, skipped } = counts;
   const left = skipped.reduce((sum, { count }) => sum + count, 0);
@@ -23,7 +23,7 @@ export function responseToTaken(format: InputFormat, counts: InputCounts): HttpR
   switch (format) {
     case "otlp": {
       if (left === 0) return { status: 200, headers: protobuf, body: "" };
-      // ExportMetricsServiceResponse with its field 1, partial_success.
+      // Encode an ExportMetricsServiceResponse with its field 1, partial_success.
       const partial = encode(left, examples);
       const writer = new Writer(1 + bytesSize(partial.length));
       writer.byte(0x0a);
@@ -43,7 +43,8 @@ export function responseToTaken(format: InputFormat, counts: InputCounts): HttpR
         body: JSON.stringify({ status: "error", error: examples }),
       };
     default: {
-      // Without them, senders of 2.0 take the receiver for one that knows only 1.0.
+      // Remote write 2.0 senders need these headers. Without them they assume that the receiver only
+      // speaks 1.0.
       const written = {
         "x-prometheus-remote-write-samples-written": String(samples),
         "x-prometheus-remote-write-histograms-written": String(histograms),
@@ -51,27 +52,29 @@ export function responseToTaken(format: InputFormat, counts: InputCounts): HttpR
       };
       const headers = format === "prometheus-2" ? written : {};
       if (left === 0) return { status: 204, headers, body: "" };
-      // Both versions want 400 if anything was left out, though the rest was taken.
+      // Both remote write versions require status 400 if any sample was skipped, even though the rest
+      // was ingested.
       return { status: 400, headers: { ...headers, ...text }, body: `${examples}\n` };
     }
   }
 }
 
 /**
- * The response to a request that was not taken.
+ * Builds the response to a request that failed as a whole.
  *
- * @param error - Senders do not repeat the request after an {@link InputError}, but after others.
+ * @param error - An {@link InputError} gives a 4xx status, which senders do not retry. Other errors give
+ *   503.
  */
 export function responseToFailure(
   request: Pick<HttpRequest, "path" | "headers">,
   error: unknown,
 ): HttpResponse {
-  // Senders of OTLP repeat a request after 503, but not after 500.
+  // Use 503, because OTLP senders retry after 503 but not after 500.
   const status = error instanceof InputError ? error.status : 503;
   const message = error instanceof Error ? error.message : String(error);
   switch (inputProtocol(request.path)) {
     case "otlp": {
-      // google.rpc.Status: INVALID_ARGUMENT or UNAVAILABLE.
+      // The body is a google.rpc.Status with the code UNAVAILABLE (14) or INVALID_ARGUMENT (3).
       const code = status === 503 ? 14 : 3;
       return headerOf(request, "content-type").startsWith("application/json")
         ? { status, headers: json, body: JSON.stringify({ code, message }) }
@@ -84,7 +87,10 @@ export function responseToFailure(
   }
 }
 
-/** A message with a number as field 1 and a text as field 2, as both messages of OTLP are. */
+/**
+ * Encodes a number as field 1 and a string as field 2: the layout of OTLP's partial success and of its
+ * status.
+ */
 function encode(number: number, message: string): Uint8Array {
   const writer = new Writer(2 + int64Size(number) + stringSize(message));
   writer.byte(0x08);

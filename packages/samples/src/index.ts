@@ -1,4 +1,4 @@
-/** Reads samples as HTTP servers get them, in all formats that the aggregator takes. */
+/** Reads samples in all the formats that the aggregator ingests: remote write, OTLP, StatsD and M3's JSON. */
 export { type HttpResponse, responseToFailure, responseToTaken } from "./http-response.ts";
 export { httpInput, inputProtocol, maxInputBytes, type HttpRequest } from "./http-input.ts";
 export { readHttpBody } from "./http-body.ts";

@@ -1,13 +1,13 @@
 /**
- * Why something was left out of an input that was otherwise taken:
+ * The reasons for which part of an accepted request can be skipped:
  *
- * - `invalid-labels`: the series has no name, two labels of one name, or text that is not UTF-8.
- * - `native-histogram`: a native histogram with custom buckets, or one that contradicts itself.
- * - `invalid-line`: a line that is not StatsD.
- * - `gauge-change`: StatsD's `temperature:+2|g`, which only `readInput` leaves out.
- * - `set`: StatsD's `users:765|s`, which only `readInput` leaves out.
- * - `event`: an event or service check of DogStatsD.
- * - `rejected`: sound, but the program that has read it cannot take it.
+ * - `invalid-labels`: the series has no name, a duplicate label, or text that is not UTF-8.
+ * - `native-histogram`: a native histogram has custom buckets, or is inconsistent.
+ * - `invalid-line`: a line is not valid StatsD.
+ * - `gauge-change`: a relative StatsD gauge such as `temperature:+2|g`. Only `readInput` skips these.
+ * - `set`: a StatsD set such as `users:765|s`. Only `readInput` skips these.
+ * - `event`: a DogStatsD event or service check.
+ * - `rejected`: the sample is well-formed, but the program that read it rejects it.
  */
 export type SkipReason =
   | "invalid-labels"
@@ -18,16 +18,16 @@ export type SkipReason =
   | "event"
   | "rejected";
 
-/** What was left out for one reason. */
+/** Summarises the samples of a request that were skipped for one reason. */
 export interface Skipped {
   readonly reason: SkipReason;
-  /** Samples, histograms or lines. */
+  /** The number of skipped samples, histograms or StatsD lines. */
   readonly count: number;
-  /** What is wrong with the first of them, and what would be right. */
+  /** The error message for the first skipped item: what is wrong, and what was expected. */
   readonly example: string;
 }
 
-/** What one input held. */
+/** The numbers of samples, histograms and exemplars read from one request, and what was skipped. */
 export interface InputCounts {
   readonly samples: number;
   readonly histograms: number;

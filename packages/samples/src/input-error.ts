@@ -1,13 +1,13 @@
-/** An input that cannot be taken. Sending it again does not help. */
+/** A request is rejected because it is invalid or too large. The sender should not retry it. */
 export class InputError extends Error {
   override readonly name = "InputError";
   readonly code = "invalid-input";
-  /** HTTP status that says so. */
+  /** The HTTP status to respond with. */
   readonly status: 400 | 404 | 405 | 413 | 415;
 
   /**
-   * @param what - What cannot be read, such as `remote write 1.0`.
-   * @param problem - What is wrong and where, and what would be right.
+   * @param what - The name of the unreadable format, such as `remote write 1.0`.
+   * @param problem - What is wrong and where, and what was expected.
    */
   constructor(
     what: string,

@@ -1,11 +1,12 @@
 import { InputError } from "./input-error.ts";
 
 /**
- * What one input may hold. Its size does not bound the work: two bytes are a message, one is a
- * bucket, and remote write 2.0, OTLP and StatsD name once what counts many times.
+ * The limits on the contents of one request. A limit on its size would not bound the work: a message can
+ * take two bytes and a bucket one, and remote write 2.0, OTLP and StatsD can reuse a label for many
+ * series.
  *
- * Prometheus sends 2,000 samples at a time and vmagent 10,000. OpenTelemetry's collector sends 8,192
- * points, which as histograms become some 150,000 series.
+ * Typical requests are far smaller. Prometheus sends 2,000 samples at a time and vmagent 10,000.
+ * OpenTelemetry's collector sends 8,192 points, which as histograms become about 150,000 series.
  */
 export const inputLimits = {
   series: 250_000,
@@ -27,26 +28,27 @@ export const inputLimits = {
   "members in one JSON object": 10_000,
   "digits in one number": 1_000,
   "levels of nesting": 100,
-  /** More do not fit into the 64 KiB that a series may have. */
+  /** More labels than this would not fit into the 64 KiB that a series' labels may take. */
   "labels in one series": 10_000,
-  /** Of all series together, as are the next two. */
+  /** This limit and the next two apply to the sum over all series of the request. */
   labels: 4_000_000,
   "labels that are not sorted": 150_000,
   "bytes of labels": 67_108_864,
 } as const;
 
-/** What is counted, as errors call it. */
+/** The name of a limit. Error messages use the same words. */
 export type InputLimit = keyof typeof inputLimits;
 
-/** Holds one input to {@link inputLimits}. */
+/** Counts the contents of one request, and rejects the request when it exceeds one of {@link inputLimits}. */
 export class InputBudget {
   readonly #what: string;
   readonly #isLimited: boolean;
   readonly #spent = new Map<InputLimit, number>();
 
   /**
-   * @param what - What errors call the input.
-   * @param isLimited - False for an input that was confirmed before, perhaps under other limits.
+   * @param what - The name of the request's format, for error messages.
+   * @param isLimited - False turns the limits off, for a request that was already acknowledged, perhaps
+   *   under other limits.
    */
   constructor(what: string, isLimited: boolean) {
     this.#what = what;
@@ -57,26 +59,29 @@ export class InputBudget {
     return this.#isLimited ? inputLimits[limit] : Infinity;
   }
 
-  /** Adds to a total. Call it before the work. @throws {@link InputError} 413 past the limit. */
+  /**
+   * Counts `amount` towards a limit. Call it before the work. @throws {@link InputError} 413 above the
+   * limit.
+   */
   spend(limit: InputLimit, amount = 1): void {
     const total = (this.#spent.get(limit) ?? 0) + amount;
     this.#spent.set(limit, total);
     this.check(limit, total);
   }
 
-  /** For what the caller counts itself. @throws {@link InputError} 413 past the limit. */
+  /** Checks a count that the caller keeps itself. @throws {@link InputError} 413 above the limit. */
   check(limit: InputLimit, count: number): void {
-    if (count > this.max(limit)) this.refuse(`more than ${inputLimits[limit]} ${limit}`);
+    if (count > this.max(limit)) this.reject(`more than ${inputLimits[limit]} ${limit}`);
   }
 
-  /** @throws {@link InputError} 413. */
-  refuse(excess: string): never {
+  /** Rejects the request as too large. @throws {@link InputError} with status 413, always. */
+  reject(excess: string): never {
     const problem = `the request has ${excess}, expected smaller requests`;
     throw new InputError(this.#what, problem, { status: 413 });
   }
 }
 
-/** One total of an {@link InputBudget}, for what is counted too often for a look-up by name. */
+/** A countdown for one limit of an {@link InputBudget}. It spares hot paths the budget's map lookup. */
 export class Allowance {
   readonly #budget: InputBudget;
   readonly #limit: InputLimit;
@@ -88,14 +93,20 @@ export class Allowance {
     this.#left = budget.max(limit);
   }
 
-  /** Call it before the work. @throws {@link InputError} 413 past the limit. */
+  /**
+   * Counts `amount` towards the limit. Call it before the work. @throws {@link InputError} 413 above the
+   * limit.
+   */
   spend(amount = 1): void {
     this.#left -= amount;
     if (this.#left < 0) this.#budget.check(this.#limit, Infinity);
   }
 }
 
-/** What a reader may write, where a few bytes can stand for many series with many labels. */
+/**
+ * The countdowns for series, samples, exemplars and labels. They protect the readers of formats in which
+ * a few bytes can expand into many series.
+ */
 export class SeriesAllowance {
   readonly series: Allowance;
   readonly samples: Allowance;
@@ -111,7 +122,7 @@ export class SeriesAllowance {
     this.#labelBytes = new Allowance(budget, "bytes of labels");
   }
 
-  /** @param bytes - Of their names and values. */
+  /** Counts labels towards the request's limits. @param bytes - The total size of their names and values. */
   spendLabels(count: number, bytes: number): void {
     this.#labels.spend(count);
     this.#labelBytes.spend(bytes);

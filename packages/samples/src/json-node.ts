@@ -2,7 +2,10 @@ import { jsonLimitProblem } from "@quorate/http";
 import { InputError } from "./input-error.ts";
 import type { InputBudget } from "./input-limits.ts";
 
-/** @param what - What the text should be, for errors. */
+/**
+ * Parses JSON within the request's limits. @param what - The name of the expected format, for error
+ * messages.
+ */
 export function parseJson(bytes: Uint8Array, what: string, budget: InputBudget): JsonNode {
   const excess = jsonLimitProblem(bytes, {
     maxDepth: budget.max("levels of nesting"),
@@ -10,7 +13,7 @@ export function parseJson(bytes: Uint8Array, what: string, budget: InputBudget):
     maxMembers: budget.max("members in one JSON object"),
     maxDigits: budget.max("digits in one number"),
   });
-  if (excess !== undefined) budget.refuse(excess);
+  if (excess !== undefined) budget.reject(excess);
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
   try {
     return new JsonNode(JSON.parse(text.replace(/^\ufeff/, "")), what);
@@ -20,10 +23,10 @@ export function parseJson(bytes: Uint8Array, what: string, budget: InputBudget):
   }
 }
 
-/** A value in JSON of somebody else, which knows its place for errors. */
+/** A value in untrusted JSON. It knows its path in the document, so that errors can say where it is. */
 export class JsonNode {
   readonly #value: unknown;
-  /** What the whole is, such as `OTLP metrics`; a node is within another one. */
+  /** The parent node. The root has the document's name here instead, such as `OTLP metrics`. */
   readonly #outer: JsonNode | string;
   readonly #name: string | number;
 
@@ -33,7 +36,7 @@ export class JsonNode {
     this.#name = name;
   }
 
-  /** Whether there is a value; protobuf's JSON has null for none. */
+  /** Whether the value is present. Null counts as absent, as in protobuf's JSON mapping. */
   get exists(): boolean {
     return this.#value !== undefined && this.#value !== null;
   }
@@ -42,12 +45,12 @@ export class JsonNode {
     return Array.isArray(this.#value);
   }
 
-  /** Of a list; 0 for anything else. */
+  /** The number of elements if the value is a list, and otherwise 0. */
   get length(): number {
     return Array.isArray(this.#value) ? this.#value.length : 0;
   }
 
-  /** A field of an object. */
+  /** Returns a field of this object. A missing field gives a node whose `exists` is false. */
   get(name: string): JsonNode {
     const value = this.#value;
     if (!this.exists) return new JsonNode(undefined, this, name);
@@ -59,7 +62,7 @@ export class JsonNode {
     );
   }
 
-  /** Elements of a list; none if there is no value. */
+  /** Returns the elements of this list; none if the value is absent. */
   list(): readonly JsonNode[] {
     const value = this.#value;
     if (!this.exists) return [];
@@ -67,7 +70,7 @@ export class JsonNode {
     return value.map((element, index) => new JsonNode(element, this, index));
   }
 
-  /** Of the fields of an object; none if there is no value. */
+  /** Returns the field names of this object; none if the value is absent. */
   names(): readonly string[] {
     const value = this.#value;
     if (!this.exists) return [];
@@ -79,19 +82,19 @@ export class JsonNode {
     return this.names().map((name) => [name, this.get(name)]);
   }
 
-  /** A number or text as it is; undefined for anything else. */
+  /** Returns the value if it is a number or a string, and otherwise undefined. */
   scalar(): number | string | undefined {
     const value = this.#value;
     return typeof value === "number" || typeof value === "string" ? value : undefined;
   }
 
-  /** Empty if there is no value. */
+  /** Returns the value as a string; empty if the value is absent. */
   text(): string {
     if (!this.exists) return "";
     return typeof this.#value === "string" ? this.#value : this.fail("a string");
   }
 
-  /** A number, which protobuf's JSON may also write as a text; 0 if there is no value. */
+  /** Returns the value as a number; 0 if it is absent. Protobuf's JSON may write a number as a string. */
   number(): number {
     const value = this.#value;
     if (!this.exists) return 0;
@@ -105,7 +108,7 @@ export class JsonNode {
       : number;
   }
 
-  /** A whole number, also one of 64 bits; 0 if there is no value. */
+  /** Returns the value as an integer of up to 64 bits, written as a number or a string; 0 if it is absent. */
   integer(): bigint {
     const value = this.#value;
     if (!this.exists) return 0n;
@@ -115,13 +118,16 @@ export class JsonNode {
       : this.fail("a whole number");
   }
 
-  /** False if there is no value. */
+  /** Returns the value as a boolean; false if it is absent. */
   boolean(): boolean {
     if (!this.exists) return false;
     return typeof this.#value === "boolean" ? this.#value : this.fail("true or false");
   }
 
-  /** @param expected - What the value should be, such as `a text`. */
+  /**
+   * Throws an InputError with this value's path. @param expected - The right kind of value, such as `a
+   * string`.
+   */
   fail(expected: string): never {
     let path = "";
     let node: JsonNode = this;
@@ -131,7 +137,7 @@ export class JsonNode {
         path;
       node = node.#outer;
     }
-    // Only the beginning is shown.
+    // Truncate the value, so that the error message stays short.
     let left = 50;
     const text =
       JSON.stringify(this.#value, (_, value: unknown) => {

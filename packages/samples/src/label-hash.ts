@@ -1,16 +1,20 @@
 import { randomInt } from "node:crypto";
 import { type SeriesBatch, seriesLayout } from "./series-batch.ts";
 
-/** Secret, so that no sender can choose labels that collide. No result depends on it. */
+/**
+ * The hash seed is random, so that a sender cannot craft colliding labels. Aggregation results do not
+ * depend on it.
+ */
 const seed = randomInt(2 ** 32) | 0;
 
 /**
- * Writes a hash of 64 bits as two words. It has two lanes, each of which takes every other word, and
- * which are mixed into each other. Labels have more than eight bytes, so the last eight may overlap.
+ * Hashes the encoded labels between `begin` and `end`, and writes the 64-bit hash to `into[place]` and
+ * `into[place + 1]`. Each round reads eight bytes. Labels are always longer than that, so the last round
+ * may overlap the one before.
  *
- * @returns Whether all bytes are ASCII, which would take another pass otherwise.
+ * @returns Whether all bytes are ASCII. Checking this here saves a second pass.
  */
-// Hot: once for each series.
+// Hot: runs once for each series.
 export function hashLabels(
   view: DataView,
   begin: number,
@@ -38,7 +42,10 @@ export function hashLabels(
   return (bits & 0x80808080) === 0;
 }
 
-/** The layout of a batch, with the hashes of its series. They are not mixed at their ends. */
+/**
+ * Returns a batch's layout, after filling in each series' label hash if that is still missing. The
+ * hashes have had no final mixing step.
+ */
 export function hashedLayoutOf({ bytes, layout, seriesCount, isHashed }: SeriesBatch): Int32Array {
   if (isHashed) return layout;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -2,28 +2,31 @@ import { isUtf8 } from "node:buffer";
 import { hashLabels } from "./label-hash.ts";
 
 /**
- * Finds series whose labels are encoded as a `SeriesKey` wants them, so that their bytes are the
- * key: sorted by name, none empty, each length in as few bytes as possible.
+ * Checks whether the labels of a remote write series are already in canonical form: sorted by name, none
+ * empty, and each length in the shortest encoding. Their bytes can then serve as the `SeriesKey`.
  *
  * ```text
  * 0a 0e | 0a 08 __name__ | 12 02 up    0a 08 | 0a 03 job | 12 01 a    12 ..
  *                                                                     ^ end
  * ```
  */
-// Hot: labels of Prometheus pass here.
+// Hot: runs for every label of remote write 1.0.
 export class LabelScanner {
-  /** Behind the last label that was in order. */
+  /** The offset just past the last label that `scan` found in canonical form. */
   end = 0;
-  /** Of the labels of a valid series. */
+  /** The 64-bit hash of the scanned labels. Valid only if `scan` returned true. */
   readonly hash: Int32Array = new Int32Array(2);
   readonly #bytes: Buffer;
   readonly #view: DataView;
   #begin = 0;
-  /** Behind the length that was read last. */
+  /** The offset just past the varint that `#length` read last. */
   #at = 0;
-  /** Places in the long label that was read last. */
+  /**
+   * Offsets found by `#scanLong`: the start of the label's name, the end of the name, the end of the
+   * label.
+   */
   #name = 0;
-  #nameOver = 0;
+  #nameEnd = 0;
   #labelEnd = 0;
 
   constructor(bytes: Uint8Array) {
@@ -32,10 +35,11 @@ export class LabelScanner {
   }
 
   /**
-   * Reads labels from `begin` on, as long as they are in order.
+   * Scans labels from `begin`, and stops at the first that is not in canonical form or order.
    *
-   * @param limit - End of the series.
-   * @returns Whether they are the labels of a valid series. There may be more, out of order.
+   * @param limit - The offset at which the series ends.
+   * @returns Whether the scanned labels include `__name__` and are UTF-8. Unsorted labels may still
+   *   follow.
    */
   scan(begin: number, limit: number): boolean {
     const view = this.#view;
@@ -44,9 +48,10 @@ export class LabelScanner {
     let before = 0;
     let beforeEnd = 0;
     let firstBefore = 0;
-    // The shortest label has six bytes.
+    // An encoded label takes at least six bytes.
     while (at + 6 <= limit) {
-      // Both tags and both lengths at once: 0a .. 0a ..
+      // Read four bytes at once: the label's tag and length, and the name's tag and length (0a .. 0a
+      // ..).
       const head = view.getInt32(at, true);
       if ((head & 0xff) !== 0x0a) break;
       let name = at + 4;
@@ -55,7 +60,7 @@ export class LabelScanner {
       if ((head & 0x8000) !== 0) {
         if (!this.#scanLong(at, limit)) break;
         name = this.#name;
-        nameEnd = this.#nameOver;
+        nameEnd = this.#nameEnd;
         end = this.#labelEnd;
       } else {
         if ((head & 0xff0000) !== 0x0a0000 || end > limit || nameEnd + 3 > end) break;
@@ -63,7 +68,8 @@ export class LabelScanner {
         if ((valueHead & 0xff) !== 0x12 || nameEnd + 2 + (valueHead >>> 8) !== end) break;
       }
       if (name === nameEnd) break;
-      // Most names differ from the one before in their first three bytes.
+      // Check the sort order by the first three bytes of the name; compare whole names only if that
+      // fails.
       const nameBytes = nameEnd - name;
       const first = (view.getInt32(name) >>> 8) & (nameBytes < 3 ? -1 << (24 - 8 * nameBytes) : -1);
       if (first <= firstBefore && !this.#isAfter(before, beforeEnd, name, nameEnd)) break;
@@ -78,7 +84,10 @@ export class LabelScanner {
     return hasName && (hashLabels(view, begin, at, this.hash, 0) || this.#isText());
   }
 
-  /** Finds the parts of a label of more than 127 bytes; returns whether it is in order. */
+  /**
+   * Parses a label longer than 127 bytes, whose length takes two bytes. Returns whether it is
+   * well-formed.
+   */
   #scanLong(at: number, limit: number): boolean {
     const bytes = this.#bytes;
     const size = this.#length(at + 1);
@@ -86,13 +95,13 @@ export class LabelScanner {
     if (size < 0 || this.#labelEnd > limit || bytes[this.#at] !== 0x0a) return false;
     const nameSize = this.#length(this.#at + 1);
     this.#name = this.#at;
-    this.#nameOver = this.#at + nameSize;
-    if (nameSize < 0 || bytes[this.#nameOver] !== 0x12) return false;
-    const valueSize = this.#length(this.#nameOver + 1);
+    this.#nameEnd = this.#at + nameSize;
+    if (nameSize < 0 || bytes[this.#nameEnd] !== 0x12) return false;
+    const valueSize = this.#length(this.#nameEnd + 1);
     return valueSize > 0 && this.#at + valueSize === this.#labelEnd;
   }
 
-  /** Reads a length of up to two bytes; returns -1 for others, which are rare. */
+  /** Reads a varint length of one or two bytes. Returns -1 for longer or padded varints, which are rare. */
   #length(at: number): number {
     const first = this.#bytes[at] ?? 0;
     this.#at = at + 1;
@@ -102,7 +111,7 @@ export class LabelScanner {
     return second === 0 || second >= 0x80 ? -1 : (first & 0x7f) | (second << 7);
   }
 
-  /** Whether the second of two names comes after the first. */
+  /** Whether the label name at offsets `b` to `bEnd` sorts after the one at `a` to `aEnd`. */
   #isAfter(a: number, aEnd: number, b: number, bEnd: number): boolean {
     const bytes = this.#bytes;
     while (a < aEnd && b < bEnd) {
@@ -112,13 +121,16 @@ export class LabelScanner {
     return b < bEnd;
   }
 
-  /** Whether the eight bytes are `__name__`. */
+  /** Whether the eight bytes at offset `at` spell `__name__`. */
   #isMetricName(at: number): boolean {
     const view = this.#view;
     return view.getInt32(at) === 0x5f5f6e61 && view.getInt32(at + 4) === 0x6d655f5f;
   }
 
-  /** Whether all names and values are UTF-8. Lengths above 127 are what makes this necessary. */
+  /**
+   * Whether all label names and values are UTF-8. Each is checked separately, because the length bytes
+   * between them need not be valid UTF-8.
+   */
   #isText(): boolean {
     let at = this.#begin;
     while (at < this.end) {
@@ -135,9 +147,10 @@ export class LabelScanner {
 }
 
 /**
- * Tells counters by the names that Prometheus gives them, as do its `rate` hints and linters.
+ * Guesses that a metric is a counter if its name ends in `_total`, `_sum`, `_count` or `_bucket`.
  *
- * @returns Undefined for other names: most are gauges, but older programs have counters among them.
+ * @returns Undefined for other names. Most of those are gauges, but older programs also name counters
+ *   so.
  */
 export function kindOfName(name: string): "counter" | undefined {
   return /_(total|sum|count|bucket)$/.test(name) ? "counter" : undefined;

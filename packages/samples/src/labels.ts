@@ -1,8 +1,8 @@
 import type { Tag } from "@quorate/rules";
 
 /**
- * Labels of a series in the form in which Prometheus' remote write sends them, with a character for
- * each byte. Equal labels have equal keys, and what came in can go out again without being encoded.
+ * A series' label set, encoded as in Prometheus' remote write and held in a string with one character
+ * per byte. Equal label sets have equal keys, and a key can be sent on without encoding it again.
  *
  * ```text
  * up{job="a"}    0a 0e | 0a 08 __name__ | 12 02 up    0a 08 | 0a 03 job | 12 01 a
@@ -16,7 +16,10 @@ const valueField = 0x12;
 const typeLabel = "agg";
 const beyondAscii = /[^\0-\x7f]/;
 
-/** @param labels - Sorted by name, no two with the same one. Those with an empty value are left out. */
+/**
+ * Encodes labels as a series key, without those whose value is empty. @param labels - Sorted by name,
+ * and unique.
+ */
 export function encodeLabels(labels: readonly Tag[]): SeriesKey {
   let key = "";
   for (const { name, value } of labels) {
@@ -26,7 +29,7 @@ export function encodeLabels(labels: readonly Tag[]): SeriesKey {
   return key;
 }
 
-/** The opposite of {@link encodeLabels}. */
+/** Decodes a series key into its labels. */
 export function decodeLabels(key: SeriesKey): readonly Tag[] {
   const labels: Tag[] = [];
   let at = 0;
@@ -53,7 +56,7 @@ export function decodeLabels(key: SeriesKey): readonly Tag[] {
   return labels;
 }
 
-/** Results of several aggregation types differ in a label. */
+/** Sets the label `agg` of a series key to an aggregation type, such as `agg="Max"`. */
 export function withType(key: SeriesKey, type: string): SeriesKey {
   const labels = decodeLabels(withoutType(key));
   const next = labels.findIndex(({ name }) => name > typeLabel);
@@ -61,13 +64,13 @@ export function withType(key: SeriesKey, type: string): SeriesKey {
   return encodeLabels(labels.toSpliced(at, 0, { name: typeLabel, value: type }));
 }
 
-/** What the results of all types have in common. */
+/** Removes the label `agg`, which names the aggregation type, from a series key. */
 export function withoutType(key: SeriesKey): SeriesKey {
   if (!key.includes(typeLabel)) return key;
   return encodeLabels(decodeLabels(key).filter(({ name }) => name !== typeLabel));
 }
 
-/** A field of protobuf with a length, as a key has them. */
+/** Encodes a length-delimited protobuf field as a string with one character per byte. */
 export function field(tag: number, content: string): string {
   let head = String.fromCharCode(tag);
   let left = content.length;

@@ -2,7 +2,7 @@ import type { SeriesKind } from "./sample-sink.ts";
 import { NotesReader, type SeriesBatch, seriesLayout } from "./series-batch.ts";
 import { isStaleMarker } from "./stale-marker.ts";
 
-/** The types of families as `# TYPE` spells them, by their numbers in remote write. */
+/** The metric types as `# TYPE` lines spell them, indexed by their number in remote write's metadata. */
 export const familyTypes = [
   "unknown",
   "counter",
@@ -14,13 +14,14 @@ export const familyTypes = [
   "stateset",
 ] as const;
 
-/** What a request says of one series. */
+/** The type that a request declares for a series. */
 export type StatedType = SeriesKind | "set" | `${"counter" | "gauge" | "delta"}-histogram`;
 
 /**
- * Goes through the series of a batch, except those that end in it.
+ * Calls `visit` for each series of a batch, except those that have no samples or end with a staleness
+ * marker.
  *
- * @param visit - Gets where the series' key lies in the bytes of the batch.
+ * @param visit - Gets the offsets of the series key in `batch.bytes`, and the declared type.
  */
 export function listSeries(
   batch: SeriesBatch,

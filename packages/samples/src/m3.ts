@@ -3,7 +3,8 @@ import type { JsonNode } from "./json-node.ts";
 import { seriesKey, sizeOf } from "./series-key.ts";
 
 /**
- * Reads samples as M3's coordinator takes them, one or a list:
+ * Reads samples in the JSON format of M3's coordinator. The request is one such object or a list of
+ * them:
  *
  * ```json
  * { "tags": { "__name__": "up", "job": "a" }, "timestamp": "1534952005", "value": 1 }
@@ -28,7 +29,7 @@ export function readM3(request: JsonNode, writer: BatchWriter): void {
   }
 }
 
-/** Milliseconds from Unix seconds, as a number or text, or from a time as in RFC 3339. */
+/** Parses a timestamp into Unix milliseconds. Accepts Unix seconds, as a number or a string, and RFC 3339. */
 function timestampOf(node: JsonNode): number {
   const value = node.scalar();
   const seconds =

@@ -1,32 +1,32 @@
 import { varintSize, writeVarint, writeVarint64 } from "@quorate/encoding";
 import { Text } from "./text.ts";
 
-/** From this length on, a call of the runtime is faster than a loop. */
+/** The length from which a native copy (`copyWithin`) is faster than a loop in JavaScript. */
 const longBytes = 96;
 
-/** Composes one protobuf message after another in the same memory: labels, an exemplar, metadata. */
-// Hot: every label of remote write 2.0, OTLP and StatsD.
+/** A reusable buffer for encoding one protobuf message at a time: a label set, an exemplar or metadata. */
+// Hot: runs for every label of remote write 2.0, OTLP and StatsD.
 export class MessageBuffer {
-  /** Set it to 0 to begin the next message. */
+  /** The number of bytes written. Set it to 0 to start the next message. */
   length = 0;
   #bytes: Uint8Array;
   #view: DataView;
-  /** Of `#bytes`; V8 calls into C++ each time that it is asked for. */
+  /** A cached `#bytes.buffer`, because V8 calls into C++ on every access to that property. */
   #buffer: ArrayBufferLike;
 
-  /** @param room - To write to at first. */
+  /** @param room - The initial buffer. A larger one replaces it when it is full. */
   constructor(room: ArrayBuffer = new ArrayBuffer(1_024)) {
     this.#buffer = room;
     this.#bytes = new Uint8Array(this.#buffer);
     this.#view = new DataView(this.#buffer);
   }
 
-  /** Has the message from 0 on, until more is written. */
+  /** A view of the buffer, with the message at offset 0. The next write may invalidate it. */
   get view(): DataView {
     return this.#view;
   }
 
-  /** A label of a series or an exemplar, as a `SeriesKey` has it. */
+  /** Appends a label of a series or an exemplar, encoded as in a `SeriesKey`. */
   label(name: Text, value: Text): void {
     const size = name.length + value.length;
     this.#reserve(size + 18);
@@ -38,7 +38,7 @@ export class MessageBuffer {
       this.text(0x12, value);
       return;
     }
-    // Each length has one byte.
+    // Fast path: the label is so short that each of its three lengths fits in one byte.
     view.setInt32(at, 0x0a000a | ((size + 4) << 8) | (name.length << 24), true);
     const valueAt = copy(name, view, at + 4);
     view.setUint16(valueAt, 0x12 | (value.length << 8), true);
@@ -51,7 +51,7 @@ export class MessageBuffer {
     this.length = copy(text, this.#view, this.length);
   }
 
-  /** Writes again what was written before. */
+  /** Appends a copy of this buffer's own bytes from `begin` to `end`. */
   repeat(begin: number, end: number): void {
     if (begin === end) return;
     this.#reserve(end - begin);
@@ -60,7 +60,7 @@ export class MessageBuffer {
     this.length += end - begin;
   }
 
-  /** As a varint; a negative one takes ten bytes. */
+  /** Appends an integer field as a varint. A negative value takes ten bytes. */
   integer(tag: number, value: number | bigint): void {
     this.#reserve(11);
     this.#bytes[this.length] = tag;
@@ -92,7 +92,7 @@ export class MessageBuffer {
     this.close(begin);
   }
 
-  /** Begins a message within this one. @returns What {@link close} takes. */
+  /** Starts a nested message. @returns The offset to pass to {@link close}. */
   open(tag: number): number {
     this.integer(tag, 0);
     return this.length;
@@ -109,12 +109,12 @@ export class MessageBuffer {
     writeVarint(this.#bytes, begin - 1, size);
   }
 
-  /** Borrowed until the next message begins. */
+  /** Returns the written bytes without copying them. They are valid until the next message starts. */
   bytes(begin = 0, end: number = this.length): Uint8Array {
     return new Uint8Array(this.#buffer, begin, end - begin);
   }
 
-  /** @returns The place of the eight bytes. */
+  /** Appends a tag and reserves eight bytes for a fixed-size value. @returns The offset of those bytes. */
   #fixed(tag: number): number {
     this.#reserve(9);
     this.#bytes[this.length] = tag;
@@ -132,7 +132,10 @@ export class MessageBuffer {
   }
 }
 
-/** For texts as short as labels, this is several times as fast as `set`. @returns The end. */
+/**
+ * Copies a text to offset `to`, and returns the end offset. Several times faster than `set` for short
+ * texts.
+ */
 function copy({ view, begin, length }: Text, target: DataView, to: number): number {
   if (length < 4) {
     for (let at = 0; at < length; at++) target.setUint8(to + at, view.getUint8(begin + at));

@@ -2,7 +2,7 @@ import type { BatchWriter } from "./batch-writer.ts";
 import { MessageBuffer } from "./message-buffer.ts";
 import type { Text } from "./text.ts";
 
-/** Prometheus' `MetricType`, which is the same in both versions of remote write. */
+/** The numbers of Prometheus' `MetricType`, which are the same in remote write 1.0 and 2.0. */
 export const metricTypes = {
   unknown: 0,
   counter: 1,
@@ -14,7 +14,7 @@ export const metricTypes = {
   stateSet: 7,
 } as const;
 
-/** Writes the metadata of remote write 1.0, once for each family of a request. */
+/** Writes remote write 1.0 metadata, once for each metric family in a request. */
 export class MetadataWriter {
   readonly #writer: BatchWriter;
   readonly #message = new MessageBuffer();
@@ -24,7 +24,7 @@ export class MetadataWriter {
     this.#writer = writer;
   }
 
-  /** Call it between series. A text that is not UTF-8 is left out. */
+  /** Writes a family's metadata. Call it only between series. A help or unit that is not UTF-8 is omitted. */
   describe(family: string, type: number, help: Text | undefined, unit: Text | undefined): void {
     if (this.#families.has(family)) return;
     const { budget } = this.#writer;

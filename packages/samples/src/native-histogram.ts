@@ -1,60 +1,62 @@
 /**
- * Native histograms of Prometheus: how many values were observed of each size, in buckets that nobody
- * has to choose.
+ * A Prometheus native histogram: counts of observations in exponential buckets.
  *
- * Bucket `i` of schema `s` has the values in `(b^(i-1), b^i]`, where `b` is `2^(2^-s)`. So two buckets
- * are one of the schema below, and histograms of different schemas can be added up in the lowest:
+ * Bucket `i` of schema `s` covers `(b^(i-1), b^i]`, where `b` is `2^(2^-s)`. Two adjacent buckets
+ * therefore form one bucket of the next lower schema, and histograms with different schemas can be added
+ * in the lowest:
  *
  * ```text
  * schema 1    | 1: (1, 1.41]  2: (1.41, 2] | 3: (2, 2.83]  4: (2.83, 4] |
  * schema 0    | 1: (1, 2]                  | 2: (2, 4]                  |
  * ```
  *
- * Values around 0 are in a bucket of their own, up to the zero threshold. It is widened to that of
- * others, and on to the end of a bucket that would otherwise be cut.
+ * Values up to the zero threshold are counted in the zero bucket. A sum of histograms uses the largest
+ * threshold, raised to the end of any bucket that it would split.
  *
- * Histograms do not change. The meaning is that of Prometheus' `model/histogram`.
+ * Histograms are immutable. The semantics are those of Prometheus' `model/histogram`.
  */
 export interface NativeHistogram {
   /**
-   * - `counter`: everything since the source began.
-   * - `delta`: what was observed since the last one.
-   * - `gauge`: present values.
+   * The period that the counts cover:
+   *
+   * - `counter`: all observations since the process started.
+   * - `delta`: the observations since the previous sample.
+   * - `gauge`: the current distribution.
    */
   readonly kind: "counter" | "delta" | "gauge";
-  /** Whether the source says that it has begun anew since the last one. */
+  /** Whether the sender reports a counter reset since the previous sample. */
   readonly hasReset: boolean;
   readonly count: number;
   readonly sum: number;
-  /** From {@link schemaMin} to {@link schemaMax}. */
+  /** The resolution of the buckets, from {@link schemaMin} to {@link schemaMax}. */
   readonly schema: number;
   readonly zeroThreshold: number;
   readonly zeroCount: number;
   readonly positive: Buckets;
-  /** By their distance from 0, as those of positive values. */
+  /** The buckets of negative observations, indexed by absolute value like the positive ones. */
   readonly negative: Buckets;
 }
 
-/** Those of one sign that are not empty. */
+/** The non-empty buckets of a native histogram on one side of zero. */
 export interface Buckets {
-  /** Ascending. */
+  /** The bucket indexes, in ascending order. */
   readonly indexes: readonly number[];
   readonly counts: readonly number[];
 }
 
-/** Buckets without counts. */
+/** An empty list of buckets. */
 export const noBuckets: Buckets = { indexes: [], counts: [] };
 
-/** Each bucket ends at 65536 times its begin. */
+/** The coarsest schema: each bucket's upper bound is 65536 times its lower bound. */
 export const schemaMin = -4;
-/** Each bucket ends at 1.0027 times its begin. */
+/** The finest schema that Prometheus stores: each bucket's upper bound is 1.0027 times its lower bound. */
 export const schemaMax = 8;
 
 /**
- * Adds up histograms.
+ * Adds native histograms, using their lowest schema and widest zero bucket.
  *
- * @param histograms - At least one, all of one kind. With fractions for counts, their order matters
- *   to the last bit.
+ * @param histograms - At least one, all of the same kind. Their order can affect the rounding of float
+ *   counts.
  */
 export function sumOfHistograms(histograms: readonly NativeHistogram[]): NativeHistogram {
   const [first] = histograms;
@@ -65,7 +67,7 @@ export function sumOfHistograms(histograms: readonly NativeHistogram[]): NativeH
     schema = Math.min(schema, each.schema);
     zeroThreshold = Math.max(zeroThreshold, each.zeroThreshold);
   }
-  // What one of them needs may cut a bucket of another.
+  // Raising the threshold for one histogram may split a bucket of another, so repeat until it is stable.
   for (let before = Number.NaN; before !== zeroThreshold;) {
     before = zeroThreshold;
     for (const each of histograms) zeroThreshold = wholeThreshold(each, zeroThreshold);
@@ -83,21 +85,27 @@ export function sumOfHistograms(histograms: readonly NativeHistogram[]): NativeH
   return { ...first, count, sum, schema, zeroThreshold, zeroCount, positive, negative };
 }
 
-/** What has been observed since an earlier histogram of the same source; all if it began anew. */
+/**
+ * Returns the increase between two samples of a histogram. After a counter reset, that is all of
+ * `current`.
+ */
 export function increaseOfHistogram(
   current: NativeHistogram,
   previous: NativeHistogram,
 ): NativeHistogram {
-  return { ...(grownBy(current, previous) ?? current), kind: "delta", hasReset: false };
+  return { ...(subtract(current, previous) ?? current), kind: "delta", hasReset: false };
 }
 
-/** The same in another schema, which must not be a higher one. */
+/** Converts a histogram to an equal or lower schema by merging buckets. */
 export function toSchema(histogram: NativeHistogram, schema: number): NativeHistogram {
   return { ...histogram, ...widen(histogram, schema, histogram.zeroThreshold), schema };
 }
 
-/** Undefined if the source has begun anew: otherwise no count falls and no bucket gets narrower. */
-function grownBy(current: NativeHistogram, previous: NativeHistogram): NativeHistogram | undefined {
+/**
+ * Subtracts `previous` from `current`. Returns undefined after a counter reset, which shows as a reset
+ * hint, a decreased count or narrower buckets.
+ */
+function subtract(current: NativeHistogram, previous: NativeHistogram): NativeHistogram | undefined {
   const { schema, zeroThreshold } = current;
   const isNarrower = schema > previous.schema || zeroThreshold < previous.zeroThreshold;
   if (current.hasReset || isNarrower) return undefined;
@@ -108,13 +116,13 @@ function grownBy(current: NativeHistogram, previous: NativeHistogram): NativeHis
   const positive = combine(current.positive, before.positive, -1);
   const negative = combine(current.negative, before.negative, -1);
   const isLess = (each: number): boolean => each < 0;
-  const hasFallen = [count, zeroCount].some(isLess) || positive.counts.some(isLess);
-  if (hasFallen || negative.counts.some(isLess)) return undefined;
+  const hasDecreased = [count, zeroCount].some(isLess) || positive.counts.some(isLess);
+  if (hasDecreased || negative.counts.some(isLess)) return undefined;
   const sum = current.sum - previous.sum;
   return { ...current, count, sum, zeroCount, positive, negative };
 }
 
-/** The least threshold from this one on that cuts no bucket of a histogram. */
+/** Raises a zero threshold just enough that it splits no non-empty bucket of the histogram. */
 function wholeThreshold(histogram: NativeHistogram, threshold: number): number {
   const { schema, zeroThreshold, positive, negative } = histogram;
   if (threshold === zeroThreshold) return threshold;
@@ -127,7 +135,7 @@ function wholeThreshold(histogram: NativeHistogram, threshold: number): number {
   return whole;
 }
 
-/** Merges buckets into those of a lower schema and into a wider zero bucket. */
+/** Merges a histogram's buckets to fit a lower schema and a larger zero threshold. */
 function widen(
   { schema, zeroThreshold, zeroCount, positive, negative }: NativeHistogram,
   toLower: number,
@@ -156,7 +164,7 @@ function widen(
   return { zeroCount: zeros, ...merged };
 }
 
-/** Adds the counts of the second buckets to the first ones, or takes them away. */
+/** Adds (`sign` 1) or subtracts (`sign` -1) the counts of `b` and those of `a`, bucket by bucket. */
 function combine(a: Buckets, b: Buckets, sign: 1 | -1): Buckets {
   if (b.indexes.length === 0) return a;
   const indexes: number[] = [];
@@ -175,15 +183,15 @@ function combine(a: Buckets, b: Buckets, sign: 1 | -1): Buckets {
   return { indexes, counts };
 }
 
-/** The largest value of a bucket. */
+/** Returns the upper bound of a bucket. */
 function endOf(index: number, schema: number): number {
   return Math.min(2 ** (index / 2 ** schema), Number.MAX_VALUE);
 }
 
-/** Whether the zero bucket has all values of another one. */
+/** Whether the bucket `index` lies entirely within a zero bucket with this threshold. */
 function isWithin(index: number, schema: number, threshold: number): boolean {
   return endOf(index, schema) <= threshold * rounding;
 }
 
-/** Others work out the ends of buckets with other last digits. */
+/** The tolerance for comparing bucket bounds, which other implementations round differently. */
 const rounding = 1 + 1e-14;

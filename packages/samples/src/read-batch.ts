@@ -18,7 +18,7 @@ import { Scratch } from "./scratch.ts";
 import { unpack } from "./unpack.ts";
 import { readStatsd } from "./statsd/read-statsd.ts";
 
-/** What errors call the formats. */
+/** The name of each format in error messages. */
 const titles: Readonly<Record<InputFormat, string>> = {
   "prometheus-1": "remote write 1.0",
   "prometheus-2": "remote write 2.0",
@@ -29,11 +29,12 @@ const titles: Readonly<Record<InputFormat, string>> = {
 };
 
 /**
- * Translates an input into the normal form. Neither the time nor other inputs matter.
+ * Translates a request of any format into a batch in normal form (see `batch-writer.ts`). The result
+ * depends only on the request, not on the clock or on earlier requests.
  *
- * @param options - `isConfirmed`: the input was taken before, and no limit applies to it. `scratch`:
- *   the batch is borrowed from there, until the next one is read.
- * @throws {@link InputError} if the input is damaged or past a limit.
+ * @param options - `isConfirmed`: the request was already acknowledged, so no limits apply. `scratch`:
+ *   memory to reuse; the batch is then valid only until the next one is read into it.
+ * @throws {@link InputError} if the request is malformed or exceeds a limit.
  */
 export function readBatch(
   input: PackedInput,
@@ -50,7 +51,8 @@ export function readBatch(
       const batch = scanner.scan(compressed, []);
       if (!scanner.needsRewrite) return batch;
     }
-    // Version 2.0 has each text once.
+    // Estimate the translated size. Remote write 2.0 expands most, because it sends each string only
+    // once.
     const expectedBytes = Math.min((format === "prometheus-2" ? 8 : 2) * bytes.length, 2 ** 24);
     const writer = new BatchWriter(createBudget(), scratch.take("written", expectedBytes));
     translate({ ...input, bytes }, writer, scratch);
@@ -66,7 +68,10 @@ export function readBatch(
   }
 }
 
-/** Reads the bytes of a batch that {@link readBatch} has made before. @throws DecodeError */
+/**
+ * Rebuilds a batch from bytes that {@link readBatch} produced earlier, without limits. @throws
+ * DecodeError
+ */
 export function rereadBatch(bytes: Uint8Array, scratch: Scratch = new Scratch()): SeriesBatch {
   const budget = new InputBudget("samples", false);
   return new BatchScanner(bytes, budget, true, scratch).scan(undefined, []);

@@ -6,23 +6,23 @@ import type { Input, SampleSink } from "./sample-sink.ts";
 import { NotesReader, seriesLayout } from "./series-batch.ts";
 import { nameOf } from "./series-key.ts";
 
-/** Samples that one input may give a sink beyond those that it has. */
+/** The most extra samples that one request may produce by repeating the values of sampled StatsD timers. */
 const repeatedMax = 2_000_000;
 
-/** What only the notes of a batch can say. */
-const beyondSinks = {
+/** The messages for StatsD samples that are skipped because a `SampleSink` cannot represent them. */
+const unsupportedBySinks = {
   set: "A line of StatsD counts different values, expected a counter",
   "gauge-change": "A line of StatsD changes a gauge, expected its value without a sign",
   "invalid-line": `Sampled timers stand for more than ${repeatedMax} samples, expected higher rates`,
 } as const;
 
 /**
- * Reads one input and passes its samples on. The same input always gives the same samples: neither
- * the time nor other inputs matter.
+ * Reads one request and hands its samples to `sink`. The samples depend only on the request, not on the
+ * clock or on earlier requests.
  *
- * @param sink - Called only once the whole input has been read.
- * @param options - `isConfirmed`: the input was taken before, and no limit applies to it.
- * @throws InputError if the input is damaged or past a limit. Then nothing of it has been passed on.
+ * @param sink - Is called only after the whole request has been parsed.
+ * @param options - `isConfirmed`: the request was already acknowledged, so no limits apply.
+ * @throws InputError if the request is malformed or exceeds a limit. The sink has then received nothing.
  */
 export function readInput(
   input: Input,
@@ -34,7 +34,7 @@ export function readInput(
   const bytes = Buffer.from(batch.bytes.buffer, batch.bytes.byteOffset, batch.bytes.length);
   const notes = new NotesReader(batch);
   const problems: string[] = [];
-  const leftOut = new Map<keyof typeof beyondSinks, number>();
+  const leftOut = new Map<keyof typeof unsupportedBySinks, number>();
   let repeated = 0;
   for (let series = 0, sample = 0; series < batch.seriesCount; series++) {
     const placeOf = (part: keyof typeof seriesLayout): number =>
@@ -43,7 +43,7 @@ export function readInput(
     notes.read(placeOf("notesBegin"), placeOf("end"));
     const { kind } = notes;
     const count = placeOf("samplesEnd") - sample;
-    // A sink knows no weights: it gets a sampled timer as often as that was measured.
+    // A sink has no sample weights, so a timer value sampled at rate 0.1 is repeated ten times.
     const repeats = Math.round(notes.weight);
     const hasRoom = repeated + count * (repeats - 1) <= repeatedMax;
     if (kind === "set" || notes.isChange || !hasRoom) {
@@ -74,7 +74,7 @@ export function readInput(
   const unfit = Array.from(leftOut, ([reason, count]) => ({
     reason,
     count,
-    example: beyondSinks[reason],
+    example: unsupportedBySinks[reason],
   }));
   const unfitCount = unfit.reduce((sum, { count }) => sum + count, 0);
   return {

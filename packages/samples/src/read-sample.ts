@@ -3,16 +3,16 @@ import type { InputBudget } from "./input-limits.ts";
 import type { NativeHistogram } from "./native-histogram.ts";
 import type { OpaqueHistogram } from "./series-batch.ts";
 
-/** Takes the samples of one series. */
-export interface SampleTaker {
+/** Receives the samples of one series as they are parsed. */
+export interface SampleConsumer {
   readonly budget: InputBudget;
   sample(timestampMillis: number, value: number): void;
   histogram(timestampMillis: number, histogram: NativeHistogram | OpaqueHistogram): void;
 }
 
-/** Reads a sample, which is the same in both versions of remote write. */
-export function readSample(reader: Reader, view: DataView, taken: SampleTaker): void {
-  if (readUsualSample(reader, view, taken)) return;
+/** Reads a `Sample` message, which is the same in remote write 1.0 and 2.0. */
+export function readSample(reader: Reader, view: DataView, consumer: SampleConsumer): void {
+  if (readUsualSample(reader, view, consumer)) return;
   const outerEnd = reader.enter();
   let timestampMillis = 0;
   let value = 0;
@@ -25,18 +25,19 @@ export function readSample(reader: Reader, view: DataView, taken: SampleTaker): 
     } else if (tag === 0x10) timestampMillis = reader.int64();
     else reader.skipUnknown(tag, tag >>> 3 <= 2);
   }
-  taken.sample(timestampMillis, value);
+  consumer.sample(timestampMillis, value);
   reader.leave(outerEnd);
 }
 
 /**
- * Reads a sample as most are: a value, and a timestamp of six bytes.
+ * Fast path for the usual encoding of a sample: a value, then a six-byte timestamp. Returns false for
+ * others.
  *
  * ```text
  * 10 | 09 .. .. .. .. .. .. .. .. | 10 .. .. .. .. .. ..
  * ```
  */
-function readUsualSample(reader: Reader, view: DataView, taken: SampleTaker): boolean {
+function readUsualSample(reader: Reader, view: DataView, consumer: SampleConsumer): boolean {
   const { offset: at, end, bytes } = reader;
   if (at + 17 > end || bytes[at] !== 0x10 || bytes[at + 1] !== 0x09 || bytes[at + 10] !== 0x10) {
     return false;
@@ -44,12 +45,13 @@ function readUsualSample(reader: Reader, view: DataView, taken: SampleTaker): bo
   const low = view.getInt32(at + 11, true);
   const fifth = bytes[at + 15] ?? 0;
   const sixth = bytes[at + 16] ?? 0;
-  // All bytes but the last one say that there are more.
+  // The timestamp is a six-byte varint if the first five bytes have the continuation bit and the sixth
+  // does not.
   if ((low & 0x80808080) !== (0x80808080 | 0) || fifth < 0x80 || sixth >= 0x80) return false;
   const first28 =
     (low & 0x7f) | ((low >>> 1) & 0x3f80) | ((low >>> 2) & 0x1fc000) | ((low >>> 3) & 0xfe00000);
   const last14 = (fifth & 0x7f) | (sixth << 7);
-  taken.sample(last14 * 0x10000000 + first28, view.getFloat64(at + 2, true));
+  consumer.sample(last14 * 0x10000000 + first28, view.getFloat64(at + 2, true));
   reader.offset = at + 17;
   return true;
 }

@@ -6,10 +6,10 @@ import { LabelScanner } from "./label-scanner.ts";
 import { notText, seriesKey } from "./series-key.ts";
 
 /**
- * Writes a request of remote write 1.0 anew, in normal form: labels are sorted and come first, and
+ * Rewrites a remote write 1.0 request into the normal form: labels are sorted and placed first, and
  * unknown fields and invalid series are left out.
  *
- * @throws DecodeError if it is not protobuf.
+ * @throws DecodeError if the request is not protobuf.
  */
 export function rewriteRemoteWrite(bytes: Uint8Array, writer: BatchWriter): void {
   const reader = new Reader(bytes);
@@ -51,7 +51,7 @@ function rewriteSeries(reader: Reader, scanner: LabelScanner, writer: BatchWrite
   writer.endSeries();
 }
 
-/** Reads the labels of a series, whatever their order. */
+/** Decodes the labels of a series in any order, and returns its series key or the reason it is invalid. */
 function readLabels(
   reader: Reader,
   begin: number,

@@ -3,57 +3,65 @@ import type { NativeHistogram } from "./native-histogram.ts";
 import type { StatsdMappings } from "./statsd/mappings.ts";
 
 /**
- * What the values of a series are:
+ * The meaning of a series' values:
  *
- * - `counter`: a total since the source began, as Prometheus' counters are.
- * - `delta`: what was added since the last value, as StatsD's counters are.
- * - `gauge`: a present value.
- * - `timer`: one measurement of many, such as the duration of a request.
+ * - `counter`: a cumulative total since the process started, like a Prometheus counter.
+ * - `delta`: the increase since the previous value, like a StatsD counter.
+ * - `gauge`: a current value.
+ * - `timer`: a single measurement, such as the duration of one request.
  */
 export type SeriesKind = "counter" | "delta" | "gauge" | "timer";
 
-/** Takes samples one after the other, without an object for each. */
+/** Receives parsed samples through callbacks, so that no object is allocated per sample. */
 export interface SampleSink {
   /**
-   * Begins a series; the samples that follow are its own.
+   * Starts a series. The following calls of `sample` and `histogram` belong to it.
    *
-   * @param kind - Undefined where the sender does not say.
+   * @param kind - Undefined if neither the sender nor the metric's name indicates a kind.
    */
   series(key: SeriesKey, kind: SeriesKind | undefined): void;
   /**
-   * @param value - Ask `isStaleMarker` before it goes into an array of numbers: there, the marker
-   * that ends a series becomes any other NaN.
+   * Receives a float sample.
+   *
+   * @param value - Check it with `isStaleMarker` before storing it in a plain array, which turns a
+   *   staleness marker into an ordinary NaN.
    */
   sample(timestampMillis: number, value: number): void;
-  /** Takes a histogram, which says itself of what kind it is. Its series ends with a sample. */
+  /** Receives a native histogram sample. The series' staleness marker arrives through `sample` instead. */
   histogram(timestampMillis: number, histogram: NativeHistogram): void;
 }
 
-/** How a request or datagram is encoded. */
+/** The wire format of a request or datagram. */
 export type InputFormat = "prometheus-1" | "prometheus-2" | "otlp" | "otlp-json" | "statsd" | "m3";
 
-/** Samples as they came in. */
+/** One request or datagram with samples, decompressed but not yet parsed. */
 export interface Input {
   readonly format: InputFormat;
-  /** Who sent it, such as `10.0.0.7`. */
+  /** The sender's address, such as `10.0.0.7`. */
   readonly source: string;
   readonly receivedMillis: number;
-  /** Not compressed. */
+  /** The decompressed body. */
   readonly bytes: Uint8Array;
-  /** The same in Snappy, if it came so. */
+  /** The original body, if it was compressed with Snappy. */
   readonly compressed?: Uint8Array | undefined;
-  /** From the header `X-Scope-OrgID`. Series of different tenants never mix. */
+  /**
+   * The tenant, from the header `X-Scope-OrgID`. Series of different tenants are never aggregated
+   * together.
+   */
   readonly tenant?: string | undefined;
-  /** For StatsD: with them, names, labels and units are those of statsd_exporter. */
+  /**
+   * The mappings for StatsD lines. If set, names, labels and units are translated as statsd_exporter
+   * does.
+   */
   readonly statsd?: StatsdMappings | undefined;
   readonly otlp?: OtlpSettings | undefined;
 }
 
-/** How OTLP is translated. */
+/** Settings for translating OTLP into Prometheus series. */
 export interface OtlpSettings {
-  /** Attributes of a resource that become labels of all its series, such as `k8s.pod.name`. */
+  /** Resource attributes that become labels on all series of the resource, such as `k8s.pod.name`. */
   readonly promotedAttributes: readonly string[];
 }
 
-/** An input whose `bytes` may be missing, if it has them `compressed`. */
+/** An input that may still be compressed: `bytes` can be missing if `compressed` is set. */
 export type PackedInput = Omit<Input, "bytes"> & { readonly bytes?: Uint8Array | undefined };

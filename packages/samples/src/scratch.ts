@@ -1,14 +1,18 @@
-/** Larger ones are not kept. */
+/** The size of the largest buffer that is kept for reuse. */
 const maxKeptBytes = 8 * 1024 * 1024;
 
 /**
- * Memory that one batch after the other is read into. Fresh buffers for each request cost more than
- * reading it: their pages are not mapped yet, and V8 collects all garbage for each 64 MB of them.
+ * Reusable buffers for reading one batch after another. Allocating new buffers for each request costs
+ * more than parsing it: their pages must be mapped, and V8 runs a full garbage collection for every 64
+ * MB allocated.
  */
 export class Scratch {
   readonly #buffers = new Map<string, ArrayBuffer>();
 
-  /** At least so many bytes with any content, until the next call for the same use. */
+  /**
+   * Returns an uncleared buffer of at least `sizeBytes`. It is valid until the next call with the same
+   * `use`.
+   */
   take(
     use: "unpacked" | "labels" | "written" | "layout" | "numbers" | "selected",
     sizeBytes: number,

@@ -3,69 +3,72 @@ import { noteKinds, noteTags, type SeriesNotes } from "./batch-writer.ts";
 import type { Skipped } from "./input-counts.ts";
 import type { NativeHistogram } from "./native-histogram.ts";
 
-/** What a request says of a family of metrics. */
+/** The metadata of one metric family in a request. */
 export interface FamilyMetadata {
   readonly name: string;
-  /** A number of Prometheus' `MetricType`. */
+  /** The metric type, as a number of Prometheus' `MetricType`. */
   readonly type: number;
-  /** Where it lies in the bytes, with its tag. */
+  /** The offsets of the encoded metadata field in the batch's bytes, including its protobuf tag. */
   readonly begin: number;
   readonly end: number;
 }
 
-/** A native histogram that cannot be aggregated, only passed on. */
+/** A native histogram that can pass through but cannot be aggregated; `problem` says why. */
 export interface OpaqueHistogram {
   readonly problem: string;
 }
 
-/** Numbers that {@link SeriesBatch.layout} has for each series, and their places. */
+/**
+ * The columns of {@link SeriesBatch.layout}, which has one row of `stride` integers for each series.
+ * Most columns are offsets into the batch's bytes.
+ */
 export const seriesLayout = {
-  /** Of its tag. */
+  /** The offset of the series' protobuf tag. */
   begin: 0,
   labelsBegin: 1,
   labelsEnd: 2,
   notesBegin: 3,
   end: 4,
-  /** The number of the first sample of the next series. */
+  /** The index just past the series' last sample, counting all samples of the batch. */
   samplesEnd: 5,
   exemplars: 6,
-  /** Two numbers; see `hashedLayoutOf`. */
+  /** The 64-bit hash of the labels, in two columns. `hashedLayoutOf` fills them in. */
   hash: 7,
   stride: 9,
 } as const;
 
 /**
- * Samples in their normal form (see `batch-writer.ts`), checked, with an index of where each series
- * lies. There is no object or string for a series or a sample.
+ * A validated request in normal form (see `batch-writer.ts`), with an index of where each series lies in
+ * the bytes. No object or string is allocated per series or sample.
  */
 export interface SeriesBatch {
   readonly bytes: Uint8Array;
-  /** The same in Snappy, if it came so. */
+  /** The sender's Snappy-compressed body, if the request arrived in normal form. */
   readonly compressed: Uint8Array | undefined;
   readonly seriesCount: number;
-  /** See {@link seriesLayout}. */
+  /** The index: one row of integers for each series, with the columns of {@link seriesLayout}. */
   readonly layout: Int32Array;
-  /** Whether the layout has the hashes yet. */
+  /** Whether the label hashes in `layout` have been filled in. */
   readonly isHashed: boolean;
-  /** Histograms included. */
+  /** The number of samples, including native histograms. */
   readonly sampleCount: number;
-  /** Timestamp and value in turn. A typed array: others lose what makes a NaN a staleness marker. */
+  /** The samples as a flat list: timestamp, value, and so on. A typed array preserves staleness markers. */
   readonly numbers: Float64Array;
-  /** By the numbers of their samples. */
+  /** The native histograms, keyed by the index of their sample. */
   readonly histograms: ReadonlyMap<number, NativeHistogram | OpaqueHistogram>;
   readonly exemplarCount: number;
   readonly metadata: readonly FamilyMetadata[];
-  /** What the input had beside it. */
+  /** The parts of the request that were skipped, and so are not in this batch. */
   readonly skipped: readonly Skipped[];
 }
 
-/** Holds the notes of one series at a time. */
+/** Decodes the notes (kind, start time, weight, stream) of one series at a time into its own fields. */
 export class NotesReader implements SeriesNotes {
   kind: SeriesNotes["kind"];
   isChange = false;
   startMillis = 0;
   weight = 1;
-  /** Where the field with the stream lies in the bytes; equal if there is none. */
+  /** The offsets of the encoded stream id in the batch's bytes. They are equal if the series has none. */
   streamBegin = 0;
   streamEnd = 0;
   readonly #reader: Reader;
@@ -76,7 +79,7 @@ export class NotesReader implements SeriesNotes {
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
-  /** Reads the notes between two places. */
+  /** Decodes the notes that lie between two offsets of the batch's bytes. */
   read(begin: number, end: number): void {
     const reader = this.#reader;
     this.kind = undefined;

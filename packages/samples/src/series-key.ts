@@ -2,24 +2,24 @@ import { compareUtf8 } from "@quorate/encoding";
 import type { Tag } from "@quorate/rules";
 import { encodeLabels, type SeriesKey } from "./labels.ts";
 
-/** The bytes of labels in UTF-8. */
+/** Returns the total size of the labels' names and values, in UTF-8 bytes. */
 export function sizeOf(labels: readonly Tag[]): number {
   let size = 0;
   for (const { name, value } of labels) size += Buffer.byteLength(name) + Buffer.byteLength(value);
   return size;
 }
 
-/** Name of the metric; empty if there is none. */
+/** Returns the metric name (`__name__`) among the labels; empty if there is none. */
 export function nameOf(labels: readonly Tag[]): string {
   return labels.find(({ name }) => name === "__name__")?.value ?? "";
 }
 
-/** What is wrong with a series that has other bytes than UTF-8 in its labels. */
+/** Returns the error message for a series whose labels are not valid UTF-8. */
 export function notText(labels: readonly Tag[]): string {
   return `Series "${shorten(nameOf(labels))}" has labels that are not UTF-8`;
 }
 
-/** Key of the series with these labels, or what is wrong with them. */
+/** Sorts and validates labels, and returns their series key or the reason they are invalid. */
 export function seriesKey(
   labels: readonly Tag[],
 ): { readonly key: SeriesKey } | { readonly problem: string } {

@@ -1,20 +1,22 @@
 /**
- * Decompresses Snappy's block format (`format_description.txt` of google/snappy) into memory that the
- * caller may reuse, which the library cannot.
+ * Decompresses Snappy's block format (`format_description.txt` in google/snappy). Unlike the `snappy`
+ * library, it can write into a buffer that the caller reuses.
  *
  * ```text
- * length of the result, a varint | element | element …
- * element   ......00 bytes as they are     ......01, 10, 11 a copy of earlier output, by its distance
+ * decompressed length (varint) | element | element …
+ * element's tag   ......00 literal bytes     ......01, 10, 11 copy of earlier output
  * ```
  */
 
-/** Short elements are copied in whole words, which may pass their end by so much. */
+/** Spare bytes at the end of the output, because copying four bytes at a time can overrun an element. */
 const slackBytes = 4;
-/** From this length on, a call of the runtime is faster than a loop. */
+/** The length from which a native copy is faster than a loop in JavaScript. */
 const longBytes = 96;
 
 /**
- * @param allocate - Gives room for at least so many bytes.
+ * Decompresses a Snappy block.
+ *
+ * @param allocate - Returns an output buffer of at least the given size.
  * @throws RangeError if the result is longer than `maxBytes`; SyntaxError if the input is not Snappy.
  */
 export function uncompressSnappy(
@@ -30,15 +32,15 @@ export function uncompressSnappy(
     if (at > 4) fail();
   }
   if (length > maxBytes) throw new RangeError(`${length} bytes are too many`);
-  // Three bytes stand for 64 at most.
+  // Reject an impossible length before allocating: three compressed bytes expand to at most 64.
   if (length > 22 * packed.length) fail();
   const output = new Uint8Array(allocate(length + slackBytes));
   if (readElements(packed, at, output, length) !== length) fail();
   return output.subarray(0, length);
 }
 
-/** @returns How many bytes were written. */
-// Hot: test/bench/aggregator.
+/** Decodes Snappy's literals and copies into `output`. @returns The number of bytes written. */
+// Hot: measured by test/bench/aggregator.
 function readElements(packed: Uint8Array, begin: number, output: Uint8Array, end: number): number {
   const from = new DataView(packed.buffer, packed.byteOffset, packed.length);
   const to = new DataView(output.buffer);
@@ -73,7 +75,7 @@ function readElements(packed: Uint8Array, begin: number, output: Uint8Array, end
       distance = ((tag >>> 5) << 8) | from.getUint8(at);
     } else distance = kind === 2 ? from.getUint16(at, true) : littleEndian(packed, at, 4);
     at = next;
-    // A long copy comes in pieces of 64 bytes.
+    // Snappy splits a long copy into elements of up to 64 bytes. Join those that have the same distance.
     while (length >= 60 && at + 3 <= packedEnd && (from.getUint8(at) & 3) === 2) {
       if (from.getUint16(at + 1, true) !== distance) break;
       length += (from.getUint8(at) >>> 2) + 1;

@@ -1,7 +1,10 @@
 import { isUtf8 } from "node:buffer";
 
-/** A text where it lies in a request. Making a string of it costs more than all that is done with it. */
-// Hot: every label of remote write 2.0, OTLP and StatsD.
+/**
+ * A string as a range of bytes in a request. Decoding it to a JavaScript string would cost more than all
+ * other work on it.
+ */
+// Hot: used for every label of remote write 2.0, OTLP and StatsD.
 export class Text {
   readonly view: DataView;
   readonly begin: number;
@@ -28,7 +31,7 @@ export class Text {
     return (bits & 0x80808080) === 0 || isUtf8(this.bytes());
   }
 
-  /** Whether the same bytes are at another place, where there must be as many. */
+  /** Whether `other` has the same bytes at `otherBegin`. The caller ensures that enough bytes are there. */
   isAt(other: DataView, otherBegin: number): boolean {
     const { view, begin, length } = this;
     if (length < 4) {
@@ -41,7 +44,7 @@ export class Text {
     return view.getInt32(begin, true) === other.getInt32(otherBegin, true);
   }
 
-  /** Orders by bytes: negative if this one comes first. */
+  /** Compares two texts byte by byte. The result is negative if this text sorts first. */
   compare(other: Text): number {
     const { view, begin } = this;
     const length = Math.min(this.length, other.length);
@@ -55,7 +58,7 @@ export class Text {
     return this.length - other.length;
   }
 
-  /** Borrowed. */
+  /** Returns the text's bytes as a view of the underlying buffer, not as a copy. */
   bytes(): Buffer {
     return Buffer.from(this.view.buffer, this.view.byteOffset + this.begin, this.length);
   }

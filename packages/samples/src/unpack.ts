@@ -9,7 +9,7 @@ type Unpack = (
   options: { readonly maxOutputLength: number; readonly scratch?: Scratch | undefined },
 ) => Uint8Array;
 
-/** Node has it from version 22.15 on. */
+/** The Zstandard decompressor; undefined before Node 22.15, which added it. */
 const unpackZstd = frameByFrame(toUnpack(Reflect.get(zlib, "zstdDecompressSync")));
 
 const unpackers: Readonly<Record<string, Unpack | undefined>> = {
@@ -22,10 +22,11 @@ const unpackers: Readonly<Record<string, Unpack | undefined>> = {
 };
 
 /**
- * Undoes the compression of a request.
+ * Decompresses a request body.
  *
- * @param encoding - As in the header `content-encoding`.
- * @throws {@link InputError} if the result would be larger than `maxOutputLength`, among others.
+ * @param encoding - The value of the header `content-encoding`.
+ * @throws {@link InputError} if the encoding is unknown, the body is corrupt, or the result exceeds
+ *   `maxOutputLength`.
  */
 export function unpack(
   bytes: Uint8Array,

@@ -1,6 +1,6 @@
 /**
- * The name of a label from an attribute or tag of a sender that allows any name, as Prometheus'
- * receiver of OTLP makes it by default:
+ * Turns an OTLP attribute's or StatsD tag's name into a valid label name, as Prometheus' OTLP
+ * receiver does by default:
  *
  * ```text
  * http.method  http_method      2xx  key_2xx      _id  key_id      __name__  __name__

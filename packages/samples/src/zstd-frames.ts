@@ -1,14 +1,17 @@
 const magic = 0xfd2fb528;
-/** The last four bits may be any. */
+/** The magic number of a skippable frame. Its lowest four bits may have any value. */
 const skippableMagic = 0x184d2a50;
-/** Senders write one. Each costs a decompressor. */
+/**
+ * The most frames in one request. Senders write a single frame, and each frame needs its own
+ * decompressor.
+ */
 const framesMax = 1_000;
 
 /**
- * Splits Zstandard into its frames (RFC 8878, section 3.1). Node's decompressor stops after the first
- * one, and takes one that is cut off for complete: either would lose samples without a word.
+ * Splits Zstandard data into its frames (RFC 8878, section 3.1). Node's decompressor stops after the
+ * first frame and accepts a truncated one. Both would lose samples silently.
  *
- * @throws Error unless the bytes are whole frames; RangeError if they are too many.
+ * @throws Error unless the bytes are whole frames; RangeError if there are too many.
  */
 export function zstdFrames(bytes: Uint8Array): readonly Uint8Array[] {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);

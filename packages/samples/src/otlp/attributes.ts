@@ -4,12 +4,12 @@ import { validLabelName } from "../valid-names.ts";
 import type { FieldReader } from "./field-reader.ts";
 import * as schema from "./schema.ts";
 
-/** The name of an attribute, and that of its label. */
+/** An OTLP attribute's name, together with the Prometheus label name that it becomes. */
 export class Key {
   readonly text: Text;
   readonly name: string;
   readonly label: Text;
-  /** The first seven characters of the label as a number, which decides most comparisons. */
+  /** The first seven characters of the label name, packed into a number for fast comparisons. */
   readonly #prefix: number;
 
   constructor(text: Text) {
@@ -22,34 +22,37 @@ export class Key {
     this.#prefix = prefix;
   }
 
-  /** Orders by label: negative if this one comes first. */
+  /** Compares two keys by label name. The result is negative if this key sorts first. */
   compare(other: Key): number {
     if (this.#prefix === other.#prefix) return this.label.compare(other.label);
     return this.#prefix < other.#prefix ? -1 : 1;
   }
 }
 
-/** Where a label comes from. Of several with one name, the lowest wins. */
+/**
+ * The precedence of labels with the same name; the lowest rank wins. `identity` is `job` and `instance`,
+ * `own` a data point's attribute, and `promoted` a promoted resource attribute.
+ */
 export const ranks = { identity: 0, own: 1, promoted: 2 } as const;
 
-/** An attribute, with its value as a label has it. */
+/** An OTLP attribute whose value has been converted to a label value. */
 export interface Attribute {
   readonly key: Key;
   readonly value: Text;
-  /** One of {@link ranks}. */
+  /** The attribute's precedence among labels with the same name: one of {@link ranks}. */
   readonly rank: number;
 }
 
-/** Reads attributes. Texts stay where they are; other values are printed, nested ones as JSON. */
-// Hot: every attribute of every point.
+/** Reads OTLP attributes. String values are not copied. Other values are formatted, nested ones as JSON. */
+// Hot: runs for every attribute of every data point.
 export class AttributeReader {
   readonly #reader: FieldReader;
   readonly #maxCount: number;
-  /** Keys that were read, by a few of their bytes. One that finds no room replaces another. */
+  /** A small hash table that caches attribute names. A new name evicts an old one if its slots are full. */
   readonly #keys: (Key | undefined)[] = Array<Key | undefined>(260).fill(undefined);
-  /** Such as status codes and ports. */
+  /** Caches the text of numbers and booleans, since values such as status codes and ports repeat. */
   readonly #printed = new Map<number | boolean, Text>();
-  /** How much more of the texts within the present value is printed. */
+  /** The number of characters that strings in the current nested value may still take before they are cut. */
   #room = 0;
 
   constructor(reader: FieldReader) {
@@ -57,7 +60,7 @@ export class AttributeReader {
     this.#maxCount = reader.budget.max("labels in one series");
   }
 
-  /** Appends the attribute at which the reader is. */
+  /** Reads the attribute at the reader's position and appends it to `list`. */
   read(list: Attribute[]): void {
     const reader = this.#reader;
     if (list.length >= this.#maxCount) reader.budget.check("labels in one series", Infinity);
@@ -77,7 +80,7 @@ export class AttributeReader {
     const ends = length < 4 ? 0 : view.getInt32(begin) * 3 + view.getInt32(begin + length - 4);
     const first = length === 0 ? 0 : view.getUint8(begin);
     const slot = Math.imul(ends + 257 * length + first, 0x9e3779b1) >>> 24;
-    // A key is in its slot or one of the next three.
+    // Linear probing: a cached key is in its own slot or in one of the next three.
     let at = slot;
     for (let known; (known = this.#keys[at]) !== undefined; at++) {
       if (known.text.compare(text) === 0) return known;
@@ -91,7 +94,8 @@ export class AttributeReader {
     let value = reader.empty;
     const outerEnd = reader.enter();
     for (let field, isFirst = true; (field = reader.next(schema.anyValue)); isFirst = false) {
-      // A field may come any number of times; the last one counts.
+      // Protobuf allows a field to repeat, and the last one wins. Count the repeats towards the
+      // request's limit.
       if (!isFirst) reader.spend();
       if (field === "stringValue") value = reader.text();
       else if (field === "intValue") value = this.#integer();
@@ -134,7 +138,7 @@ export class AttributeReader {
     return `[${values.join(",")}]`;
   }
 
-  /** With its members sorted, as Prometheus has them. */
+  /** Formats a key-value list as a JSON object with sorted keys, as Prometheus does. */
   #object(): string {
     const reader = this.#reader;
     const members = new Map<string, string>();
@@ -180,12 +184,12 @@ export class AttributeReader {
 }
 
 /**
- * JSON makes a text up to six times as long, so only this much of the texts within a value is
- * printed. A series with such a label is too long anyway, and is counted as refused.
+ * The maximum total length of the strings in a nested attribute value; the rest is cut, because JSON
+ * escaping can make text six times longer. A label of this length gets its series rejected anyway.
  */
 const nestedTextMax = 64 * 1024 + 1;
 
-/** Sorts in place. `sort` takes several times as long for the few attributes that are usual. */
+/** Sorts attributes in place. Short lists use insertion sort, which is several times faster than `sort`. */
 export function sortAttributes(
   list: Attribute[],
   compare: (a: Attribute, b: Attribute) => number,

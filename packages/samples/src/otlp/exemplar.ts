@@ -5,18 +5,18 @@ import type { Attribute, AttributeReader } from "./attributes.ts";
 import type { FieldReader } from "./field-reader.ts";
 import * as schema from "./schema.ts";
 
-/** One measurement of a point, with the trace in which it was made. */
+/** An OTLP exemplar: one measurement, with labels that identify its trace. */
 export interface Exemplar {
-  /** 0 if it has none. */
+  /** The exemplar's timestamp; 0 if it has none. */
   readonly timeMillis: number;
   readonly value: number;
   readonly labels: readonly Tag[];
 }
 
-/** OpenMetrics allows so many characters in the labels of an exemplar, and Prometheus takes no more. */
+/** The most characters that OpenMetrics and Prometheus allow in all labels of an exemplar together. */
 const labelCharactersMax = 128;
 
-/** Reads an exemplar. Its attributes become labels if there is room for all of them. */
+/** Reads an OTLP exemplar. Its attributes become labels only if all of them fit within the length limit. */
 export function readExemplar(reader: FieldReader, attributes: AttributeReader): Exemplar {
   let [timeMillis, value, span, trace] = [0, 0, reader.empty, reader.empty];
   const filtered: Attribute[] = [];
@@ -37,7 +37,11 @@ export function readExemplar(reader: FieldReader, attributes: AttributeReader): 
   return { timeMillis, value, labels: filtered.length === 0 ? ids : withAttributes(ids, filtered) };
 }
 
-/** As remote write 1.0 has it; borrowed. @param pointMillis - For one without a time. */
+/**
+ * Encodes an exemplar for remote write 1.0. The result is valid until `message` is reused.
+ *
+ * @param pointMillis - The data point's timestamp, used if the exemplar has none.
+ */
 export function encodeExemplar(
   { timeMillis, value, labels }: Exemplar,
   pointMillis: number,
@@ -60,7 +64,7 @@ function withAttributes(ids: readonly Tag[], attributes: readonly Attribute[]): 
   let characters = ids.reduce((sum, { name, value }) => sum + name.length + value.length, 0);
   for (const { key, value } of attributes) {
     if (key.label.length === 0 || value.length === 0 || labels.has(key.name)) continue;
-    // A character has up to four bytes.
+    // Skip decoding text that is certainly too long: a UTF-8 character takes at most four bytes.
     if (key.text.length + value.length > 4 * labelCharactersMax) return ids;
     const text = value.toString();
     characters += [...key.name, ...text].length;

@@ -4,7 +4,7 @@ import { Text } from "../text.ts";
 import type { Message } from "./schema.ts";
 
 /**
- * Reads the fields of OTLP's messages by their names. The caller reads or skips each value:
+ * Iterates over the protobuf fields of OTLP messages by name. The caller must read or skip each value:
  *
  * ```ts
  * const outerEnd = reader.enter();
@@ -12,16 +12,16 @@ import type { Message } from "./schema.ts";
  * reader.leave(outerEnd);
  * ```
  */
-// Hot: every field of OTLP.
+// Hot: runs for every field of an OTLP request.
 export class FieldReader {
   readonly budget: InputBudget;
-  /** Reads varints, and has the place. */
+  /** The underlying protobuf reader, which holds the current offset. */
   readonly wire: Reader;
   readonly empty: Text;
   readonly #view: DataView;
   readonly #items: Allowance;
   readonly #maxTextBytes: number;
-  /** Of the present field. */
+  /** The protobuf tag of the current field. */
   #tag = 0;
   #isPacked = false;
 
@@ -34,7 +34,10 @@ export class FieldReader {
     this.#maxTextBytes = budget.max("bytes in one string");
   }
 
-  /** Moves to the next field that the message has; undefined at its end. */
+  /**
+   * Advances to the next field that the schema knows, and returns its name; undefined at the message's
+   * end.
+   */
   next<Name extends string>({ byNumber }: Message<Name>): Name | undefined {
     const { wire } = this;
     while (wire.offset < wire.end) {
@@ -54,7 +57,7 @@ export class FieldReader {
     this.wire.skip(this.#tag);
   }
 
-  /** @returns What {@link leave} takes. */
+  /** Enters a nested message. @returns The end offset of the outer message, to pass to {@link leave}. */
   enter(): number {
     this.#items.spend();
     return this.wire.enter();
@@ -64,7 +67,7 @@ export class FieldReader {
     this.wire.leave(outerEnd);
   }
 
-  /** Bytes, or a text that is not checked. */
+  /** Reads a bytes or string field without checking that it is UTF-8. */
   bytes(): Text {
     const { wire } = this;
     const length = wire.length();
@@ -77,13 +80,13 @@ export class FieldReader {
     return this.checked(this.bytes());
   }
 
-  /** @throws DecodeError unless it is UTF-8. */
+  /** Returns `text` unchanged. @throws DecodeError if it is not valid UTF-8. */
   checked(text: Text): Text {
     if (!text.isUtf8()) throw new DecodeError("string is not UTF-8", text.begin);
     return text;
   }
 
-  /** Counts a field that makes work although it is no message. */
+  /** Counts one more item towards the request's limit on protobuf messages and numbers. */
   spend(): void {
     this.#items.spend();
   }
@@ -107,14 +110,17 @@ export class FieldReader {
     return this.#view.getInt32(at + 4, true) * 2 ** 32 + this.#view.getUint32(at, true);
   }
 
-  /** Reads nanoseconds, which a number cannot hold exactly. 2^32 is 4,294,967,296. */
+  /**
+   * Reads a 64-bit timestamp in nanoseconds and returns milliseconds. The halves are converted
+   * separately, because a double cannot hold the nanoseconds exactly. 2^32 is 4,294,967,296.
+   */
   millis(): number {
     const at = this.#fixed();
     const high = this.#view.getUint32(at + 4, true);
     return high * 4_294 + Math.floor((high * 967_296 + this.#view.getUint32(at, true)) / 1e6);
   }
 
-  /** Appends one number of a repeated field, or several that are packed. */
+  /** Appends the values of a repeated numeric field to `list`: a single number, or a packed list. */
   numbers(type: "double" | "fixed64" | "uint64", list: number[]): void {
     const { wire } = this;
     if (!this.#isPacked) return void list.push(this.#number(type));
@@ -129,7 +135,7 @@ export class FieldReader {
     return type === "double" ? this.double() : this.fixed64();
   }
 
-  /** Steps over eight bytes. @returns Their place. */
+  /** Advances past an eight-byte value. @returns The offset of that value. */
   #fixed(): number {
     const { wire } = this;
     const at = wire.offset;

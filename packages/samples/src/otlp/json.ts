@@ -5,9 +5,9 @@ import { MessageBuffer } from "../message-buffer.ts";
 import type { Message, Scalar } from "./schema.ts";
 
 /**
- * Encodes OTLP's JSON as protobuf, so that one translation serves both.
+ * Converts an OTLP request from JSON to protobuf, so that one reader serves both encodings.
  *
- * @throws InputError with the place of a value that has the wrong type.
+ * @throws InputError with the JSON path of a value that has the wrong type.
  */
 export function toProtobuf(node: JsonNode, message: Message, budget: InputBudget): Uint8Array {
   const buffer = new MessageBuffer();
@@ -44,10 +44,12 @@ function writeScalar(node: JsonNode, type: Scalar, tag: number, buffer: MessageB
     case "string":
       return buffer.string(tag, node.text());
     case "bytes":
-      // A label has bytes in Base64, too: they become the field `stringValue`.
+      // JSON holds bytes as Base64, which is also how a label shows them. So write the text as
+      // `stringValue`.
       return buffer.string(0x0a, node.text());
     case "id":
-      // Some senders use Base64, against the specification. That costs them no sample.
+      // Ignore a trace or span id that is not hexadecimal. Some senders use Base64; their samples are
+      // still accepted.
       if (!/[^\da-f]/i.test(node.text())) buffer.string(tag, node.text(), "hex");
       return;
     case "bool":

@@ -9,15 +9,18 @@ import { PointLabels } from "./point-labels.ts";
 import { ResourceReader } from "./resource.ts";
 import * as schema from "./schema.ts";
 
-/** A resource of OTLP, as far as it tells series apart. */
+/** The identity of an OTLP resource, such as one process. */
 export interface OtlpResource {
-  /** The labels that it gives its series. They are all that a receiver sees of it. */
+  /** The labels that the resource adds to its series. Receivers can tell resources apart only by these. */
   readonly labels: SeriesKey;
-  /** Of all its attributes. */
+  /** A hash of all the resource's attributes. */
   readonly digest: string;
 }
 
-/** @param input - One that `readBatch` has taken. @returns None if it is not OTLP. */
+/**
+ * Lists the resources of an OTLP request; none for other formats. @param input - Already accepted by
+ * `readBatch`.
+ */
 export function listOtlpResources({ format, bytes, otlp }: Input): readonly OtlpResource[] {
   if (format !== "otlp" && format !== "otlp-json") return [];
   const title = "OTLP resources";

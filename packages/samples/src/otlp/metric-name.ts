@@ -1,7 +1,7 @@
-/** What a metric of OpenTelemetry is, as far as its name depends on it. */
+/** The types of OpenTelemetry metric that get different suffixes in their Prometheus names. */
 export type OtlpType = "gauge" | "monotonic sum" | "other";
 
-/** Prometheus' names for the units of UCUM. */
+/** Maps OpenTelemetry's UCUM units to the suffixes of Prometheus metric names. */
 const units: Readonly<Record<string, string>> = {
   d: "days",
   h: "hours",
@@ -31,7 +31,7 @@ const units: Readonly<Record<string, string>> = {
   "%": "percent",
 };
 
-/** The same behind a slash. */
+/** Maps the unit after a slash, such as the `s` of `By/s`, to the word after `per_` in a metric name. */
 const perUnits: Readonly<Record<string, string>> = {
   s: "second",
   m: "minute",
@@ -43,7 +43,7 @@ const perUnits: Readonly<Record<string, string>> = {
 };
 
 /**
- * Name that Prometheus' receiver of OTLP gives a metric by default:
+ * Translates an OTLP metric's name and unit to the name that Prometheus gives it by default:
  *
  * ```text
  * http.server.duration  s     histogram      http_server_duration_seconds
@@ -52,7 +52,7 @@ const perUnits: Readonly<Record<string, string>> = {
  * cpu.utilization       1     gauge          cpu_utilization_ratio
  * ```
  *
- * @returns Empty if nothing is left of the name.
+ * @returns An empty string if no valid character remains.
  */
 export function otlpMetricName(name: string, unit: string, type: OtlpType): string {
   let words = name.split(/[^a-zA-Z0-9:]+/u).filter((word) => word !== "");
@@ -64,7 +64,10 @@ export function otlpMetricName(name: string, unit: string, type: OtlpType): stri
   return words.join("_").replace(/^(?=\d)/, "_");
 }
 
-/** The unit as Prometheus has it in metadata, such as `bytes_per_second`. */
+/**
+ * Translates an OpenTelemetry unit to the unit in Prometheus' metadata: `By/s` becomes
+ * `bytes_per_second`.
+ */
 export function otlpUnitName(unit: string): string {
   const { main, per } = partsOf(unit);
   return [main.replace(/_$/, ""), per && `per_${per}`].filter((part) => part !== "").join("_");
@@ -78,7 +81,7 @@ function partsOf(unit: string): { readonly main: string; readonly per: string } 
   };
 }
 
-/** Units in braces only comment on what is counted, such as `{request}`. */
+/** Translates a unit to a suffix of a metric name. Annotations in braces, such as `{request}`, give none. */
 function suffixOf(unit: string, names: Readonly<Record<string, string>>): string {
   const bare = unit.trim();
   if (/[{}]/.test(bare)) return "";

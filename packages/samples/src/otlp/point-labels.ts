@@ -3,22 +3,25 @@ import { Text } from "../text.ts";
 import { type Attribute, Key, ranks, sortAttributes } from "./attributes.ts";
 
 /**
- * The labels of one point at a time. All its series share them, so they are encoded once, with gaps
- * for the labels in which the series differ:
+ * Encodes the labels of one OTLP data point. All series of the point share them, so they are encoded
+ * once, in three parts around the labels that differ between the series:
  *
  * ```text
  * A="1"  |__name__|  job="a"  |le|  zone="b"
  * head               middle         tail
  * ```
  */
-// Hot: every point of OTLP.
+// Hot: runs for every OTLP data point.
 export class PointLabels {
-  /** Whether an attribute has no name. The point has no valid series then. */
+  /** Whether an attribute has an empty name, which makes all series of the data point invalid. */
   hasNameless = false;
-  /** Borrowed, as are the others. */
+  /** The encoded labels that sort before `__name__`. All parts are valid only until the next `encode`. */
   head: Uint8Array;
   middle: Uint8Array;
-  /** An attribute with the name of the second gap: it is a label of the series that fill none. */
+  /**
+   * The point's own `le` or `quantile` attribute. It is kept on series without that label, such as
+   * `_sum`.
+   */
   displaced: Uint8Array;
   tail: Uint8Array;
   readonly #message = new MessageBuffer();
@@ -30,8 +33,8 @@ export class PointLabels {
   }
 
   /**
-   * @param attributes - Of the point and its resource. They are sorted in place.
-   * @param gap - `le` or `quantile`, if the point has such series.
+   * @param attributes - The attributes of the data point and of its resource. They are sorted in place.
+   * @param gap - The label to leave room for: `le` for a histogram, `quantile` for a summary.
    */
   encode(attributes: Attribute[], gap: Key | undefined): void {
     const message = this.#message;
@@ -76,13 +79,13 @@ function compareLabels(a: Attribute, b: Attribute): number {
   return a.key.compare(b.key) || a.rank - b.rank || a.key.text.compare(b.key.text);
 }
 
-/** Attributes whose names become the same, such as `a.b` and `a/b`, share a label. */
+/** Joins with `;` the values of attributes that map to the same label name, such as `a.b` and `a/b`. */
 function joined(attributes: readonly Attribute[]): Text {
   const own = attributes.filter(({ rank }) => rank === ranks.own);
   return Text.of(own.map(({ value }) => value.toString()).join(";"));
 }
 
-/** A number as Prometheus has it in `le` and `quantile`: never with an exponent. */
+/** Formats a number for the label `le` or `quantile` as Prometheus does, never with an exponent. */
 export function printBound(value: number): string {
   if (!Number.isFinite(value)) return value > 0 ? "+Inf" : value < 0 ? "-Inf" : "NaN";
   const [digits = "", exponent] = String(Math.abs(value)).split("e");

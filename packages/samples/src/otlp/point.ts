@@ -6,27 +6,27 @@ import { type Exemplar, readExemplar } from "./exemplar.ts";
 import type { FieldReader } from "./field-reader.ts";
 import * as schema from "./schema.ts";
 
-/** Holds one data point at a time, of any type. */
-// Hot: every point of OTLP.
+/** An OTLP data point of any metric type. One instance is reused for all points of a request. */
+// Hot: runs for every OTLP data point.
 export class Point {
   attributes: Attribute[] = [];
   exemplars: Exemplar[] = [];
-  /** 0 if it has none, as is the next. */
+  /** The point's timestamp and start time. Each is 0 if the sender omits it. */
   timeMillis = 0;
   startMillis = 0;
-  /** The flag "no recorded value". */
+  /** Whether the point has OTLP's flag "no recorded value", which becomes a staleness marker. */
   isStale = false;
   value = 0;
   count = 0;
   sum = 0;
   hasSum = false;
-  /** The bounds of a histogram's buckets, or the quantiles of a summary. */
+  /** The upper bounds of a histogram's buckets, or the quantiles of a summary. */
   bounds: number[] = [];
-  /** What there is for each of them; a histogram has one more. */
+  /** The bucket count or quantile value for each entry of `bounds`. A histogram has one more, for `+Inf`. */
   values: number[] = [];
   scale = 0;
   zeroCount = 0;
-  /** Undefined if they are beyond any schema. */
+  /** The buckets of an exponential histogram; undefined if a bucket index is out of range. */
   positive: Buckets | undefined = noBuckets;
   negative: Buckets | undefined = noBuckets;
   readonly #reader: FieldReader;
@@ -39,7 +39,7 @@ export class Point {
     this.#allowance = allowance;
   }
 
-  /** Becomes the point at which the reader is. */
+  /** Reads the data point at the reader's position into this object, replacing the previous point. */
   read(message: schema.Message<schema.PointField>): void {
     const reader = this.#reader;
     this.#clear();
@@ -92,7 +92,7 @@ export class Point {
     this.values.push(value);
   }
 
-  /** The buckets of a native histogram have numbers greater by one. */
+  /** Reads exponential buckets. A Prometheus bucket index is the OTLP index plus one. */
   #readBuckets(): Buckets | undefined {
     const reader = this.#reader;
     let offset = 0;

@@ -1,16 +1,16 @@
 /**
- * Translates metrics of OpenTelemetry, with the names and labels that Prometheus 3 gives them:
+ * Translates OpenTelemetry metrics into series with the names and labels that Prometheus 3 gives them:
  *
  * ```text
- * service.namespace=shop service.name=cart service.instance.id=7 host.name=h    of the resource
+ * service.namespace=shop service.name=cart service.instance.id=7 host.name=h    (resource)
  *   http.server.duration, unit s, histogram, http.method=GET
  *
  * http_server_duration_seconds_bucket{http_method="GET",instance="7",job="shop/cart",le="0.5"}
  * target_info{host_name="h",instance="7",job="shop/cart"}
  * ```
  *
- * Fields may come in any order, so each message is gone through twice: first for what holds for all
- * its parts, then for these.
+ * Protobuf fields may come in any order, so each message is read twice: first for shared fields such as
+ * the resource or the metric's name, then for the nested messages.
  */
 import type { BatchWriter } from "../batch-writer.ts";
 import { Allowance, SeriesAllowance } from "../input-limits.ts";
@@ -28,11 +28,11 @@ import { type Metric, SeriesNames, SeriesWriter } from "./series-writer.ts";
 import { TargetInfo } from "./target-info.ts";
 
 /**
- * See the head of the file.
+ * Translates an OTLP request into Prometheus series and writes them to `writer`.
  *
- * @param input - With its bytes in protobuf. Points without a time get the one of its arrival.
- * @param title - What errors call it.
- * @throws DecodeError if it is not protobuf; InputError if it is not valid, or past a limit.
+ * @param input - The request in protobuf. Data points without a timestamp get its time of arrival.
+ * @param title - The name of the format, for error messages.
+ * @throws DecodeError if the request is not protobuf; InputError if it is invalid or exceeds a limit.
  */
 export function readOtlp(input: OtlpInput, title: string, writer: BatchWriter): void {
   new RequestReader(input, title, writer).read();
@@ -40,7 +40,7 @@ export function readOtlp(input: OtlpInput, title: string, writer: BatchWriter): 
 
 type OtlpInput = Pick<Input, "bytes" | "receivedMillis" | "otlp">;
 
-/** What a metric says before its points. */
+/** The fields of an OTLP metric other than its data points. */
 interface MetricHead {
   name: Text;
   description: Text;
@@ -57,11 +57,14 @@ class RequestReader {
   readonly #metadata: MetadataWriter;
   readonly #targetInfo = new TargetInfo();
   readonly #parts: Allowance;
-  /** By name: a collector's request has the same metrics for many resources. */
+  /**
+   * Caches translated names by OTLP metric name, since a collector sends the same metrics for many
+   * resources.
+   */
   readonly #names = new Map<string, { unit: Text; type: OtlpType; names: SeriesNames }>();
-  /** Where the reader is, for errors. */
+  /** The indexes of the resource, scope and metric being read, for error messages. */
   readonly #place = { resource: -1, scope: -1, metric: -1 };
-  /** Of the points of the present resource. */
+  /** The earliest and latest timestamps among the current resource's data points. */
   #firstMillis = 0;
   #lastMillis = 0;
 
@@ -133,7 +136,8 @@ class RequestReader {
     for (let field, isFirst = true; (field = reader.next(schema.metric));) {
       if (field === "name" || field === "description" || field === "unit") reader.skip();
       else {
-        // A metric has one type, but some senders write the others, too, without points.
+        // A metric has one type, but some senders also write empty fields for the other types. Ignore
+        // those.
         const dataEnd = reader.enter();
         const metric = this.#describe(head, field, stream);
         if (metric !== undefined) {
@@ -147,7 +151,10 @@ class RequestReader {
     reader.leave(outerEnd);
   }
 
-  /** Looks through the data that the reader is in. @returns Undefined if it has no points. */
+  /**
+   * Reads a metric's temporality and kind, then rewinds the reader. @returns Undefined if it has no data
+   * points.
+   */
   #describe(head: MetricHead, type: schema.MetricType, stream: Uint8Array): Metric | undefined {
     const reader = this.#reader;
     const { offset } = reader.wire;
@@ -172,7 +179,7 @@ class RequestReader {
     return { type, names, kind, stream };
   }
 
-  /** Also writes the metadata of a metric that is new in this request. */
+  /** Returns a metric's Prometheus names, and writes its metadata when it first appears in the request. */
   #namesOf(head: MetricHead, data: schema.MetricType, isMonotonic: boolean): SeriesNames {
     const type = data === "gauge" ? "gauge" : isMonotonic ? "monotonic sum" : "other";
     const name = head.name.toString();
@@ -222,7 +229,10 @@ class RequestReader {
 
 const nameLimit = "bytes in the name and unit of a metric";
 
-/** A monotonic sum is a counter. */
+/**
+ * Maps OTLP metric types to Prometheus metadata types. The caller makes a monotonic sum a counter
+ * instead.
+ */
 const typesInMetadata: Readonly<Record<schema.MetricType, number>> = {
   gauge: metricTypes.gauge,
   sum: metricTypes.gauge,

@@ -6,19 +6,19 @@ import { type Attribute, type AttributeReader, Key, ranks, sortAttributes } from
 import type { FieldReader } from "./field-reader.ts";
 import * as schema from "./schema.ts";
 
-/** What sends metrics, such as one process. */
+/** An OTLP resource: the entity that produces metrics, such as one process. */
 export interface Resource {
-  /** Of all its attributes, in whatever order they came: 16 bytes in hexadecimal. */
+  /** A hash of all the resource's attributes, independent of their order: 16 bytes in hexadecimal. */
   readonly digest: string;
-  /** What each of its series gets: `job`, `instance` and the promoted attributes. */
+  /** The labels added to every series of the resource: `job`, `instance` and the promoted attributes. */
   readonly labels: readonly Attribute[];
-  /** The labels of its `target_info`; undefined if it has none. */
+  /** The labels of the resource's `target_info` series; undefined if it gets no such series. */
   readonly info: Attribute[] | undefined;
 }
 
 /**
- * Reads resources and scopes. Series with equal labels are different ones if their resources or
- * scopes differ in anything. A digest tells them apart, which no sender can make equal to another's.
+ * Reads OTLP resources and scopes. Two series with equal labels are still distinct if their resources or
+ * scopes differ. A SHA-256 digest tells them apart, so that a sender cannot forge a collision.
  */
 export class ResourceReader {
   readonly #reader: FieldReader;
@@ -34,7 +34,10 @@ export class ResourceReader {
     this.#promoted = new Set(settings?.promotedAttributes);
   }
 
-  /** Looks through the `ResourceMetrics` that the reader is in, and goes back to its beginning. */
+  /**
+   * Reads the resource of the current `ResourceMetrics` message, then rewinds the reader to the
+   * message's start.
+   */
   resource(): Resource {
     const reader = this.#reader;
     const { offset } = reader.wire;
@@ -62,7 +65,11 @@ export class ResourceReader {
     };
   }
 
-  /** Does the same in `ScopeMetrics`. @returns The digest of the resource with this scope. */
+  /**
+   * Reads the scope of the current `ScopeMetrics` message, then rewinds the reader.
+   *
+   * @returns The stream id: a digest of the resource and the scope together.
+   */
   stream(resource: Resource): string {
     const reader = this.#reader;
     const { offset } = reader.wire;
@@ -89,7 +96,10 @@ export class ResourceReader {
     return this.#digest(all);
   }
 
-  /** Of the present message and the attributes. The aggregator's state holds it: a data format. */
+  /**
+   * Hashes the contents of `#message` followed by the sorted attributes. The aggregator stores these
+   * digests, so the computation must not change.
+   */
   #digest(attributes: Attribute[]): string {
     sortAttributes(attributes, compareKeys);
     for (const { key, value } of attributes) this.#message.label(key.text, value);

@@ -1,7 +1,7 @@
-/** The messages by which OTLP sends metrics, without the fields that are not used. */
+/** The protobuf schema of OTLP metrics, reduced to the fields that this package reads. */
 import { WireType } from "@quorate/api";
 
-/** The type of a field that is no message. In JSON, `bytes` is Base64 and `id` is hexadecimal. */
+/** The types of scalar protobuf fields. In JSON, `bytes` is Base64 and `id` is hexadecimal. */
 export type Scalar =
   | ("string" | "bytes" | "id")
   | ("bool" | "temporality" | "uint32" | "sint32" | "uint64" | "int64")
@@ -12,17 +12,17 @@ function wireTypeOf(type: Field["type"]): WireType {
   return ["fixed64", "sfixed64", "double"].includes(type) ? WireType.FIXED64 : WireType.VARINT;
 }
 
-/** A field of a {@link Message}. */
+/** The definition of one field of a protobuf {@link Message}. */
 export interface Field<Name extends string = string> {
-  /** As in JSON. */
+  /** The field's name in OTLP's JSON encoding. */
   readonly name: Name;
   readonly tag: number;
-  /** A function, because values nest. */
+  /** A scalar type, or a function that returns a message type. The function allows recursive messages. */
   readonly type: Scalar | (() => Message);
   readonly isRepeated: boolean;
 }
 
-/** A message for both encodings. */
+/** The definition of a message. Fields are looked up by number for protobuf, and by name for JSON. */
 export interface Message<Name extends string = string> {
   readonly byNumber: readonly (Field<Name> | undefined)[];
   readonly byName: ReadonlyMap<string, Field<Name>>;
@@ -43,7 +43,7 @@ function message<const Name extends string>(...rows: readonly Row<Name>[]): Mess
   };
 }
 
-/** A field that only some kinds of point have is read alike in all of them. */
+/** The fields of all types of data point. A name has the same meaning in every type that has it. */
 export type PointField =
   | "attributes"
   | "startTimeUnixNano"
@@ -62,7 +62,7 @@ export type PointField =
   | "positive"
   | "negative";
 
-/** The field of a metric that has its points. */
+/** The types of OTLP metric. Each is also the name of the field that holds the metric's data points. */
 export type MetricType = "gauge" | "sum" | "histogram" | "exponentialHistogram" | "summary";
 
 const attributesAt = (number: number): Row<"attributes"> => [
@@ -203,7 +203,7 @@ export const request: Message<"resourceMetrics"> = message([
   () => resourceMetrics,
   "repeated",
 ]);
-/** A request of which only the resources matter. */
+/** A reduced schema of the request, for reading the resources and skipping all metrics. */
 export const resourcesOfRequest: Message<"resourceMetrics"> = message([
   1,
   "resourceMetrics",

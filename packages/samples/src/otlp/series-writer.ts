@@ -1,9 +1,9 @@
 import type { BatchWriter } from "../batch-writer.ts";
-import { takeHistogram } from "../histogram.ts";
+import { emitHistogram } from "../histogram.ts";
 import type { SeriesAllowance } from "../input-limits.ts";
 import { encodeLabels } from "../labels.ts";
 import { MessageBuffer } from "../message-buffer.ts";
-import type { SampleTaker } from "../read-sample.ts";
+import type { SampleConsumer } from "../read-sample.ts";
 import type { SeriesKind } from "../sample-sink.ts";
 import { staleMarker } from "../stale-marker.ts";
 import { Text } from "../text.ts";
@@ -13,7 +13,7 @@ import { PointLabels, printBound } from "./point-labels.ts";
 import type { Point } from "./point.ts";
 import type { MetricType } from "./schema.ts";
 
-/** The names of a metric's series, encoded as labels. */
+/** Caches the encoded `__name__` labels of a metric's series: plain, `_sum`, `_count` and `_bucket`. */
 export class SeriesNames {
   readonly family: string;
   readonly #labels: Partial<Record<Suffix, Uint8Array>> = {};
@@ -29,17 +29,17 @@ export class SeriesNames {
 
 type Suffix = "" | "_sum" | "_count" | "_bucket";
 
-/** What the points of a metric have in common. */
+/** The properties that all data points of one OTLP metric share. */
 export interface Metric {
   readonly type: MetricType;
   readonly names: SeriesNames;
-  /** Of its values, or its sums and counts. */
+  /** The kind of the metric's series. A summary's quantiles are gauges regardless. */
   readonly kind: SeriesKind;
   readonly stream: Uint8Array;
 }
 
-/** Writes the series that Prometheus makes of a point. */
-// Hot: every sample of OTLP.
+/** Writes the Prometheus series for an OTLP data point, such as `_bucket`, `_sum` and `_count`. */
+// Hot: runs for every OTLP sample.
 export class SeriesWriter {
   readonly #writer: BatchWriter;
   readonly #allowance: SeriesAllowance;
@@ -61,7 +61,10 @@ export class SeriesWriter {
     this.#allowance = allowance;
   }
 
-  /** @param point - With a time, and with the labels of its resource among its attributes. */
+  /**
+   * Writes all series of a data point. @param point - Must have a timestamp, and include its resource's
+   * labels.
+   */
   point(point: Point, metric: Metric): void {
     const { type, names, kind } = metric;
     let count = 1;
@@ -71,7 +74,8 @@ export class SeriesWriter {
     const notes = this.#notes;
     notes.kind = kind;
     notes.stream = metric.stream;
-    // A start at the point's own time says that the true one is not known.
+    // Ignore a start time that is not before the point's timestamp: in OTLP it means that the start is
+    // unknown.
     const hasStart = kind !== "gauge" && point.startMillis < point.timeMillis;
     notes.startMillis = hasStart ? point.startMillis : 0;
     if (type === "histogram") this.#histogram(point, names);
@@ -80,7 +84,7 @@ export class SeriesWriter {
     else this.#series(point, names.label(""), undefined, point.value, point.exemplars);
   }
 
-  /** A series that is 1 at these times. */
+  /** Writes an info series, such as `target_info`, with the value 1 at each of the given timestamps. */
   info(
     names: SeriesNames,
     labels: Attribute[],
@@ -94,7 +98,11 @@ export class SeriesWriter {
     this.#writer.endSeries({ kind: "gauge", stream });
   }
 
-  /** Encodes and pays for the labels of so many series. @returns Whether they are valid. */
+  /**
+   * Encodes the labels shared by `count` series, and counts them towards the request's limits.
+   *
+   * @returns Whether the labels are valid. If not, the series are recorded as skipped.
+   */
   #begin(labels: Attribute[], gap: Key | undefined, names: SeriesNames, count: number): boolean {
     const encoded = this.#labels;
     this.#allowance.series.spend(count);
@@ -113,7 +121,7 @@ export class SeriesWriter {
     if (point.hasSum) this.#series(point, names.label("_sum"), undefined, point.sum, none);
     this.#series(point, names.label("_count"), undefined, point.count, none);
     const name = names.label("_bucket");
-    // An exemplar goes to the first bucket that holds its value.
+    // Each exemplar is attached to the lowest bucket whose bound is at least the exemplar's value.
     const exemplars = point.exemplars.sort((a, b) => sizeOf(a) - sizeOf(b));
     let [below, taken] = [0, 0];
     for (let at = 0; at < values.length - 1; at++) {
@@ -142,7 +150,7 @@ export class SeriesWriter {
     const writer = this.#writer;
     writer.budget.spend("native histograms");
     const { timeMillis, count, sum, scale, zeroCount, positive, negative } = point;
-    const taker: Pick<SampleTaker, "histogram"> = {
+    const consumer: Pick<SampleConsumer, "histogram"> = {
       histogram: (_, histogram) => {
         if ("problem" in histogram) return writer.skip("native-histogram", histogram.problem);
         this.#beginSeries(names.label(""), undefined);
@@ -150,7 +158,7 @@ export class SeriesWriter {
         this.#endSeries(point, point.exemplars);
       },
     };
-    takeHistogram(taker, timeMillis, {
+    emitHistogram(consumer, timeMillis, {
       kind: this.#notes.kind === "delta" ? "delta" : "counter",
       hasReset: false,
       zeroThreshold,
@@ -186,7 +194,7 @@ export class SeriesWriter {
   }
 
   #endSeries({ timeMillis }: Point, exemplars: readonly Exemplar[]): void {
-    // Receivers want them in the order of their times.
+    // Receivers require exemplars in timestamp order.
     if (exemplars.length > 0)
       for (const exemplar of exemplars.toSorted((a, b) => a.timeMillis - b.timeMillis))
         this.#writer.field(0x1a, encodeExemplar(exemplar, timeMillis, this.#message));
@@ -203,10 +211,16 @@ export class SeriesWriter {
 
 const none: readonly Exemplar[] = [];
 
-/** As Prometheus has it, whatever the point says. */
+/**
+ * The zero threshold that Prometheus gives every exponential histogram, ignoring the one in the data
+ * point.
+ */
 const zeroThreshold = 1e-128;
 
-/** NaN is in the last bucket. */
+/**
+ * Returns an exemplar's value for choosing its bucket. NaN counts as infinity, and so goes to the last
+ * bucket.
+ */
 function sizeOf(exemplar: Exemplar | undefined): number {
   return exemplar === undefined || Number.isNaN(exemplar.value) ? Infinity : exemplar.value;
 }

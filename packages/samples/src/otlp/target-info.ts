@@ -4,17 +4,20 @@ import type { Attribute } from "./attributes.ts";
 import type { Resource } from "./resource.ts";
 import { SeriesNames, type SeriesWriter } from "./series-writer.ts";
 
-/** Half of PromQL's lookback, so that every point finds a sample to be joined with. */
+/** The interval between `target_info` samples: half of PromQL's lookback, so that a join always finds one. */
 const intervalMillis = 150_000;
-/** Points further apart have wrong times, and must not make millions of samples. */
+/**
+ * The longest period that `target_info` covers, so that a wrong timestamp cannot cause millions of
+ * samples.
+ */
 const spanMaxMillis = 3_600_000;
 
 /**
- * Makes the series `target_info`, which has the attributes of a resource as its labels. It has
- * samples from the resource's first point in a request to its last.
+ * Generates the series `target_info`, whose labels are the attributes of an OTLP resource. Its samples
+ * span the time from the resource's first data point in the request to its last.
  */
 export class TargetInfo {
-  /** By digest: a collector's request can have a resource many times. */
+  /** The resources by digest, because a collector's request can contain the same resource many times. */
   readonly #targets = new Map<string, { labels: Attribute[]; first: number; last: number }>();
 
   add({ digest, info }: Resource, firstMillis: number, lastMillis: number): void {

@@ -4,27 +4,33 @@ import type { SeriesKind } from "../sample-sink.ts";
 import type { Text } from "../text.ts";
 import type { TextSymbol } from "./symbols.ts";
 
-/** What a series says of itself. */
+/** The metadata that remote write 2.0 attaches to each series. */
 export interface SeriesMetadata {
-  /** One of {@link metricTypes}. */
+  /** The metric type: one of {@link metricTypes}. */
   type: number;
   help: Text | undefined;
   unit: Text | undefined;
-  /** A native histogram or a quantile of a summary: its name has no suffix, whatever it ends in. */
+  /**
+   * Whether the series' name is the family's name, with no suffix to strip: native histograms and
+   * quantiles.
+   */
   hasFamilyName: boolean;
 }
 
-/** Turns the metadata of each series into its kind, and into the metadata of its family. */
+/** Derives each series' kind from its remote write 2.0 metadata, and writes that metadata once per family. */
 export class Families {
   readonly #metadata: MetadataWriter;
-  /** By the names of series. */
+  /** Caches the result of `describe` by metric name. */
   readonly #known = new Map<TextSymbol, Known>();
 
   constructor(writer: BatchWriter) {
     this.#metadata = new MetadataWriter(writer);
   }
 
-  /** Call it between series. @returns Undefined unless the sender states a type. */
+  /**
+   * Writes the family's metadata and returns the series' kind, if a type is declared. Call it only
+   * between series.
+   */
   describe(name: TextSymbol, metadata: Readonly<SeriesMetadata>): SeriesKind | undefined {
     const { type, help, unit, hasFamilyName } = metadata;
     if (type === metricTypes.unknown && !help?.length && !unit?.length) return undefined;
@@ -43,7 +49,7 @@ interface Known extends Pick<SeriesMetadata, "type" | "hasFamilyName"> {
   readonly kind: SeriesKind | undefined;
 }
 
-/** What the series of a family add to its name. */
+/** The suffixes that a series adds to its family's name, for each metric type. */
 const suffixes: Readonly<Record<number, RegExp>> = {
   [metricTypes.histogram]: /(?<=.)_(bucket|sum|count|created)$/,
   [metricTypes.gaugeHistogram]: /(?<=.)_(bucket|g?sum|g?count)$/,

@@ -1,5 +1,5 @@
 /**
- * Translates a request of Prometheus' remote write 2.0, where each text is there once:
+ * Translates a Prometheus remote write 2.0 request, in which series refer to a table of strings (symbols):
  *
  * ```text
  * Request  4 symbols     "", "__name__", "up", "job", "a"
@@ -11,7 +11,7 @@
  *                        6 created_timestamp
  * ```
  *
- * Early drafts of the specification have the start time once for a series, later ones in each sample.
+ * Early drafts of the specification put the start time on the series, later ones on each sample.
  */
 import { Reader } from "@quorate/api";
 import type { BatchWriter } from "../batch-writer.ts";
@@ -23,7 +23,7 @@ import { Text } from "../text.ts";
 import { Families, type SeriesMetadata } from "./families.ts";
 import { SymbolLabels, TextSymbol } from "./symbols.ts";
 
-/** See the head of the file. @throws DecodeError if it is not protobuf. */
+/** Translates a remote write 2.0 request into the normal form. @throws DecodeError if it is not protobuf. */
 export function readRemoteWrite2(bytes: Uint8Array, writer: BatchWriter): void {
   const reader = new Reader(bytes);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -49,8 +49,8 @@ export function readRemoteWrite2(bytes: Uint8Array, writer: BatchWriter): void {
   }
 }
 
-/** Translates the series of a request one after the other. */
-// Hot: every sample of remote write 2.0.
+/** Translates the series of a remote write 2.0 request, one at a time. */
+// Hot: runs for every sample of remote write 2.0.
 class SeriesReader {
   readonly #reader: Reader;
   readonly #view: DataView;
@@ -61,7 +61,7 @@ class SeriesReader {
   readonly #exemplarLabels: SymbolLabels;
   readonly #families: Families;
   readonly #quantile = Text.of("quantile");
-  // The rest is of the present series.
+  // The remaining fields describe the series that is being read.
   readonly #metadata: SeriesMetadata = {
     type: 0,
     help: undefined,
@@ -73,10 +73,10 @@ class SeriesReader {
     startMillis: 0,
   };
   #createdMillis = 0;
-  /** Histograms included. */
+  /** The number of samples in the current series, including native histograms. */
   #sampleCount = 0;
   #hasExemplars = false;
-  /** Whether its entry in the batch has a sample yet. */
+  /** Whether a sample has been written to the current `timeseries` entry of the batch. */
   #hasSample = false;
 
   constructor(reader: Reader, view: DataView, symbols: readonly TextSymbol[], writer: BatchWriter) {
@@ -114,7 +114,10 @@ class SeriesReader {
     reader.leave(outerEnd);
   }
 
-  /** Reads what holds for all samples, which may come behind them. */
+  /**
+   * First pass over a series: reads its labels, metadata and created timestamp, which may follow the
+   * samples.
+   */
   #readHead(): void {
     const reader = this.#reader;
     const metadata = this.#metadata;
@@ -136,7 +139,10 @@ class SeriesReader {
     }
   }
 
-  /** A help or unit that refers to no symbol is left out: the samples do not depend on it. */
+  /**
+   * Reads a series' metadata. An invalid symbol reference for help or unit is ignored, so no sample is
+   * lost.
+   */
   #readMetadata(): void {
     const reader = this.#reader;
     const outerEnd = reader.enter();
@@ -223,10 +229,13 @@ class SeriesReader {
     else this.#writer.skip("invalid-labels", "An exemplar has labels that are not UTF-8");
   }
 
-  /** Notes hold for a whole entry, so a sample with another start time begins a new one. */
+  /**
+   * Sets the start time for the next sample. A `timeseries` entry has only one start time, so a
+   * different one closes the entry and opens another with the same labels.
+   */
   #startAt(ownMillis: number, timestampMillis: number, key: Uint8Array): void {
     const statedMillis = ownMillis === 0 ? this.#createdMillis : ownMillis;
-    // A start at the sample's own time says that the true one is not known.
+    // Ignore a start time that is not before the sample's timestamp: it means that the start is unknown.
     const startMillis = statedMillis < timestampMillis ? statedMillis : 0;
     if (this.#hasSample && startMillis !== this.#notes.startMillis) {
       this.#allowance.series.spend();

@@ -4,11 +4,11 @@ import { MessageBuffer } from "../message-buffer.ts";
 import { notText, seriesKey } from "../series-key.ts";
 import { Text } from "../text.ts";
 
-/** A text of a request, with what has been found out about it. */
+/** A string in the symbol table of a remote write 2.0 request, with the cached results of checks on it. */
 export class TextSymbol {
   readonly text: Text;
   readonly isUtf8: boolean;
-  /** A symbol that is known to be sorted before this one. */
+  /** A symbol already known to sort before this one, which saves comparing the same label names again. */
   before: TextSymbol | undefined = undefined;
 
   constructor(text: Text) {
@@ -17,10 +17,10 @@ export class TextSymbol {
   }
 }
 
-/** The labels of one series or exemplar at a time. */
-// Hot: every series of remote write 2.0.
+/** Resolves the symbol references of one series or exemplar at a time, and encodes its labels. */
+// Hot: runs for every series of remote write 2.0.
 export class SymbolLabels {
-  /** Of the metric, after {@link encodeSeries}. */
+  /** The metric name (`__name__`), set by {@link encodeSeries}. */
   name: TextSymbol | undefined = undefined;
   readonly #symbols: readonly TextSymbol[];
   readonly #budget: InputBudget;
@@ -28,7 +28,7 @@ export class SymbolLabels {
   readonly #maxCount: number;
   readonly #message = new MessageBuffer();
   readonly #nameLabel = Text.of("__name__");
-  /** Names and values in turn, up to `#count`. */
+  /** The labels as a flat list: name, value, name, value. Only the first `#count` entries are valid. */
   readonly #parts: TextSymbol[] = [];
   #count = 0;
   #size = 0;
@@ -44,12 +44,12 @@ export class SymbolLabels {
     this.#count = this.#size = 0;
   }
 
-  /** Reads a field `labels_refs`, packed or not. */
+  /** Reads a `labels_refs` field, which holds one symbol reference or a packed list of them. */
   read(reader: Reader, tag: number): void {
     if (tag === 0x08) return this.#add(reader.uint32(), reader.offset);
     const outerEnd = reader.enterPacked();
     const { bytes, end } = reader;
-    // Nearly all numbers have one or two bytes.
+    // Decode varints of one or two bytes inline, since nearly all references are that short.
     for (let at = reader.offset; at < end;) {
       let number = bytes[at++] ?? 0;
       if (number >= 0x80) {
@@ -68,7 +68,11 @@ export class SymbolLabels {
     reader.leave(outerEnd);
   }
 
-  /** Call it before each time that they are written. @param offset - For errors. */
+  /**
+   * Counts the labels towards the request's limits. Call it each time before they are written.
+   *
+   * @param offset - The position in the request, for error messages.
+   */
   spend(offset: number): void {
     if (this.#count % 2 !== 0) {
       throw new DecodeError("a label has no value, expected two labels_refs for each", offset);
@@ -82,7 +86,10 @@ export class SymbolLabels {
     return false;
   }
 
-  /** The labels in normal form, borrowed, or what is wrong with them. */
+  /**
+   * Returns the sorted, encoded labels, valid until the next call; or a description of why they are
+   * invalid.
+   */
   encodeSeries(): Uint8Array | { readonly problem: string } {
     const message = this.#message;
     const parts = this.#parts;
@@ -105,7 +112,10 @@ export class SymbolLabels {
     return this.name === undefined ? this.#encodeUnsorted() : message.bytes();
   }
 
-  /** An exemplar of remote write 1.0, borrowed; undefined if its labels are not UTF-8. */
+  /**
+   * Encodes an exemplar for remote write 1.0, valid until the next call; undefined if its labels are not
+   * UTF-8.
+   */
   encodeExemplar(timestampMillis: number, value: number): Uint8Array | undefined {
     const message = this.#message;
     message.length = 0;
@@ -119,7 +129,7 @@ export class SymbolLabels {
     return message.bytes();
   }
 
-  /** @param offset - For errors. */
+  /** Appends the symbol with this number. @param offset - The position in the request, for error messages. */
   #add(number: number, offset: number): void {
     const symbol = this.#symbols[number];
     if (symbol === undefined) {

@@ -2,7 +2,10 @@ import type { BatchWriter } from "../batch-writer.ts";
 import { encodeLabels, field, type SeriesKey } from "../labels.ts";
 import type { Layout } from "./mappings.ts";
 
-/** @param bounds - Ascending. */
+/**
+ * Builds a histogram's buckets with their `le` labels, and adds `+Inf`. @param bounds - In ascending
+ * order.
+ */
 export function layoutOf(bounds: readonly number[]): Layout {
   return [...bounds.filter((bound) => bound < Infinity), Infinity].map((bound) => ({
     bound,
@@ -10,19 +13,22 @@ export function layoutOf(bounds: readonly number[]): Layout {
   }));
 }
 
-/** Whether the series has the label that buckets need for their bounds. */
+/** Whether the encoded labels already include `le`, which would clash with the label of histogram buckets. */
 export function hasBoundLabel(labels: Uint8Array): boolean {
   return splitAt(keyOf(labels), "le").value !== undefined;
 }
 
 const delta = { kind: "delta" } as const;
 
-/** What one input adds to the series `_bucket`, `_sum` and `_count` of a histogram. */
+/**
+ * Accumulates one input's timer values into the deltas of a histogram's `_bucket`, `_sum` and `_count`
+ * series.
+ */
 export class BucketCounts {
   readonly layout: Layout;
   readonly timestampMillis: number;
   readonly #labels: SeriesKey;
-  /** Each without those below it. */
+  /** The count of each bucket alone. `writeTo` makes the counts cumulative. */
   readonly #counts: number[];
   #sum = 0;
 
@@ -40,7 +46,10 @@ export class BucketCounts {
     this.#sum += value * weight;
   }
 
-  /** Empty buckets are written too: a quantile needs all bounds. */
+  /**
+   * Writes the histogram's series, including empty buckets, because `histogram_quantile` needs every
+   * bound.
+   */
   writeTo(writer: BatchWriter): void {
     const name = splitAt(this.#labels, "__name__");
     const named = (suffix: string): SeriesKey => {
@@ -72,13 +81,16 @@ function keyOf({ buffer, byteOffset, length }: Uint8Array): SeriesKey {
   return Buffer.from(buffer, byteOffset, length).toString("latin1");
 }
 
-/** The labels that sort before and after a name, and the value of the one that has it. */
+/**
+ * Splits a series key at a label name: the labels before it, its value if present, and the labels after
+ * it.
+ */
 function splitAt(
   labels: SeriesKey,
   name: string,
 ): { readonly before: SeriesKey; readonly value: string | undefined; readonly after: SeriesKey } {
   let at = 0;
-  /** Moves past the tag and the length of a field, and returns where the field ends. */
+  /** Moves `at` past a protobuf field's tag and length, and returns the offset where the field ends. */
   const enter = (): number => {
     let length = 0;
     for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {
@@ -105,7 +117,7 @@ function splitAt(
   return { before: labels.slice(0, begin), value: undefined, after: labels.slice(begin) };
 }
 
-/** As Prometheus' client for Go prints it: `0.005`, `1e-05`, `2.5e+06`, `+Inf`. */
+/** Formats a bucket bound as Prometheus' Go client does: `0.005`, `1e-05`, `2.5e+06`, `+Inf`. */
 function formatBound(bound: number): string {
   if (!Number.isFinite(bound)) return bound > 0 ? "+Inf" : "-Inf";
   const size = Math.abs(bound);

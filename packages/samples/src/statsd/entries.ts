@@ -5,17 +5,17 @@ import { BucketCounts } from "./buckets.ts";
 import type { EncodedLabels } from "./label-encoder.ts";
 import type { Layout, StatsdKind } from "./mappings.ts";
 
-/** One value of a line. */
+/** One value parsed from a StatsD line. */
 export interface StatsdSample {
   readonly timestampMillis: number;
   readonly value: number;
-  /** Of a timer: how many measurements it stands for. */
+  /** The number of measurements that a timer value stands for: 1 / sample rate. It is 1 for other types. */
   readonly weight: number;
-  /** Of a gauge: it is added to the last value. */
+  /** Whether the value is a relative change to a gauge, like `+2|g`. */
   readonly isChange: boolean;
 }
 
-/** A series of one input, with what its next sample may join. */
+/** A series within one StatsD input, with the open entry or histogram to which its next sample is added. */
 export interface Series {
   readonly labels: Uint8Array;
   readonly kind: StatsdKind;
@@ -28,23 +28,26 @@ interface Entry {
   readonly kind: StatsdKind;
   readonly weight: number;
   readonly isChange: boolean;
-  /** Timestamp and value in turn. */
+  /** The samples as a flat list: timestamp, value, timestamp, value, and so on. */
   readonly numbers: number[];
 }
 
 /**
- * Gathers the samples of one input by series, so that labels are written, and later looked up, once.
- * A series gets another entry only where its notes change.
+ * Groups the samples of one StatsD input by series, so that each label set is written, and later looked
+ * up, only once. A series starts a new `timeseries` entry only when `weight` or `isChange` differs.
  */
-// Hot: every value of StatsD.
+// Hot: runs for every StatsD value.
 export class Entries {
-  /** Of all entries so far. */
+  /** The total size of the labels of all entries so far. */
   labelBytes = 0;
   #entryCount = 0;
   #sampleCount = 0;
   readonly #entries: Entry[] = [];
   readonly #histograms: BucketCounts[] = [];
-  /** By the hash of their labels, or by the labels if another series has that hash. */
+  /**
+   * The series of each kind, keyed by label hash. After a hash collision, the key is the series key
+   * instead.
+   */
   readonly #series: Readonly<Record<StatsdKind, Map<number | SeriesKey, Series>>> = {
     delta: new Map(),
     gauge: new Map(),
@@ -67,7 +70,7 @@ export class Entries {
     return series;
   }
 
-  /** @returns False if the input has no room for it. */
+  /** Adds a sample to a series. @returns False if that would exceed the input's limits. */
   add(series: Series, sample: StatsdSample): boolean {
     const { labels, kind, entry } = series;
     const { timestampMillis, weight } = sample;
@@ -87,12 +90,12 @@ export class Entries {
     return true;
   }
 
-  /** Counts a timer's value in buckets. @returns False if the input has no room for them. */
+  /** Counts a timer value in its histogram bucket. @returns False if that would exceed the input's limits. */
   observe(series: Series, layout: Layout, sample: StatsdSample): boolean {
     const { timestampMillis, value, weight } = sample;
     let { counts } = series;
     if (counts?.layout !== layout || counts.timestampMillis !== timestampMillis) {
-      // With `_sum` and `_count`.
+      // A histogram has one series for each bucket, plus `_sum` and `_count`.
       const size = layout.length + 2;
       if (!this.#reserve(size, size * series.labels.length, size)) return false;
       counts = series.counts = new BucketCounts(series.labels, layout, timestampMillis);
@@ -113,7 +116,10 @@ export class Entries {
     for (const counts of this.#histograms) counts.writeTo(writer);
   }
 
-  /** An input holds the lines of many senders, so a limit must not reject all of it. */
+  /**
+   * Counts entries, label bytes and samples towards the input's limits. Returns false instead of
+   * throwing, because an input holds lines from many senders and must not be rejected as a whole.
+   */
   #reserve(entries: number, labelBytes: number, samples: number): boolean {
     if (
       this.#entryCount + entries > inputLimits.series ||

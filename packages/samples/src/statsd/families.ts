@@ -3,16 +3,16 @@ import { inputLimits } from "../input-limits.ts";
 import { field } from "../labels.ts";
 import type { ReadyLabel } from "./mappings.ts";
 
-/** Numbers of Prometheus' `MetricType`. */
+/** Maps each StatsD kind to its number in Prometheus' `MetricType`. */
 const metricTypes = { delta: 1, gauge: 2, set: 2, histogram: 3, timer: 5 } as const;
 
-/** The help texts that mappings give to the metrics of one input. They go on as metadata. */
+/** Collects the help texts that mappings give to the metrics of one input, and writes them as metadata. */
 export class Families {
   readonly #seen = new Set<ReadyLabel>();
-  /** By name. */
+  /** The type and help text of each metric, keyed by metric name. */
   readonly #families = new Map<string, { readonly type: number; readonly help: string }>();
 
-  /** The first text for a name counts. */
+  /** Records a metric's type and help text. The first call for each name wins. */
   add(name: ReadyLabel, type: keyof typeof metricTypes, help: string): void {
     if (this.#seen.has(name) || this.#families.size >= inputLimits["entries of metadata"]) return;
     this.#seen.add(name);

@@ -4,8 +4,8 @@ import { marks, type Span, type TagList } from "./line.ts";
 import type { ReadyLabel } from "./mappings.ts";
 
 /**
- * How tags become labels. `plain` is as for the attributes of OTLP (`valid-names.ts`), and `exporter`
- * as in statsd_exporter:
+ * The conventions for turning StatsD tags into labels. `plain` treats them like OTLP attributes
+ * (`valid-names.ts`), and `exporter` follows statsd_exporter:
  *
  * ```text
  *            2xx:a      _id:a     a--b:c    cached         a:1,a:2
@@ -15,23 +15,29 @@ import type { ReadyLabel } from "./mappings.ts";
  */
 export type TagConvention = "plain" | "exporter";
 
-/** The labels of a series. */
+/** The labels of a series, encoded as in a series key, with their hash. */
 export interface EncodedLabels {
   readonly bytes: Uint8Array;
-  /** Of 30 bits. */
+  /** A 30-bit hash of the labels. */
   readonly hash: number;
 }
 
 class Label {
   readonly name: Text;
-  /** The name as it was sent; undefined if it is no tag. */
+  /** The tag's name as the client sent it; undefined if the label does not come from a tag. */
   readonly tag: Text | undefined;
-  /** The two bytes that divide the list of that tag. */
+  /** The separators of the tag's list: the byte between tags (high), and the one before a value (low). */
   readonly dividers: number;
   value: Text;
-  /** Name and value as they were sent; undefined if it is no tag. */
+  /**
+   * The whole tag, name and value, as the client sent it; undefined if the label does not come from a
+   * tag.
+   */
   sent: Text | undefined = undefined;
-  /** The buffer that has it with this value, if any, and its place and its hash there. */
+  /**
+   * The buffer in which this name and value were last encoded. `begin`, `end` and `hash` refer to that
+   * copy.
+   */
   encodedIn: MessageBuffer | undefined = undefined;
   begin = 0;
   end = 0;
@@ -47,48 +53,52 @@ class Label {
 
 const underscore = 0x5f;
 const dash = 0x2d;
-/** Above this, sorting by insertion takes too long. */
+/** The most labels that are sorted by insertion sort, which is too slow for longer lists. */
 const fewLabels = 24;
-/** Past this size, labels go on in another buffer. One in which no series lies is garbage then. */
+/** The size at which a new buffer for encoded labels is started, so that unused old ones can be freed. */
 const encodedBytesMax = 1024 * 1024;
 const nameLabel = Text.of("__name__");
 const containerLabel = Text.of("container_id");
 const keyPrefix = Buffer.from("key_");
 const trueValue = Text.of("true");
 const noText = Text.of("");
-/** What each byte becomes in a name; 0 for those that continue a character. */
+/** Maps each byte to its replacement in a valid name. UTF-8 continuation bytes map to 0 and are dropped. */
 const nameBytes = Uint8Array.from({ length: 256 }, (_, byte) =>
   /\w/.test(String.fromCharCode(byte)) ? byte : byte >>> 6 === 2 ? 0 : underscore,
 );
 
 /**
- * Makes the labels of one line at a time, without a string for each: add them, then `encode`.
+ * Encodes the labels of one StatsD line at a time, without allocating strings. Add the labels, then call
+ * `encode`.
  *
- * A client sends the same tags in the same order, and many of them with the same values. So a label
- * stays in its place for the next line. Names are made valid and sorted only if they differ from that
- * line's, and only a label whose value differs is encoded and hashed again.
+ * Clients usually send the same tags in the same order, often with the same values, so the previous
+ * line's labels are kept. Names are sanitised and sorted again only if they differ from that line, and a
+ * label is encoded and hashed again only if its value differs.
  */
-// Hot: every line of StatsD.
+// Hot: runs for every StatsD line.
 export class LabelEncoder {
   readonly #input: DataView;
   readonly #isPlain: boolean;
-  /** In the order in which they were added. From `#count` on, they are those of earlier lines. */
+  /**
+   * The labels in the order they were added. Entries from index `#count` on are left over from earlier
+   * lines.
+   */
   readonly #labels: Label[] = [];
   #count = 0;
-  /** The labels of the last line by name; undefined once one of them has been replaced. */
+  /** The previous line's labels, sorted by name. Reset to undefined when a label name changes. */
   #sorted: readonly Label[] | undefined;
   #hasRepeatedNames = false;
-  /** The last name of a metric that came in one part. */
+  /** Caches the most recent metric name, as sent and after sanitising. */
   #metric = { sent: noText, valid: noText };
-  /** Names that were made valid. */
+  /** The buffer that holds sanitised label and metric names. */
   #names = new Uint8Array(0);
   #namesView = viewOf(this.#names);
   #namesEnd = 0;
   #encoded: MessageBuffer;
 
   /**
-   * @param input - UTF-8, in the parts that are added.
-   * @param room - To write labels to at first.
+   * @param input - The StatsD lines. The parts that become labels must be valid UTF-8.
+   * @param room - The initial buffer for encoded labels.
    */
   constructor(input: Uint8Array, convention: TagConvention, room?: ArrayBuffer) {
     this.#input = viewOf(input);
@@ -111,7 +121,7 @@ export class LabelEncoder {
     }
   }
 
-  /** Takes the place of the labels of that name that were added before. */
+  /** Adds a label. It overrides any label of the same name that was added earlier for this line. */
   add({ name, value }: ReadyLabel): void {
     const known = this.#labels[this.#count];
     if (known?.name === name) this.#keep(known, value);
@@ -122,7 +132,10 @@ export class LabelEncoder {
     if (span.begin < span.end) this.add({ name: containerLabel, value: this.#textOf(span) });
   }
 
-  /** Adds the name of the metric, made valid, from one or two parts of the input. */
+  /**
+   * Adds the sanitised metric name as `__name__`. `rest` is the part of the name after SignalFx's
+   * `[tags]`.
+   */
   addName(name: Span, rest: Span | undefined): void {
     const sent = this.#textOf(name);
     if (rest !== undefined)
@@ -133,7 +146,10 @@ export class LabelEncoder {
     this.add({ name: nameLabel, value: this.#metric.valid });
   }
 
-  /** What was added since the last call, as a `SeriesKey` has it. The bytes are never reused. */
+  /**
+   * Encodes the labels added since the last call as a series key. The returned bytes are never
+   * overwritten.
+   */
   encode(): EncodedLabels {
     if (this.#sorted?.length !== this.#count) this.#sorted = this.#sort();
     this.#count = 0;
@@ -142,7 +158,7 @@ export class LabelEncoder {
     const begin = encoded.length;
     const labels = this.#hasRepeatedNames ? this.#merged(this.#sorted) : this.#sorted;
     let hash = 0;
-    // Labels that followed each other in an earlier line are copied at once.
+    // Unchanged labels that were adjacent in an earlier line are copied from there as one run of bytes.
     let runBegin = 0;
     let runEnd = 0;
     for (const label of labels) {
@@ -169,7 +185,11 @@ export class LabelEncoder {
     return { bytes: encoded.bytes(begin), hash: hash >>> 2 };
   }
 
-  /** @param known - The label that the line before had here. @returns The end of the tag. */
+  /**
+   * Parses one tag into a label, and returns the offset where the tag ends.
+   *
+   * @param known - The previous line's label at this position, which is reused if it has the same name.
+   */
   #readTag(known: Label | undefined, begin: number, listEnd: number, dividers: number): number {
     const input = this.#input;
     const tag = known?.tag;
@@ -187,7 +207,10 @@ export class LabelEncoder {
     return end;
   }
 
-  /** Whether a text is at a place of the input, and a divider or the end of the list behind it. */
+  /**
+   * Whether the input has exactly `text` at offset `begin`, followed by `divider` or the end of the tag
+   * list.
+   */
   #isWhole(text: Text, begin: number, listEnd: number, divider: number): boolean {
     const end = begin + text.length;
     if (end > listEnd || (end < listEnd && this.#input.getUint8(end) !== divider)) return false;
@@ -210,7 +233,8 @@ export class LabelEncoder {
   #addTag(tag: Text, dividers: number, value: Text): Label {
     this.#reserveNames(keyPrefix.length + tag.length);
     const names = this.#names;
-    // Room for a prefix.
+    // Leave room for the prefix `key_` or `_`, which a name that starts with a digit or underscore may
+    // need.
     let begin = (this.#namesEnd += keyPrefix.length);
     this.#writeValid(tag);
     const end = this.#namesEnd;
@@ -226,7 +250,7 @@ export class LabelEncoder {
 
   #validMetricName(name: Text, rest: Text): Text {
     this.#reserveNames(1 + name.length + rest.length);
-    // Room for a prefix.
+    // Leave room for the prefix `_`, which a metric name that starts with a digit needs.
     let begin = ++this.#namesEnd;
     this.#writeValid(name);
     this.#writeValid(rest);
@@ -247,7 +271,10 @@ export class LabelEncoder {
     this.#namesEnd = to;
   }
 
-  /** Names that are in use stay where they are. */
+  /**
+   * Makes room for `size` more bytes of names. A full buffer is replaced, and existing names keep using
+   * it.
+   */
   #reserveNames(size: number): void {
     if (this.#namesEnd + size <= this.#names.length) return;
     this.#names = new Uint8Array(Math.min(2 * this.#names.length + 512, 65_536) + size);
@@ -255,7 +282,7 @@ export class LabelEncoder {
     this.#namesEnd = 0;
   }
 
-  /** Labels of one name keep their order. */
+  /** Sorts the current line's labels by name. The sort is stable, so duplicates keep their order. */
   #sort(): readonly Label[] {
     const labels = this.#labels.slice(0, this.#count);
     if (labels.length > fewLabels) labels.sort((a, b) => a.name.compare(b.name));
@@ -264,7 +291,10 @@ export class LabelEncoder {
     return labels;
   }
 
-  /** One label for each name. */
+  /**
+   * Merges labels with the same name. The `plain` convention joins the values of tags; otherwise the
+   * last wins.
+   */
   #merged(sorted: readonly Label[]): readonly Label[] {
     const merged: Label[] = [];
     let first = 0;
@@ -302,7 +332,7 @@ function haveOneName({ name }: Label, other: Label | undefined): boolean {
   return name.length === other?.name.length && name.isAt(other.name.view, other.name.begin);
 }
 
-/** With semicolons, in the order of the names as they were sent. */
+/** Joins the labels' values with semicolons, ordered by their original tag names. */
 function joinValues(labels: readonly Label[]): Text {
   const sorted = labels.toSorted((a, b) => (a.tag ?? noText).compare(b.tag ?? noText));
   const joined = Buffer.allocUnsafe(labels.reduce((sum, { value }) => sum + value.length + 1, 0));
@@ -314,7 +344,7 @@ function joinValues(labels: readonly Label[]): Text {
   return new Text(viewOf(joined), 0, end - 1);
 }
 
-/** The first place of one of two bytes, or `end`. */
+/** Returns the offset of the first byte that equals either byte of `pair`, or `end` if there is none. */
 function findEither(view: DataView, pair: number, begin: number, end: number): number {
   for (let at = begin; at < end; at++) {
     const byte = view.getUint8(at);
@@ -323,7 +353,10 @@ function findEither(view: DataView, pair: number, begin: number, end: number): n
   return end;
 }
 
-/** The first place of a byte, or `end`. Four are tested at once: Hacker's Delight, section 6-1. */
+/**
+ * Returns the offset of the first `byte`, or `end`. Tests four bytes at once (Hacker's Delight, section
+ * 6-1).
+ */
 function findByWords(view: DataView, byte: number, begin: number, end: number): number {
   const pattern = Math.imul(byte, 0x0101_0101);
   let at = begin;
@@ -336,7 +369,7 @@ function findByWords(view: DataView, byte: number, begin: number, end: number): 
   return at;
 }
 
-/** Of four bytes or more. */
+/** Hashes a range of bytes, four at a time. The range must be at least four bytes long. */
 function hashWords(view: DataView, begin: number, end: number): number {
   let hash = end - begin;
   for (let at = begin; at < end - 4; at += 4) hash = mix(hash ^ view.getInt32(at, true));

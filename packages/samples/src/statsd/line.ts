@@ -1,8 +1,8 @@
 /**
- * Finds the parts of a line of StatsD, in the dialects that clients speak:
+ * Parses a StatsD line in any of the common dialects:
  *
  * ```text
- * page.views:3|c|@0.1                        one in ten was sent
+ * page.views:3|c|@0.1                        sample rate: one in ten was sent
  * request:320|ms:1|c                         two metrics
  * request:320:250|d|#code:200|T1767225600    DogStatsD: two values, tags, Unix seconds
  * request,code=200:320|ms                    Telegraf and InfluxDB
@@ -12,40 +12,40 @@
  * ```
  */
 
-/** A part of the bytes of an input. */
+/** A range of byte offsets in the input; `end` is exclusive. */
 export interface Span {
   readonly begin: number;
   readonly end: number;
 }
 
-/** Tags such as `a=1,b=2`, with the two bytes that divide them. */
+/** The location of a list of tags such as `a=1,b=2`, with its separator bytes (here `,` and `=`). */
 export interface TagList extends Span {
   readonly separator: number;
   readonly equals: number;
 }
 
-/** What follows a name and a colon. */
+/** One metric of a StatsD line: the part after the name and colon, such as `320|ms|@0.1`. */
 export interface LineMetric {
-  /** Divided by colons. */
+  /** One value, or several separated by colons. */
   readonly values: Span;
   readonly type: Span;
   rate: Span | undefined;
   time: Span | undefined;
 }
 
-/** Tags and container belong to all metrics of the line. */
+/** A parsed StatsD line. Its tags and container id apply to all its metrics. */
 export interface Line {
   name: Span;
-  /** What follows the brackets of SignalFx. */
+  /** The rest of the name after SignalFx's tags: `.time` in `request[code=200].time`. */
   nameRest: Span | undefined;
   readonly tags: TagList[];
   container: Span | undefined;
   readonly metrics: LineMetric[];
-  /** The first one that is neither known nor of the form `name:value`. */
+  /** The first `|` field that is neither known nor of the form `name:value`. It makes the line invalid. */
   wrongField: Span | undefined;
 }
 
-/** Bytes with a meaning in a line. */
+/** The ASCII codes of the characters that have a meaning in StatsD's syntax. */
 export const marks = {
   hash: 0x23,
   comma: 0x2c,
@@ -60,16 +60,19 @@ export const marks = {
   bar: 0x7c,
 } as const;
 
-/** 1 for the colon, and for the bytes that may begin tags in a name. */
+/** A lookup table with 1 for each byte that can end a metric name: the colon, and those that start tags. */
 const endsName = new Uint8Array(256);
 for (const byte of [marks.colon, marks.comma, marks.hash, marks.semicolon, marks.open])
   endsName[byte] = 1;
 
 /**
- * @param needsEquals - Whether `Users#show` and `queue[0]` are names, and not names with a tag.
- * @returns Undefined if it has no name, or a metric has no type.
+ * Splits a StatsD line into its parts.
+ *
+ * @param needsEquals - Whether tags within a name must contain `=`. If so, `Users#show` and `queue[0]`
+ *   are plain names.
+ * @returns Undefined if the line has no name, or one of its metrics has no type.
  */
-// Hot: every line of StatsD.
+// Hot: runs for every StatsD line.
 export function parseLine(bytes: Uint8Array, span: Span, needsEquals: boolean): Line | undefined {
   const { begin, end } = span;
   let at = begin;
@@ -84,7 +87,7 @@ export function parseLine(bytes: Uint8Array, span: Span, needsEquals: boolean): 
     metrics: [],
     wrongField: undefined,
   };
-  if (mark < at) takeTagsFromName(bytes, line, mark, needsEquals);
+  if (mark < at) readTagsInName(bytes, line, mark, needsEquals);
   if (at === end || (line.name.end === begin && line.nameRest === undefined)) return undefined;
   while (at < end) {
     const bar = find(bytes, marks.bar, at + 1, end);
@@ -94,27 +97,30 @@ export function parseLine(bytes: Uint8Array, span: Span, needsEquals: boolean): 
     const metric: LineMetric = { values, type, rate: undefined, time: undefined };
     line.metrics.push(metric);
     at = type.end;
-    while (at < end && bytes[at] === marks.bar) at = takeField(bytes, at + 1, end, line, metric);
+    while (at < end && bytes[at] === marks.bar) at = readField(bytes, at + 1, end, line, metric);
   }
   return line;
 }
 
-/** The first place of a byte, or `end`. */
+/** Returns the offset of the first `byte` from `begin` on, or `end` if there is none. */
 export function find(bytes: Uint8Array, byte: number, begin: number, end: number): number {
   let at = begin;
   while (at < end && bytes[at] !== byte) at++;
   return at;
 }
 
-/** Up to the next field or metric. */
+/** Returns the span from `begin` up to the next `|` or `:`, or to the end of the line. */
 function wordAt(bytes: Uint8Array, begin: number, end: number): Span {
   let at = begin;
   while (at < end && bytes[at] !== marks.bar && bytes[at] !== marks.colon) at++;
   return { begin, end: at };
 }
 
-/** @returns Where the field ends. */
-function takeField(
+/**
+ * Parses one `|` field (rate, timestamp, tags or container) into `line` or `metric`, and returns its end
+ * offset.
+ */
+function readField(
   bytes: Uint8Array,
   begin: number,
   lineEnd: number,
@@ -125,14 +131,16 @@ function takeField(
   const first = bytes[begin];
   if (first === marks.rate) return (metric.rate = wordAt(bytes, begin + 1, lineEnd)).end;
   if (first === marks.time) return (metric.time = wordAt(bytes, begin + 1, lineEnd)).end;
-  // Tags are long enough for the runtime to be faster. No byte is searched twice: it stops at a bar.
+  // Tag lists are long, so the native `indexOf` is faster than a loop. It stops at the next `|`, so the
+  // total search time stays linear.
   const bar = bytes.indexOf(marks.bar, begin);
   const end = bar < 0 || bar > lineEnd ? lineEnd : bar;
   if (first === marks.hash) {
     line.tags.push({ begin: begin + 1, end, separator: marks.comma, equals: marks.colon });
     return end;
   }
-  // DogStatsD adds fields from time to time, such as `e:` and `card:`.
+  // Ignore unknown `name:value` fields, because DogStatsD keeps adding new ones, such as `e:` and
+  // `card:`.
   const colon = find(bytes, marks.colon, begin, end);
   if (colon === end) line.wrongField ??= { begin, end };
   else if (first === marks.container && colon === begin + 1)
@@ -140,8 +148,11 @@ function takeField(
   return end;
 }
 
-/** @param at - Of the first byte in the name that may begin tags. */
-function takeTagsFromName(bytes: Uint8Array, line: Line, at: number, needsEquals: boolean): void {
+/**
+ * Moves tags that are embedded in the metric name into `line.tags`. @param at - The offset where they
+ * may start.
+ */
+function readTagsInName(bytes: Uint8Array, line: Line, at: number, needsEquals: boolean): void {
   const { begin, end } = line.name;
   const mark = bytes[at];
   const tagsEnd = mark === marks.open ? find(bytes, marks.close, at, end) : end;

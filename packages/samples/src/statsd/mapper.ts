@@ -1,5 +1,5 @@
 /**
- * Gives a name of StatsD its metric and labels, as statsd_exporter's mappings do:
+ * Maps a StatsD name to a metric name and labels, as statsd_exporter's mappings do:
  *
  * ```text
  * match "shop.*.orders", name "orders_total", labels { region: "$1" }
@@ -7,7 +7,7 @@
  * shop.eu.returns   shop_eu_returns
  * ```
  *
- * Globs come before regular expressions, and of each sort the first that matches wins.
+ * Globs are tried before regular expressions. Within each group, the first match wins.
  */
 import type { RE2JS } from "re2js";
 import { Text } from "../text.ts";
@@ -17,33 +17,33 @@ import type {
   ReadyLabel,
   StatsdKind,
   StatsdMappings,
-  Treatment,
+  MappingOptions,
 } from "./mappings.ts";
 
-/** Text, and the numbers of the groups whose text goes in between. */
+/** A template such as `orders_$1`, split into literal strings and the numbers of capture groups. */
 export type Template = readonly (string | number)[];
 
-/** One entry of a mapping file. */
-export interface Mapping extends Treatment {
-  /** The parts of a glob between its dots, or a regular expression. */
+/** One entry of a statsd_exporter mapping file. */
+export interface Mapping extends MappingOptions {
+  /** The pattern for StatsD names: a glob split at its dots, or a regular expression. */
   readonly match: readonly string[] | RE2JS;
-  /** Undefined for any. */
+  /** The StatsD type that the mapping is restricted to (`match_metric_type`); undefined for all types. */
   readonly kind: StatsdKind | undefined;
   readonly name: Template;
   readonly labels: readonly { readonly name: Text; readonly value: Template }[];
 }
 
-/** What a file says beside its mappings. */
+/** The settings from the `defaults` section of a mapping file that apply to the file as a whole. */
 export interface MappingDefaults {
-  /** For timers that no mapping matches. */
+  /** The histogram buckets for timers that match no mapping; undefined if those become summaries. */
   readonly layout: Layout | undefined;
-  /** Whether the first glob that matches wins; otherwise the one that has a `*` latest. */
+  /** Whether the first matching glob in the file wins. If false, the most specific glob wins. */
   readonly isOrdered: boolean;
 }
 
 interface GlobNode {
   readonly next: Map<string, GlobNode>;
-  /** The globs that end here, with their places in the file. */
+  /** The globs that end at this node of the trie, each with its position in the file. */
   readonly ends: GlobEnd[];
 }
 
@@ -55,22 +55,22 @@ interface GlobEnd {
 
 interface Match {
   readonly mapping: Mapping;
-  /** By their numbers. */
+  /** The captured texts, indexed by group number. Index 0 is the whole match. */
   readonly groups: readonly string[];
 }
 
-/** The cache starts over when it has so many names, of up to so many characters. */
+/** The cache is cleared when it holds this many names. Names longer than `cachedLengthMax` are not cached. */
 const cachedNamesMax = 32_768;
 const cachedLengthMax = 256;
 const nameLabel = Text.of("__name__");
 
-/** Finds the mapping of a name, and remembers what it made of recent names. */
+/** Finds and applies the mapping for a StatsD name, and caches the results for recent names. */
 export class Mapper implements StatsdMappings {
   readonly count: number;
   readonly #globs: GlobNode = { next: new Map(), ends: [] };
   readonly #regexes: { readonly mapping: Mapping; readonly regex: RE2JS }[] = [];
   readonly #isOrdered: boolean;
-  readonly #unmapped: Treatment;
+  readonly #unmapped: MappingOptions;
   readonly #cache = new Map<string, MappedName>();
 
   constructor(mappings: readonly Mapping[], { layout, isOrdered }: MappingDefaults) {
@@ -112,7 +112,8 @@ export class Mapper implements StatsdMappings {
 
   #matchGlob(name: string, kind: StatsdKind): Match | undefined {
     const parts = name.split(".");
-    // Each part is tried before `*`, so the nodes stay in the order of how specific they are.
+    // Walk the trie of globs. Exact parts are tried before `*`, so `nodes` stays ordered from most to
+    // least specific.
     let nodes = [this.#globs];
     for (const part of parts) {
       const reached: GlobNode[] = [];

@@ -1,4 +1,4 @@
-/** Reads the mapping files of statsd_exporter, with the keys of its earlier versions too. */
+/** Parses statsd_exporter's mapping files, including the keys of its older versions. */
 import { RE2JS } from "re2js";
 import { Text } from "../text.ts";
 import { layoutOf } from "./buckets.ts";
@@ -6,14 +6,14 @@ import { type Mapping, Mapper, type Template } from "./mapper.ts";
 import type { Layout, StatsdMappings } from "./mappings.ts";
 import { Setting } from "./setting.ts";
 
-/** A mapping file that can be used. */
+/** A valid mapping file, parsed. */
 export interface ParsedMappings {
   readonly mappings: StatsdMappings;
-  /** What in the file has no effect, or not the one that it seems to have. */
+  /** Warnings about settings in the file that have no effect, or a surprising one. */
   readonly warnings: readonly string[];
 }
 
-/** What a mapping takes from `defaults` unless it says so itself. */
+/** The settings that a mapping inherits from the `defaults` section unless it overrides them. */
 interface Inherited {
   readonly isRegex: boolean;
   readonly isHistogram: boolean;
@@ -46,11 +46,11 @@ const mappingKeys = [
 const summaryKeys = ["quantiles", "max_age", "age_buckets", "buf_cap"] as const;
 const nativeKeys = ["native_histogram_bucket_factor", "native_histogram_max_buckets"] as const;
 const kinds = { counter: "delta", gauge: "gauge", observer: "timer", timer: "timer" } as const;
-/** Those of Prometheus' clients. */
+/** The default histogram buckets of Prometheus' client libraries. */
 const defaultBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 const boundsMax = 1_000;
 
-/** @throws StatsdMappingError with the place of the first mistake. */
+/** Parses a statsd_exporter mapping file. @throws StatsdMappingError with the path of the first mistake. */
 export function parseStatsdMappings(text: string): ParsedMappings {
   const file = Setting.parse(text).allow(["defaults", "mappings"]);
   const defaults = file.get("defaults").allow([...inheritedKeys, "glob_disable_ordering"]);
@@ -68,11 +68,14 @@ export function parseStatsdMappings(text: string): ParsedMappings {
   return { mappings, warnings: warnings.list() };
 }
 
-/** Each problem once, with its first place: a file may have it in a thousand mappings. */
+/**
+ * Collects warnings. Each is reported once, with its first location, since it may recur in a thousand
+ * mappings.
+ */
 class Warnings {
   readonly #places = new Map<string, { readonly first: string; count: number }>();
 
-  /** Adds nothing if the file does not have the setting. */
+  /** Records a warning about a setting, but only if the file contains that setting. */
   add(setting: Setting, problem: string): void {
     if (!setting.isGiven) return;
     const key = `${setting.key} ${problem}`;
@@ -166,7 +169,10 @@ function readRegex(match: Setting): RE2JS {
   }
 }
 
-/** The two sorts of matches differ a little: `$1$2` is one reference after a glob. */
+/**
+ * The syntax of references such as `$1` differs by match type: in a glob mapping, `$1$2` is a single
+ * reference.
+ */
 const globReference = /(\$\{?[\w$]+\}?)/;
 const regexReference = /(\$\$|\$\w+|\$\{\w+\})/;
 

@@ -1,39 +1,45 @@
 import type { Text } from "../text.ts";
 
-/** The mappings of one file; see `parseStatsdMappings`. The same name always gets the same result. */
+/**
+ * The mappings of one statsd_exporter file (see `parseStatsdMappings`). A name always maps to the same
+ * result.
+ */
 export interface StatsdMappings {
   readonly count: number;
-  /** @remarks Linear in the length of the name. */
+  /** Maps a StatsD name to a metric name and labels, in time linear in the name's length. */
   map(name: string, kind: StatsdKind): MappedName;
 }
 
-/** What the values of a line are. */
+/** The types of StatsD metric. `delta` is a StatsD counter. */
 export type StatsdKind = "delta" | "gauge" | "timer" | "set";
 
-/** A label whose name is valid, in UTF-8. */
+/** A label that needs no sanitising: its name is valid, and both parts are UTF-8. */
 export interface ReadyLabel {
   readonly name: Text;
   readonly value: Text;
 }
 
-/** The buckets of a histogram by ascending bounds, each with its label `le`. The last is `+Inf`. */
+/**
+ * The buckets of a histogram in ascending order, each with its encoded `le` label. The last bound is
+ * `+Inf`.
+ */
 export type Layout = readonly { readonly bound: number; readonly label: Uint8Array }[];
 
-/** What a mapping does with the values of a metric. */
-export interface Treatment {
+/** The options of a mapping that say how a matching metric is processed. */
+export interface MappingOptions {
   readonly isDropped: boolean;
-  /** A tag of the line wins over a label of the mapping. */
+  /** Whether a tag on the line overrides the mapping's label of the same name (`honor_labels`). */
   readonly honorsLabels: boolean;
   readonly scale: number;
-  /** Undefined if timers become summaries. */
+  /** The histogram buckets for timers; undefined if timers become summaries. */
   readonly layout: Layout | undefined;
   readonly help: string | undefined;
 }
 
-/** What becomes of one name. */
+/** The result of mapping one StatsD name. */
 export interface MappedName {
-  /** `__name__`; its value is empty if the groups that make it up are. */
+  /** The label `__name__`. Its value is empty if the name's template expands to nothing. */
   readonly name: ReadyLabel;
   readonly labels: readonly ReadyLabel[];
-  readonly treatment: Treatment;
+  readonly treatment: MappingOptions;
 }

@@ -13,8 +13,8 @@ import type { Layout, StatsdKind, StatsdMappings } from "./mappings.ts";
 import { hashMember, parseNumber } from "./values.ts";
 
 /**
- * Translates lines of StatsD (see `line.ts`). What cannot be read is left out and counted, and the
- * rest is taken: lines of many senders come in one input.
+ * Translates StatsD lines (see `line.ts`) into the normal form. Invalid lines are skipped and counted.
+ * They do not fail the input, because one input holds lines from many senders.
  */
 export function readStatsd(input: Input, writer: BatchWriter, scratch: Scratch): void {
   new StatsdReader(input, writer, scratch).read();
@@ -29,20 +29,23 @@ const kinds: ReadonlyMap<string, StatsdKind> = new Map([
   ["s", "set"],
 ]);
 
-/** A type has one or two letters. */
+/**
+ * Maps a type's one or two letters, packed into an integer, to its kind. This avoids a string for each
+ * line.
+ */
 const kindsByCode = new Map(
   Array.from(kinds, ([type, kind]) => [Buffer.from(type).readUIntBE(0, type.length), kind]),
 );
 
-/** Where the values of a metric go. */
+/** The series that a metric's values are added to, with its mapping's scale and buckets. */
 interface Target {
   readonly series: Series;
   readonly scale: number;
-  /** Undefined unless they are counted in buckets. */
+  /** The histogram buckets; undefined unless the values are timings that become a histogram. */
   readonly layout: Layout | undefined;
 }
 
-// Hot: every line of StatsD.
+// Hot: runs for every StatsD line.
 class StatsdReader {
   readonly #bytes: Buffer;
   readonly #receivedMillis: number;
@@ -51,13 +54,16 @@ class StatsdReader {
   readonly #encoder: LabelEncoder;
   readonly #entries = new Entries();
   readonly #families = new Families();
-  /** Reasons that have an example. */
+  /** The skip reasons for which an example message has already been recorded. */
   readonly #explained = new Set<SkipReason>();
-  /** The line that is being read. */
+  /** The location of the line that is being read. */
   #span: Span = { begin: 0, end: 0 };
-  /** If it has several metrics: its labels are made once for each kind. */
+  /**
+   * Caches the current line's target for each kind, so that a line with several metrics encodes its
+   * labels once.
+   */
   #targets: { readonly kind: StatsdKind; readonly target: Target | undefined }[] = [];
-  /** Where its share of the input's labels ends. */
+  /** The value of `Entries.labelBytes` above which the current line exceeds its own limit on label bytes. */
   #labelBytesMax = 0;
 
   constructor({ bytes, receivedMillis, statsd }: Input, writer: BatchWriter, scratch: Scratch) {
@@ -120,12 +126,14 @@ class StatsdReader {
     }
     const target = this.#targetOf(line, kind);
     if (target === undefined) return;
-    // Prometheus measures in seconds. Only `ms` has two letters.
+    // With mappings, convert `ms` to seconds as statsd_exporter does. `ms` is the only type with two
+    // letters.
     const unit = this.#mappings !== undefined && type.end - type.begin === 2 ? 1_000 : 1;
     const divisor = kind === "delta" ? share : unit;
     const weight = kind === "timer" ? 1 / share : 1;
     for (let begin = values.begin, end = 0; begin <= values.end; begin = end + 1) {
-      // A member may have colons, as an IPv6 address has.
+      // Colons separate values, except in a set, whose member may contain colons (an IPv6 address, for
+      // example).
       end = kind === "set" ? values.end : find(bytes, marks.colon, begin, values.end);
       const value = this.#valueOf(target, { begin, end }, divisor);
       if (value === undefined) continue;
@@ -143,7 +151,10 @@ class StatsdReader {
       : entries.observe(series, layout, sample);
   }
 
-  /** Undefined if it is left out. */
+  /**
+   * Parses and scales one value, or hashes a set's member. Returns undefined for an invalid value, which
+   * is skipped.
+   */
   #valueOf({ series: { kind }, scale }: Target, span: Span, divisor: number): number | undefined {
     const { begin, end } = span;
     if (kind === "set" && begin < end) return hashMember(this.#bytes, begin, end);
@@ -157,7 +168,10 @@ class StatsdReader {
     return undefined;
   }
 
-  /** Undefined if the metric is dropped or left out. */
+  /**
+   * Finds the series for a line's metric of this kind; undefined if a mapping drops it or its labels are
+   * invalid.
+   */
   #targetOf(line: Line, kind: StatsdKind): Target | undefined {
     for (const known of this.#targets) if (known.kind === kind) return known.target;
     const target =
@@ -207,21 +221,21 @@ class StatsdReader {
     else this.#skip(`has the ${what} "${this.#text(part)}", expected ${expected}`);
   }
 
-  /** Only the first problem of each reason is reported. */
+  /** Counts the current line as skipped. A message is built only for the first line of each reason. */
   #skip(problem: string, reason: SkipReason = "invalid-line"): void {
     const isFirst = !this.#explained.has(reason);
     this.#explained.add(reason);
     this.#writer.skip(reason, isFirst ? `Line "${this.#text(this.#span)}" ${problem}` : "");
   }
 
-  /** Its start, if it is long. */
+  /** Decodes a span of the input, truncated to 100 bytes for use in messages. */
   #text({ begin, end }: Span): string {
     const shown = Math.min(end, begin + 100);
     return this.#bytes.toString("utf8", begin, shown) + (shown < end ? "…" : "");
   }
 }
 
-/** Spaces, line breaks, and the NUL with which some clients in C end a datagram. */
+/** Whether a byte is white space or a control character, including the NUL that some C clients append. */
 function isBlank(byte = 0): boolean {
   return byte <= 0x20;
 }

@@ -1,23 +1,24 @@
 import { parseDocument } from "yaml";
 
-/** A mapping file cannot be used. The message says where, and what would be right. */
+/** A StatsD mapping file is invalid. The message says where, and what was expected. */
 export class StatsdMappingError extends Error {
   override readonly name = "StatsdMappingError";
   readonly code = "statsd-mapping";
 }
 
-/** Far above the largest files in use, which have some thousand mappings. */
+/** The maximum length of a mapping file: far above the largest in use, which have a few thousand mappings. */
 const charactersMax = 4 * 1024 * 1024;
 const aliasesMax = 100_000;
 
 /**
- * A place in a mapping file, which may be empty. Scalars stay text until a reader asks for more, as
- * in the YAML library of Go: the label `version: 1.10` keeps its 0, and `yes` is true.
+ * A value in a YAML mapping file, possibly absent, with its path for error messages. Scalars stay
+ * strings until they are read as another type, as in Go's YAML library: `version: 1.10` keeps its 0, and
+ * `yes` is true.
  */
 export class Setting {
-  /** Such as `mappings[2].labels.code`. */
+  /** The setting's path in the file, such as `mappings[2].labels.code`. */
   readonly path: string;
-  /** The last part of the path. */
+  /** The last key of the path, such as `code`. */
   readonly key: string;
   readonly #value: unknown;
 
@@ -27,7 +28,7 @@ export class Setting {
     this.key = key;
   }
 
-  /** The top of a file. @throws {@link StatsdMappingError} if it is not YAML. */
+  /** Parses a file and returns its root. @throws {@link StatsdMappingError} if it is not YAML. */
   static parse(text: string): Setting {
     if (text.length > charactersMax)
       throw new StatsdMappingError(`it is longer than ${charactersMax} characters`);
@@ -39,7 +40,7 @@ export class Setting {
       return new Setting(document.toJS({ mapAsMap: true, maxAliasCount: aliasesMax }), "", "");
     } catch (error) {
       if (!(error instanceof Error)) throw error;
-      // The lines after the first one quote the file.
+      // Keep only the first line of the YAML error, since the other lines quote the file.
       const [problem = ""] = error.message.split(/:?\n/);
       throw new StatsdMappingError(`it is not YAML: ${problem}`, { cause: error });
     }
@@ -49,7 +50,7 @@ export class Setting {
     return this.#value !== undefined && this.#value !== null && this.#value !== "";
   }
 
-  /** The other one if this is not given. */
+  /** Returns this setting if the file has it, and otherwise `other`. */
   or(other: Setting): Setting {
     return this.isGiven ? this : other;
   }
@@ -62,7 +63,10 @@ export class Setting {
     return Array.from(this.#map().keys(), (key) => this.get(String(key)));
   }
 
-  /** Fails if it has any other key: a misspelled one would silently give other series. */
+  /**
+   * Throws if this map has a key that is not in `keys`, since a misspelled key would silently change the
+   * series.
+   */
   allow(keys: readonly string[]): this {
     for (const member of this.members())
       if (!keys.includes(member.key)) member.failKey(`one of ${keys.join(", ")}`);
@@ -75,7 +79,7 @@ export class Setting {
     return this.#value.map((item, at) => new Setting(item, `${this.path}[${at}]`, this.key));
   }
 
-  /** Empty if it is not given. */
+  /** Returns the value as a string; empty if the setting is absent. */
   text(): string {
     if (!this.isGiven) return "";
     return typeof this.#value === "string" ? this.#value : this.fail("text");
@@ -93,14 +97,17 @@ export class Setting {
     return /^(false|no|off|n|)$/i.test(this.text()) ? false : this.fail("true or false");
   }
 
-  /** The meaning of the word that it is. */
+  /**
+   * Looks the setting's value up in `meanings`. Returns undefined if it is absent, and throws if it is
+   * not listed.
+   */
   oneOf<Meaning>(meanings: Readonly<Record<string, Meaning>>): Meaning | undefined {
     if (!this.isGiven) return undefined;
     if (Object.hasOwn(meanings, this.text())) return meanings[this.text()];
     return this.fail(`one of ${Object.keys(meanings).join(", ")}`);
   }
 
-  /** @throws {@link StatsdMappingError} */
+  /** Throws a {@link StatsdMappingError} saying that this setting's value is not the expected one. */
   fail(expected: string): never {
     const value = this.#value;
     let found = Array.isArray(value) ? "a list" : "a map";
@@ -111,7 +118,7 @@ export class Setting {
     );
   }
 
-  /** @throws {@link StatsdMappingError} */
+  /** Throws a {@link StatsdMappingError} saying that this setting's key is not valid. */
   failKey(expected: string): never {
     throw new StatsdMappingError(`${this.path} is not a valid key, expected ${expected}`);
   }

@@ -1,11 +1,11 @@
 const decimalPattern = /^[-+]?(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?$/i;
 const infinityPattern = /^[-+]?inf(inity)?$/i;
 
-/** With up to so many digits, both terms of the division are exact, and so is its rounding. */
+/** The most digits for which the fast path is exact: a double holds both the digits and the power of ten. */
 const exactDigitsMax = 15;
 
-/** A decimal number, `NaN` or `Inf`; undefined for any other text. */
-// Hot: every value of StatsD.
+/** Parses a decimal number, `NaN` or `Inf`. Returns undefined for any other text. */
+// Hot: runs for every StatsD value.
 export function parseNumber(bytes: Buffer, begin: number, end: number): number | undefined {
   if (begin === end || end - begin > exactDigitsMax) return parseAnyNumber(bytes, begin, end);
   let digits = 0;
@@ -22,8 +22,8 @@ export function parseNumber(bytes: Buffer, begin: number, end: number): number |
 }
 
 /**
- * The number of 53 bits that stands for a member of a set: two lanes of multiplications, each ended
- * as MurmurHash3 is. Saved state holds such numbers, so the function is a data format.
+ * Hashes a member of a StatsD set to a 53-bit number, with two multiplicative hashes and MurmurHash3's
+ * finalizer. Checkpoints store these numbers, so the function must not change.
  */
 export function hashMember(bytes: Uint8Array, begin: number, end: number): number {
   let low = 0x811c_9dc5;
