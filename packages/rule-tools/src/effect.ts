@@ -1,7 +1,7 @@
 /**
- * What a change of rules does to the series that a receiver gets.
+ * Computes how a change of rules alters the set of series that a receiver gets.
  *
- * The caller says what the aggregator sends for each series, before and after the change:
+ * The caller says what the aggregator sends for each input series, before and after the change:
  *
  * ```text
  *                        before          after "sum by (job)"
@@ -10,30 +10,39 @@
  *                        2 series        1 series: two vanish, one appears
  * ```
  *
- * Of inputs only fingerprints are kept, and of results their ids.
+ * To save memory, input series are remembered as fingerprints. Output series are remembered by id.
  */
 import { FingerprintSet } from "@quorate/encoding";
 import type { Metric } from "@quorate/rules";
 import type { Replacement } from "./expressions/replacement.ts";
 
-/** What the aggregator sends because of one series. */
+/** The series that the aggregator sends for one input series: the input itself, output series, or both. */
 export interface Sent {
   readonly isPassedOn: boolean;
   readonly results: readonly SentResult[];
 }
 
-/** A series that the aggregator makes. */
+/** An output series that the aggregator computes. */
 export interface SentResult {
   readonly metric: Metric;
   readonly meaning: {
-    /** In words; the same for results that are made in the same way. */
+    /**
+     * A description of the computation. Output series that are computed in the same way have the same
+     * text.
+     */
     readonly text: string;
     readonly intervalMillis: number;
     readonly delayMillis: number;
-    /** Undefined if it is no plain aggregate of its inputs. */
+    /**
+     * The equivalent plain aggregation, such as `sum` over a counter's values; undefined if there is
+     * none.
+     */
     readonly simple: Pick<Replacement, "output" | "over" | "type"> | undefined;
   };
-  /** Of the results of a `group`, the first `maxSeries` by their `unit` stay; the others become `overflow`. */
+  /**
+   * The rule's `maxSeries` cap. Within a `group`, the first `maxSeries` output series in the order of
+   * `unit` are kept, and the others are merged into `overflow`.
+   */
   readonly cap?: {
     readonly maxSeries: number;
     readonly group: string;
@@ -42,41 +51,41 @@ export interface SentResult {
   };
 }
 
-/** Some series, by their ids. */
+/** A number of series, with a possibly truncated list of their ids. */
 export interface SeriesList {
   readonly count: number;
-  /** All, or the first ones. */
+  /** The ids of the series, up to the tally's `maxIds`. */
   readonly ids: readonly string[];
 }
 
-/** What a change does. */
+/** The effect of a change of rules on the series that a receiver gets. */
 export interface Effect {
   readonly before: Arrivals;
   readonly after: Arrivals;
   readonly vanishing: SeriesList;
   readonly appearing: SeriesList;
-  /** Series that only after the change get samples of two origins, of which a receiver rejects one. */
+  /** Series that get samples from two origins only after the change. A receiver rejects one of the two. */
   readonly colliding: SeriesList;
 }
 
-/** The series that a receiver gets by one set of rules. */
+/** The series that a receiver gets under one set of rules. */
 export class Arrivals {
-  /** By id, the meaning of each result; empty if it has several. */
+  /** Maps each output series' id to the text of its meaning; empty if it is computed in several ways. */
   readonly results: Map<string, string> = new Map();
-  /** By the group of each cap that is exceeded, how many results go into overflow series. */
+  /** Maps each cap group that exceeds its `maxSeries` to the number of output series that overflow. */
   readonly overflowing: Map<string, number> = new Map();
-  readonly #originals = new FingerprintSet();
-  /** By group, the results that wait for a place. */
+  readonly #passThrough = new FingerprintSet();
+  /** The output series under a `maxSeries` cap, by group. `finish` decides which of them are kept. */
   readonly #capped = new Map<string, Map<string, Capped>>();
 
   get count(): number {
-    let count = this.#originals.size;
+    let count = this.#passThrough.size;
     for (const id of this.results.keys()) if (!this.hasOriginal(id)) count += 1;
     return count;
   }
 
   add({ id }: Metric, { isPassedOn, results }: Sent): void {
-    if (isPassedOn) this.#originals.begin().text(id).add();
+    if (isPassedOn) this.#passThrough.begin().text(id).add();
     for (const { metric, meaning, cap } of results) {
       if (cap === undefined) {
         this.#addResult(metric.id, meaning.text);
@@ -89,7 +98,7 @@ export class Arrivals {
     }
   }
 
-  /** Gives out the places under caps. Call it after the last series. */
+  /** Applies the `maxSeries` caps. Call it after adding the last series. */
   finish(): void {
     for (const [name, group] of this.#capped) {
       const all = [...group.values()];
@@ -103,7 +112,7 @@ export class Arrivals {
   }
 
   hasOriginal(id: string): boolean {
-    return this.#originals.begin().text(id).has();
+    return this.#passThrough.begin().text(id).has();
   }
 
   has(id: string): boolean {
@@ -121,16 +130,19 @@ export class Arrivals {
   }
 }
 
-/** Compares what is sent before and after a change, for distinct series, one at a time. */
+/** Compares what the aggregator sends before and after a change. Add each input series exactly once. */
 export class EffectTally {
   readonly #before = new Arrivals();
   readonly #after = new Arrivals();
-  /** Inputs that are passed on only before, and only after. */
+  /**
+   * The input series that pass through only before the change (`#dropped`) or only after it
+   * (`#restored`).
+   */
   readonly #dropped: Listing = { count: 0, ids: [] };
   readonly #restored: Listing = { count: 0, ids: [] };
   readonly #maxIds: number;
 
-  /** @param maxIds - Of each list. */
+  /** @param maxIds - The most series ids to keep in each list of the result. */
   constructor(maxIds: number) {
     this.#maxIds = maxIds;
   }
@@ -158,10 +170,10 @@ export class EffectTally {
     };
   }
 
-  #onlyIn(one: Arrivals, other: Arrivals, originals: SeriesList): SeriesList {
-    const ids = originals.ids.filter((id) => !other.results.has(id));
-    const found = { count: originals.count, ids };
-    // An input that has the labels of a result goes on as that.
+  #onlyIn(one: Arrivals, other: Arrivals, inputs: SeriesList): SeriesList {
+    const ids = inputs.ids.filter((id) => !other.results.has(id));
+    const found = { count: inputs.count, ids };
+    // An input series does not vanish if an output series with the same labels takes its place.
     for (const id of other.results.keys())
       if (one.hasOriginal(id) && !other.hasOriginal(id)) found.count -= 1;
     for (const id of one.results.keys())

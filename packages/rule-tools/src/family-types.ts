@@ -1,21 +1,21 @@
-/** What the series of one name are, as far as metadata says. */
+/** The role of a metric name within its family, according to metadata. */
 export type Role =
   | "counter"
   | "gauge"
-  /** `_bucket`, `_sum` or `_count` of a histogram. */
+  /** The `_bucket`, `_sum` or `_count` series of a classic histogram. */
   | "histogram"
   | "native-histogram"
   | "gauge-histogram"
-  /** `_sum` or `_count` of a summary. */
+  /** The `_sum` or `_count` series of a summary. */
   | "summary"
   | "quantile"
   | "info"
-  /** When a counter began. */
+  /** The `_created` series, which holds a counter's start time. */
   | "created"
-  /** Targets disagree. */
+  /** Targets declare different types for this name. */
   | "mixed";
 
-/** Roles by the type of a family, and by what the name of a series adds to that of the family. */
+/** Maps a family's type, and then the suffix of a series' name, to that series' role. */
 const roles: Readonly<Record<string, Readonly<Record<string, Role>>>> = {
   counter: { "": "counter", _total: "counter", _created: "created" },
   gauge: { "": "gauge" },
@@ -37,22 +37,28 @@ const roles: Readonly<Record<string, Readonly<Record<string, Role>>>> = {
   stateset: { "": "gauge" },
 };
 
-/** The types of metric families, as `# TYPE` and Prometheus' metadata have them. */
+/** The types of metric families, as declared by `# TYPE` lines or Prometheus' metadata. */
 export class FamilyTypes {
   readonly #types = new Map<string, Set<string>>();
 
-  /** Of families. */
+  /** The number of families with a declared type. */
   get size(): number {
     return this.#types.size;
   }
 
-  /** @param type - Such as `counter`; `unknown` and any other word say nothing. */
+  /**
+   * Records a family's type. @param type - A word such as `counter`. `unknown` and unrecognised words
+   * are ignored.
+   */
   declare(family: string, type: string): void {
     if (Object.hasOwn(roles, type))
       this.#types.set(family, (this.#types.get(family) ?? new Set()).add(type));
   }
 
-  /** @param name - Of series. A family of exactly this name counts first. */
+  /**
+   * Returns the role of a series' metric name. A family with exactly this name wins over one without the
+   * suffix.
+   */
   roleOf(name: string): Role | undefined {
     const suffix = /_(total|bucket|g?sum|g?count|created|info)$/.exec(name)?.[0];
     const own = this.#roleIn(name, "");
@@ -60,7 +66,10 @@ export class FamilyTypes {
     return this.#roleIn(name.slice(0, -suffix.length), suffix);
   }
 
-  /** What the aggregator takes the series of a name for; undefined if the metadata does not decide that. */
+  /**
+   * Returns the type that the aggregator treats a metric as; undefined if the metadata does not decide
+   * it.
+   */
   typeOf(name: string): "counter" | "gauge" | undefined {
     const role = this.roleOf(name);
     if (role === undefined || role === "mixed" || role === "native-histogram") return undefined;

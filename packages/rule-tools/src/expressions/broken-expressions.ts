@@ -1,17 +1,18 @@
 /**
- * Finds the expressions that a change of rules would break.
+ * Finds the PromQL expressions that a change of rules would break.
  *
- * Each input reaches a selector as itself, as results, or not at all. What matters is how that differs:
+ * A selector sees each input series either directly, through output series, or not at all. The check
+ * compares that before and after the change:
  *
  * ```text
  * before       after
- * something    nothing            the selector loses the input
- * nothing      something          it gains one. If it selected nothing at all, it may have waited for that
- * something    that and more      the input counts twice
- * itself       a result           the use of the selector decides whether the value stays
+ * something    nothing            the selector loses the input series
+ * nothing      something          it gains one, which may be intended if it selected nothing before
+ * something    that and more      the input series counts twice
+ * the input    an output series   the expression around the selector decides whether its value changes
  * ```
  *
- * A selector that selects nothing is judged by the series that it waits for: see `supposed-series.ts`.
+ * A selector that selects nothing is checked against hypothetical series: see `supposed-series.ts`.
  */
 import {
   overflowLabel,
@@ -27,40 +28,48 @@ import { labelOf, SelectorIndex } from "./selector-index.ts";
 import { SupposedSeries } from "./supposed-series.ts";
 import { analyzeExpression, type Use } from "./uses.ts";
 
-/** An expression that would not show what it shows now. */
+/** An expression whose result the change of rules would alter, with the reasons. */
 export interface BrokenExpression extends PlacedExpression {
   readonly reasons: readonly string[];
 }
 
-/** What became of a set of expressions. */
+/** The outcome of checking expressions against a change of rules. */
 export interface ExpressionReport {
   readonly broken: readonly BrokenExpression[];
-  /** Others with a selector that selects nothing now, and would: such as those written for a rule's results. */
+  /**
+   * Unbroken expressions with a selector that is empty now but not after the change, such as those
+   * written for a new rule's output series.
+   */
   readonly starting: readonly PlacedExpression[];
-  /** How many read some of the series, before or after. */
+  /** The number of expressions that read some of the series, before or after the change. */
   readonly affected: number;
-  /** Those that are not PromQL. */
+  /** The expressions that could not be parsed as PromQL. */
   readonly unreadable: readonly (PlacedExpression & { readonly reason: string })[];
 }
 
-/** Options of an {@link ExpressionCheck}. */
 export interface CheckOptions extends Pick<Replacement, "scrapeIntervalMillis"> {
   readonly latenessMillis: number;
-  /** If not, the receiver may well have all inputs by another way, and is taken to have them. */
+  /**
+   * Whether input series pass through the aggregator. If not, the check assumes that the receiver gets
+   * all of them by another path.
+   */
   readonly passesOriginals: boolean;
-  /** Those of the change. */
+  /** The aggregation rules of the change that is being checked. */
   readonly rules: readonly AggregationDefinition[];
 }
 
-/** What is known once all series are added. */
+/** The facts that the report needs, which are known only after all series have been added. */
 export interface Findings extends Pick<Effect, "before" | "after"> {
-  /** By the names of inputs. */
+  /** The timing of the input series' samples, keyed by metric name. */
   readonly cadences: ReadonlyMap<string, readonly Cadence[]>;
-  /** What would be sent because of any series. */
+  /** Predicts what the aggregator sends for any series, including a hypothetical one. */
   readonly predict: (input: Metric) => readonly [before: Sent, after: Sent];
 }
 
-/** Takes one series at a time, and keeps only the different ways in which selectors are affected. */
+/**
+ * Checks expressions against a change of rules. Series are added one at a time, and only the distinct
+ * ways in which they affect each selector are kept.
+ */
 export class ExpressionCheck {
   readonly #options: CheckOptions;
   readonly #read: Array<{ expression: PlacedExpression; uses: Array<[Use, Selection]> }> = [];
@@ -109,8 +118,8 @@ export class ExpressionCheck {
     for (const { expression, uses } of this.#read) {
       const reasons = uses.flatMap(([use, selection]) => {
         const isEmpty = selection.inputs === 0 && !selection.hasAny;
-        const judged = isEmpty ? this.#suppose(selection, use, effect.predict) : selection;
-        const reason = this.#whyBroken(use, judged, effect);
+        const checked = isEmpty ? this.#suppose(selection, use, effect.predict) : selection;
+        const reason = this.#whyBroken(use, checked, effect);
         const text = isEmpty ? `${use.text}, once it has series,` : use.text;
         return reason === undefined ? [] : [`${text} ${reason}`];
       });
@@ -144,12 +153,13 @@ export class ExpressionCheck {
     return items;
   }
 
-  /** What a selection would be if the series that it waits for were there. */
+  /** Evaluates a selector that is empty now against hypothetical series that it would match. */
   #suppose({ matchers }: Selection, use: Use, predict: Findings["predict"]): Selection {
     const selection = selectionOf(use, new Map());
     const labels = use.labels.kind === "only" ? [...use.labels.names] : [];
     for (const input of this.#supposed.of({ matchers, labels })) {
-      // Where no value was found for a label, that of the input stands for one.
+      // If no value could be guessed for a label's matcher, the input's placeholder value counts as a
+      // match.
       const isSelected = ({ metric }: Item): boolean =>
         matchers.every((each) => {
           const value = labelOf(metric, each.label);
@@ -193,11 +203,11 @@ export class ExpressionCheck {
       if (excluding.every(isGone)) selection.excludingLabel ??= excluding[0]?.label;
     } else if (come.length === 0) {
       selection.lost += 1;
-      const heir = all.find(
+      const successor = all.find(
         ({ isAfter, metric }) => isAfter && metric.name === gone[0]?.metric.name,
       );
       selection.goneLabel ??=
-        heir && selection.matchers.find(({ label }) => labelOf(heir.metric, label) === "")?.label;
+        successor && selection.matchers.find(({ label }) => labelOf(successor.metric, label) === "")?.label;
     } else {
       const formsOf = (items: readonly Item[]): readonly Form[] =>
         items.map((item) => (item.form ??= this.#formOf(input, item)));
@@ -249,7 +259,7 @@ export class ExpressionCheck {
       groups.before.size === groups.after.size &&
       [...groups.before].every((group) => groups.after.has(group));
     if (lost > 0 && !hasSameGroups) return `misses ${lost} of its ${inputs} input series`;
-    // Series of one name do not collide when they lose it.
+    // Removing `__name__` causes no collision if all selected series have the same name.
     const overwrittenLabels = use.overwrittenLabels.filter(
       (label) => label !== nameLabel || selection.names.size > 1,
     );
@@ -279,7 +289,10 @@ export class ExpressionCheck {
     return gained > 0 && !hasSameGroups ? takesIn : undefined;
   }
 
-  /** Why a use gives another value of a result than of the inputs, if it does. */
+  /**
+   * Explains why an expression gives a different value for an output series than for its inputs; else
+   * undefined.
+   */
   #whyUnlikeInput(
     use: Use,
     { result, removedLabels, keptLabels, cadences }: Form & Pick<Replacement, "cadences">,
@@ -310,10 +323,13 @@ export class ExpressionCheck {
   }
 }
 
-/** What is known of the series of all selectors with the same conditions. */
+/** Tracks how the change affects the series of one selector. Selectors with equal matchers share an entry. */
 interface Selection {
   readonly matchers: readonly LabelMatcher[];
-  /** Where it only matters which values of some labels there are. */
+  /**
+   * The label values seen before and after the change. Set only if the expression just tests which
+   * groups exist.
+   */
   readonly groups:
     | {
         readonly labels: readonly string[];
@@ -322,29 +338,35 @@ interface Selection {
       }
     | undefined;
   readonly changes: Map<string, Change>;
-  /** How many reach it before the change. */
+  /** The number of input series that the selector sees before the change. */
   inputs: number;
   lost: number;
   gained: number;
   gainsSumOfGauges: boolean;
   hasAny: boolean;
-  /** One that it has a condition on, and that the result of a lost input lacks. */
+  /** A label that the selector matches on, but that the output series of a lost input no longer has. */
   goneLabel: string | undefined;
-  /** One by which it leaves out an input, and that the result of that input lacks. */
+  /**
+   * A label by which the selector excludes an input series, but that the input's output series no longer
+   * has.
+   */
   excludingLabel: string | undefined;
-  /** Of what it selects after the change. */
+  /** The metric names that the selector selects after the change. */
   readonly names: Set<string>;
 }
 
-/** What a selector no longer reads of an input, and what it newly reads. */
+/** The forms of one input series that a selector stops reading (`gone`) and starts reading (`come`). */
 interface Change {
   readonly gone: readonly Form[];
   readonly come: readonly Form[];
-  /** Whether it reads the input by several names, before and after together. */
+  /** Whether these forms have more than one metric name among them. */
   readonly isRenamed: boolean;
 }
 
-/** An input or one of its results, and when the receiver has it. */
+/**
+ * An input series or one of its output series, and whether the receiver has it before and after the
+ * change.
+ */
 interface Item {
   readonly metric: Metric;
   readonly result?: SentResult;
@@ -353,11 +375,14 @@ interface Item {
   form?: Form;
 }
 
-/** All that the verdict on an item depends on. Most series of a metric have the same. */
+/**
+ * The properties of an `Item` that decide whether an expression breaks. Most series of a metric share
+ * one form.
+ */
 interface Form extends Pick<Replacement, "removedLabels" | "keptLabels"> {
   readonly id: number;
   readonly inputName: string;
-  /** One of them; undefined for inputs. */
+  /** An example of an output series with this form; undefined if the form is the input series itself. */
   readonly result: SentResult | undefined;
 }
 

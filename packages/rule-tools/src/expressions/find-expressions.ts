@@ -23,31 +23,40 @@ import {
 } from "./grafana.ts";
 import { durationOf, type Timing } from "./uses.ts";
 
-/** An expression and where it is. */
+/** A PromQL expression with its location in a file. */
 export interface PlacedExpression {
   readonly file: string;
   readonly line: number;
-  /** Names of what it belongs to, from the outside in: `Web, Latency`. */
+  /**
+   * The titles of the enclosing objects, outermost first, such as `Web, Latency` for a dashboard and
+   * panel.
+   */
   readonly place: string;
   readonly text: string;
   readonly timing?: Timing;
 }
 
-/** Collects the expressions of files that may refer to each other. */
+/** Collects the PromQL expressions of several files, which may refer to each other. */
 export class ExpressionFinder {
   readonly expressions: PlacedExpression[] = [];
   readonly #problems: string[] = [];
-  /** Library panels and ConfigMaps: those that were read, and where others are asked for. */
+  /**
+   * The library panels and ConfigMaps that the files define (`#defined`) and refer to (`#wanted`, with
+   * the location).
+   */
   readonly #defined = new Set<string>();
   readonly #wanted = new Map<string, string>();
   readonly #unpack: ((base64: string) => string) | undefined;
 
-  /** @param unpack - Gives the text of gzipped bytes, or throws. Without it, those are a problem. */
+  /**
+   * @param unpack - Decodes Base64 and gzip into text, or throws. Without it, compressed dashboards are
+   *   reported in `problems`.
+   */
   constructor(unpack?: (base64: string) => string) {
     this.#unpack = unpack;
   }
 
-  /** What could not be read so far, each as `file:line: why`. */
+  /** The parts that could not be read so far, each as `file:line: reason`. */
   get problems(): readonly string[] {
     const missing = [...this.#wanted].filter(([what]) => !this.#defined.has(what));
     return [
@@ -58,7 +67,7 @@ export class ExpressionFinder {
     ];
   }
 
-  /** Reads a file in YAML or JSON. */
+  /** Parses a YAML or JSON file and collects its expressions. */
   read(file: string, text: string): void {
     this.#readText(text, (line) => line, { ...outside, file });
   }
@@ -86,7 +95,8 @@ export class ExpressionFinder {
     this.#noteReferences(node, inside);
     for (const pair of node.items) {
       const name = isScalar(pair.key) ? String(pair.key.value) : "";
-      // The annotations of a resource can hold a copy of it.
+      // Skip the metadata of a Kubernetes resource, because its annotations can hold a copy of the
+      // resource.
       if (name !== "metadata" || !node.has("kind")) this.#walk(name, pair.value, inside);
     }
   }
@@ -164,7 +174,7 @@ export function findExpressions(file: string, text: string): readonly PlacedExpr
   return finder.expressions;
 }
 
-/** Files in files, such as a dashboard in a ConfigMap in the values of a chart. */
+/** The deepest nesting of files within files, such as a dashboard in a ConfigMap in a Helm chart's values. */
 const maxEmbeddings = 3;
 const remoteContents = ["url", "grafanaCom", "jsonnet", "jsonnetLib", "oci"];
 
@@ -219,7 +229,7 @@ function timingOf(
     pendingMillis: "for",
     ...(part === "dashboard" && { minIntervalMillis: "interval", rangeMillis: "timeFrom" }),
   };
-  // The schema v2 has those of a panel beside its queries.
+  // Grafana's dashboard schema v2 keeps a panel's interval and time range under `queryOptions`.
   const own = Object.entries(keys).flatMap(([field, key]) => {
     const text = textAt(node, key) ?? textAt(node, "queryOptions", key) ?? "";
     const millis = durationOf(text.replace(/^(?:>|now-)/, ""));
@@ -228,7 +238,10 @@ function timingOf(
   return own.length === 0 ? outer : { ...outer, ...Object.fromEntries(own) };
 }
 
-/** The queries in a template of an alert: `{{ query "up" }}`, `{{ printf "up{a='%s'}" $a | query }}`. */
+/**
+ * Extracts the queries in an alert's template: `{{ query "up" }}`, `{{ printf "up{a='%s'}" $a | query
+ * }}`.
+ */
 function templateQueries(template: string): readonly string[] {
   return template
     .split("{{")
@@ -243,7 +256,7 @@ function templateQueries(template: string): readonly string[] {
     });
 }
 
-/** A name is repeated for each expression below it. */
+/** Truncates a title, because it is repeated in the location of every expression below it. */
 function shortened(name: string): string {
   return name.slice(0, 200);
 }

@@ -1,16 +1,16 @@
-/** What Grafana's dashboards say about their data sources and variables, in the classic schema and in v2. */
+/** Reads the data sources and variables of Grafana dashboards, in the classic schema and in v2. */
 import { isMap, isSeq, type YAMLMap } from "yaml";
 import { hasVariable, substituteVariables } from "./variables.ts";
 
-/** What a dashboard defines, by the name of each variable. */
+/** The variables that a dashboard defines, keyed by name. */
 export interface Definitions {
-  /** The types of data sources. */
+  /** The data source type of each data source variable. */
   readonly sources: ReadonlyMap<string, string>;
-  /** Where the dashboard lists them all. */
+  /** The possible values of each variable whose values are all listed in the dashboard. */
   readonly values: ReadonlyMap<string, readonly string[]>;
 }
 
-/** Data sources that are known not to speak PromQL. Any other may. */
+/** The data sources that are known not to use PromQL. All others are assumed to use it. */
 const otherSources = new RegExp(
   "^(?:grafana-)?(?:loki|tempo|jaeger|zipkin|pyroscope|phlare|parca|elasticsearch|opensearch|graphite|" +
     "influxdb|opentsdb|mysql|mssql|postgres(?:ql)?|clickhouse|bigquery|athena|testdata|" +
@@ -18,17 +18,17 @@ const otherSources = new RegExp(
   "i",
 );
 const maxValueLength = 200;
-/** An expression with more combinations of values keeps its variables. */
+/** The most variants generated for one expression. A variable that would exceed this is not substituted. */
 const maxVariants = 16;
 const unitSeconds = new Map(Object.entries({ s: 1, m: 60, h: 3600, d: 86400, w: 604800 }));
 
-/** The text under a path of keys; undefined if there is none, or it is empty. */
+/** Returns the string at a path of keys in a YAML node; undefined if it is missing or empty. */
 export function textAt(node: unknown, ...path: readonly string[]): string | undefined {
   const value = isMap(node) ? node.getIn(path) : undefined;
   return typeof value === "string" && value !== "" ? value : undefined;
 }
 
-/** @returns Undefined unless the node is a dashboard. */
+/** Reads the variables of a dashboard. Returns undefined if the node is not a dashboard. */
 export function definitionsOf(node: YAMLMap): Definitions | undefined {
   if (!["panels", "rows", "elements", "templating"].some((key) => node.has(key))) return undefined;
   const itemsAt = (...path: string[]): readonly unknown[] => {
@@ -53,7 +53,7 @@ export function definitionsOf(node: YAMLMap): Definitions | undefined {
   return { sources, values };
 }
 
-/** Whether the queries below a node can be PromQL; undefined if it does not say. */
+/** Whether the queries below a node can be PromQL, judging by its data source; undefined if it names none. */
 export function mayBePromql(node: YAMLMap, { sources }: Definitions): boolean | undefined {
   const isQuery = node.has("spec") || node.has("rules");
   const kind = textAt(node, "group") ?? textAt(node, "kind") ?? textAt(node, "type");
@@ -68,7 +68,7 @@ export function mayBePromql(node: YAMLMap, { sources }: Definitions): boolean | 
   return !otherSources.test(type ?? "");
 }
 
-/** The expression with each combination of the values that its variables have outside of strings. */
+/** Expands an expression for each combination of its variables' values. Variables inside strings are kept. */
 export function variantsOf(expression: string, { values }: Definitions): readonly string[] {
   let choices = [new Map<string, string>()];
   substituteVariables(expression, (name) => {
@@ -84,7 +84,10 @@ export function variantsOf(expression: string, { values }: Definitions): readonl
   );
 }
 
-/** The query that fills a variable, as an expression that reads the same; undefined if it reads no series. */
+/**
+ * Translates a variable's query, such as `label_values(up, job)`, into PromQL that reads the same
+ * series. Returns undefined if the query reads no series.
+ */
 export function variableExpression(query: string): string | undefined {
   const text = query.trim();
   const [, name, inner = ""] = /^(\w+) *\((.*)\)$/s.exec(text) ?? [];
@@ -108,7 +111,10 @@ export function variableExpression(query: string): string | undefined {
   }
 }
 
-/** Of durations the shortest decides, and numbers are all alike. */
+/**
+ * Picks the values of a variable that are worth checking: only the smallest among numbers or durations,
+ * and none if any value is empty, too long or contains a variable.
+ */
 function usable(given: readonly string[]): readonly string[] {
   const values = given.map((value) => value.trim());
   if (values.some((each) => each === "" || each.length > maxValueLength || hasVariable(each)))

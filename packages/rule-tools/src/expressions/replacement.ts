@@ -1,54 +1,58 @@
 /**
- * Whether an expression keeps its value when aggregates take the place of the series that it reads.
+ * Decides whether a PromQL expression keeps its value when aggregated series replace the series it
+ * reads.
  *
- * "The same value" is meant at the resolution of the aggregate: at the end of each window, and for
- * `rate()` within what Prometheus extrapolates. Whatever is not known to be the same counts as a change.
+ * Values are compared at the aggregate's resolution: at the end of each window, and for `rate()` within
+ * the error of Prometheus' extrapolation. Anything not known to stay the same counts as a change.
  */
 import type { AggregateOutput, Quantity } from "@quorate/rules";
 import { nameLabel } from "../labels.ts";
 import { hasLabel } from "./label-set.ts";
 import type { Duration, Use } from "./uses.ts";
 
-/** Aggregates that have the name of their inputs, which are dropped. */
+/** An aggregation whose output series replace their input series under the same metric name. */
 export interface Replacement {
-  /** Labels of the inputs that the results lack, and labels that the rule sets. */
+  /** The input labels that the output series lack, and the labels that the rule sets. */
   readonly removedLabels: readonly string[];
-  /** The other labels of the inputs. */
+  /** The input labels that the output series keep unchanged. */
   readonly keptLabels: readonly string[];
   readonly output: AggregateOutput["type"];
-  /** @default "values" */
+  /** The rule's `over`: what the operator aggregates from each series. @default "values" */
   readonly over?: Quantity["type"];
-  /** What the aggregator takes the inputs for. */
+  /** The type that the aggregator treats the input series as. */
   readonly type: "counter" | "gauge";
   readonly intervalMillis: number;
-  /** How long after its window a result is sent. @default 15 s */
+  /** The delay between the end of a window and the sending of its result. @default 15 s */
   readonly latenessMillis?: number;
-  /** As Grafana's data source has it, which makes `$__rate_interval` of it. @default 15 s */
+  /** The scrape interval set in Grafana's data source; used for `$__rate_interval`. @default 15 s */
   readonly scrapeIntervalMillis?: number;
-  /** Of the inputs, as far as they are known. @default none */
+  /** The timing of the input series' samples, as far as it is known. @default none */
   readonly cadences?: readonly Cadence[] | undefined;
 }
 
-/** When the samples of a metric come from one job. */
+/** The timing of a metric's samples from one job. */
 export interface Cadence {
   readonly job: string;
-  /** Undefined if there are too few to tell. */
+  /** The interval between samples; undefined if there are too few samples to tell. */
   readonly everyMillis: number | undefined;
-  /** They come so long after their timestamps. */
+  /** The delay between a sample's timestamp and its arrival. */
   readonly lateMillis: number;
 }
 
-/** For counters that neither their name nor their metadata gives away. */
+/** The advice for a counter that neither its name nor its metadata identifies as one. */
 export const counterAdvice = 'counters need "type: counter" in their rule';
 
-/** How far back Prometheus looks for the latest sample, and Grafana's shortest range of time. */
+/** Five minutes is both Prometheus' lookback delta and the shortest time range that Grafana offers. */
 const fiveMinutes = 300_000;
-/** The usual advice for `rate()`, and what `$__rate_interval` provides for. */
+/** The samples that a `rate()` range should hold: the usual advice, which `$__rate_interval` also follows. */
 const samplesPerRange = 4;
-/** By so much one scrape more or less may move a rate. */
+/** The largest relative error in a rate that is tolerated when a window has one scrape more or less. */
 const rateTolerance = 0.1;
 
-/** @returns Why the value changes, to follow the selector's text; undefined if it does not. */
+/**
+ * Explains why an expression's value changes, as a phrase to follow the selector; undefined if it stays
+ * the same.
+ */
 export function whyValueChanges(use: Use, replacement: Replacement): string | undefined {
   return (
     whyLabelsDiffer(use, replacement) ??
@@ -59,7 +63,10 @@ export function whyValueChanges(use: Use, replacement: Replacement): string | un
   );
 }
 
-/** @returns Why samples would miss their windows, to follow a name; undefined if they would not. */
+/**
+ * Explains why samples would arrive too late for their windows, as a phrase to follow a metric name.
+ * Returns undefined if they arrive in time.
+ */
 export function whyTooLate({
   cadences = [],
   latenessMillis = 15_000,
@@ -94,9 +101,9 @@ function whyValuesDiffer({ merge, reading }: Use, replacement: Replacement): str
   if (!isAlone && merge !== made) return `is merged by ${merge}(), but becomes a ${what}`;
   if (!isAlone && !["sum", "min", "max"].includes(merge))
     return `is merged by ${merge}(), which cannot be taken in two steps`;
-  const isGrowth = reading.function === "rate" || reading.function === "increase";
+  const isIncrease = reading.function === "rate" || reading.function === "increase";
   if (isTotal) {
-    if (isGrowth) return undefined;
+    if (isIncrease) return undefined;
     return reading.function === undefined
       ? "is read without rate(), but a sum of counters only grows as they do: it has another value"
       : `is read by ${reading.function}(), which gives another value of a sum of counters`;
@@ -108,11 +115,14 @@ function whyValuesDiffer({ merge, reading }: Use, replacement: Replacement): str
   }
   const isExtreme = (output === "min" || output === "max") && over === "samples";
   if (isExtreme && reading.function === `${output}_over_time`) return undefined;
-  if (isGrowth && isAlone && output === "last") return undefined;
-  return `is read by ${reading.function}(), which gives another value of a ${what}${isGrowth ? ` of gauges; ${counterAdvice}` : ""}`;
+  if (isIncrease && isAlone && output === "last") return undefined;
+  return `is read by ${reading.function}(), which gives another value of a ${what}${isIncrease ? ` of gauges; ${counterAdvice}` : ""}`;
 }
 
-/** A rate is nearly the same a little earlier; a value or an extreme is not. */
+/**
+ * Objects to an offset, step or range that is not a multiple of the interval. Rates are exempt, because
+ * a rate barely changes when it is read slightly earlier.
+ */
 function whyBetweenWindows({ reading }: Use, { intervalMillis }: Replacement): string | undefined {
   if (reading.function === "rate" || reading.function === "increase") return undefined;
   const odd = [...(reading.shifts ?? []), reading.range].find(
@@ -123,15 +133,18 @@ function whyBetweenWindows({ reading }: Use, { intervalMillis }: Replacement): s
     : undefined;
 }
 
-/** Windows that do not all get as many scrapes make a steady rate rise and fall. */
+/**
+ * Objects if the interval is not a multiple of the scrape interval. Windows then hold different numbers
+ * of scrapes, and a steady rate appears to fluctuate.
+ */
 function whyOutOfStep(use: Use, replacement: Replacement): string | undefined {
   const { intervalMillis } = replacement;
   const cadences = (replacement.cadences ?? []).filter(({ job }) =>
     use.matchers.every((each) => each.label !== "job" || each.matches(job)),
   );
   const { function: reader, range } = use.reading;
-  const isGrowth = range !== undefined && (reader === "rate" || reader === "increase");
-  const spanMillis = isGrowth ? durationMillis(range, use, replacement) - intervalMillis : Infinity;
+  const isIncrease = range !== undefined && (reader === "rate" || reader === "increase");
+  const spanMillis = isIncrease ? durationMillis(range, use, replacement) - intervalMillis : Infinity;
   const odd = cadences
     .flatMap(({ everyMillis }) => everyMillis ?? [])
     .find((each) => intervalMillis % each !== 0 && each > rateTolerance * spanMillis);
@@ -140,7 +153,7 @@ function whyOutOfStep(use: Use, replacement: Replacement): string | undefined {
     : `has a sample every ${odd / 1000}s, so its rate would rise and fall unless the interval is a multiple of that`;
 }
 
-/** The least that a duration can be. */
+/** Converts a duration to milliseconds. A Grafana variable gives the smallest value that it can have. */
 function durationMillis(
   duration: Duration,
   { timing = {} }: Use,
@@ -160,7 +173,7 @@ function whyTooSparse(use: Use, replacement: Replacement): string | undefined {
   const { range, subqueryStep: step } = reading;
   if (step !== undefined && millisOf(step) < intervalMillis)
     return `is in a subquery with shorter steps than ${every}`;
-  // One value would stand for too much of the time that the condition must hold.
+  // An alert's `for` must span several samples; otherwise a single value decides whether it fires.
   const isBrief = pendingMillis > 0 && pendingMillis < samplesPerRange * intervalMillis;
   if (
     range === undefined &&

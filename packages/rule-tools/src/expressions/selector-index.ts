@@ -2,7 +2,7 @@ import type { LabelMatcher, Metric } from "@quorate/rules";
 import { nameLabel } from "../labels.ts";
 import { admitsName, namesOf } from "./uses.ts";
 
-/** The value of a label; empty if the series has none. */
+/** Returns the value of a series' label; empty if the series lacks it. */
 export function labelOf({ name, labels }: Metric, label: string): string {
   return label === nameLabel ? name : (labels.find((each) => each.name === label)?.value ?? "");
 }
@@ -11,13 +11,19 @@ interface Selecting {
   readonly matchers: readonly LabelMatcher[];
 }
 
-/** Those that can select a name: by the value that they ask of some label, and the others. */
+/**
+ * The selectors that can match one metric name: indexed by a label value that they require, or in
+ * `others`.
+ */
 interface Candidates<T> {
   readonly byValue: Map<string, Map<string, T[]>>;
   readonly others: T[];
 }
 
-/** Finds the selectors of a series among many, such as those of a query log, without trying each. */
+/**
+ * An index that finds the selectors matching a series without trying each one. A query log can have
+ * thousands.
+ */
 export class SelectorIndex<T extends Selecting> {
   readonly #named = new Map<string, T[]>();
   readonly #unnamed: T[] = [];

@@ -1,7 +1,7 @@
 /**
- * Series that are not there now, but that a selector waits for: an alert on `code=~"5.."` selects nothing
- * on a good day. They are made of series that are there, by giving them the values that it asks for,
- * and those that a rule for their name asks for.
+ * Generates hypothetical series for selectors that match nothing now. An alert on `code=~"5.."` selects
+ * nothing on a good day, but must still be checked. Each hypothetical series is a copy of an existing
+ * one, with the label values that the selector, or a rule for that metric, requires.
  */
 import {
   type AggregationDefinition,
@@ -17,22 +17,25 @@ import { admitsName, namesOf } from "./uses.ts";
 
 const maxModelsOfName = 8;
 const maxRulesOfName = 32;
-/** For a selector that does not list its names. */
+/** The most metric names tried for a selector that does not list its names. */
 const maxNames = 100;
 
-/** What a selector or a rule says of series. */
+/** The matchers and label names that a selector or a rule mentions. */
 interface Pattern {
   readonly matchers: readonly LabelMatcher[];
-  /** A series is taken to have these if none of its name is there. */
+  /** The labels to give a hypothetical series if no series with its metric name exists. */
   readonly labels: readonly string[];
 }
 
-/** See the head of the file. */
+/**
+ * Remembers a few existing series per metric, and derives hypothetical series from them for empty
+ * selectors.
+ */
 export class SupposedSeries {
-  /** By name: the ids of some series, by what the change does to them. */
+  /** The ids of example series, keyed by metric name and then by how the change treats them. */
   readonly #models = new Map<string, Map<string, string>>();
   readonly #changedNames: string[] = [];
-  /** By the names that they list. */
+  /** The rules' patterns, keyed by each metric name that they list. */
   readonly #rules = new Map<string, Pattern[]>();
 
   constructor(rules: readonly AggregationDefinition[]) {
@@ -47,7 +50,10 @@ export class SupposedSeries {
     }
   }
 
-  /** @param fate - The same for series that the change treats alike; empty if it leaves them alone. */
+  /**
+   * Offers a series as an example. @param fate - A key for how the change treats it; empty if it is
+   * unaffected.
+   */
   add({ name, id }: Metric, fate: string): void {
     const models = this.#models.get(name) ?? new Map<string, string>();
     if (models.has(fate) || models.size === maxModelsOfName) return;
@@ -65,9 +71,9 @@ export class SupposedSeries {
       const all = [...labels, "instance", ...rules.flatMap((rule) => rule.labels)];
       const ids = this.#models.get(name)?.values();
       for (const model of ids === undefined ? [bare(name, all)] : Array.from(ids, parseMetric)) {
-        yield meeting(matchers, model);
+        yield satisfying(matchers, model);
         for (const both of rules.map((rule) => [...matchers, ...rule.matchers])) {
-          const metric = meeting(both, model);
+          const metric = satisfying(both, model);
           if (both.every((each) => each.matches(labelOf(metric, each.label)))) yield metric;
         }
       }
@@ -79,8 +85,11 @@ function bare(name: string, labels: Iterable<string>): Metric {
   return metricOf(new Map([...labels].map((label) => [label, "x"])).set(nameLabel, name));
 }
 
-/** A label keeps its value if that will do, or if no other is found. */
-function meeting(matchers: readonly LabelMatcher[], model: Metric): Metric {
+/**
+ * Copies `model` with label values that satisfy the matchers. A label is kept if it matches or no guess
+ * does.
+ */
+function satisfying(matchers: readonly LabelMatcher[], model: Metric): Metric {
   const values = new Map(model.labels.map(({ name, value }) => [name, value]));
   for (const { label } of matchers) {
     const own = matchers.filter((each) => each.label === label);
@@ -92,7 +101,7 @@ function meeting(matchers: readonly LabelMatcher[], model: Metric): Metric {
   return metricOf(values);
 }
 
-/** Texts that a regular expression probably matches: `5..` gives `500`, `(a|b)[1-9]+` gives `a1`. */
+/** Guesses values that a matcher accepts: `5..` gives `500`, and `(a|b)[1-9]+` gives `a1`. */
 function guessesFor(matcher: LabelMatcher): readonly string[] {
   const plain = matcher.value
     .replace(/\(\?[a-z]+\)|[$^](?<!\[\^)/g, "")

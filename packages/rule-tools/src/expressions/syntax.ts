@@ -2,29 +2,29 @@ import { parser } from "@prometheus-io/lezer-promql";
 import { parseSelector } from "@quorate/rules";
 import { replaceVariables } from "./variables.ts";
 
-/** A node of the syntax tree of an expression. */
+/** A node in the syntax tree of a PromQL expression. */
 export type SyntaxNode = ReturnType<typeof parser.parse>["topNode"];
 
 const strictParser = parser.configure({ strict: true });
 const maxExpressionLength = 100_000;
-/** Levels of the syntax tree. Each operand of `a or b or c` adds one. */
+/** The maximum depth of the syntax tree. Each operand of `a or b or c` adds one level. */
 const maxExpressionDepth = 500;
 const tooDeep = `nested more than ${maxExpressionDepth} levels deep`;
 const modifierNodes = new Set(["OffsetExpr", "StepInvariantExpr", "AnchoredExpr", "SmoothedExpr"]);
 
 /**
- * A parsed expression, without the modifiers `offset`, `@`, `anchored` and `smoothed`. The grammar
- * takes `a and b offset 1h > 0` for `(a and b) offset 1h > 0`, so they are set aside first.
+ * A parsed PromQL expression. The modifiers `offset`, `@`, `anchored` and `smoothed` are removed and
+ * kept separately, because the grammar misreads `a and b offset 1h > 0` as `(a and b) offset 1h > 0`.
  */
 export class Syntax {
   readonly root: SyntaxNode;
   readonly #text: string;
-  /** By the position at which what they modify ends. */
+  /** The text of the removed modifiers, keyed by the end position of the expression that they modify. */
   readonly #modifiers = new Map<number, string>();
 
   /**
-   * @param expression - May have variables of Grafana.
-   * @throws SyntaxError if it is not PromQL, or is too long or too deep.
+   * @param expression - PromQL, which may contain Grafana variables.
+   * @throws SyntaxError if the expression is not PromQL, or is too long or too deeply nested.
    */
   constructor(expression: string) {
     if (expression.length > maxExpressionLength)
@@ -46,19 +46,19 @@ export class Syntax {
     return node ? this.#text.slice(node.from, node.to) : "";
   }
 
-  /** Such as `offset 1h`; undefined if there are none. */
+  /** Returns the modifiers that follow a node, such as `offset 1h`; undefined if there are none. */
   modifiersOf(node: SyntaxNode): string | undefined {
     return this.#modifiers.get(node.to);
   }
 
-  /** A name as it is, a string without its quotation marks and escapes. */
+  /** Returns an identifier's text, or a string literal's value without quotes and escapes. */
   valueOf(node: SyntaxNode | null | undefined): string {
     const text = this.textOf(node);
     if (!/^["'`]/.test(text)) return text;
     return parseSelector(`{a=${text}}`).alternatives[0]?.[0]?.value ?? "";
   }
 
-  /** The labels in the parentheses after `by`, `on`, `group_left` and their like. */
+  /** Returns the label names in the parentheses after `by`, `without`, `on`, `group_left` and so on. */
   labelsOf(list: SyntaxNode | null | undefined): readonly string[] {
     return childrenOf(list).map((label) => this.valueOf(label));
   }
@@ -72,7 +72,7 @@ export function childrenOf(node: SyntaxNode | null | undefined): readonly Syntax
   return children;
 }
 
-/** Stops at the first error: recovering from errors can take more than linear time. */
+/** Parses PromQL and stops at the first error, because error recovery can take more than linear time. */
 function parse(text: string): SyntaxNode {
   try {
     return strictParser.parse(text).topNode;

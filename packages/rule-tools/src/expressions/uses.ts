@@ -26,69 +26,73 @@ import {
   variableName,
 } from "./variables.ts";
 
-/** What an expression needs of the series of one selector. */
+/** Describes how an expression uses the series of one selector: which labels and values it depends on. */
 export interface Use {
-  /** The selector, for messages. */
+  /** The selector's text, for messages. */
   readonly text: string;
   /**
-   * A series can be selected if it meets all of these, the name included. A condition with a variable
-   * of a dashboard is left out, and a name with one is a regular expression.
+   * The selector's matchers, including the metric name. A matcher that contains a dashboard variable is
+   * left out, and a name that contains one becomes a regular expression.
    */
   readonly matchers: readonly LabelMatcher[];
-  /** Those that the value depends on: of matchers, groups, joins and the result. */
+  /** The labels that the expression's value depends on, through matchers, grouping, joins or its result. */
   readonly labels: LabelSet;
   readonly reading: Reading;
-  /** How series that differ only in other labels become one. */
+  /** The operation by which the expression merges series that differ only in labels outside `labels`. */
   readonly merge: Merge;
-  /** What takes each series by itself before an aggregation, such as `>` or `abs()`. */
+  /** An operation that is applied to each series before they are aggregated, such as `>` or `abs()`. */
   readonly obstacle: string | undefined;
-  /** Labels that are set or removed before the merge, so that series which differ only there collide. */
+  /** Labels that the expression sets or removes before merging. Series that differ only in them collide. */
   readonly overwrittenLabels: readonly string[];
   readonly timing?: Timing;
 }
 
-/** What stands around an expression, and says how finely it reads. */
+/** The settings of the alert or panel around an expression that determine the time resolution it needs. */
 export interface Timing {
-  /** The `for` of an alert. */
+  /** The duration in an alert's `for`. */
   readonly pendingMillis?: number;
-  /** "Min interval" of a panel or query, which takes the place of the data source's. */
+  /** The "Min interval" of a Grafana panel or query, which overrides the data source's scrape interval. */
   readonly minIntervalMillis?: number;
-  /** "Relative time" of a panel, which takes the place of the dashboard's range. */
+  /** The "Relative time" of a Grafana panel, which overrides the dashboard's time range. */
   readonly rangeMillis?: number;
 }
 
 /**
- * - `none`: each series counts by itself.
- * - `presence`: it only matters whether there is one, as for `group`, `absent` or the right of `unless`.
- * - Otherwise an aggregation operator of PromQL.
+ * The way an expression merges series: a PromQL aggregation operator, or one of these:
+ *
+ * - `none`: series are not merged.
+ * - `presence`: only their existence matters, as in `group`, `absent` or the right side of `unless`.
  */
 export type Merge = (typeof operators)[number] | "none" | "presence";
 
-/** How the samples of a series are read. */
+/** Describes how an expression reads the samples of each series. */
 export interface Reading {
-  /** Such as `rate`. Undefined: the latest value. */
+  /** The function applied to the samples, such as `rate`; undefined if the latest value is read. */
   readonly function?: string | undefined;
-  /** Undefined: there is none. */
+  /** The range in brackets, such as `[5m]`; absent for an instant selector. */
   readonly range?: Duration;
-  /** Such as `offset 1h` or `@ end()`. */
+  /** The selector's modifiers, such as `offset 1h` or `@ end()`. */
   readonly modifiers?: string;
-  /** The step of the subquery that it is in. */
+  /** The step of the subquery that contains the selector. */
   readonly subqueryStep?: Duration;
-  /** Offsets and steps, also of the subqueries around it: it is read at sums of their multiples. */
+  /**
+   * The offsets and steps that shift the times at which the series is read, including those of outer
+   * subqueries.
+   */
   readonly shifts?: readonly Duration[];
 }
 
-/** Milliseconds, `$__rate_interval`, `$__range`, or another variable or a calculation. */
+/** A duration in milliseconds, or a placeholder for `$__rate_interval`, `$__range` or an unknown value. */
 export type Duration = number | keyof typeof variableDurations;
 
-/** The uses of an expression, or why it cannot be read. */
+/** The uses of all selectors in an expression, or the reason it cannot be parsed. */
 export type Analysis = { readonly uses: readonly Use[] } | { readonly problem: string };
 
 /**
- * Finds the use of each selector, in the order of the text.
+ * Finds how an expression uses each of its selectors, in the order they appear.
  *
- * @param expression - PromQL, which may have variables of Grafana. One that stands alone as a parameter, or
- *   as an operand beside series, is taken for a number; elsewhere for the name of any metric.
+ * @param expression - PromQL, which may contain Grafana variables. A variable that is a whole parameter,
+ *   or an operand next to series, counts as a number. Elsewhere it can be any metric name.
  */
 export function analyzeExpression(expression: string, timing?: Timing): Analysis {
   try {
@@ -103,12 +107,12 @@ export function analyzeExpression(expression: string, timing?: Timing): Analysis
   }
 }
 
-/** Whether a use can select series of a name. */
+/** Whether a selector's matchers on `__name__` accept this metric name. */
 export function admitsName({ matchers }: Pick<Use, "matchers">, name: string): boolean {
   return matchers.every((each) => each.label !== nameLabel || each.matches(name));
 }
 
-/** The names of all metrics that a use can select; undefined if they cannot be listed. */
+/** Returns all metric names that a selector can match; undefined if they cannot be listed, as for `.*`. */
 export function namesOf(use: Pick<Use, "matchers">): readonly string[] | undefined {
   const listed = use.matchers.find((each) => each.label === nameLabel && each.literals());
   return listed?.literals()?.values.filter((name) => admitsName(use, name));
@@ -133,7 +137,7 @@ const operators = [
 ] as const;
 const comparisons = new Set(["==", "!=", ">", "<", ">=", "<=", "</", ">/"]);
 const scalarFunctions = new Set(["scalar", "time", "pi", "start", "end", "step", "range"]);
-/** Each series gives one, whatever its value is. */
+/** The PromQL functions that map every input series to one output series, whatever its value. */
 const valueFunctions =
   /^(?:abs|ceil|floor|round|exp|ln|log2|log10|sqrt|sgn|deg|rad|clamp_m..|a?(?:sin|cos|tan)h?|timestamp)$/;
 const unitMillis = { ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5, w: 6048e5, y: 31536e6 };
@@ -161,7 +165,7 @@ class Walk {
           reading: { ...demand.reading, range: durationOf(this.#syntax.textOf(second)) },
         });
       case "SubqueryExpr": {
-        // Without a step it has the server's `evaluation_interval`.
+        // A subquery without a step uses the server's `evaluation_interval`, which is not known here.
         const subqueryStep =
           third === undefined ? "unknown" : durationOf(this.#syntax.textOf(third));
         const { modifiers: all, shifts = [] } = demand.reading;
@@ -273,7 +277,8 @@ class Walk {
     const demand = demandOfCall(name, labels, isRange(argument), { ...outer, reading });
     this.visit(argument, demand);
     this.#visitParameters(all.slice(index + 1), outer);
-    // It reads this metric unless it is told another, and joins by labels of its own choice.
+    // With one argument, `info()` implicitly reads `target_info`, and chooses the labels to join on
+    // itself.
     if (name === "info" && all.length === 1) {
       const matchers = [new LabelMatcher(nameLabel, "=", "target_info")];
       this.uses.push({ ...demand, text: "target_info", matchers });
@@ -350,7 +355,10 @@ class Walk {
   }
 }
 
-/** @param labels - Its arguments that are strings. */
+/**
+ * Returns what a function call needs from its series argument. @param labels - The call's string
+ * arguments.
+ */
 function demandOfCall(
   name: string,
   labels: readonly string[],
@@ -359,7 +367,8 @@ function demandOfCall(
 ): Demand {
   if (name.startsWith("absent"))
     return { ...whole(demand.reading), merge: "presence", labels: only([]) };
-  // Whether the function of a range can be applied after the merge depends on what is merged.
+  // Pass the demand on unchanged: `replacement.ts` decides later whether a range function survives the
+  // merge.
   if (isOfRange || name === "sort" || name === "sort_desc") return demand;
   if (name === "label_replace" || name === "label_join") {
     const [made = ""] = labels;
@@ -375,7 +384,7 @@ function demandOfCall(
     : blocked(demand, `${name}()`);
 }
 
-/** Each series and each label matters. */
+/** Returns the strictest demand: no series may be merged, and every label is needed. */
 function whole(reading: Reading): Demand {
   return { merge: "none", labels: except([]), reading, obstacle: undefined, overwrittenLabels: [] };
 }
@@ -384,7 +393,11 @@ function blocked({ reading, merge, obstacle }: Demand, name: string): Demand {
   return { ...whole(reading), obstacle: merge === "none" ? obstacle : name };
 }
 
-/** For an operation that changes each value, and removes the name. @param merges - Those it commutes with. */
+/**
+ * Passes a demand through an operation that changes each value and removes the metric name.
+ *
+ * @param merges - The merges that give the same result before and after the operation.
+ */
 function through(demand: Demand, merges: readonly Merge[], name: string): Demand {
   const isKept = ["presence", "count", ...merges].includes(demand.merge);
   return isKept ? overwriting(demand, [nameLabel]) : blocked(demand, name);
@@ -401,7 +414,7 @@ function modified(reading: Reading, modifiers: string): Reading {
   return { ...reading, modifiers, shifts };
 }
 
-/** Reads a duration of PromQL. */
+/** Parses a PromQL duration, or the placeholder of a Grafana variable. */
 export function durationOf(text: string): Duration {
   if (text === variableDurations.rateInterval) return "rateInterval";
   if (text === variableDurations.dashboardRange) return "dashboardRange";

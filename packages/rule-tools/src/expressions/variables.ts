@@ -1,10 +1,10 @@
-/** Stands in PromQL for a variable of Grafana whose value is not known here. */
+/** The placeholder that replaces a Grafana variable of unknown value, so that the expression parses. */
 export const variableName = "__variable";
 
-/** Stands for one of Grafana's own, such as `$__range_s`, which are numbers. */
+/** The placeholder for Grafana's built-in numeric variables, such as `$__range_s`. */
 export const numberName = "__number";
 
-/** Durations that stand for variables, and that nobody would write. */
+/** The placeholders for Grafana variables that are durations. They are values that nobody would write. */
 export const variableDurations = {
   rateInterval: "99991y",
   dashboardRange: "99992y",
@@ -13,13 +13,14 @@ export const variableDurations = {
 
 const variable = String.raw`\$\{[^{}]*\}|\$\w+`;
 const tokens = new RegExp(
-  // A string that is not closed matches too, so that it is not searched again from each quote in it.
+  // An unclosed string also matches, so that the search does not restart at each quote inside it.
   String.raw`#.*|"(?:\\.|[^"\\])*"?|'(?:\\.|[^'\\])*'?|\x60[^\x60]*\x60?|(?:[\w.]|${variable})+|\S`,
   "g",
 );
 
 /**
- * Makes PromQL of an expression with variables of Grafana. In strings they stay: see {@link hasVariable}.
+ * Replaces Grafana variables with placeholders, so that the expression is valid PromQL. Variables inside
+ * strings are kept: see {@link hasVariable}.
  *
  * ```text
  * rate(x[$interval])   rate(x[99993y])         x{job=$job}   x{job="$_"}
@@ -45,7 +46,7 @@ export function replaceVariables(expression: string): string {
   });
 }
 
-/** Puts values in place of the variables outside of strings, where `valueOf` has one. */
+/** Replaces each Grafana variable outside strings with its value, if `valueOf` returns one. */
 export function substituteVariables(
   expression: string,
   valueOf: (name: string) => string | undefined,
@@ -60,12 +61,12 @@ export function substituteVariables(
   );
 }
 
-/** Whether a string contains a variable of Grafana. */
+/** Whether a text contains a Grafana variable, such as `$job` or `${job}`. */
 export function hasVariable(text: string): boolean {
   return new RegExp(variable).test(text);
 }
 
-/** A regular expression for all that a name with variables can stand for. */
+/** Turns a metric name that contains variables into a regular expression for all names it can stand for. */
 export function patternOfName(name: string): string {
   return name
     .split(new RegExp(`${variable}|${variableName}`))

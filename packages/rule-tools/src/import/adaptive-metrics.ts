@@ -1,9 +1,9 @@
 /**
- * Rules of Grafana's Adaptive Metrics. One rule holds for a metric: that with its exact name, or else
- * the first one whose prefix or suffix it has.
+ * Converts the rules of Grafana's Adaptive Metrics. There, one rule applies to each metric: the one with
+ * its exact name, or else the first whose prefix or suffix matches.
  *
- * Grafana stores each aggregation under the metric's name and picks one when it is queried. Here the sum
- * keeps the name, and the others get one such as `requests:max`.
+ * Grafana stores all aggregations under the metric's name and picks one at query time. Here the sum
+ * keeps the name, and the other aggregations get names such as `requests:max`.
  */
 import { formatSelector, type MatchOperator, sameName } from "@quorate/rules";
 import { type Conversion, type PlainRule, Refusal } from "./conversion.ts";
@@ -12,18 +12,18 @@ import type { Section } from "./find-sections.ts";
 
 interface Pattern {
   readonly metric: string;
-  /** `exact`, `prefix` or `suffix`. */
+  /** The rule's `match_type`: `exact`, `prefix` or `suffix`. */
   readonly type: string;
 }
 
-/** The type of series that each kind of sum is for. */
+/** Maps each sum aggregation of Adaptive Metrics to the type of series that it is meant for. */
 const sums = new Map([
   ["sum", "gauge"],
   ["sum:counter", "counter"],
   ["sum:histogram", "counter"],
 ]);
 
-/** Converts lists of rules or recommendations. */
+/** Converts lists of Adaptive Metrics rules or recommendations into aggregation rules. */
 export function convertAdaptiveMetrics(sections: readonly Section[], conversion: Conversion): void {
   const hasSegments = sections.some(({ owners }) => fieldsOf(owners[0]?.["segment"])["selector"]);
   const all = sections.flatMap(({ value }) => listOf(value).map(fieldsOf));
@@ -67,7 +67,10 @@ export function convertAdaptiveMetrics(sections: readonly Section[], conversion:
   }
 }
 
-/** @param others - Those that come first. */
+/**
+ * Builds a rule's selector. @param others - The patterns that take precedence, whose metrics are
+ * excluded.
+ */
 function selectorOf(own: Pattern, others: readonly Pattern[]): string {
   if (own.metric === "") throw new Refusal("it has no metric");
   if (!["exact", "prefix", "suffix"].includes(own.type))
@@ -111,7 +114,7 @@ function rulesOf(rule: Fields, name: string, match: string): readonly PlainRule[
     match,
     dropInputs,
     ...(by.length > 0 ? { by: by.filter((label) => label !== "__name__") } : { without }),
-    // Grafana's defaults.
+    // The fallback values are Grafana's defaults.
     interval: textOf(rule["aggregation_interval"]) || "1m",
     lateness: textOf(rule["aggregation_delay"]) || "90s",
   };
@@ -120,7 +123,8 @@ function rulesOf(rule: Fields, name: string, match: string): readonly PlainRule[
     ...common,
     name,
     record: dropInputs ? sameName : renamed,
-    // With both kinds, each series is summed as what it is.
+    // If the rule has both `sum` and `sum:counter`, set no type, so that each series is summed as its
+    // own type.
     type: secondType === undefined ? type : undefined,
   };
   const others = { ...common, name: `${name}: ${outputs.join(", ")}`, outputs, record: renamed };

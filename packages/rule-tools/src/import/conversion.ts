@@ -8,47 +8,52 @@ import {
   validateRules,
 } from "@quorate/rules";
 
-/** Something that was not carried over, or that has to be known about what was. */
+/** A note for the user about an import: a rule that was not converted, or a caveat about one that was. */
 export interface Remark {
-  /** Such as `rollup rule "latency"`. */
+  /** The part of the imported file that the remark is about, such as `rollup rule "latency"`. */
   readonly place: string;
-  /** Lower case, without a full stop. */
+  /** The remark's text, in lower case and without a full stop. */
   readonly problem: string;
-  /** Whether a rule was left out. */
+  /** Whether the remark reports a rule that was not converted. */
   readonly isRefusal: boolean;
 }
 
-/** No rule would give the numbers that the source gives. The message is a {@link Remark.problem}. */
+/** A rule cannot be converted, because no rule here gives the same numbers. The message becomes a remark. */
 export class Refusal extends Error {
   override readonly name = "Refusal";
 }
 
-/** An aggregation rule with the keys of a rule file. Those that are undefined are left out. */
+/** An aggregation rule with the same keys as in a rule file. Keys whose value is undefined are left out. */
 export type PlainRule = Readonly<Record<string, unknown>>;
 
-/** Rules made from another program's file. */
+/** Collects the rules converted from another program's file, and the remarks about them. */
 export class Conversion {
   readonly aggregationRules: AggregationDefinition[] = [];
   readonly mappingRules: MappingDefinition[] = [];
   readonly rollupRules: RollupDefinition[] = [];
   readonly remarks: Remark[] = [];
-  /** How many rules have each name. */
+  /** Counts how often each rule name has been used, to make duplicates unique. */
   readonly #names = new Map<string, number>();
   readonly #seen = new Set<string>();
 
-  /** Says something once. */
+  /** Adds a remark, unless the same one has already been added. */
   remark(place: string, problem: string): void {
     if (this.#isNew([place, problem])) this.remarks.push({ place, problem, isRefusal: false });
   }
 
-  /** Converts one rule, or notes why that is not possible. @returns Whether it was. */
+  /** Runs the conversion of one rule, and records a remark if it fails. @returns Whether it succeeded. */
   attempt(place: string, convert: () => void): boolean {
     const problem = problemOf(convert);
     if (problem !== undefined) this.remarks.push({ place, problem, isRefusal: true });
     return problem === undefined;
   }
 
-  /** Adds all of these rules or none. One that is there already would count twice. @throws {@link Refusal} */
+  /**
+   * Validates and adds rules, all or none. A duplicate of an earlier rule is skipped, because it would
+   * count samples twice.
+   *
+   * @throws {@link Refusal} if a rule is invalid.
+   */
   add(...rules: readonly PlainRule[]): void {
     for (const rule of readRules(rules)) {
       if (this.#isNew({ ...rule, name: "" }))
@@ -56,7 +61,7 @@ export class Conversion {
     }
   }
 
-  /** The name, or `name (2)` if a rule of that kind has it. */
+  /** Returns a unique rule name: `name`, or `name (2)` if a rule of this kind already uses it. */
   freeName(kind: string, name: string): string {
     const count = (this.#names.get(`${kind} ${name}`) ?? 0) + 1;
     this.#names.set(`${kind} ${name}`, count);
@@ -69,7 +74,7 @@ export class Conversion {
   }
 }
 
-/** Reads and checks rules as `apply` would. @throws {@link Refusal} */
+/** Parses and validates rules as `quoratectl rules apply` does. @throws {@link Refusal} if one is invalid. */
 export function readRules(rules: readonly PlainRule[]): readonly AggregationDefinition[] {
   return rules.flatMap((rule) => {
     const aggregationRules =
@@ -80,7 +85,7 @@ export function readRules(rules: readonly PlainRule[]): readonly AggregationDefi
   });
 }
 
-/** @returns Why a step of a conversion failed; undefined if it did not. */
+/** Runs a step of a conversion, and returns the reason it failed; undefined if it succeeded. */
 export function problemOf(step: () => void): string | undefined {
   try {
     step();

@@ -23,7 +23,7 @@ import type { Section } from "./find-sections.ts";
 
 const commonKeys = ["name", "filter", "tags", "storagePolicies"];
 
-/** Converts the sections `downsample` in the configuration of M3's coordinator. */
+/** Converts the `downsample` sections of an M3 coordinator's configuration into mapping and rollup rules. */
 export function convertDownsampleRules(sections: readonly Section[], conversion: Conversion): void {
   let isWhole = true;
   for (const downsample of sections.map(({ value }) => fieldsOf(value))) {
@@ -64,7 +64,7 @@ function toRollupRule(name: string, rule: Fields): Conversion["rollupRules"][num
   return {
     ...commonOf(name, rule),
     targets: [{ pipeline, storagePolicies: policiesOf(rule), resendEnabled: false }],
-    // With true, no mapping rule could drop the inputs.
+    // `keepOriginal: true` would stop mapping rules from dropping the input series.
     keepOriginal: false,
   };
 }

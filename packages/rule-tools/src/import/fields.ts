@@ -1,20 +1,23 @@
 import { Refusal } from "./conversion.ts";
 
-/** What a file in YAML holds, before anybody knows what it is. All scalars are texts. */
+/** An unvalidated YAML object. All its scalars are strings. */
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** @returns The value if it is an object, else one without fields. */
+/** Returns the value if it is an object, and otherwise an empty object. */
 export function fieldsOf(value: unknown): Fields {
   return isFields(value) ? value : {};
 }
 
-/** @returns The value if it is a list; a single value as a list of one; none as an empty one. */
+/** Returns the value as a list: a single value becomes a list of one, and a missing value an empty list. */
 export function listOf(value: unknown): readonly unknown[] {
   if (value === undefined || value === null) return [];
   return Array.isArray(value) ? value : [value];
 }
 
-/** @returns The texts of a list, or a single one. @throws {@link Refusal} if it has anything else. */
+/**
+ * Returns a field's string or strings as a list. @throws {@link Refusal} if the field holds anything
+ * else.
+ */
 export function textsOf(fields: Fields, key: string): readonly string[] {
   return listOf(fields[key]).map((value) => {
     if (typeof value === "string") return value;
@@ -22,12 +25,15 @@ export function textsOf(fields: Fields, key: string): readonly string[] {
   });
 }
 
-/** @returns Empty if there is none. */
+/** Returns the value if it is a string, and otherwise the empty string. */
 export function textOf(value: unknown): string {
   return typeof value === "string" ? value : "";
 }
 
-/** Reads a boolean of YAML 1.1, as Go's programs do. @throws {@link Refusal} */
+/**
+ * Reads a YAML 1.1 boolean such as `yes` or `off`, as Go programs do. @throws {@link Refusal} for other
+ * values.
+ */
 export function flagOf(fields: Fields, key: string): boolean {
   const value = fields[key] ?? "false";
   if (/^(true|yes|y|on)$/i.test(textOf(value))) return true;
@@ -35,18 +41,18 @@ export function flagOf(fields: Fields, key: string): boolean {
   throw new Refusal(`${key} is neither true nor false`);
 }
 
-/** Names of fields that are set and not among those known. */
+/** Returns the names of the fields that are set but not listed in `known`. */
 export function otherFields(value: Fields, known: readonly string[]): readonly string[] {
   return Object.keys(value).filter((name) => !known.includes(name) && value[name] !== null);
 }
 
-/** A field that nobody knows may change the results. @throws {@link Refusal} */
+/** Throws a {@link Refusal} if an unknown field is set, because that field might change the results. */
 export function checkFields(value: Fields, known: readonly string[]): void {
   const [other] = otherFields(value, known);
   if (other !== undefined) throw new Refusal(`the key "${other}" is not known`);
 }
 
-/** Whether a value is an object, and no list. */
+/** Whether a value is an object and not a list. */
 export function isFields(value: unknown): value is Fields {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }

@@ -1,30 +1,33 @@
 /**
- * Finds rules by their shape, wherever they are in a file. So Kubernetes' resources and lists, and the
- * values of Helm's charts, need no code of their own.
+ * Finds rules by their shape, anywhere in a file. Kubernetes resources, lists of them and Helm values
+ * therefore need no special code.
  */
 import { parseText, RuleDocumentError, type Tree } from "@quorate/rules";
 import { type Fields, fieldsOf, isFields, textOf } from "./fields.ts";
 
-/** A part of a file that has rules of one program. */
+/** A part of an imported file that holds rules in one program's format. */
 export interface Section {
   readonly format: "coordinator" | "prometheus" | "vmagent" | "adaptive";
-  /** The coordinator's `downsample`; otherwise a list of groups or rules. */
+  /** The `downsample` object for M3's coordinator; for other formats, a list of groups or rules. */
   readonly value: unknown;
-  /** The objects around it, innermost first. */
+  /** The objects that enclose the section, innermost first. */
   readonly owners: readonly Fields[];
 }
 
-/** A file cannot be imported. The message names it. */
+/** A file cannot be imported. The message names the file and the reason. */
 export class ImportError extends Error {
   override readonly name = "ImportError";
   readonly code = "invalid-import";
 }
 
-/** What a text must have to be taken for a file within the file, as in a ConfigMap. */
+/** Recognises a string value that is itself a rule file, as in a ConfigMap. */
 const embeddedRules =
   /^[ -]*(record|outputs|downsample):|"(record|outputs|drop_labels|keep_labels|drop)" *:/m;
 
-/** @throws {@link ImportError} if it is neither YAML nor JSON, or a file within it is not. */
+/**
+ * Finds the sections with rules. @throws {@link ImportError} if the file, or an embedded one, is not
+ * YAML or JSON.
+ */
 export function findSections(name: string, text: string): readonly Section[] {
   const sections: Section[] = [];
   const visit = (value: unknown, key: string, owners: readonly Fields[], isInner: boolean) => {
@@ -44,7 +47,7 @@ export function findSections(name: string, text: string): readonly Section[] {
 }
 
 function isEmbedded(key: string, text: string): boolean {
-  // kubectl keeps a copy of a resource there. Dashboards have such keys, too.
+  // Skip kubectl's copy of the resource, and Grafana dashboards, which have keys that look like rules.
   if (key.endsWith("/last-applied-configuration") || text.includes('"panels"')) return false;
   return embeddedRules.test(text);
 }
@@ -57,7 +60,7 @@ function formatOf(
   const { rules } = fieldsOf(value);
   const { mappingRules, rollupRules } = fieldsOf(rules);
   if ((mappingRules ?? rollupRules) !== undefined) return "coordinator";
-  // Its rules may be in a ConfigMap, or it may only remove duplicates.
+  // A `streamAggrConfig` without rules still matters: it may refer to a ConfigMap, or only deduplicate.
   if (key === "streamAggrConfig" && isFields(value) && !Array.isArray(rules)) return "vmagent";
   if (!Array.isArray(value)) return undefined;
   const items = value.map(fieldsOf);
@@ -65,7 +68,7 @@ function formatOf(
     items.some((item) => keys.some((each) => Object.hasOwn(item, each)));
   if (key === "groups" && has("rules")) return "prometheus";
   if (has("metric") && has("aggregations", "drop", "drop_labels", "keep_labels")) return "adaptive";
-  // Aggregation rules have these keys, too.
+  // A top-level `rules` list is Quorate's own format, which also has the keys `outputs` and `match`.
   if (key === "rules" && owners.length === 1 && !has("keep_metric_names")) return undefined;
   return has("outputs") && has("interval", "match") ? "vmagent" : undefined;
 }

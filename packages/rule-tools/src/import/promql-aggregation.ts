@@ -2,27 +2,30 @@ import { parser } from "@prometheus-io/lezer-promql";
 import { type LabelMatcher, operators, parseSelector, rangeFunctions } from "@quorate/rules";
 import { Refusal } from "./conversion.ts";
 
-/** An expression of the form `sum by (job) (rate(requests{code="500"}[5m]))`, and labels for its result. */
+/** A parsed expression of the form `sum by (job) (rate(requests{code="500"}[5m]))`, plus labels to add. */
 export interface Aggregation {
-  /** Such as `sum`. Undefined: each series stays by itself. */
+  /** The aggregation operator, such as `sum`; undefined if series are not merged. */
   readonly operator: string | undefined;
   readonly grouping: "by" | "without";
   readonly labels: readonly string[];
-  /** Such as `rate(5m)`. Undefined: the values themselves. */
+  /** The range function, such as `rate(5m)`; undefined if the current values are aggregated. */
   readonly over: string | undefined;
   readonly matchers: readonly LabelMatcher[];
-  /** An empty value removes the label. */
+  /** The labels to set on the result. An empty value removes the label. */
   readonly added: ReadonlyMap<string, string>;
 }
 
 type SyntaxNode = ReturnType<typeof parser.parse>["topNode"];
 
-/** It stops at the first error: recovering from errors can take more than linear time. */
+/** A parser that stops at the first error, because error recovery can take more than linear time. */
 const strictParser = parser.configure({ strict: true });
 const maxExpressionLength = 100_000;
 const maxDepth = 100;
 
-/** @throws {@link Refusal} if the expression has another form. */
+/**
+ * Parses a recording rule's expression. @throws {@link Refusal} unless it has the form of an {@link
+ * Aggregation}.
+ */
 export function parseAggregation(expression: string): Aggregation {
   if (expression.length > maxExpressionLength)
     throw new Refusal(`its expression is longer than ${maxExpressionLength} characters`);
@@ -36,7 +39,7 @@ export function parseAggregation(expression: string): Aggregation {
   }
 }
 
-/** What the operator of an outer aggregation and that of an inner one come to together. */
+/** Maps an outer and an inner operator to the single operator that gives the same result. */
 const combinedOperators = new Map([
   ["sum sum", "sum"],
   ["min min", "min"],
@@ -45,10 +48,10 @@ const combinedOperators = new Map([
 ]);
 
 /**
- * One aggregation that gives what `outer` makes of the results of `inner`.
+ * Combines two nested aggregations into one that gives the same result.
  *
- * @param outer - {@link canSelect} must hold. Its conditions on the name are left out.
- * @returns Undefined if there is none, as for an average of sums.
+ * @param outer - Must satisfy {@link canSelect}. Its matchers on the metric name are ignored.
+ * @returns Undefined if no single aggregation is equivalent, as for an average of sums.
  */
 export function compose(outer: Aggregation, inner: Aggregation): Aggregation | undefined {
   const isPlain = outer.operator === undefined || inner.operator === undefined;
@@ -67,7 +70,10 @@ export function compose(outer: Aggregation, inner: Aggregation): Aggregation | u
   };
 }
 
-/** Whether the conditions of `outer` on labels, other than the name, can hold for a result of `inner`. */
+/**
+ * Whether the label matchers of `outer`, apart from the metric name, can match an output series of
+ * `inner`.
+ */
 export function canSelect(outer: Aggregation, inner: Aggregation): boolean {
   return outer.matchers.every(
     (each) =>
@@ -81,7 +87,7 @@ function keeps({ grouping, labels }: Aggregation, label: string): boolean {
   return label !== "__name__" && labels.includes(label) === (grouping === "by");
 }
 
-/** Whether results have the value of a label that their inputs have. */
+/** Whether an aggregation's output series keep this label with the value from their input series. */
 function passes(aggregation: Aggregation, label: string): boolean {
   return keeps(aggregation, label) && !aggregation.added.has(label);
 }
@@ -141,7 +147,7 @@ function argumentsOf(node: SyntaxNode | null | undefined): readonly SyntaxNode[]
   return children;
 }
 
-/** A quoted name is read as the name of a metric in a selector would be. */
+/** Unquotes a label name, by parsing it as the quoted metric name of a selector. */
 function labelOf(text: string): string {
   if (!/^["'`]/.test(text)) return text;
   return parseSelector(`{${text}}`).alternatives[0]?.[0]?.value ?? text;

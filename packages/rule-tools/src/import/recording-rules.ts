@@ -1,10 +1,10 @@
 /**
- * Recording rules of Prometheus. The aggregator's results are not among its inputs, so a rule that reads
- * the results of another one is imported in one of two ways:
+ * Converts Prometheus recording rules. The aggregator never ingests its own output series, so a rule B
+ * that reads the output of a rule A is imported in one of two ways:
  *
  * ```text
- * the other one stays in Prometheus    as it is: Prometheus goes on sending those results
- * the other one is imported            both as one aggregation of the other one's inputs, if that is exact
+ * A stays in Prometheus    B is imported unchanged, and Prometheus keeps sending A's output
+ * A is imported too        A and B become one aggregation of A's inputs, if that is exact
  * ```
  */
 import { formatSelector, parseMillis, SeriesSelector } from "@quorate/rules";
@@ -17,11 +17,11 @@ interface Recording {
   readonly record: string;
   readonly rule: Fields;
   readonly group: Fields;
-  /** Whether vmalert evaluates it. */
+  /** Whether the rule is evaluated by vmalert, and so is MetricsQL. */
   readonly isMetricsql: boolean;
 }
 
-/** Those of vmalert that change no value are among them. */
+/** The keys allowed in a rule group, including those of vmalert that do not affect the values. */
 const groupKeys = [
   ...["name", "rules", "interval", "labels", "limit", "query_offset", "partial_response_strategy"],
   ...["type", "concurrency", "eval_delay", "eval_alignment", "debug", "notifier_headers"],
@@ -29,7 +29,10 @@ const groupKeys = [
 const ruleKeys = ["record", "expr", "labels", "annotations", "debug", "update_entries_limit"];
 const maxChainLength = 100;
 
-/** Converts the recording rules of all groups, as far as they aggregate one selector. */
+/**
+ * Converts the recording rules of all groups. Only rules that aggregate a single selector can be
+ * converted.
+ */
 export function convertRecordingRules(sections: readonly Section[], conversion: Conversion): void {
   const all = sections.flatMap(({ value, owners }) => {
     const isMetricsql = owners.some(({ kind }) => kind === "VMRule");
@@ -80,10 +83,10 @@ export function convertRecordingRules(sections: readonly Section[], conversion: 
   }
 }
 
-/** Finds what each rule comes to in terms of the series that the aggregator gets. */
+/** Resolves chains of recording rules, so that each rule reads only series that the aggregator ingests. */
 class Resolver {
   readonly #byRecord = new Map<string, Recording[]>();
-  /** A text says why there is none. */
+  /** Each rule's resolved aggregation, or a string with the reason it cannot be imported. */
   readonly #resolved = new Map<Recording, Aggregation | string>();
   #depth = 0;
 
@@ -103,7 +106,7 @@ class Resolver {
     return typeof this.#outcomeOf(recording) !== "string";
   }
 
-  /** @throws {@link Refusal} */
+  /** Returns a rule's resolved aggregation. @throws {@link Refusal} if the rule cannot be imported. */
   resolve(recording: Recording): Aggregation {
     const outcome = this.#outcomeOf(recording);
     if (typeof outcome === "string") throw new Refusal(outcome);
@@ -130,7 +133,7 @@ class Resolver {
     const names = selector.names();
     const records = names ?? [...this.#byRecord.keys()].filter((name) => selector.admitsName(name));
     const makers = records.flatMap((name) => this.makersOf(name));
-    // The empty text marks those that wait for this one.
+    // An empty string marks a rule that is still being resolved, so meeting one means a cycle.
     if (this.#depth > maxChainLength || makers.some((each) => this.#resolved.get(each) === ""))
       throw new Refusal("it can read its own results");
     const read = makers.filter(
@@ -164,7 +167,7 @@ function aggregationOf({ record, rule, group, isMetricsql }: Recording): Aggrega
   return { ...aggregation, added: new Map(labels.map(([name, value]) => [name, textOf(value)])) };
 }
 
-/** Without one, a group has Prometheus' default. */
+/** Returns the evaluation interval of a rule's group, or Prometheus' default of one minute. */
 function intervalOf({ group }: Recording): string {
   return durationOf(group["interval"]) ?? "1m";
 }
@@ -187,7 +190,8 @@ function plainRuleOf(
     record,
     dropInputs: false,
     labels: Object.fromEntries(added),
-    // PromQL adds the values of counters, and not what they have grown by.
+    // PromQL's `sum` adds the current values of counters, not their increases, so treat the inputs as
+    // gauges.
     type: operator === "sum" && over === undefined ? "gauge" : undefined,
     lateness: durationOf(group["query_offset"] ?? group["eval_delay"]),
   };

@@ -1,20 +1,21 @@
-/** The steps of vmagent's relabeling that an aggregation rule can say exactly. */
+/** Converts those relabeling steps of vmagent that an aggregation rule can express exactly. */
 import { LabelMatcher } from "@quorate/rules";
 import { Refusal } from "./conversion.ts";
 import { type Fields, fieldsOf, listOf, otherFields, textOf, textsOf } from "./fields.ts";
 
-/** What `input_relabel_configs` come to. */
+/** The combined effect of vmagent's `input_relabel_configs`. */
 export interface InputRelabeling {
-  /** Further conditions for a series to be aggregated. */
+  /** Additional matchers that a series must satisfy to be aggregated. */
   readonly matchers: readonly LabelMatcher[];
   readonly dropped: readonly string[];
 }
 
 /**
- * Takes `keep` and `drop` by one label, and `labeldrop` of a list of names.
+ * Converts `input_relabel_configs`. Supports `keep` and `drop` on one label, and `labeldrop` of listed
+ * names.
  *
- * @param before - Labels that are gone when it begins.
- * @throws {@link Refusal}
+ * @param before - The labels that are already dropped before relabeling starts.
+ * @throws {@link Refusal} for any other step.
  */
 export function readInputRelabeling(entry: Fields, before: readonly string[]): InputRelabeling {
   const matchers: LabelMatcher[] = [];
@@ -40,17 +41,18 @@ export function readInputRelabeling(entry: Fields, before: readonly string[]): I
   return { matchers, dropped: [...dropped] };
 }
 
-/** The name and the added labels of results. */
+/** The combined effect of `output_relabel_configs`: the name of the output series, and the labels added. */
 export interface OutputRelabeling {
   readonly record: string;
   readonly labels: Readonly<Record<string, string>>;
 }
 
 /**
- * Takes steps that set a label to a constant, and those that change the name in the same way for all.
+ * Converts `output_relabel_configs`. Supports steps that set a label to a constant, and steps that
+ * change every metric name in the same way.
  *
- * @param given - The name before, as `record` of a rule.
- * @throws {@link Refusal}
+ * @param given - The output name before relabeling, as a rule's `record` template.
+ * @throws {@link Refusal} for any other step.
  */
 export function readOutputRelabeling(entry: Fields, given: string): OutputRelabeling {
   let record = given;
@@ -79,7 +81,10 @@ export function readOutputRelabeling(entry: Fields, given: string): OutputRelabe
   return { record, labels: Object.fromEntries(labels) };
 }
 
-/** What the first group of a regular expression takes of a name, whatever the input is called. */
+/**
+ * Returns the part of a `record` template that the regex's first group captures; undefined if that is
+ * uncertain.
+ */
 function groupOf(regex: string, record: string): string | undefined {
   if (/^\(\.[*+]\)$/.test(regex)) return record;
   if (!/^\(\.[*+]\):\.[*+]$/.test(regex)) return undefined;

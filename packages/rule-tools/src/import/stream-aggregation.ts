@@ -1,4 +1,4 @@
-/** Stream aggregation of vmagent, as in `lib/streamaggr` of VictoriaMetrics. */
+/** Converts vmagent's stream aggregation rules, following `lib/streamaggr` in VictoriaMetrics. */
 import {
   formatSelector,
   type LabelMatcher,
@@ -21,12 +21,12 @@ import {
 import type { Section } from "./find-sections.ts";
 import { readInputRelabeling, readOutputRelabeling } from "./relabeling.ts";
 
-/** Outputs that need `over: samples` to mean what they mean in vmagent. */
+/** The outputs that vmagent computes over all samples of a window. Here they need `over: samples`. */
 const sampleOperators = ["avg", "min", "max", "stddev", "stdvar"];
-/** Outputs that depend on which series a sample is of. */
+/** The outputs that track each input series separately, and so change if two series are mixed. */
 const seriesOutputs = /^(total|increase|rate_|count_series)/;
 
-/** Keys whose purpose the aggregator serves in its own way. */
+/** The vmagent settings that are not converted, each with a remark on what the aggregator does instead. */
 const notes: Readonly<Record<string, string>> = {
   staleness_interval: "a series is forgotten after the aggregator's --series-ttl instead",
   ignore_first_sample_interval: "first values count after the aggregator's --settling instead",
@@ -40,7 +40,10 @@ const keys = [
   ...["flush_on_shutdown", "enable_windows", "ignore_old_samples", ...Object.keys(notes)],
 ];
 
-/** Converts lists of vmagent's rules, with the settings that a VMAgent or Helm's values have beside them. */
+/**
+ * Converts lists of vmagent rules, together with the settings beside them in a VMAgent resource or Helm
+ * values.
+ */
 export function convertStreamAggregation(
   sections: readonly Section[],
   conversion: Conversion,
@@ -60,7 +63,7 @@ export function convertStreamAggregation(
         conversion.add(...rulesOf(entry, settings));
         for (const [key, note] of Object.entries(notes))
           if (!/^(false|0)?$/.test(textOf(entry[key]))) conversion.remark(place, `${key}: ${note}`);
-        conversion.remark("stream aggregation", originalsOf(settings));
+        conversion.remark("stream aggregation", passThroughAdviceOf(settings));
       });
     }
     if (owners.some((owner) => Object.keys(owner).some((key) => /relabelConfig$/i.test(key))))
@@ -73,14 +76,17 @@ export function convertStreamAggregation(
   }
 }
 
-/** `keepInput` and the like, which Helm's values spell as flags: `streamAggr.keepInput`. */
+/**
+ * Reads settings such as `keepInput`, removing the prefix that Helm values give them
+ * (`streamAggr.keepInput`).
+ */
 function settingsOf(owner: Fields = {}): Fields {
   return Object.fromEntries(
     Object.entries(owner).map(([key, value]) => [key.replace(/^.*streamAggr\./, ""), value]),
   );
 }
 
-/** Of each `streamAggrConfig` without rules, by the name of the ConfigMap that has them. */
+/** Collects each `streamAggrConfig` whose rules are in a ConfigMap, keyed by that ConfigMap's name. */
 function settingsOfConfigMaps(
   sections: readonly Section[],
   conversion: Conversion,
@@ -104,7 +110,10 @@ function settingsOfConfigMaps(
   return found;
 }
 
-/** A VMAgent's own `streamAggrConfig` comes before that of each receiver. */
+/**
+ * Refuses a receiver's rules if the VMAgent also has a global `streamAggrConfig`, which vmagent runs
+ * first.
+ */
 function checkIsFirst([own, ...others]: readonly Fields[]): void {
   if (others.some(({ streamAggrConfig }) => isFields(streamAggrConfig) && streamAggrConfig !== own))
     throw new Refusal(
@@ -112,7 +121,10 @@ function checkIsFirst([own, ...others]: readonly Fields[]): void {
     );
 }
 
-/** Whether a flag holds for these rules, for those before them, or not at all, is up to the operator that runs vmagent. */
+/**
+ * Refuses rules if `extraArgs` has stream aggregation flags, since it is unclear which rules they apply
+ * to.
+ */
 function checkHasNoFlags([own, ...others]: readonly Fields[]): void {
   const flag = others
     .flatMap(({ extraArgs }) => (extraArgs === own ? [] : Object.keys(fieldsOf(extraArgs))))
@@ -123,7 +135,7 @@ function checkHasNoFlags([own, ...others]: readonly Fields[]): void {
     );
 }
 
-function originalsOf(settings: Fields): string {
+function passThroughAdviceOf(settings: Fields): string {
   if (!flagOf(settings, "dropInput"))
     return "to pass on the series that no rule drops, start the aggregator with --originals send";
   return flagOf(settings, "keepInput")
@@ -167,12 +179,12 @@ function rulesOf(entry: Fields, settings: Fields): readonly PlainRule[] {
     replicaLabel,
     dedupInterval,
   };
-  // vmagent also drops what its relabeling keeps from being aggregated.
+  // vmagent also drops matched series that its relabeling excludes from aggregation, so add a drop rule.
   return matchers.length > 0 && dropInputs ? [rule, { match: matchOf([]), outputs: [] }] : [rule];
 }
 
 function outputsOf(entry: Fields): readonly string[] {
-  // YAML cuts `[quantiles(0.5, 0.9)]` at the comma.
+  // YAML splits `[quantiles(0.5, 0.9)]` at the comma, so join the items and split outside parentheses.
   const outputs =
     textsOf(entry, "outputs")
       .join()
@@ -185,7 +197,7 @@ function outputsOf(entry: Fields): readonly string[] {
   return outputs;
 }
 
-/** As vmagent names its results: `requests:1m_by_job_total`, with the interval as it is written. */
+/** Builds the `record` template for vmagent's output names, such as `requests:1m_by_job_total`. */
 function recordOf(entry: Fields): string {
   const name = textsOf(entry, "without").includes("__name__") ? "" : sameName;
   if (flagOf(entry, "keep_metric_names")) return name;
@@ -196,7 +208,7 @@ function recordOf(entry: Fields): string {
   return `${name}:${textOf(entry["interval"])}${parts.join("")}_\${output}`;
 }
 
-/** In vmagent an empty `by` is as none, and keeps each series by itself. */
+/** Converts `by` and `without`. In vmagent an empty `by` means no grouping: each series stays separate. */
 function groupingOf(
   entry: Fields,
   dropped: readonly string[],
@@ -210,7 +222,10 @@ function groupingOf(
   return { without: all.filter((label) => label !== "__name__" && label !== replicaLabel) };
 }
 
-/** Series that differ only in dropped labels are one for vmagent. Most outputs do not notice that. */
+/**
+ * Picks the `replicaLabel` from the dropped input labels. vmagent treats series that differ only in
+ * dropped labels as one series, which matters only for deduplication and for outputs such as `total`.
+ */
 function replicaLabelOf(
   dropped: readonly string[],
   removesDuplicates: boolean,

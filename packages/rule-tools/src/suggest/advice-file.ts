@@ -13,9 +13,9 @@ const headings: Readonly<Record<LeftAlone["cause"], string>> = {
 };
 
 /**
- * Writes advice as a rule file, with the reasons as comments.
+ * Formats suggested rules as a rule file, with the reasons as comments.
  *
- * @param head - Lines of a comment at its top.
+ * @param head - The lines of the comment at the start of the output.
  */
 export function formatAdvice({ suggestions, leftAlone }: Advice, head: readonly string[]): string {
   const rules =
@@ -45,7 +45,10 @@ function ruleText({ series, seriesAfter, readBy, intervalReason, rule }: Suggest
   return comment(lines, "  ") + formatRules({ aggregationRules: [rule] }).replace(/^rules:\n/, "");
 }
 
-/** Titles and selectors are other people's texts: no line break of theirs may end the comment. */
+/**
+ * Formats lines as YAML comments. Line breaks are replaced, so that a title or selector cannot end the
+ * comment.
+ */
 function comment(lines: readonly string[], indent = ""): string {
   return lines
     .map((line) => `${`${indent}# ${line.replace(/[\p{Cc}\s]/gu, " ")}`.trimEnd()}\n`)

@@ -1,10 +1,10 @@
 /**
- * Which metrics and labels cost the most series.
+ * Finds the metrics and labels that account for the most series.
  *
- * To remove one label often saves nothing, because others tell the same series apart: `instance` as well as
- * `pod` does, and each of them determines `node`. So for each label, the others are kept one after the
- * other, those with few values first, unless with that the kept ones would determine it. What is left
- * has to go with it:
+ * Removing one label often saves nothing, because other labels distinguish the same series: `instance`
+ * does so as well as `pod`, and both determine `node`. So for each label, the search finds the labels
+ * that must be removed with it. It tries to keep the others one by one, those with few values first,
+ * unless the kept labels would then determine the label:
  *
  * ```text
  * pod    keeps code, node    removes instance, pod
@@ -16,29 +16,35 @@ import type { MetricSeries } from "./metric-series.ts";
 import { refine } from "./partition.ts";
 import type { SeriesTable } from "./series-table.ts";
 
-/** What one metric costs. */
+/** The number of series of one metric, and how many could be saved by removing labels. */
 export interface MetricCost {
   readonly name: string;
   readonly series: number;
-  /** How many values each label has. */
+  /** The number of distinct values of each label. */
   readonly labels: Readonly<Record<string, number>>;
-  /** The greatest saving first. */
+  /** The sets of labels that could be removed, the greatest saving first. */
   readonly removals: readonly Removal[];
 }
 
-/** What is left of a metric without some labels. */
+/** The number of series that remain, and that are saved, if a metric is aggregated without some labels. */
 export interface Removal {
   readonly without: readonly string[];
   readonly series: number;
   readonly saved: number;
 }
 
-/** The time grows with the square of their number. Those with the fewest values are always kept. */
+/**
+ * The most labels searched, since the time is quadratic. Beyond it, the labels with the fewest values
+ * are kept.
+ */
 const searchedLabelsMax = 24;
-/** A label that makes less than 5 % more series counts as determined: two pods may share an address. */
-const leastGrowth = 1.05;
+/**
+ * A label that adds less than 5 % more series counts as determined by the others: two pods may share an
+ * address.
+ */
+const leastSeriesFactor = 1.05;
 
-/** The metrics with the most series, one after the other. */
+/** Yields the `count` metrics with the most series, largest first. */
 export function* costliestMetrics(table: SeriesTable, count: number): Generator<MetricCost> {
   const all = [...table.metrics.values()].sort(
     (one, other) => other.count - one.count || compareUtf8(one.name, other.name),
@@ -59,10 +65,10 @@ export function* costliestMetrics(table: SeriesTable, count: number): Generator<
   }
 }
 
-/** @param labels - Those with the most values first. */
+/** Finds the sets of labels worth removing. @param labels - Sorted by number of values, highest first. */
 function removalsOf(series: MetricSeries, labels: readonly string[]): readonly Removal[] {
   const varying = series.labelsWithin({ firsts: new Int32Array(series.count), count: 1 });
-  // Buckets and quantiles cannot be merged.
+  // Never remove `le` or `quantile`, because different buckets or quantiles cannot be merged.
   const searched = labels
     .filter((label) => varying.has(label) && label !== "le" && label !== "quantile")
     .slice(0, searchedLabelsMax)
@@ -76,10 +82,10 @@ function removalsOf(series: MetricSeries, labels: readonly string[]): readonly R
     for (const [other, otherColumn] of columns) {
       if (other === label) continue;
       const finer = refine(kept, otherColumn);
-      if (refine(finer, column).count >= finer.count * leastGrowth) kept = finer;
+      if (refine(finer, column).count >= finer.count * leastSeriesFactor) kept = finer;
       else without.push(other);
     }
-    if (refine(kept, column).count < kept.count * leastGrowth) continue;
+    if (refine(kept, column).count < kept.count * leastSeriesFactor) continue;
     const removal = { without: without.sort(compareUtf8), series: kept.count };
     removals.set(JSON.stringify(without), { ...removal, saved: series.count - kept.count });
   }

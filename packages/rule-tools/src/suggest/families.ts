@@ -2,17 +2,20 @@ import type { FamilyTypes, Role } from "../family-types.ts";
 import type { MetricSeries } from "./metric-series.ts";
 import type { SeriesTable } from "./series-table.ts";
 
-/** Metrics that one rule must treat alike: the parts of a histogram or summary, or a single one. */
+/** The metrics that one rule must treat alike: the parts of a histogram or summary, or a single metric. */
 export interface Family {
   readonly name: string;
   readonly members: readonly MetricSeries[];
-  /** Undefined if neither metadata nor its labels say it. */
+  /**
+   * The family's type, where `events` is a StatsD timer or set; undefined if neither metadata nor labels
+   * show it.
+   */
   readonly role: Role | "events" | undefined;
-  /** Of series. */
+  /** The number of series in all members together. */
   readonly count: number;
 }
 
-/** Puts the metrics of a table into families. */
+/** Groups the metrics of a table into families, such as a histogram's `_bucket`, `_sum` and `_count`. */
 export function familiesOf({ metrics }: SeriesTable, types: FamilyTypes): readonly Family[] {
   const families = new Map<string, Family>();
   for (const series of metrics.values()) {

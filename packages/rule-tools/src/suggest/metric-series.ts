@@ -1,12 +1,15 @@
 import { mix, partition, type Partition } from "./partition.ts";
 
-/** The label of each pair of label and value, by the number of the pair. */
+/** Maps the number of each distinct label-value pair to the label's name. */
 export type Pairs = string[];
 
-/** The series of one name, as rows of the numbers of their pairs, in the order of the labels. */
+/**
+ * The series of one metric. Each series is a row with the numbers of its label-value pairs, in label
+ * order.
+ */
 export class MetricSeries {
   readonly name: string;
-  /** What senders have said of single series. */
+  /** The types that senders have declared for individual series of this metric. */
   readonly statedTypes: Set<string> = new Set();
   readonly #pairs: Pairs;
   readonly #rows = new Rows();
@@ -28,7 +31,7 @@ export class MetricSeries {
     if (type !== undefined) this.statedTypes.add(type);
   }
 
-  /** How many values each label has, not counting its absence. */
+  /** Returns the number of distinct values of each label. A missing label does not count as a value. */
   labels(): ReadonlyMap<string, number> {
     if (this.#labels !== undefined) return this.#labels;
     const counts = new Map<string, number>();
@@ -39,7 +42,10 @@ export class MetricSeries {
     return (this.#labels = counts);
   }
 
-  /** For each series a number that stands for its value of a label; -1 where it has none. */
+  /**
+   * Returns a number for each series that identifies its value of `label`; -1 if the series lacks the
+   * label.
+   */
   column(label: string): Int32Array {
     const { cells, ends, count } = this.#rows;
     const column = new Int32Array(count).fill(-1);
@@ -49,7 +55,7 @@ export class MetricSeries {
     return column;
   }
 
-  /** Groups the series that differ only in some labels. */
+  /** Groups together the series that become identical when the `removed` labels are taken away. */
   groupsWithout(removed: ReadonlySet<string>): Partition {
     const { cells, ends, count } = this.#rows;
     const kept = new Rows();
@@ -70,7 +76,7 @@ export class MetricSeries {
     );
   }
 
-  /** The labels in which series of one group differ. To keep any other label costs no series. */
+  /** Returns the labels that vary within a group. Any other label can be kept without adding series. */
   labelsWithin({ firsts }: Partition): ReadonlySet<string> {
     const labels = new Set<string>();
     const { cells, ends } = this.#rows;
@@ -96,7 +102,7 @@ export class MetricSeries {
 
 class Rows {
   cells: Int32Array = new Int32Array(16);
-  /** Where each row ends in the cells. */
+  /** The index in `cells` at which each row ends. */
   ends: Int32Array = new Int32Array(4);
   count = 0;
   #size = 0;

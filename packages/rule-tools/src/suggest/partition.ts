@@ -1,12 +1,12 @@
-/** Rows in groups. */
+/** A division of numbered rows into groups. */
 export interface Partition {
-  /** For each row, the first row of its group. */
+  /** Maps each row to the first row of its group, which identifies the group. */
   readonly firsts: Int32Array;
-  /** Of groups. */
+  /** The number of groups. */
   readonly count: number;
 }
 
-/** Groups rows exactly: hashes only say where to look. */
+/** Groups equal rows with a hash table. `isSame` decides, so hash collisions do not affect the result. */
 export function partition(
   rowCount: number,
   hashOf: (row: number) => number,
@@ -29,7 +29,7 @@ export function partition(
   return { firsts, count };
 }
 
-/** Divides groups by a number that each row has. */
+/** Splits each group further, so that its rows also have the same value in `column`. */
 export function refine({ firsts }: Partition, column: Int32Array): Partition {
   return partition(
     firsts.length,
@@ -38,7 +38,7 @@ export function refine({ firsts }: Partition, column: Int32Array): Partition {
   );
 }
 
-/** Adds a number to a hash. */
+/** Mixes a number into a running hash. */
 export function mix(hash: number, value: number): number {
   const product = Math.imul(hash ^ (value + 1), 0x85ebca77);
   return product ^ (product >>> 15);

@@ -1,24 +1,24 @@
 import type { PlacedExpression } from "../expressions/find-expressions.ts";
 import { admitsName, analyzeExpression, namesOf, type Use } from "../expressions/uses.ts";
 
-/** One selector of an expression. */
+/** One selector in a dashboard, alert or query, which reads some metrics. */
 export interface Reader {
   readonly use: Use;
-  /** For messages. */
+  /** The title, file and line of the expression, for messages. */
   readonly place: string;
 }
 
-/** An expression that cannot be analysed. */
+/** An expression that could not be parsed as PromQL. */
 export interface UnreadableExpression {
   readonly place: string;
   readonly text: string;
   readonly problem: string;
 }
 
-/** Finds the expressions that read a metric. */
+/** An index from metric names to the expressions that read them. */
 export class Readers {
   readonly unreadable: readonly UnreadableExpression[];
-  /** Of distinct expressions that could be analysed. */
+  /** The number of distinct expressions that could be parsed. */
   readonly count: number;
   readonly #byName = new Map<string, Reader[]>();
   readonly #others: Reader[] = [];
@@ -40,7 +40,10 @@ export class Readers {
     this.count = texts.size - unreadable.length;
   }
 
-  /** Also those whose other conditions no series meets now: such a series may come. */
+  /**
+   * Returns the selectors that accept a metric name. Other matchers are ignored, as a matching series
+   * may appear.
+   */
   of(name: string): readonly Reader[] {
     const others = this.#others.filter(({ use }) => admitsName(use, name));
     return [...(this.#byName.get(name) ?? []), ...others];

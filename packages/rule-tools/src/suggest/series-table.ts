@@ -3,8 +3,8 @@ import { detached, nameLabel } from "../labels.ts";
 import { MetricSeries, type Pairs } from "./metric-series.ts";
 
 /**
- * Distinct series by name. Each pair of label and value is kept once, and a series is a row of their
- * numbers: four bytes a label.
+ * A compact table of distinct series, grouped by metric name. Each label-value pair is stored once and
+ * numbered, so a series takes four bytes per label.
  */
 export class SeriesTable {
   readonly #metrics = new Map<string, MetricSeries>();
@@ -12,7 +12,7 @@ export class SeriesTable {
   readonly #pairs: Pairs = [];
   #count = 0;
 
-  /** Of series. */
+  /** The number of series in the table. */
   get count(): number {
     return this.#count;
   }
@@ -22,8 +22,8 @@ export class SeriesTable {
   }
 
   /**
-   * @param metric - Not one that is there already.
-   * @param type - What its sender says that it is.
+   * @param metric - A series that is not in the table yet.
+   * @param type - The type that its sender declares.
    */
   add({ name, labels }: Pick<Metric, "name" | "labels">, type?: string): void {
     let series = this.#metrics.get(name);

@@ -1,9 +1,11 @@
 /**
- * Finds for each metric the rule that saves most and changes the value of no known expression.
+ * Finds, for each metric, the rule that saves the most series without changing any known expression's
+ * value.
  *
- * 1. The labels that no expression needs are candidates.
- * 2. Of those, only the ones in which merged series differ are removed. The others cost nothing.
- * 3. Outputs and intervals are tried, the longest interval first, until all expressions keep their values.
+ * 1. The labels that no expression needs are candidates for removal.
+ * 2. Only candidates that vary among the merged series are removed, since keeping the others costs
+ * nothing.
+ * 3. Intervals are tried from longest to shortest, until all expressions keep their values.
  */
 import { compareUtf8 } from "@quorate/encoding";
 import {
@@ -29,50 +31,52 @@ import { familiesOf, type Family } from "./families.ts";
 import type { Reader, Readers } from "./readers.ts";
 import type { SeriesTable } from "./series-table.ts";
 
-/** What is known. */
+/** The series, metadata and expressions on which suggestions are based. */
 export interface SuggestInput {
   readonly table: SeriesTable;
   readonly types: FamilyTypes;
   readonly readers: Readers;
-  /** By the names of metrics, a stored rule that replaces or drops series of theirs. */
+  /** Maps a metric name to a stored rule that already replaces or drops some of its series. */
   readonly covered: ReadonlyMap<string, string>;
-  /** By the names of metrics. @default none is known */
+  /** The timing of samples, keyed by metric name. @default none is known */
   readonly cadences?: ReadonlyMap<string, readonly Cadence[]>;
 }
 
-/** Options of {@link suggestRules}. */
 export interface SuggestOptions {
-  /** The longest interval of a rule. */
+  /** The longest interval that a suggested rule may have. */
   readonly intervalMillis: number;
-  /** The shortest. Grafana makes `$__rate_interval` of it. */
+  /** The scrape interval: the shortest interval that a rule may have, and the basis of `$__rate_interval`. */
   readonly scrapeIntervalMillis: number;
-  /** The aggregator's. */
+  /** The aggregator's default lateness. */
   readonly latenessMillis: number;
-  /** Never removed, beside `le` and the labels of HA pairs. */
+  /** Labels that must never be removed, in addition to `le` and the replica labels of HA pairs. */
   readonly keptLabels: readonly string[];
-  /** A rule must save so many series. */
+  /** The fewest series that a rule must save to be suggested. */
   readonly leastSaving: number;
-  /** Whether counters and histograms that nothing reads lose the labels of their processes. */
+  /**
+   * Whether to suggest removing labels such as `pod` from counters and histograms that no expression
+   * reads.
+   */
   readonly aggregatesUnread: boolean;
-  /** The table has only these series, and rules are for no others. @default all */
+  /** The selector by which the table was filled. Suggested rules are restricted to it. @default all series */
   readonly scope?: SeriesSelector | undefined;
 }
 
-/** A rule, and what it does to the series that were seen. */
+/** A suggested rule, with the number of observed series before and after it. */
 export interface Suggestion {
   readonly metric: string;
   readonly series: number;
   readonly seriesAfter: number;
-  /** Of its series: a histogram has several. */
+  /** The metric names that the rule matches. A histogram has several. */
   readonly names: readonly string[];
-  /** The places of the expressions that read it. */
+  /** The locations of the expressions that read the metric. */
   readonly readBy: readonly string[];
-  /** Why the interval is not the longest. */
+  /** The reason why the rule's interval is shorter than the longest allowed. */
   readonly intervalReason?: string;
   readonly rule: AggregationDefinition;
 }
 
-/** A metric without a rule. */
+/** A metric for which no rule is suggested, with the reason. */
 export interface LeftAlone {
   readonly metric: string;
   readonly series: number;
@@ -80,20 +84,23 @@ export interface LeftAlone {
   readonly reason: string;
 }
 
-/** Rules by the series that they save, and the other metrics by their series. */
+/** The suggested rules, greatest saving first, and the metrics without a rule, most series first. */
 export interface Advice {
   readonly suggestions: readonly Suggestion[];
   readonly leftAlone: readonly LeftAlone[];
 }
 
-/** See the head of the file. */
+/**
+ * Suggests an aggregation rule for each metric where one saves enough series and breaks no known
+ * expression.
+ */
 export function suggestRules(input: SuggestInput, options: SuggestOptions): Advice {
   const all = familiesOf(input.table, input.types)
     .toSorted((one, other) => other.count - one.count || compareUtf8(one.name, other.name))
     .map((family) => ({
       metric: family.name,
       series: family.count,
-      ...judge(family, input, options),
+      ...adviseOn(family, input, options),
     }));
   const saved = ({ series, seriesAfter }: Suggestion): number => series - seriesAfter;
   return {
@@ -108,11 +115,11 @@ type Refusal = Pick<LeftAlone, "cause" | "reason">;
 type Verdict = Omit<Suggestion, "metric" | "series"> | Refusal;
 type Method = Pick<Replacement, "output" | "over">;
 
-/** Labels are not worth losing for less than this share of a metric's series. */
+/** The smallest share of a metric's series that a rule must save to be worth losing labels. */
 const leastShare = 0.2;
-/** They divide an hour, so that the windows of all rules often begin together. */
+/** The intervals to try. All divide an hour, so that the windows of different rules often begin together. */
 const usualIntervalsMillis = [120, 60, 30, 20, 15, 10, 5, 2, 1].map((seconds) => seconds * 1_000);
-/** Labels that usually say which process or machine has counted. */
+/** Matches the labels that usually identify a process or machine, such as `instance` and `pod`. */
 const processLabel =
   /^(?:(?:exported|kubernetes|k8s|service)[_.])?(?:instance|pod|node|host|container_id)(?:[_.]?(?:name|id|uid|ip))?$/;
 
@@ -126,7 +133,7 @@ const unfitRoles: Readonly<Partial<Record<NonNullable<Family["role"]>, string>>>
   "native-histogram": "a native histogram may have custom buckets, which cannot be summed",
 };
 
-function judge(family: Family, input: SuggestInput, options: SuggestOptions): Verdict {
+function adviseOn(family: Family, input: SuggestInput, options: SuggestOptions): Verdict {
   const names = family.members.map(({ name }) => name).sort(compareUtf8);
   if (family.count <= options.leastSaving) return { cause: "small", reason: "it has few series" };
   const [stored] = names.flatMap((name) => input.covered.get(name) ?? []);
@@ -186,7 +193,10 @@ function typeOf(
   return refusal("no metadata says whether it is a counter or a gauge");
 }
 
-/** The labels to remove, how many series that leaves, and the labels that no option protects. */
+/**
+ * Returns the labels to remove, the number of series that then remain, and the labels that no option
+ * protects.
+ */
 function removalOf(
   { members }: Family,
   labels: readonly string[],
@@ -197,9 +207,11 @@ function removalOf(
   readonly count: number;
   readonly free: readonly string[];
 } {
-  // Without the labels of the scope, results could collide with series outside of it.
+  // Keep the labels that the scope matches on; otherwise outputs could collide with series outside the
+  // scope.
   const scoped = scope?.alternatives.flat().map(({ label }) => label) ?? [];
-  // A receiver that picks one of an HA pair must still tell them apart: their sum is twice the value.
+  // Keep the labels of HA pairs, so that the receiver can deduplicate. Summing both replicas doubles the
+  // value.
   const pair = [
     "replica",
     "prometheus_replica",
@@ -235,7 +247,10 @@ function whySavesLittle(
   return saved === 0 ? "a rule would save nothing" : `a rule would save only ${saved}`;
 }
 
-/** Names the expression that needs the most labels, if expressions are in the way. */
+/**
+ * Explains why a metric gets no rule. If expressions prevent one, names the one that needs the most
+ * labels.
+ */
 function refusalOf(
   { members, count }: Family,
   free: readonly string[],
@@ -291,7 +306,10 @@ function search(
   return { cause: "read", reason: objection ?? "" };
 }
 
-/** One name has one output, so the first expression that needs values decides which is tried. */
+/**
+ * Chooses the rule's output. A metric name can have only one, so the first expression that uses values
+ * decides.
+ */
 function methodOf({ role }: Family, readers: readonly Reader[], type: Replacement["type"]): Method {
   const use = readers.find((each) => each.use.merge !== "presence")?.use;
   if (use === undefined) return { output: type === "gauge" ? "max" : "sum" };
@@ -344,7 +362,8 @@ function ruleOf(
   );
   const filter = selectors.join(" or ");
   const aggregate = aggregateOf(replacement);
-  // Metadata comes later than the first samples, and until then the aggregator goes by the name.
+  // Set the type unless the name implies it: until metadata arrives, the aggregator guesses from the
+  // name.
   const isAsNamed = names.every(
     (name) => /_(?:total|sum|count|bucket)$/.test(name) === (replacement.type === "counter"),
   );
