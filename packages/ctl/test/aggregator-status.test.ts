@@ -18,7 +18,7 @@ const timeoutMillis = 120_000;
 const scratch = mkdtempSync(join(tmpdir(), "quorate-status-"));
 
 let store: ClusterProcesses;
-/** Answers, but is no aggregator. */
+/** A server that responds, but is not an aggregator. */
 let other: Server;
 before(async () => {
   store = await startStore("quorate");
@@ -46,9 +46,9 @@ async function start(id: string): Promise<{ program: ChildProgram; url: string }
     "listen-url": "http://127.0.0.1:0",
     "remote-write-url": `${urlOf(other)}/api/v1/write`,
     "data-dir": join(scratch, id),
-    // A replica waits that long for its state.
+    // This is how long a starting replica waits for its state.
     lateness: "100ms",
-    // One that was killed stays in the store.
+    // A killed instance stays in the store until its lease expires.
     "leader-ttl": "10m",
   };
   const words = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
@@ -63,7 +63,7 @@ function urlOf(server: Server): string {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** Until the store has as many candidates, and one of them knows that it leads. */
+/** Waits until the store has the expected number of candidates, and one of them reports that it leads. */
 async function untilShown(rows: RegExp): Promise<Outcome> {
   const end = performance.now() + timeoutMillis;
   for (;;) {
@@ -74,7 +74,7 @@ async function untilShown(rows: RegExp): Promise<Outcome> {
   }
 }
 
-test("the status names all instances, and the leadership goes to another one when asked to", async () => {
+test("status lists all instances, and resign hands the leadership to another replica", async () => {
   const none = await aggregator("status");
   assert.deepEqual([none.code, none.stdout], [1, ""]);
   assert.match(none.stderr, /^Nobody leads shard set 0: none of its instances runs/);

@@ -7,11 +7,10 @@ type Line = string | readonly string[];
 /** Runs command lines at one store. */
 export interface AtStore {
   readonly run: (line: Line, options?: HostOptions) => Promise<Outcome>;
-  /** Expects success. @returns Standard output. */
+  /** Runs a command line that must succeed, and returns its standard output. */
   readonly ok: (line: Line, options?: HostOptions) => Promise<string>;
 }
 
-/** See {@link AtStore}. */
 export function atStore(endpoints: () => string): AtStore {
   const run: AtStore["run"] = (line, options = {}) => {
     const environment = {

@@ -9,7 +9,7 @@ import { freePorts } from "../../../test/support/free-port.ts";
 import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
 import { atStore } from "./at-store.ts";
 
-test("a member is added, promoted and made the leader, and status follows until the majority is lost", async () => {
+test("a member is added, promoted and made the leader, and status reports each step and the loss of quorum", async () => {
   await using one = await startMemberInProcess(["--name=one"]);
   const { run, ok } = atStore(() => one.endpoint);
   const states = async (): Promise<string> =>
@@ -74,7 +74,7 @@ test("status does not count a new voter before it has a vote", async () => {
   assert.deepEqual([members[1].version, members[1].release.version], ["3.7.1", softwareVersion]);
 });
 
-test("a full store shows its alarm, and takes writes after compact, defrag and alarm disarm", async () => {
+test("a full store shows its alarm, and accepts writes after compact, defrag and alarm disarm", async () => {
   await using member = await startMemberInProcess(["--quota-backend-bytes=2000000"]);
   const { run, ok } = atStore(() => member.endpoint);
   const input = "x".repeat(200_000);

@@ -16,7 +16,7 @@ import { issue, save } from "../../../test/support/certificates.ts";
 import { ChildProgram } from "../../../test/support/child-program.ts";
 import { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
 
-test("the text of a key gives its bytes back, and shows what is invisible", () => {
+test("a key's text form round-trips to its bytes, and escapes invisible characters", () => {
   const part = fc.oneof(
     fc.uint8Array({ maxLength: 4 }),
     fc
@@ -31,7 +31,7 @@ test("the text of a key gives its bytes back, and shows what is invisible", () =
   assert.equal(keyText(Buffer.from("größe a\n\u202e")), "größe a\\x0a\\xe2\\x80\\xae");
 });
 
-test("quoratectl console lists and searches exactly the keys that a user may read, and lends no user", async () => {
+test("quoratectl console lists and searches exactly the keys that a user may read, and never acts as its own --user", async () => {
   await using cluster = await ClusterProcesses.start(1, {
     flags: ["--enable-console=false", "--bcrypt-cost=4"],
   });
@@ -130,7 +130,7 @@ test("the editor of one namespace rejects the rules of another", async () => {
   assert.match(await (await post("apply", rules)).text(), /is at version 2/);
 });
 
-test("a large catalog that is not read yet gives the names of its services first", async () => {
+test("while a large catalog loads, the services are listed by name", async () => {
   await using cluster = await ClusterProcesses.start(1);
   await using client = connect({ endpoints: cluster.endpoints });
   const keys = Array.from({ length: 2_000 }, (_, at) => `a%2F${at % 2}/node/${at}`);
@@ -144,7 +144,7 @@ test("a large catalog that is not read yet gives the names of its services first
   assert.equal((await read("first=names")).unreadInstances, undefined);
 });
 
-test("a narrow role sees its locks and Consul's semaphores, and no key that only looks like one", async () => {
+test("a restricted user sees its locks and Consul's semaphores, but no key that only looks like a lock", async () => {
   await using cluster = await ClusterProcesses.start(1, { flags: ["--bcrypt-cost=4"] });
   await using client = connect({ endpoints: cluster.endpoints });
   await using agent = await startAgent([`--endpoints=${cluster.endpoints.join()}`]);
@@ -190,7 +190,7 @@ test("a narrow role sees its locks and Consul's semaphores, and no key that only
   assert.equal(total, 2);
 });
 
-test("over TLS the console trusts the CA in the member's file, and without it calls nobody down", async (t) => {
+test("over TLS the console trusts the CA in the member's file, and without it reports no member as down", async (t) => {
   const folder = await mkdtemp(join(tmpdir(), "quorate-console-"));
   t.after(() => rm(folder, { recursive: true }));
   const ca = issue("ca", { isCa: true });
@@ -214,7 +214,7 @@ test("over TLS the console trusts the CA in the member's file, and without it ca
   }
 });
 
-test("a member serves its console under its own names only, and etcd's APIs under all", async () => {
+test("a member serves its console only for its own host names, and etcd's APIs for any", async () => {
   const statusOf = (endpoint: string, path: string, host: string): Promise<number | undefined> =>
     new Promise((resolve, reject) => {
       getPlain(`http://${endpoint}${path}`, { headers: { host } }, (response) =>

@@ -103,7 +103,7 @@ test("consul import copies what it can, says what it cannot, and can be repeated
   );
   assert.equal(await get("secret-1", "kv/?keys"), '["k1"]');
 
-  // The policy "shop" was made anew, and the old one goes only when nothing here has it.
+  // The policy "shop" was recreated; the old one is pruned only once no role or token links to it.
   responses = JSON.parse(JSON.stringify(responses).replaceAll(id(101), id(103)));
   assert.match(
     await ok(`${line} --prune`),

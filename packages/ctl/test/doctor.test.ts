@@ -9,7 +9,7 @@ import { CatalogKeys } from "@quorate/registry";
 import { startTestCluster, type TestCluster } from "@quorate/server/testing";
 import { type Outcome, quoratectl } from "./host.ts";
 
-/** They depend on the machine that runs the test. */
+/** Codes of findings that depend on the machine that runs the test. */
 const ofMachine = new Set(["disk-slow", "disk-low"]);
 
 function type(cluster: TestCluster, ...words: readonly string[]): Promise<Outcome> {
@@ -27,7 +27,7 @@ async function doctor(cluster: TestCluster, ...flags: readonly string[]) {
   return { ...diagnosis, findings, code, codes: findings.map((finding) => finding.code) };
 }
 
-/** Types the commands of a finding's first step. */
+/** Runs the commands of a finding's first step. */
 async function follow(cluster: TestCluster, finding: Finding | undefined): Promise<void> {
   for (const command of finding?.steps[0]?.commands ?? assert.fail("no finding")) {
     const words = command
@@ -50,7 +50,7 @@ test("doctor names what is wrong with the data, and its commands repair that", a
     );
   });
 
-  await t.test("keys deleted by mistake, but not with their lease", async () => {
+  await t.test("a mass deletion is reported, but the end of a lease is not", async () => {
     const { id: lease } = await client.lease.grant(600);
     const puts = (prefix: string, options = {}) =>
       Array.from({ length: 20 }, (_, at) => op.put(prefix + at, "x", options));

@@ -4,20 +4,20 @@ import { program } from "../src/commands.ts";
 import { type Host, type Context } from "../src/program/context.ts";
 import { runProgram } from "../src/program/program.ts";
 
-/** What a command line did. */
+/** The output and exit code of a command line. */
 export interface Outcome {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-/** The process around a command line, as far as a test says something about it. */
+/** The parts of the simulated process that a test can set. */
 export interface HostOptions {
   readonly environment?: Readonly<Record<string, string>>;
   readonly input?: string | Uint8Array;
-  /** Makes it a terminal, at which these lines are typed. Questions go to standard error. */
+  /** Simulates a terminal at which these lines are typed. Questions go to standard error. */
   readonly typed?: ReadonlyArray<string | (() => Promise<string>)>;
-  /** Gets what is written to standard output, at once. */
+  /** Called with each write to standard output. */
   readonly onOutput?: (data: Buffer) => void;
   readonly nowMillis?: number;
   readonly signal?: AbortSignal;

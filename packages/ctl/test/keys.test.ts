@@ -17,7 +17,7 @@ const { run, ok } = atStore(() => member.endpoint);
 const allBytes = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
 
 before(async () => {
-  // Fewer than import tries at first.
+  // The limit is below import's first batch size.
   member = await startMemberInProcess(["--max-txn-ops=100"]);
   client = connect({ endpoints: member.endpoint, defaultDeadlineMillis: 120_000 });
 });
@@ -61,7 +61,7 @@ test("a value is exact in a pipe, and escaped on a terminal", async () => {
 test("a range of several pages is read at one revision, up to the limit", async () => {
   const keys = await fill("page/", 2100);
   const pending: Array<Promise<DeleteResult>> = [];
-  // Sent before the second page is asked for.
+  // This write is sent before the second page is requested.
   const onOutput = (): void => void pending.push(client.delete("page/2099"));
   assert.equal(
     await ok("get page/ --prefix --keys-only", { onOutput }),

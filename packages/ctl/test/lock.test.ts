@@ -19,7 +19,7 @@ before(async () => {
 });
 after(() => member[Symbol.asyncDispose]());
 
-/** It has ended only when all processes that have its standard output have. */
+/** A started command counts as ended only once every process that shares its standard output has exited. */
 function start(...words: readonly string[]): ChildProgram {
   const main = fileURLToPath(new URL("../bin/quoratectl.js", import.meta.url));
   const environment = { ETCDCTL_ENDPOINTS: member.endpoint, ETCDCTL_COMMAND_TIMEOUT: "2m" };
@@ -29,7 +29,7 @@ function start(...words: readonly string[]): ChildProgram {
   });
 }
 
-test("commands run one at a time with growing tokens, and their exit code is passed on", async () => {
+test("commands run one at a time with increasing fencing tokens, and their exit code is passed on", async () => {
   const log = join(member.directory, "turns");
   const script = `echo $FENCING_TOKEN >> ${log}; sleep 0.1; echo $FENCING_TOKEN >> ${log}; exit 7`;
   const outcomes = await Promise.all(

@@ -8,7 +8,7 @@ import { formatTable } from "../src/program/table.ts";
 import { readSeries } from "../src/series/read-series.ts";
 import { SeriesIntake } from "../src/series/series-intake.ts";
 
-test("formatTable takes more rows than a call has arguments", () => {
+test("formatTable accepts more rows than a function call can have arguments", () => {
   assert.equal(
     formatTable(
       ["a"],

@@ -25,7 +25,7 @@ test("prints results to standard output and mistakes to standard error, and ends
   assert.equal(code, 128);
 });
 
-test("says nothing when the reader of its output has gone", async () => {
+test("exits silently when its output pipe is closed", async () => {
   const series = "for i in {1..3000}; do echo up$i; done";
   const explain =
     "quoratectl rules explain --originals send --file examples/rules/connections.yaml -o json";
@@ -34,7 +34,7 @@ test("says nothing when the reader of its output has gone", async () => {
   assert.equal(stderr, "");
 });
 
-test("Ctrl-C ends a server as it should, and interrupts what still reads", async () => {
+test("Ctrl-C shuts a server down cleanly, and interrupts a command that is reading input", async () => {
   const start = (words: readonly string[]): ChildProgram =>
     new ChildProgram(process.execPath, [main, "rules", ...words], {
       timeoutMillis,

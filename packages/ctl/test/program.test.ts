@@ -142,12 +142,12 @@ describe("runProgram", () => {
     });
   }
 
-  test("ends with the code and the sentence of a failure", async () => {
+  test("prints a Failure's message and exits with its code", async () => {
     const stderr = "Cannot read the disk: it is on fire\n";
     assert.deepEqual(await tool("keys fail"), { code: 6, stdout: "", stderr });
   });
 
-  test("helps, with examples, for the program, a group and a command", async () => {
+  test("prints help with examples for the program, a group and a command", async () => {
     assert.match((await tool("")).stdout, /^A program for tests\.\n\nUsage: tool COMMAND/);
     assert.match(
       (await tool("keys --help")).stdout,

@@ -66,7 +66,7 @@ test("a program is registered while its check passes, and out of service before 
   assert.equal((await program.end()).code, 7);
 });
 
-test("if run is killed, its instance goes, and a second one with its id waits for that", async () => {
+test("if run is killed its instance expires, and a second run with the same id waits for that", async () => {
   const key = "/quorate/registry/job/one";
   await using first = run("job --id=one --ttl=2s", "exec sleep 600");
   await first.errorOutput(/is registered/);
@@ -85,7 +85,7 @@ test("if run is killed, its instance goes, and a second one with its id waits fo
   assert.equal(await client.get(key), undefined);
 });
 
-test("run leaves nothing behind a program that ends, and starts none that it cannot register", async () => {
+test("run deregisters a program that exits, and does not start one that it may not register", async () => {
   const environment = {
     QUORATECTL_ENDPOINTS: cluster.endpoints.join(),
     PATH: process.env["PATH"] ?? "",

@@ -28,7 +28,7 @@ function services(line: string, options: HostOptions = {}): Promise<Outcome> {
   });
 }
 
-test("an instance is registered, listed, put into maintenance and deregistered, as watch tells", async () => {
+test("an instance is registered, listed, put into maintenance and deregistered, and watch reports each change", async () => {
   const interruption = new AbortController();
   let onAdded = (): void => undefined;
   const added = new Promise<void>((resolve) => (onAdded = resolve));
@@ -74,7 +74,7 @@ removed  db  db-1  [::1]:5432
   );
 });
 
-test("a check is left to the node's agent; its output stays text, and its URL's secret hidden", async () => {
+test("the node's agent runs a registered check, whose output is escaped and whose URL is redacted", async () => {
   using catalog = new Catalog(client);
   await catalog.start();
   const writer = new CatalogWriter(catalog);

@@ -1,4 +1,4 @@
-/** What the doctor says of facts that a test cannot bring about quickly. */
+/** The doctor's findings for facts that are too slow to bring about in a real cluster. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AggregatorStatus } from "@quorate/placement/internal";
@@ -210,7 +210,7 @@ for (const [name, facts, codes, said = /./] of cases) {
   });
 }
 
-test("other people's text makes no line and no command of its own", () => {
+test("untrusted text cannot add a line or a command to a finding", () => {
   const { findings } = checkFacts({ ...healthy, ...aggregator({ warnings: ["a\n    $ echo b"] }) });
   assert.deepEqual(findings[0]?.details, ['"x": a $ echo b']);
   assert.deepEqual(

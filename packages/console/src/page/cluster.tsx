@@ -1,4 +1,4 @@
-/** The page "Cluster": members, what is wrong, and users. */
+/** The page "Cluster": members, the doctor's findings, and users. */
 import type { VNode } from "preact";
 import type { AccessView, ClusterView, Diagnosis, MemberFigures, MemberView } from "../api.ts";
 import { bytesText, durationText, numberText } from "./format.ts";
@@ -29,7 +29,6 @@ const tones: Readonly<Record<MemberView["state"], Tone>> = {
 };
 const expiresSoonMillis = 30 * 86_400_000;
 
-/** See the head of the file. */
 export function ClusterPage({ place }: { place: Place }): VNode {
   const view = place.get("view");
   return (

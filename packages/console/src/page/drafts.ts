@@ -1,4 +1,4 @@
-/** What was typed and not saved. It stays while the user looks at other pages. */
+/** Unsaved edits, which are kept while the user visits other pages. */
 import { useState } from "preact/hooks";
 
 const kinds: Map<string, unknown>[] = [];
@@ -7,10 +7,13 @@ addEventListener("beforeunload", (event) => {
   if (kinds.some(({ size }) => size > 0)) event.preventDefault();
 });
 
-/** A draft, and how to replace or discard it. */
+/** A draft, and the function that replaces or discards it. */
 export type DraftState<Draft> = readonly [Draft | undefined, (draft: Draft | undefined) => void];
 
-/** Makes the hook for one kind of draft. Each draft has the name of what it changes. */
+/**
+ * Creates the hook for one kind of draft. Drafts are stored under the name of the key or namespace that
+ * they edit.
+ */
 export function draftHook<Draft>(): (name: string) => DraftState<Draft> {
   const drafts = new Map<string, Draft>();
   kinds.push(drafts);
@@ -25,7 +28,7 @@ export function draftHook<Draft>(): (name: string) => DraftState<Draft> {
   };
 }
 
-/** Loads the page anew, without what the former user has typed. */
+/** Discards all drafts and reloads the page, so that the next user sees nothing of the previous one. */
 export function reloadWithoutDrafts(): void {
   for (const drafts of kinds) drafts.clear();
   location.reload();

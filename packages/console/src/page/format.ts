@@ -1,16 +1,16 @@
-/** Numbers and times as people read them. */
+/** Formats numbers, sizes and durations for display. */
 
-/** Such as `12,000`. */
+/** Formats a number: `12,000`. */
 export function numberText(value: number | undefined): string {
   return value === undefined ? "–" : value.toLocaleString("en");
 }
 
-/** Such as `3 keys`. */
+/** Formats a count with its noun: `3 keys`. */
 export function counted(count: number, noun: string): string {
   return `${numberText(count)} ${noun}${count === 1 ? "" : "s"}`;
 }
 
-/** Such as `1.5 GiB`. */
+/** Formats a size: `1.5 GiB`. */
 export function bytesText(bytes: number | undefined): string {
   if (bytes === undefined) return "–";
   const power = Math.max(0, Math.min(4, Math.floor(Math.log2(bytes) / 10)));
@@ -18,7 +18,7 @@ export function bytesText(bytes: number | undefined): string {
   return `${Number(amount.toFixed(amount < 10 ? 1 : 0))} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
 }
 
-/** Such as `5 min`, rounded down to its largest unit. */
+/** Formats a duration, rounded down to its largest unit: `5 min`. */
 export function durationText(millis: number): string {
   const seconds = Math.max(0, Math.floor(millis / 1_000));
   if (seconds < 120) return `${seconds} s`;

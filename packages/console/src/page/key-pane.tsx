@@ -28,7 +28,6 @@ interface KeyProps {
   readonly live: Live<KeyVersion | null>;
 }
 
-/** See the head of the file. */
 export function KeyPane({ place, name }: { place: Place; name: string }): VNode {
   const live = useLive<KeyVersion | null>(withQuery("key", { key: name }));
   const [draft] = useDraft(name);
@@ -174,7 +173,11 @@ function Shown({ base64 }: { base64: string }): VNode {
   );
 }
 
-/** @param base - The version that the user has seen. Only that one is replaced. */
+/**
+ * The form that edits a key's value.
+ *
+ * @param base - The version that the user has seen. The write fails if the key has changed since.
+ */
 function Editor({
   name,
   live,
@@ -193,7 +196,7 @@ function Editor({
   const action = useAction();
   const save = (modRevision: number): void =>
     action.run(async () => {
-      // The header that stays is that of the version which is replaced.
+      // Consul's header is taken from the version that is being replaced.
       const replaced = modRevision === base.modRevision ? base : other;
       const value = btoa(headerOf(replaced) + atob(encoded(typed, form, first)));
       await post("key", { key: name, modRevision, value }).finally(live.refresh);

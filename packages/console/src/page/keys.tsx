@@ -1,4 +1,4 @@
-/** The page "Keys": a folder beside the key that is chosen. */
+/** The page "Keys": a folder's listing beside the selected key. */
 import type { VNode } from "preact";
 import type { KeyEntry, KeyList } from "../api.ts";
 import { counted } from "./format.ts";
@@ -8,7 +8,6 @@ import { Empty, Heading, Loaded, Search } from "./parts.tsx";
 import { linkTo, type Place } from "./place.ts";
 import { withQuery } from "./requests.ts";
 
-/** See the head of the file. */
 export function KeysPage({ place }: { place: Place }): VNode {
   const [prefix, key] = [place.get("prefix"), place.get("key")];
   const isNew = place.get("view") === "new";

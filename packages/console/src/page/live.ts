@@ -1,35 +1,35 @@
-/** Data that keeps itself current. */
+/** Hooks that poll the API, and that track the user's actions. */
 import { useEffect, useRef, useState } from "preact/hooks";
 import { get, RequestError } from "./requests.ts";
 
-/** The last response to a URL, and why there is no newer one. */
+/** The last response for a URL, and the error if the latest request failed. */
 export interface Live<Data> {
   readonly data: Data | undefined;
-  /** When it came. */
+  /** When the response arrived. */
   readonly atMillis: number;
   readonly error: RequestError | undefined;
-  /** Whether the present request has waited for long. */
+  /** Whether the pending request is taking unusually long. */
   readonly isLate: boolean;
   refresh(): void;
 }
 
-/** How often to ask. */
+/** How often to poll. */
 export interface Pace {
-  /** @default 1500 */
+  /** The pause between two requests. @default 1500 */
   readonly pauseMillis?: number;
-  /** Whether the store has work for as long as a response takes. The pause then grows with that time. */
+  /** Whether a request scans the store. The pause then grows with the response time, to limit the load. */
   readonly isScan?: boolean;
 }
 
 const scanFactor = 6;
 const scanPauseMillisMax = 30_000;
 const lateMillis = 5_000;
-/** A page needs up to 25 round trips to the store, which may be a second each. */
+/** Time limit for a response. A page needs up to 25 round trips to the store, which may be a second each. */
 const responseMillis = 60_000;
 
 /**
- * Asks for a URL again and again while the tab is visible. While only its parameters change, the last
- * data stays until the next has come.
+ * Polls a URL while the tab is visible. If only the URL's parameters change, the old data stay until the
+ * new have arrived.
  */
 export function useLive<Data>(
   url: string,
@@ -58,9 +58,9 @@ export function useLive<Data>(
         (data) => ({ data, atMillis: Date.now(), error: undefined }),
         (cause: unknown) => {
           const error = cause instanceof RequestError ? cause : new RequestError(0, String(cause));
-          // The form for signing in says that.
+          // A 401 is not shown as an error: the sign-in form appears instead.
           if (error.status === 401) return { error: undefined };
-          // What the user may no longer see does not stay.
+          // After a 403 the data are cleared, since the user may no longer see them.
           return error.status === 403 ? { error, data: undefined } : { error };
         },
       );
@@ -87,7 +87,7 @@ export function useLive<Data>(
   return { ...state, refresh: () => setRound((before) => before + 1) };
 }
 
-/** The time, which makes a component draw itself every second. */
+/** The current time. The calling component renders again every second. */
 export function useNow(): number {
   const [, setTick] = useState(0);
   useEffect(() => {
@@ -97,16 +97,16 @@ export function useNow(): number {
   return Date.now();
 }
 
-/** Something that the user starts, and its outcome. */
+/** An operation that the user starts, and its outcome. */
 export interface Action<Result> {
   readonly result: Result | undefined;
   readonly error: Error | undefined;
   readonly isBusy: boolean;
-  /** Only the last one counts. */
+  /** Starts the work. If runs overlap, only the outcome of the last is kept. */
   run(work: () => Promise<Result>): void;
 }
 
-/** See {@link Action}. */
+/** Tracks an operation that the user starts, such as saving a key. */
 export function useAction<Result = void>(): Action<Result> {
   const idle = { result: undefined, error: undefined, isBusy: false };
   const [state, setState] = useState<Omit<Action<Result>, "run">>(idle);

@@ -12,7 +12,7 @@ import { currentUser, sessionEvents, signIn, signOut } from "./requests.ts";
 import { RulesPage } from "./rules.tsx";
 import { ServicesPage } from "./services.tsx";
 
-/** Each with the path of its icon. */
+/** The pages: path, title, component and the SVG path of the icon. */
 const pages = [
   ["services", "Services", ServicesPage, "M4 4h16v6H4zM4 14h16v6H4zM8 7h.01M8 17h.01"],
   ["locks", "Leaders and locks", QueuesPage, "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4"],
@@ -32,7 +32,7 @@ function Console(): VNode {
   useEffect(() => sessionEvents.addEventListener("denied", () => setDenied(true)), []);
   const [current, , Page] = pages.find(([name]) => name === place.page) ?? pages[0];
   const user = currentUser();
-  // The page stays behind the form, so that a token that expires costs nobody their edits.
+  // The page stays mounted behind the sign-in form, so that an expired token loses no edits.
   return (
     <>
       {isDenied && (

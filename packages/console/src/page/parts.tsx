@@ -1,4 +1,4 @@
-/** The pieces of all pages. What users have written is only ever a text node. */
+/** Components that all pages share. Untrusted text is only ever rendered as a text node. */
 import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { LeaseView, Page } from "../api.ts";
@@ -6,7 +6,7 @@ import { durationText, numberText } from "./format.ts";
 import { type Action, type Live, useNow } from "./live.ts";
 import { type Place, placeOf } from "./place.ts";
 
-/** The colour of a state. It never stands alone: there is a word beside it. */
+/** The colour of a state. A word always accompanies it, so that nothing depends on colour alone. */
 export type Tone = "good" | "warn" | "bad" | "info" | "plain";
 
 interface Parent {
@@ -34,7 +34,7 @@ export function Heading(
   );
 }
 
-/** Shows live data, and says so if it is no longer current. */
+/** Renders polled data, with a notice if they are out of date. */
 export function Loaded<Data>({
   live,
   children,
@@ -70,7 +70,7 @@ export function Loaded<Data>({
   );
 }
 
-/** A sentence that stands out. */
+/** A highlighted message. */
 export function Notice({ tone, children }: Parent & { tone: Tone }): VNode {
   return (
     <div class={`notice ${tone}`} role={tone === "bad" ? "alert" : "status"}>
@@ -79,17 +79,17 @@ export function Notice({ tone, children }: Parent & { tone: Tone }): VNode {
   );
 }
 
-/** Why an action has failed, if it has. */
+/** The error of an action, if it has failed. */
 export function Failure({ of }: { of: Pick<Action<unknown>, "error"> }): VNode | null {
   return of.error ? <Notice tone="bad">{of.error.message}</Notice> : null;
 }
 
-/** A state in a word. */
+/** A coloured label with a state. */
 export function Badge({ tone, children }: Parent & { tone: Tone }): VNode {
   return <span class={`badge ${tone}`}>{children}</span>;
 }
 
-/** A part of a page. */
+/** A boxed section of a page. */
 export function Card({
   title,
   aside,
@@ -108,7 +108,7 @@ export function Card({
   );
 }
 
-/** An empty page, with what to type to fill it. */
+/** The placeholder for an empty page, with a command that would fill it. */
 export function Empty({
   title,
   command,
@@ -147,7 +147,7 @@ export function Table({
   );
 }
 
-/** A figure with its name; a link if it leads somewhere. */
+/** A labelled number, optionally a link. */
 export function Figure(
   props: Parent & { name: string; tone?: Tone; link?: string; isChosen?: boolean },
 ): VNode {
@@ -166,7 +166,7 @@ export function Figure(
   );
 }
 
-/** Amounts side by side. The numbers must stand beside it as text. */
+/** A stacked bar. The caller must also show the numbers as text. */
 export function Bar({
   parts,
   whole,
@@ -184,7 +184,7 @@ export function Bar({
   );
 }
 
-/** An instant by its distance from now, with the date as its title. */
+/** A timestamp as a relative time, with the date as its tooltip. */
 export function Ago({ millis }: { millis: number }): VNode {
   const distance = useNow() - millis;
   const text =
@@ -197,7 +197,7 @@ export function Ago({ millis }: { millis: number }): VNode {
   );
 }
 
-/** The time that a lease has left, counting down from when that was read. */
+/** A lease's remaining TTL, counting down from `atMillis`, when it was read. */
 export function Countdown({ lease, atMillis }: { lease: LeaseView; atMillis: number }): VNode {
   const { ttlSeconds, grantedSeconds = 0 } = lease;
   const passed = Math.floor((useNow() - atMillis) / 1_000);
@@ -211,7 +211,7 @@ export function Countdown({ lease, atMillis }: { lease: LeaseView; atMillis: num
   );
 }
 
-/** A field for the parameter `search`. The key `/` leads to it. */
+/** The search field, bound to the parameter `search`. The key `/` focuses it. */
 export function Search({ place, label }: { place: Place; label: string }): VNode {
   const search = place.get("search");
   const [text, setText] = useState(search);
@@ -258,7 +258,7 @@ export function Pager({ place, page }: { place: Place; page: Page<unknown> }): V
   );
 }
 
-/** Links to the views of a page, which the parameter `view` chooses. The first one needs none. */
+/** Tabs for the views of a page, selected by the parameter `view`. The first is the default. */
 export function Tabs({
   place,
   views,
@@ -279,15 +279,15 @@ export function Tabs({
 
 interface AskProps extends Parent {
   readonly title: string;
-  /** Of the button that says yes. */
+  /** The label of the confirming button. */
   readonly verb: string;
   readonly action: Pick<Action<unknown>, "error" | "isBusy">;
-  /** Gets the text of each field by its name. */
+  /** Called on confirmation, with a function that gets a field's text by its name. */
   onYes(field: (name: string) => string): void;
   onClose(): void;
 }
 
-/** Asks before something is changed. */
+/** A dialog that asks for confirmation before a change. */
 export function Ask({ title, verb, action, onYes, onClose, children }: AskProps): VNode {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
@@ -310,7 +310,10 @@ export function Ask({ title, verb, action, onYes, onClose, children }: AskProps)
   );
 }
 
-/** A form that is never sent: its handler gets the text of each field by its name. */
+/**
+ * A form that is handled in the page instead of being submitted. The handler can get each field's text
+ * by its name.
+ */
 export function Form({ onSubmit, children }: Parent & { onSubmit: AskProps["onYes"] }): VNode {
   return (
     <form

@@ -1,11 +1,14 @@
-/** Where the user is. It is in the URL's fragment, so that every view has a link behind any proxy. */
+/**
+ * The current page and its parameters. They are kept in the URL's fragment, so that every view has a
+ * link that works behind any proxy.
+ */
 import { useEffect, useState } from "preact/hooks";
 import { type Parameters, withQuery } from "./requests.ts";
 
 /** A page with its parameters, as in `#/keys?prefix=/app/`. */
 export interface Place {
   readonly page: string;
-  /** Empty if it is absent. */
+  /** Gets a parameter; empty if it is absent. */
   get(name: string): string;
   /** The link to this page with some parameters changed. */
   with(changes: Parameters): string;
@@ -16,7 +19,7 @@ export function linkTo(page: string, parameters?: Parameters): string {
   return `#/${withQuery(page, parameters)}`;
 }
 
-/** The present place. */
+/** The current page, updated when the URL's fragment changes. */
 export function usePlace(): Place {
   const [hash, setHash] = useState(location.hash);
   useEffect(() => {

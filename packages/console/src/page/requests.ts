@@ -1,6 +1,6 @@
 /** Requests to the console's API, as the user who has signed in within this tab. */
 
-/** A request has failed. The status is 0 if nothing has responded. */
+/** A failed request. `status` is 0 if there was no response. */
 export class RequestError extends Error {
   readonly status: number;
 
@@ -10,27 +10,27 @@ export class RequestError extends Error {
   }
 }
 
-/** Parameters of a URL. Those that are empty are left out. */
+/** Query parameters. Empty ones are left out of the URL. */
 export type Parameters = Readonly<Record<string, string | number | undefined>>;
 
 const responseMillis = 60_000;
 
-/** Fires `denied` when the store asks for a user. */
+/** Fires `denied` when the user has to sign in. */
 export const sessionEvents: EventTarget = new EventTarget();
 
-/** Who has signed in. */
+/** The name of the signed-in user. */
 export function currentUser(): string | null {
   return sessionStorage.getItem("user");
 }
 
-/** @throws {@link RequestError} */
+/** Gets a token, and keeps it for this tab. @throws {@link RequestError} */
 export async function signIn(user: string, password: string): Promise<void> {
   const { token } = await post<{ token: string }>("sign-in", { user, password });
   sessionStorage.setItem("user", user);
   sessionStorage.setItem("token", token);
 }
 
-/** Forgets the user, and with that all that the page shows. */
+/** Forgets the user's token and name. */
 export function signOut(): void {
   sessionStorage.clear();
   location.reload();
@@ -43,12 +43,12 @@ export function withQuery(path: string, parameters: Parameters = {}): string {
   return given.length === 0 ? path : `${path}?${String(query).replaceAll("%2F", "/")}`;
 }
 
-/** @throws {@link RequestError} */
+/** Gets JSON from the API. @throws {@link RequestError} */
 export function get<Result>(url: string, signal?: AbortSignal): Promise<Result> {
   return send(url, { signal: signal ?? AbortSignal.timeout(responseMillis) });
 }
 
-/** @throws {@link RequestError} */
+/** Posts JSON to the API. @throws {@link RequestError} */
 export function post<Result>(path: string, body: object): Promise<Result> {
   const signal = AbortSignal.timeout(responseMillis);
   return send(path, { method: "POST", body: JSON.stringify(body), signal });

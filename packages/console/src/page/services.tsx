@@ -1,4 +1,4 @@
-/** The page "Services": all of them, or the instances of one. */
+/** The page "Services": all services, or the instances of one. */
 import type { VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type {
@@ -41,10 +41,9 @@ const tones: Readonly<Record<Health, Tone>> = {
   critical: "bad",
   maintenance: "info",
 };
-/** A catalog that is older has lost its quorum. */
+/** A catalog that no quorum has confirmed for this long is shown as out of date. */
 const currentMillis = 10_000;
 
-/** See the head of the file. */
 export function ServicesPage({ place }: { place: Place }): VNode {
   const name = place.get("name");
   return name === "" ? (
@@ -101,7 +100,7 @@ function Services({ place }: { place: Place }): VNode {
   );
 }
 
-/** A large catalog takes a second or two to read. */
+/** Lists only the names of the services, for the second or two in which a large catalog loads. */
 function Names({ place, page }: { place: Place; page: ServiceNames }): VNode {
   return (
     <>
@@ -335,7 +334,7 @@ function LeftOut({ leftOut }: CatalogState): VNode | null {
   );
 }
 
-/** The instances in each state. Each figure is a filter. */
+/** The number of instances in each state. Clicking one filters by that state. */
 function Counts({
   place,
   page: { counts, ageMillis },
@@ -392,7 +391,10 @@ function sumOf(counts: HealthCounts): number {
   return healths.reduce((sum, health) => sum + counts[health], 0);
 }
 
-/** The output of an HTTP check begins with its URL, which would leave no room for the reason. */
+/**
+ * Shortens a check's output. That of an HTTP check begins with its URL, which would leave no room for
+ * the reason.
+ */
 function briefOf({ name, output }: CheckView): string {
   return output.replace(/^HTTP [A-Z]+ \S+: (.*?) Output: ?/, "$1: ").replace(/: $/, "") || name;
 }

@@ -2,13 +2,16 @@
 import { structuredPatch } from "diff";
 import type { KeyVersion } from "../api.ts";
 
-/** `json` is only shown; the others can be edited. */
+/** How a value is displayed. `json` is read-only; the others can be edited. */
 export type ValueForm = "text" | "json" | "hex";
 
-/** A value with its text, if it is one. */
+/** A value's bytes, and its text if it is text. */
 export interface Value {
   readonly bytes: Uint8Array;
-  /** Undefined unless it is UTF-8 without control characters other than tabs and line ends. */
+  /**
+   * The decoded value; undefined unless it is UTF-8 without control characters other than tabs and line
+   * ends.
+   */
   readonly text: string | undefined;
 }
 
@@ -19,14 +22,14 @@ export function contentOf({ value, consul }: KeyVersion): string {
   return consul?.value ?? value;
 }
 
-/** The bytes before {@link contentOf}, as `atob` gives them. */
+/** The header with Consul's flags and lock that precedes {@link contentOf}, as a binary string. */
 export function headerOf(version: KeyVersion | undefined): string {
   if (version?.consul === undefined) return "";
   const whole = atob(version.value);
   return whole.slice(0, whole.length - atob(version.consul.value).length);
 }
 
-/** Reads base64. */
+/** Decodes a value from base64. */
 export function valueOf(base64: string): Value {
   const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
   try {
@@ -37,20 +40,23 @@ export function valueOf(base64: string): Value {
   }
 }
 
-/** The forms that a value has, the best one first. */
+/** The forms in which a value can be shown, the best one first. */
 export function formsOf({ text }: Value): readonly ValueForm[] {
   if (text === undefined) return ["hex"];
   return isJson(text) ? ["json", "text", "hex"] : ["text", "hex"];
 }
 
-/** A value in a form that it has. */
+/** Formats a value in one of its forms. */
 export function shown({ bytes, text = "" }: Value, form: ValueForm): string {
   if (form !== "hex") return form === "json" ? indented(text) : text;
   const digits = Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0"));
   return digits.map((pair, at) => pair + (at % 16 === 15 ? "\n" : " ")).join("");
 }
 
-/** The form that an editor gives back exactly. Text fields turn every line end into a line feed. */
+/**
+ * The form in which a value survives editing unchanged. Mixed line ends need hex, since text fields
+ * normalize them.
+ */
 export function editableFormOf({ text }: Value): ValueForm {
   return text === undefined || (/\r/.test(text) && /\r(?!\n)|(?<!\r)\n/.test(text))
     ? "hex"
@@ -58,10 +64,10 @@ export function editableFormOf({ text }: Value): ValueForm {
 }
 
 /**
- * What was typed, in base64.
+ * Encodes the editor's text as base64.
  *
- * @param before - Its line ends are kept.
- * @throws Error if it is not hex.
+ * @param before - The previous value, whose style of line ends is kept.
+ * @throws Error if the form is `hex` and the text is not.
  */
 export function encoded(typed: string, form: ValueForm, before?: Value): string {
   const digits = typed.replace(/\s/g, "");
@@ -96,7 +102,7 @@ function isJson(text: string): boolean {
   }
 }
 
-/** Moves only white space: parsing it would round large numbers, and drop names that come twice. */
+/** Indents JSON by changing only white space. Parsing would round large numbers and drop duplicate names. */
 function indented(json: string): string {
   let depth = 0;
   const lineEnd = (change: number): string => `\n${"  ".repeat(Math.min((depth += change), 40))}`;

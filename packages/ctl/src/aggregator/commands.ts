@@ -7,7 +7,7 @@ const prefix = text({
 });
 
 const window = duration({
-  help: "longest window of the rules (default: as the rules in the store say)",
+  help: "longest window of the rules (default: taken from the rules in the store)",
 });
 
 const dryRun = toggle({ help: "show which shards would move, and when, but change nothing" });
@@ -28,15 +28,15 @@ export const aggregatorCommands: Group<Context> = {
       name: "status",
       summary: "show which instances lead, and whether their results arrive",
       details:
-        "Without --url, the store says which instances run. The lag is how much too late the oldest\n" +
-        "results are that have not been sent.",
+        "Without --url, the store says which instances run. LAG is how long the oldest unsent\n" +
+        "results are overdue.",
       examples: [
         ["aggregator status", "all instances that the store knows"],
-        ["aggregator status --url http://10.0.0.7:7206 -o json", "everything that one says"],
+        ["aggregator status --url http://10.0.0.7:7206 -o json", "the full status of one instance"],
       ],
       flags: {
         url: list({
-          help: "where instances listen, separated by commas (default: those in the store)",
+          help: "URLs of the instances, separated by commas (default: those in the store)",
         }),
         prefix,
       },
@@ -44,23 +44,23 @@ export const aggregatorCommands: Group<Context> = {
     }),
     command({
       name: "resign",
-      summary: "let another replica lead, such as before a restart",
-      details: "Returns when another one leads.",
-      examples: [["aggregator resign --url http://10.0.0.7:7206", "before it is stopped"]],
-      flags: { url: text({ placeholder: "URL", help: "where the instance listens" }), prefix },
+      summary: "hand the leadership to another replica, such as before a restart",
+      details: "Returns once another replica leads.",
+      examples: [["aggregator resign --url http://10.0.0.7:7206", "before stopping that instance"]],
+      flags: { url: text({ placeholder: "URL", help: "URL of the instance" }), prefix },
       load: async () => (await import("./resign.ts")).resign,
     }),
     {
       name: "placement",
-      summary: "which instance works on which shards",
+      summary: "assign shards to instances",
       commands: [
         command({
           name: "show",
-          summary: "list the instances with their shards, and what is going to move",
+          summary: "list the instances with their shards, and the pending moves",
           operands: "[VERSION]",
           examples: [
-            ["aggregator placement show", "as it is"],
-            ["aggregator placement show 3", "as the third change left it"],
+            ["aggregator placement show", "the current placement"],
+            ["aggregator placement show 3", "version 3 of the placement"],
           ],
           flags: { prefix },
           load: async () => (await import("./show.ts")).show,
@@ -69,7 +69,7 @@ export const aggregatorCommands: Group<Context> = {
           name: "init",
           summary: "spread all shards over instances",
           operands: "INSTANCE...",
-          details: `Without a placement, all instances do the same work.\n${instanceForm}`,
+          details: `Without a placement, every instance aggregates all series.\n${instanceForm}`,
           examples: [
             [
               "aggregator placement init a=http://10.0.0.7:7206 b=http://10.0.0.8:7206",
@@ -79,11 +79,11 @@ export const aggregatorCommands: Group<Context> = {
           flags: {
             shards: count({
               placeholder: "COUNT",
-              help: "number of shards, for ever (default 1024)",
+              help: "number of shards; cannot be changed later (default 1024)",
             }),
             replicas: count({
               placeholder: "COUNT",
-              help: "instances that do the same work (default 2)",
+              help: "number of instances that aggregate each shard (default 2)",
             }),
             ...change,
           },
@@ -114,20 +114,25 @@ export const aggregatorCommands: Group<Context> = {
         }),
         command({
           name: "replace",
-          summary: "put new instances in the place of others",
+          summary: "replace instances by new ones, which take over their shards",
           operands: "ID...",
           details: instanceForm,
-          examples: [["aggregator placement replace a --with e=http://10.0.0.11:7206", "one"]],
+          examples: [
+            [
+              "aggregator placement replace a --with e=http://10.0.0.11:7206",
+              "e takes over from a",
+            ],
+          ],
           flags: {
-            with: texts({ placeholder: "INSTANCE", help: "a new one, for each that leaves" }),
+            with: texts({ placeholder: "INSTANCE", help: "a new instance; repeat it for each ID" }),
             ...change,
           },
           load: async () => (await import("./change.ts")).replace,
         }),
         command({
           name: "delete",
-          summary: "delete the placement, so that all instances do the same work",
-          examples: [["aggregator placement delete", "at once"]],
+          summary: "delete the placement, so that every instance aggregates all series",
+          examples: [["aggregator placement delete", "takes effect at once"]],
           flags: { prefix },
           load: async () => (await import("./delete.ts")).deletePlacement,
         }),

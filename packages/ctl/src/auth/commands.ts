@@ -3,13 +3,13 @@ import { rangeFlags } from "../keys/flags.ts";
 import { yes } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 
-const interactive = toggle({ help: "accepted as by etcdctl; no effect" });
+const interactive = toggle({ help: "ignored; for compatibility with etcdctl" });
 const askedFor =
   "The password is asked for on a terminal; otherwise it is the first line of standard input.";
 
 const userCommands: Group<Context> = {
   name: "user",
-  summary: "who may sign in",
+  summary: "manage users",
   commands: [
     command({
       name: "add",
@@ -21,7 +21,10 @@ const userCommands: Group<Context> = {
       ],
       flags: {
         noPassword: toggle({ help: "the user signs in with a certificate only" }),
-        newUserPassword: text({ placeholder: "PASSWORD", help: "NAME may then contain a colon" }),
+        newUserPassword: text({
+          placeholder: "PASSWORD",
+          help: "the password; with this flag, NAME may contain a colon",
+        }),
         interactive,
       },
       load: async () => (await import("./user.ts")).add,
@@ -38,7 +41,7 @@ const userCommands: Group<Context> = {
       summary: "show the roles of a user",
       operands: "NAME",
       examples: [["user get shop --detail", "all that the user may read and write"]],
-      flags: { detail: toggle({ help: "with the permissions of each role" }) },
+      flags: { detail: toggle({ help: "also show the permissions of each role" }) },
       load: async () => (await import("./user.ts")).get,
     }),
     command({
@@ -52,7 +55,7 @@ const userCommands: Group<Context> = {
     }),
     command({
       name: "grant-role",
-      summary: "give a user a role",
+      summary: "grant a role to a user",
       operands: "NAME ROLE",
       examples: [],
       flags: {},
@@ -60,7 +63,7 @@ const userCommands: Group<Context> = {
     }),
     command({
       name: "revoke-role",
-      summary: "take a role from a user",
+      summary: "revoke a role from a user",
       operands: "NAME ROLE",
       examples: [],
       flags: {},
@@ -79,7 +82,7 @@ const userCommands: Group<Context> = {
 
 const roleCommands: Group<Context> = {
   name: "role",
-  summary: "which keys users may read and write",
+  summary: "manage roles, which grant access to keys",
   commands: [
     command({
       name: "add",
@@ -117,7 +120,7 @@ const roleCommands: Group<Context> = {
     }),
     command({
       name: "revoke-permission",
-      summary: "take a permission from a role",
+      summary: "revoke a permission from a role",
       operands: "ROLE KEY [END]",
       examples: [
         ["role revoke-permission web web/ --prefix", "the range must be as it was granted"],
@@ -127,7 +130,7 @@ const roleCommands: Group<Context> = {
     }),
     command({
       name: "delete",
-      summary: "delete a role, and take it from all users",
+      summary: "delete a role, and revoke it from all users",
       operands: "ROLE",
       examples: [],
       flags: { yes },
@@ -142,7 +145,7 @@ export const authCommands: ReadonlyArray<Group<Context>> = [
   roleCommands,
   {
     name: "auth",
-    summary: "whether clients must sign in",
+    summary: "enable or disable authentication",
     commands: [
       command({
         name: "status",

@@ -15,10 +15,10 @@ export const consoleCommand: Command<Context> = command({
   details: "If the store has users, whoever opens it signs in as one of them.",
   examples: [["console --endpoints 10.0.0.1:2379", "then open http://127.0.0.1:2390"]],
   flags: {
-    listen: address({ default: "127.0.0.1:2390", help: "where to listen" }),
+    listen: address({ default: "127.0.0.1:2390", help: "address to listen on" }),
     "member-socket": text({
       placeholder: "PATH",
-      help: "for a member that starts it: listen there",
+      help: "listen on this Unix socket; used by a member that starts the console",
     }),
     ...listenTlsSettings,
     ...guardSettings,

@@ -15,20 +15,20 @@ export const consulCommands: Group<Context> = {
         "CONSUL_HTTP_TOKEN_FILE, CONSUL_HTTP_SSL, CONSUL_CACERT, CONSUL_CLIENT_CERT and CONSUL_CLIENT_KEY.\n" +
         "With ACLs it needs a management token, and in a store with users the role root.",
       examples: [
-        ["consul import http://127.0.0.1:8500 --dry-run", "what it would copy and leave out"],
+        ["consul import http://127.0.0.1:8500 --dry-run", "show what it would copy and leave out"],
         [
           "consul import --token-file management.txt --prune",
           "also remove what Consul does not have",
         ],
       ],
       flags: {
-        tokenFile: text({ placeholder: "FILE", help: "with the token for Consul" }),
-        only: list({ help: "some of keys, services and acls (default: all)" }),
+        tokenFile: text({ placeholder: "FILE", help: "file with the ACL token for Consul" }),
+        only: list({ help: "what to copy: keys, services or acls (default: all three)" }),
         prune: toggle({
           help: "remove keys, external services and ACLs that Consul does not have",
         }),
-        dryRun: toggle({ help: "change nothing" }),
-        prefix: keyPrefix({ default: "/quorate/", help: "as that of the agents" }),
+        dryRun: toggle({ help: "show what would be copied, and change nothing" }),
+        prefix: keyPrefix({ default: "/quorate/", help: "key prefix of the agents" }),
       },
       load: async () => (await import("./import.ts")).importConsul,
     }),

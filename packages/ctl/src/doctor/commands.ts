@@ -12,7 +12,7 @@ import type { Context } from "../program/context.ts";
 const areUrls = (items: readonly string[]): string | undefined =>
   items.every((item) => parseHttpUrl(item)) ? undefined : "expected URLs such as http://HOST:PORT";
 
-/** The flag `--metrics-url`. */
+/** The flag `--metrics-url`, which `status` has too. */
 export const metricsUrls: ReturnType<typeof list> = list(
   { help: "where members serve /metrics, if not at their client URLs" },
   areUrls,
@@ -43,14 +43,14 @@ export const doctorCommand: Command<Context> = command({
     }),
     "metrics-url": metricsUrls,
     "aggregator-url": list(
-      { help: "where aggregators listen (default: those in the store)" },
+      { help: "URLs of the aggregators (default: those in the store)" },
       areUrls,
     ),
     "aggregator-prefix": keyPrefix({
       default: "quorate-aggregator/",
-      help: "of the aggregators' keys",
+      help: "key prefix of the aggregators",
     }),
-    "agent-prefix": keyPrefix({ default: "/quorate/", help: "of the agents' keys" }),
+    "agent-prefix": keyPrefix({ default: "/quorate/", help: "key prefix of the agents" }),
   },
   load: async () => (await import("./doctor.ts")).doctor,
 });

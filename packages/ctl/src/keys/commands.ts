@@ -51,7 +51,7 @@ export const keyCommands: ReadonlyArray<Node<Context>> = [
       "The input has three parts, each ended by an empty line: comparisons, the steps if all of them\n" +
       'hold, and the steps otherwise. A comparison is such as value("k") = "v", with value, version,\n' +
       "create, mod or lease, and =, !=, < or >. A step is get, put or del with its flags. In double\n" +
-      "quotes, \\n and \\xff are escapes. It prints SUCCESS or FAILURE, and ends with 0 for both.",
+      "quotes, \\n and \\xff are escapes. It prints SUCCESS or FAILURE, and exits with 0 for both.",
     examples: [["txn < change.txt", "all of the steps happen at one revision"]],
     flags: {
       interactive: toggle({ short: "i", help: "print a prompt before each part" }),
@@ -88,7 +88,7 @@ export const keyCommands: ReadonlyArray<Node<Context>> = [
     examples: [["tree --depth 2", "what the store holds"]],
     flags: {
       depth: count({ help: "levels to show (default: all)" }),
-      rev: revision("as the keys were at this revision"),
+      rev: revision("read the keys at this revision"),
     },
     load: async () => (await import("./tree.ts")).tree,
   }),
@@ -104,8 +104,12 @@ export const keyCommands: ReadonlyArray<Node<Context>> = [
       ["export config/ --rev 41 -f before.jsonl", "the keys as they were before a mistake"],
     ],
     flags: {
-      rev: revision("as the keys were at this revision"),
-      file: text({ short: "f", placeholder: "FILE", help: "instead of standard output" }),
+      rev: revision("read the keys at this revision"),
+      file: text({
+        short: "f",
+        placeholder: "FILE",
+        help: "write to this file instead of standard output",
+      }),
     },
     load: async () => (await import("./export.ts")).exportKeys,
   }),

@@ -46,7 +46,7 @@ export const hex: Setting<boolean> = toggle({ help: "print keys and values as \\
 
 /** The flag `--consistency`. */
 export const consistency: Setting<"l" | "s" | undefined> = choice(["l", "s"], {
-  help: "s reads one member's state, which may be behind, and needs no majority",
+  help: "l is linearizable; s is serializable, which needs no quorum but may be stale",
 });
 
 /** The flags `--prefix` and `--from-key`. */
@@ -58,7 +58,7 @@ export const rangeFlags: Settings<Required<RangeFlags>> = {
 /** The flags of `get`. */
 export const getFlags: Settings<GetFlags> = {
   ...rangeFlags,
-  rev: revision("as the keys were at this revision"),
+  rev: revision("read the keys at this revision"),
   limit: count({ min: 0, help: "at most this many keys" }),
   keysOnly: toggle({ help: "leave the values out" }),
   printValueOnly: toggle({ help: "leave the keys out" }),
@@ -67,14 +67,14 @@ export const getFlags: Settings<GetFlags> = {
   hex,
   sortBy: choice(["key", "create", "modify", "version", "value"], {
     placeholder: "FIELD",
-    help: "key, create, modify, version or value",
+    help: "sort by key, create, modify, version or value",
   }),
-  order: choice(["ascend", "descend"], { help: "direction of the order" }),
+  order: choice(["ascend", "descend"], { help: "sort order" }),
   consistency,
-  minModRev: revision("only keys changed at or after it"),
-  maxModRev: revision("only keys changed at or before it"),
-  minCreateRev: revision("only keys created at or after it"),
-  maxCreateRev: revision("only keys created at or before it"),
+  minModRev: revision("only keys changed at or after this revision"),
+  maxModRev: revision("only keys changed at or before this revision"),
+  minCreateRev: revision("only keys created at or after this revision"),
+  maxCreateRev: revision("only keys created at or before this revision"),
 };
 
 /** The flags of `put`. */
@@ -84,8 +84,8 @@ export const putFlags: Settings<PutFlags> = {
     help: "delete the key when this lease ends",
   }),
   prevKv: toggle({ help: "print the key and value that it replaces" }),
-  ignoreValue: toggle({ help: "keep the value" }),
-  ignoreLease: toggle({ help: "keep the lease" }),
+  ignoreValue: toggle({ help: "keep the current value" }),
+  ignoreLease: toggle({ help: "keep the current lease" }),
   hex,
 };
 
@@ -93,6 +93,6 @@ export const putFlags: Settings<PutFlags> = {
 export const delFlags: Settings<DelFlags> = {
   ...rangeFlags,
   prevKv: toggle({ help: "print the deleted keys and values" }),
-  range: toggle({ help: "accepted as by etcdctl; no effect" }),
+  range: toggle({ help: "ignored; for compatibility with etcdctl" }),
   hex,
 };

@@ -4,7 +4,7 @@ import type { Context } from "../program/context.ts";
 /** `quoratectl lease`: time limits on keys. */
 export const leaseCommands: Group<Context> = {
   name: "lease",
-  summary: "time limits on keys",
+  summary: "manage leases, which make keys expire",
   commands: [
     command({
       name: "grant",
@@ -19,14 +19,14 @@ export const leaseCommands: Group<Context> = {
       summary: "renew a lease until it ends, or until Ctrl-C",
       operands: "ID",
       examples: [["lease keep-alive 694d7a3b5c1e0f04 --once", "fails if it has expired"]],
-      flags: { once: toggle({ help: "renew it once, and end" }) },
+      flags: { once: toggle({ help: "renew it once, and exit" }) },
       load: async () => (await import("./lease.ts")).keepAlive,
     }),
     command({
       name: "timetolive",
       summary: "print the time that a lease has left",
       operands: "ID",
-      examples: [["lease timetolive 694d7a3b5c1e0f04 --keys", "and what ends with it"]],
+      examples: [["lease timetolive 694d7a3b5c1e0f04 --keys", "also list the keys attached to it"]],
       flags: { keys: toggle({ help: "list its keys too" }) },
       load: async () => (await import("./lease.ts")).timeToLive,
     }),
@@ -39,7 +39,7 @@ export const leaseCommands: Group<Context> = {
     }),
     command({
       name: "revoke",
-      summary: "end a lease, and delete its keys",
+      summary: "revoke a lease, and delete its keys",
       operands: "ID",
       examples: [],
       flags: {},

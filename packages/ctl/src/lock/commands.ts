@@ -4,10 +4,10 @@ import type { Context } from "../program/context.ts";
 const ttl = count({
   placeholder: "SECONDS",
   default: "10",
-  help: "how long others wait if this process dies",
+  help: "TTL of the lease: how long others wait if this process dies",
 });
 const aroundCommand =
-  "COMMAND gets FENCING_TOKEN, which grows from owner to owner, and ETCD_LOCK_KEY and ETCD_LOCK_REV.\n" +
+  "COMMAND gets FENCING_TOKEN, which increases with each owner, and ETCD_LOCK_KEY and ETCD_LOCK_REV.\n" +
   "If the ownership is lost, it gets SIGTERM, and SIGKILL a fifth of --ttl later. Its exit code is\n" +
   "passed on. Without COMMAND, the key is printed and held until Ctrl-C.";
 

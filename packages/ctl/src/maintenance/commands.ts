@@ -31,7 +31,7 @@ export const maintenanceCommands: ReadonlyArray<Node<Context>> = [
   }),
   {
     name: "alarm",
-    summary: "alarms, which stop writes: NOSPACE and CORRUPT",
+    summary: "list and disarm the alarms NOSPACE and CORRUPT, which stop writes",
     commands: [
       command({
         name: "list",
@@ -42,9 +42,9 @@ export const maintenanceCommands: ReadonlyArray<Node<Context>> = [
       }),
       command({
         name: "disarm",
-        summary: "end all alarms, and list them",
+        summary: "disarm all alarms, and list them",
         details:
-          "An alarm returns if its cause remains. On a terminal it asks before it ends CORRUPT.",
+          "An alarm returns if its cause remains. On a terminal it asks before it disarms CORRUPT.",
         examples: [["alarm disarm", "after compact and defrag"]],
         flags: { yes },
         load: async () => (await import("./alarm.ts")).disarm,

@@ -6,7 +6,7 @@ import type { Context } from "../program/context.ts";
 const peerUrls = list({
   placeholder: "URL,...",
   example: "http://10.0.0.2:2380",
-  help: "where the other members reach it",
+  help: "URLs at which the other members reach the member",
 });
 const byNameOrId = "MEMBER is a name, or an ID in hexadecimal.";
 
@@ -31,7 +31,11 @@ export const memberCommands: ReadonlyArray<Node<Context>> = [
           "A voter counts towards the majority at once, before it has started. On a terminal the command\n" +
           "asks if the cluster would then stop. A learner does not count until it is promoted.",
         examples: [["member add two --peer-urls http://10.0.0.2:2380 --learner", "the safe way"]],
-        flags: { peerUrls, learner: toggle({ help: "it gets the data, but does not vote" }), yes },
+        flags: {
+          peerUrls,
+          learner: toggle({ help: "add a learner, which replicates the data but does not vote" }),
+          yes,
+        },
         load: async () => (await import("./change.ts")).add,
       }),
       command({
@@ -54,7 +58,7 @@ export const memberCommands: ReadonlyArray<Node<Context>> = [
         flags: {
           peerUrls: list({
             placeholder: "URL,...",
-            help: "the address of the new member, if it is another one",
+            help: "peer URLs of the new member (default: those of the old one)",
           }),
           wait: duration({
             default: "10m",
@@ -76,7 +80,7 @@ export const memberCommands: ReadonlyArray<Node<Context>> = [
       }),
       command({
         name: "promote",
-        summary: "make a voter of a learner that has caught up",
+        summary: "promote a learner that has caught up to a voter",
         operands: "MEMBER",
         details: byNameOrId,
         examples: [["member promote two", "once status shows no lag"]],
@@ -87,7 +91,7 @@ export const memberCommands: ReadonlyArray<Node<Context>> = [
   },
   command({
     name: "move-leader",
-    summary: "let another member lead",
+    summary: "transfer the leadership to another member",
     operands: "MEMBER",
     details: `${byNameOrId} The present leader need not be among --endpoints.`,
     examples: [["move-leader two", "before work on the leader's machine"]],

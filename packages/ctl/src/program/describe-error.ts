@@ -9,10 +9,10 @@ export interface ErrorReport {
 }
 
 /**
- * Puts an error into words.
+ * The message and exit code for an error that ended a command.
  *
- * Errors of the client, the rules and the rule store say themselves what is wrong. They are told by
- * their names, so that the program need not load those packages.
+ * Errors of the client, the rules and the rule store have good messages of their own. They are
+ * recognized by class name, so that the program need not load those packages.
  */
 export function describeError(error: unknown): ErrorReport {
   if (error instanceof Failure) return error;
@@ -41,7 +41,7 @@ export function describeError(error: unknown): ErrorReport {
     return { message, exitCode: exitCodes.error };
   }
   const code = "code" in error ? String(error.code) : "ERR_";
-  // Nobody has foreseen it, so that whoever looks into it needs the place.
+  // An error without a code of ours is a bug, so its stack trace is printed.
   const isBug = code.startsWith("ERR_");
   const message = isBug ? (error.stack ?? error.message) : error.message;
   return { message, exitCode: exitCodes[kinds[error.name] ?? "error"] };

@@ -1,11 +1,11 @@
-/** Exit codes of etcdctl, which scripts know. */
+/** The exit codes. They are etcdctl's, so that existing scripts keep working. */
 export const exitCodes = {
   error: 1,
   badConnection: 2,
   invalidInput: 3,
   serverError: 4,
   watchEnded: 5,
-  /** Of a program that Ctrl-C ended, as shells report it. */
+  /** The code that shells report for a program that Ctrl-C ended. */
   interrupted: 130,
   io: 6,
   badArguments: 128,
@@ -17,7 +17,7 @@ export class Failure extends Error {
   readonly exitCode: number;
 
   /**
-   * @param exitCode - A number passes on that of another program.
+   * @param exitCode - A name, or the exit code of a child program that is passed on.
    * @param message - What went wrong, why, and what would be right. May have several lines.
    */
   constructor(exitCode: keyof typeof exitCodes | number, message: string, cause?: unknown) {

@@ -42,7 +42,10 @@ const etcdctlFlags = {
     placeholder: "NAME[:PASSWORD]",
     help: "user of the store; the password is asked for if it is not given",
   }),
-  password: text({ placeholder: "PASSWORD", help: "better in the environment or in a file" }),
+  password: text({
+    placeholder: "PASSWORD",
+    help: "password of --user; prefer QUORATECTL_PASSWORD or --password-file",
+  }),
   cacert: storeSettings.caFile,
   cert: storeSettings.certFile,
   key: storeSettings.keyFile,

@@ -26,12 +26,12 @@ export const runCommand: Command<Context> = command({
     ttl: duration({
       default: "5s",
       range: ["2s", "1h"],
-      help: "how long the instance stays if this command is killed",
+      help: "how long the instance stays registered if this command is killed",
     }),
     drain: duration({
       default: "1s",
       range: ["0s", "1h"],
-      help: "time for clients to notice before the program is stopped",
+      help: "delay between deregistering the program and stopping it",
     }),
     grace: duration({
       default: "30s",

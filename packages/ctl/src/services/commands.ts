@@ -2,10 +2,16 @@ import { command, count, type Group, text, toggle } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { instanceFlags, prefix } from "./flags.ts";
 
-const node = text({ placeholder: "NODE", help: "of the instance, if several nodes have its id" });
+const node = text({
+  placeholder: "NODE",
+  help: "the instance's node, if several nodes have its id",
+});
 
 const target = {
-  node: text({ placeholder: "NODE", help: "of the instance; without an ID, the whole node" }),
+  node: text({
+    placeholder: "NODE",
+    help: "the instance's node; without an ID, selects the whole node",
+  }),
   prefix,
 };
 
@@ -28,7 +34,10 @@ export const servicesCommands: Group<Context> = {
       examples: [
         ["services show web", "all its instances"],
         ["services show web --available -o json", "those that get traffic, with all their fields"],
-        ["services show web --history --id web-1", "what became of one, even if it is gone"],
+        [
+          "services show web --history --id web-1",
+          "the history of one instance, even a deregistered one",
+        ],
       ],
       flags: {
         available: toggle({ help: "leave out critical instances, and the last changes" }),
@@ -41,7 +50,7 @@ export const servicesCommands: Group<Context> = {
     }),
     command({
       name: "watch",
-      summary: "print the instances, and then each that comes, changes or goes",
+      summary: "print the instances, and then each that is added, changed or removed",
       operands: "[SERVICE]",
       details: "With --output json it prints one object a line.",
       examples: [["services watch web", "until Ctrl-C"]],
@@ -64,7 +73,10 @@ export const servicesCommands: Group<Context> = {
       ],
       flags: {
         ...instanceFlags,
-        node: text({ placeholder: "NODE", help: "where it runs (default: the host of --address)" }),
+        node: text({
+          placeholder: "NODE",
+          help: "node that the instance runs on (default: the host of --address)",
+        }),
         prefix,
       },
       load: async () => (await import("./change.ts")).register,
@@ -93,14 +105,17 @@ export const servicesCommands: Group<Context> = {
             ["services maintenance on web-1 --reason upgrade", "one instance"],
             ['services maintenance on --node host-1 --reason "new disk"', "all of a node"],
           ],
-          flags: { reason: text({ help: "why; shown with the instance" }), ...target },
+          flags: {
+            reason: text({ help: "reason for the maintenance; shown with the instance" }),
+            ...target,
+          },
           load: async () => (await import("./change.ts")).beginMaintenance,
         }),
         command({
           name: "off",
           summary: "end the maintenance of an instance or a node",
           operands: "[ID]",
-          examples: [["services maintenance off web-1", "its checks decide again"]],
+          examples: [["services maintenance off web-1", "its health checks set its status again"]],
           flags: target,
           load: async () => (await import("./change.ts")).endMaintenance,
         }),

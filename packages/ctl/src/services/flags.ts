@@ -32,14 +32,14 @@ const parsePort = (typed: string): number | undefined =>
 
 /** The flags that describe an instance and its health check. */
 export const instanceFlags: Settings<InstanceFlags> = {
-  id: text({ placeholder: "ID", help: "of the instance (default SERVICE:HOST:PORT)" }),
+  id: text({ placeholder: "ID", help: "id of the instance (default SERVICE:HOST:PORT)" }),
   address: text({
     placeholder: "HOST[:PORT]",
-    help: "where clients reach it (default: the address of its host)",
+    help: "address at which clients reach the instance (default: the address of its host)",
   }),
   port: parsed(parsePort, "a port from 1 to 65535", {
     placeholder: "PORT",
-    help: "if --address has none",
+    help: "port of the instance, if --address has none",
   }),
   tag: list({ help: "tags, separated by commas" }),
   meta: texts({ placeholder: "NAME=VALUE", help: "metadata; may be repeated" }),
@@ -48,11 +48,14 @@ export const instanceFlags: Settings<InstanceFlags> = {
   grpc: toggle({ help: "healthy while gRPC's health service at its port reports SERVING" }),
   interval: duration({ default: "2s", range: ["10ms", "24h"], help: "time between two checks" }),
   timeout: duration({ default: "2s", range: ["10ms", "1h"], help: "time limit for a check" }),
-  failures: count({ default: "2", help: "failed checks in a row that take it out of service" }),
+  failures: count({
+    default: "2",
+    help: "failed checks in a row after which the instance is critical",
+  }),
 };
 
 /** The flag `--prefix`, which must match that of the agents. */
 export const prefix: Setting<string> = keyPrefix({
   default: "/quorate/",
-  help: "where catalog/, history/ and registry/ are in the store",
+  help: "key prefix of catalog/, history/ and registry/ in the store",
 });

@@ -2,10 +2,10 @@ import { command, type Group, count, text, toggle } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 
 const memberFlags = {
-  "data-dir": text({ placeholder: "DIRECTORY", help: "where to, as --data-dir of the member" }),
+  "data-dir": text({ placeholder: "DIRECTORY", help: "the new member's data directory" }),
   "wal-dir": text({
     placeholder: "DIRECTORY",
-    help: "where the log goes, as --wal-dir of the member",
+    help: "the new member's WAL directory",
   }),
   name: text({ placeholder: "NAME", help: "name of the member (default: default)" }),
   "initial-cluster": text({
@@ -25,7 +25,7 @@ const memberFlags = {
 /** `quoratectl snapshot`: copies of everything that a store holds. */
 export const snapshotCommands: Group<Context> = {
   name: "snapshot",
-  summary: "copies of everything that a store holds",
+  summary: "save, check and restore backups of the store",
   commands: [
     command({
       name: "save",
@@ -53,25 +53,32 @@ export const snapshotCommands: Group<Context> = {
       details:
         "Takes what snapshot save has written, of Quorate or of etcd 3.4 and later. For a\n" +
         "cluster, run it once for each member with the same file and the same --initial-cluster, then\n" +
-        "start the members with the same flags. --bump-revision is for clients that stay: without it\n" +
-        "they may take new changes for old ones.",
+        "start the members with the same flags. Use --bump-revision if clients keep running: the\n" +
+        "revision goes back otherwise, and their watches and caches may miss new changes.",
       examples: [
         ["snapshot restore backup.db --data-dir /var/lib/quorate", "a single member"],
-        ["snapshot restore backup.db --data-dir data --bump-revision 1000000000", "clients stay"],
+        [
+          "snapshot restore backup.db --data-dir data --bump-revision 1000000000",
+          "while clients keep running",
+        ],
       ],
       flags: {
         ...memberFlags,
-        "skip-hash-check": toggle({ help: "take a copy of etcd's member/snap/db, too" }),
+        "skip-hash-check": toggle({
+          help: "accept a file without a checksum, such as etcd's member/snap/db",
+        }),
         "bump-revision": count({
           placeholder: "NUMBER",
-          help: "let the revision jump ahead, and count what lies before as compacted",
+          help: "add this to the revision, and mark all earlier revisions as compacted",
         }),
-        "mark-compacted": toggle({ help: "as etcdutl has it; --bump-revision does so anyway" }),
+        "mark-compacted": toggle({
+          help: "for compatibility with etcdutl; implied by --bump-revision",
+        }),
         "initial-memory-map-size": text({
           placeholder: "BYTES",
-          help: "accepted as by etcdutl; no effect",
+          help: "ignored; for compatibility with etcdutl",
         }),
-        timeout: text({ placeholder: "DURATION", help: "accepted as by etcdutl; no effect" }),
+        timeout: text({ placeholder: "DURATION", help: "ignored; for compatibility with etcdutl" }),
       },
       load: async () => (await import("./restore.ts")).restore,
     }),

@@ -18,14 +18,14 @@ export const statusCommands: ReadonlyArray<Node<Context>> = [
       ["status --exit-code", "fail if a member is down, nobody leads, or there is an alarm"],
     ],
     flags: {
-      exitCode: toggle({ help: "end with 1 if there is a problem" }),
+      exitCode: toggle({ help: "exit with 1 if there is a problem" }),
       "metrics-url": metricsUrls,
     },
     load: async () => (await import("./status.ts")).status,
   }),
   {
     name: "endpoint",
-    summary: "single endpoints, as etcdctl reports them",
+    summary: "status, health and hash of each endpoint, in etcdctl's format",
     commands: [
       command({
         name: "status",
@@ -45,7 +45,7 @@ export const statusCommands: ReadonlyArray<Node<Context>> = [
         name: "hashkv",
         summary: "print a hash of the keys and their history for each endpoint",
         examples: [["endpoint hashkv --cluster --rev 41", "equal on members with the same data"]],
-        flags: { cluster, rev: revision("up to this revision") },
+        flags: { cluster, rev: revision("hash the history up to this revision") },
         load: async () => (await import("./endpoint.ts")).hashKv,
       }),
     ],

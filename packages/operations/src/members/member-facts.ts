@@ -67,7 +67,7 @@ interface MemberList {
   readonly error?: string;
 }
 
-/** At most this many of a member's advertised client URLs are scraped. */
+/** The limit on how many of a member's advertised client URLs are scraped. */
 const maxUrlsOfMember = 4;
 
 /**
