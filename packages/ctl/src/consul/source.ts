@@ -1,6 +1,6 @@
 /** Reads a running Consul. */
 import type { ConnectionOptions } from "node:tls";
-import { readBytes, request } from "@quorate/operations/io";
+import { readBytes, request, withTimeLimit } from "@quorate/operations/io";
 import { decodeSecret, sleep, NodeTimers } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
@@ -63,7 +63,7 @@ export async function openSource(
         ...(body !== undefined && { method: "PUT", body: JSON.stringify(body) }),
         // Following a redirect would send the token to another host.
         redirect: "manual",
-        signal: AbortSignal.any([signal, AbortSignal.timeout(requestMillis)]),
+        signal: withTimeLimit(signal, requestMillis),
         tls: base.protocol === "https:" ? tls : undefined,
       });
       if (![429, 500, 503].includes(reply.status) || attempt === attempts) return reply;
