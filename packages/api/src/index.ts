@@ -1,4 +1,4 @@
-export { DecodeError } from "./decode-error.ts";
+export { DecodeError } from "@quorate/encoding/internal";
 export {
   jsonFailure,
   messageTooLarge,
@@ -581,7 +581,7 @@ export { services } from "./gen/services.ts";
 
 // For other packages only. These stay because they were released; new ones go into internal.ts.
 export { varintSize as uint32Size } from "@quorate/encoding";
-export { emptyBytes, messageDepthMax, Reader, WireType } from "./reader.ts";
+export { emptyBytes, messageDepthMax, Reader, WireType } from "@quorate/encoding/internal";
 export {
   bytesSize,
   checkedUint32Size,
@@ -593,5 +593,5 @@ export {
   uint64Size,
   Writer,
 } from "./writer.ts";
-export { readUtf8 } from "./reader.ts";
+export { readUtf8 } from "@quorate/encoding/internal";
 export { utf8Size, writeUtf8 } from "@quorate/encoding";

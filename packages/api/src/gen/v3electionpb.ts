@@ -16,7 +16,7 @@ import {
   type ResponseHeader,
   type ResponseHeaderInit,
 } from "./etcdserverpb.ts";
-import { emptyBytes, Reader } from "../reader.ts";
+import { emptyBytes, Reader } from "@quorate/encoding/internal";
 
 const noLengths: number[] = [];
 

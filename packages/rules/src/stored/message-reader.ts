@@ -1,19 +1,9 @@
+import { DecodeError, Reader, WireType } from "@quorate/encoding/internal";
 import { StoredFormError } from "./stored-form-error.ts";
 import { decodeLatin1, decodeUtf8 } from "./utf8.ts";
 
 /** A number, or the bytes of a text, of a message or of several numbers. */
 type Value = bigint | Uint8Array;
-
-/** Where the next byte is read. */
-interface Cursor {
-  offset: number;
-}
-
-/** Bytes of the wire types of fixed width. */
-const fixedWidths = new Map([
-  [1, 8],
-  [5, 4],
-]);
 
 /**
  * One protobuf message, split into its fields; each is read by its number.
@@ -39,16 +29,13 @@ export class MessageReader {
   constructor(bytes: Uint8Array, place: string, unsupported: string[]) {
     this.place = place;
     this.#unsupported = unsupported;
-    const cursor = { offset: 0 };
-    while (cursor.offset < bytes.length) {
-      const tag = Number(this.#varint(bytes, cursor));
-      const number = Math.floor(tag / 8);
-      if (number === 0) throw this.failure("has a field with the number 0");
-      const value = this.#value(tag % 8, bytes, cursor);
-      const values = this.#fields.get(number);
-      if (values === undefined) this.#fields.set(number, [value]);
+    this.#readAll(bytes, (reader) => {
+      const tag = reader.tag();
+      const value = readValue(reader, tag);
+      const values = this.#fields.get(tag >>> 3);
+      if (values === undefined) this.#fields.set(tag >>> 3, [value]);
       else values.push(value);
-    }
+    });
   }
 
   /** Reads an `int64`, `int32`, or enum; 0 if it is absent. */
@@ -131,36 +118,17 @@ export class MessageReader {
 
   #unpack(packed: Uint8Array): bigint[] {
     const values: bigint[] = [];
-    const cursor = { offset: 0 };
-    while (cursor.offset < packed.length) values.push(this.#varint(packed, cursor));
+    this.#readAll(packed, (reader) => values.push(reader.uint64Exact()));
     return values;
   }
 
-  #value(wireType: number, bytes: Uint8Array, cursor: Cursor): Value {
-    if (wireType === 0) return this.#varint(bytes, cursor);
-    // Numbers of fixed width: M3's rules have none, a field added later may.
-    const length = wireType === 2 ? Number(this.#varint(bytes, cursor)) : fixedWidths.get(wireType);
-    if (length === undefined) throw this.failure(`has a field of the unknown type ${wireType}`);
-    const begin = cursor.offset;
-    cursor.offset += length;
-    if (cursor.offset > bytes.length) throw this.failure("ends in the middle of a field");
-    return bytes.subarray(begin, cursor.offset);
-  }
-
-  #varint(bytes: Uint8Array, cursor: Cursor): bigint {
-    let value = 0n;
-    // Numbers are faster than bigints: four bytes at a time, and most have no more.
-    for (let shift = 0; shift < 70; shift += 28) {
-      let piece = 0;
-      for (let bits = 0; bits < 28; bits += 7) {
-        const byte = bytes[cursor.offset++];
-        if (byte === undefined) throw this.failure("ends in the middle of a number");
-        piece |= (byte & 0x7f) << bits;
-        if (byte < 0x80) return BigInt.asUintN(64, value | (BigInt(piece) << BigInt(shift)));
-      }
-      value |= BigInt(piece) << BigInt(shift);
+  #readAll(bytes: Uint8Array, readNext: (reader: Reader) => void): void {
+    const reader = new Reader(bytes);
+    try {
+      while (reader.offset < reader.end) readNext(reader);
+    } catch (error) {
+      throw error instanceof DecodeError ? this.failure(error.message) : error;
     }
-    throw this.failure("has a number of more than 64 bits");
   }
 
   #name<Name extends string>(number: number, value: bigint, names: readonly Name[]): Name {
@@ -170,4 +138,13 @@ export class MessageReader {
     }
     return name;
   }
+}
+
+function readValue(reader: Reader, tag: number): Value {
+  if ((tag & 7) === WireType.VARINT) return reader.uint64Exact();
+  if ((tag & 7) === WireType.BYTES) return reader.view();
+  // Numbers of fixed width: M3's rules have none, a field added later may.
+  const begin = reader.offset;
+  reader.skip(tag);
+  return reader.bytes.subarray(begin, reader.offset);
 }

@@ -1,7 +1,7 @@
 /**
  * The bytes are not a well-formed message of the expected type.
  *
- * A server answers INTERNAL for it; see `unmarshalFailure` in the table of wire errors.
+ * A server answers INTERNAL for it; see `unmarshalFailure` in the table of wire errors of `api`.
  */
 export class DecodeError extends Error {
   override readonly name = "DecodeError";

@@ -1,5 +1,5 @@
-import { parseUtf8 } from "@quorate/encoding";
 import { DecodeError } from "./decode-error.ts";
+import { parseUtf8 } from "./utf8.ts";
 
 /** The wire types in use; groups (3 and 4) are refused. */
 export const WireType = {
