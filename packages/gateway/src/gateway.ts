@@ -132,7 +132,6 @@ const byRpc: Access<undefined> = { ...anyone, name: "as its RPCs" };
 
 type Handler = (call: Call) => Promise<void> | void;
 
-/** Refuses other methods, HEAD included, as etcd does. */
 function get(path: string, handle: Handler): Route {
   return route({ methods: ["GET"], path, access: anyone, handle });
 }

@@ -225,7 +225,7 @@ describe("/livez and /readyz", () => {
 
   it("return 404 for other checks", async () => {
     await withGateway(healthyMember(), async (fetch) => {
-      for (const path of ["/livez/linearizable_read", "/readyz/nothing", "/livez/", "/LIVEZ"]) {
+      for (const path of ["/livez/linearizable_read", "/readyz/nothing", "/livez//", "/LIVEZ"]) {
         assert.equal((await fetch(path)).status, 404, path);
       }
     });
@@ -266,7 +266,7 @@ describe("/livez and /readyz", () => {
 });
 
 describe("methods", () => {
-  it("other than GET are refused on health and version", async () => {
+  it("other than GET and HEAD are refused on health and version", async () => {
     await withGateway(healthyMember(), async (fetch) => {
       for (const path of ["/health", "/livez", "/readyz", "/readyz/non_learner", "/version"]) {
         for (const method of ["POST", "PUT", "DELETE"]) {
@@ -277,7 +277,7 @@ describe("methods", () => {
             path,
           );
         }
-        assert.equal((await fetch(path, { method: "HEAD" })).status, 405);
+        assert.equal((await fetch(path, { method: "HEAD" })).status, 200);
       }
     });
   });
@@ -302,7 +302,7 @@ describe("/version", () => {
 describe("other paths", () => {
   it("return 404 in plain text, whatever the method", async () => {
     await withGateway(healthyMember(), async (fetch) => {
-      for (const path of ["/", "/v2/keys", "/health/", "/..%2f..%2fetc", "/a?b=c"]) {
+      for (const path of ["/", "/v2/keys", "/health/x", "/..%2f..%2fetc", "/a?b=c"]) {
         const { status, headers, body } = await fetch(path, { method: "POST" });
         assert.deepEqual([status, body], [404, "404 page not found\n"], path);
         assert.equal(headers["content-type"], "text/plain; charset=utf-8");

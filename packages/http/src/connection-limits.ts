@@ -74,9 +74,11 @@ export class BoundedConnections {
     return true;
   }
 
-  /** Must be called for each request. */
+  /** Must be called for each request, after its handler. */
   // Hot: once for every request.
   handleRequest(socket: Socket, response: ServerResponse): void {
+    // Most responses have ended by now. Keeping them would make the garbage collector copy them.
+    if (response.writableEnded) return;
     let connection = this.#bySocket.get(socket);
     if (connection === undefined) {
       connection = this.#byName.get(nameOf(socket));

@@ -1,62 +1,50 @@
-/** Route tables on express. This is an entry point of its own: a member must not wait for it to load. */
-import type { IncomingMessage, ServerResponse } from "node:http";
+/** An entry point of its own, because a member must not wait for express to load. */
 import express from "express";
-import { admitRequest } from "./guard.ts";
-import { HttpError } from "./http-error.ts";
-import { fail, type RouteTable, routesOf, targetOf } from "./route.ts";
-import { createRouter, type Router, type RouterOptions } from "./router.ts";
+import { compilePath, isParameter, type PathMatcher, type PathParameters } from "./paths.ts";
+import { type RouteTable, routesOf } from "./route.ts";
+import { RouteIndex } from "./route-index.ts";
+import { dispatch, type Router, type RouterOptions } from "./router.ts";
 
 /** Options of {@link createApp}. */
 export interface AppOptions extends RouterOptions {
-  /** Routes that are called so often that they bypass express. They have the same guard. */
+  /** Routes that are tried before all others, and never by express. */
   readonly hot?: RouteTable;
 }
 
 /**
- * Serves tables behind the guard. Express matches their paths, and responds to HEAD as to GET. The
- * first table reports paths that are below no root.
+ * Serves tables exactly as `createRouter` does. A route's path may also use the further syntax of
+ * express, such as `/files/*rest` or `/users{/:id}`; express matches only those paths.
  */
 export function createApp(tables: readonly RouteTable[], options: AppOptions): Router {
-  const { guard, logger, hot = { routes: [] }, notFound = "404 page not found" } = options;
-  const serveHot = createRouter([hot], options);
-  const routes = routesOf(tables);
-  // Not a whole application, which would change the prototypes of a request that is not its own.
-  const app = express.Router();
-  for (const { methods, path, serve, table } of routes) {
-    app.all(path, (request, response, next) => {
-      const method = request.method === "HEAD" ? "GET" : request.method;
-      if (methods !== "any" && !methods.some((each) => each === method)) {
-        allowed.set(request, [...(allowed.get(request) ?? []), ...methods]);
-        next();
-      } else if (admitRequest(guard, request, response)) {
-        const given = Object.entries(request.params);
-        const parameters = Object.fromEntries(given.map(([name, part]) => [name, String(part)]));
-        const call = { request, response, parameters, ...targetOf(request) };
-        (async () => await serve(call))().catch((error) => fail(table, call, error, logger));
-      }
-    });
-  }
-  const listener = (request: IncomingMessage, response: ServerResponse, next?: () => void) => {
-    const refuse = (error?: unknown): void => {
-      const { path } = targetOf(request);
-      const table = tables.find(
-        ({ root }) => root !== undefined && `${path}/`.startsWith(`${root}/`),
-      );
-      const methods = allowed.get(request);
-      if (table === undefined && methods === undefined && next !== undefined) return next();
-      if (!admitRequest(guard, request, response)) return;
-      let told = new HttpError(404, notFound);
-      if (error instanceof URIError) told = new HttpError(400, "The path is not URL-encoded");
-      else if (methods !== undefined) {
-        response.setHeader("Allow", methods.join(", "));
-        told = new HttpError(405, "Method Not Allowed");
-      }
-      fail(table ?? tables[0] ?? {}, { request, response, path }, told, logger);
-    };
-    serveHot(request, response, () => Reflect.apply(app, undefined, [request, response, refuse]));
-  };
-  return Object.assign(listener, { routes: [...serveHot.routes, ...routes] });
+  const { hot = { routes: [] } } = options;
+  const routes = routesOf([hot, ...tables]);
+  const index = new RouteIndex(routes, ({ path, table }) =>
+    table !== hot && needsExpress(path) ? compileWithExpress(path) : compilePath(path),
+  );
+  return dispatch({ tables: [...tables, hot], routes, index }, options);
 }
 
-/** The methods of the routes that have the path of a request, but not its method. */
-const allowed = new WeakMap<IncomingMessage, readonly string[]>();
+function needsExpress(pattern: string): boolean {
+  return (
+    /[{}\\]|\*./.test(pattern) ||
+    pattern.split("/").some((part) => part.includes(":") && !isParameter(part))
+  );
+}
+
+function compileWithExpress(pattern: string): PathMatcher {
+  let found: PathParameters | undefined;
+  const router = express
+    .Router({ caseSensitive: true, strict: true })
+    .get(pattern, ({ params }) => {
+      found = Object.fromEntries(
+        Object.entries(params).map(([name, part]) => [name, String(part)]),
+      );
+    });
+  return (path) => {
+    found = undefined;
+    // Express calls the handler at once. It decodes parameters, which the dispatch does, too.
+    const request = { method: "GET", url: path.replaceAll("%", "%25") };
+    Reflect.apply(router, undefined, [request, {}, () => undefined]);
+    return found;
+  };
+}

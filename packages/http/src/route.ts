@@ -44,8 +44,9 @@ export interface RouteDefinition<Caller> {
   /** `any` leaves the choice to the handler. */
   readonly methods: readonly Method[] | "any";
   /**
-   * Below the root of its table. On express `:name` stands for one part; without it, a final `*`
-   * stands for any rest.
+   * The path below the root of its table. `:name` stands for one part that is not empty, which the
+   * handler gets decoded. A final `*` stands for any rest, which the handler finds in `Call.path`.
+   * All else must be equal, in its case and its escapes.
    */
   readonly path: string;
   readonly access: Access<Caller>;

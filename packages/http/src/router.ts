@@ -8,7 +8,9 @@ import {
   setSecurityHeaders,
 } from "./guard.ts";
 import { HttpError } from "./http-error.ts";
-import { fail, type Route, type RouteTable, targetOf, routesOf } from "./route.ts";
+import { compilePath, decodeParameters } from "./paths.ts";
+import { fail, type Route, type RouteTable, routesOf, targetOf } from "./route.ts";
+import { RouteIndex, type TableRoute } from "./route-index.ts";
 import type { Shortcut } from "./shortcut.ts";
 
 /** Options of {@link createRouter}. */
@@ -20,7 +22,7 @@ export interface RouterOptions {
   readonly notFound?: string;
 }
 
-/** A listener for `node:http`, or middleware that calls `next` for paths that are not its own. */
+/** A listener for `node:http`, or middleware that calls `next` for paths that no route has. */
 export interface Router {
   (request: IncomingMessage, response: ServerResponse, next?: () => void): void;
   /** All routes, with their whole paths. */
@@ -29,68 +31,88 @@ export interface Router {
   readonly shortcut?: Shortcut | undefined;
 }
 
+type RequestHandler = (...given: Parameters<Router>) => void;
+
+/** What {@link dispatch} serves. */
+interface Routing {
+  readonly tables: readonly RouteTable[];
+  readonly routes: readonly TableRoute[];
+  readonly index: RouteIndex;
+}
+
 /**
- * Serves tables of routes behind the guard, on `node:http` alone: for hot paths, and for a member.
- * Paths must match exactly. The first route that fits gets a request.
+ * Serves tables of routes behind the guard.
+ *
+ * - The first route whose method and path fit gets a request. HEAD is served as GET, without a body.
+ * - A final slash is ignored, unless a route has the path with it.
+ * - A path that has only other methods gets 405 with `Allow`.
+ * - An unknown path gets 404 from the first table whose root it is below, or else from the first table.
  */
 export function createRouter(tables: readonly RouteTable[], options: RouterOptions): Router {
-  const { guard, logger, notFound = "404 page not found" } = options;
   const routes = routesOf(tables);
-  const matchers = routes.map(({ methods, path, serve, shortcut, table, isPrepared = false }) => {
-    const begin = path.replace(/\*$/, "");
-    return { methods, serve, shortcut, table, isPrepared, isPrefix: path.endsWith("*"), begin };
-  });
-  const matching = (path: string) => matchers.filter((each) => hasPath(each, path));
-  // Hot: a request that is served at once costs no promise, and no look at the routes after its own.
-  const listener = (request: IncomingMessage, response: ServerResponse, next?: () => void) => {
-    const { path, query } = targetOf(request);
-    const found = matchers.find((each) => hasPath(each, path) && hasMethod(each, request));
-    if (found === undefined && next !== undefined && matching(path).length === 0) return next();
-    const isPlain = found?.isPrepared === true && isPlainRequest(guard, request);
+  const index = new RouteIndex(routes, ({ path }) => compilePath(path));
+  return dispatch({ tables, routes, index }, options);
+}
+
+/** The one dispatch behind `createRouter` and `createApp`. */
+export function dispatch(routing: Routing, options: RouterOptions): Router {
+  const { guard, logger, notFound = "404 page not found" } = options;
+  const { tables, routes, index } = routing;
+  const serveUnmatched: RequestHandler = (request, response, next) => {
+    const { path } = targetOf(request);
+    const others = index.routesAt(path);
+    if (others.length === 0 && next !== undefined) return next();
+    if (!admitRequest(guard, request, response)) return;
+    const isBelow = ({ root }: RouteTable) =>
+      root !== undefined && `${path}/`.startsWith(`${root}/`);
+    const table = others[0]?.table ?? tables.find(isBelow) ?? tables[0] ?? {};
+    if (others.length > 0) response.setHeader("Allow", allowedMethods(others));
+    const error =
+      others.length > 0 ? new HttpError(405, "Method Not Allowed") : new HttpError(404, notFound);
+    fail(table, { request, response, path }, error, logger);
+  };
+  // Hot: a request that is served at once costs no promise.
+  const listener: RequestHandler = (request, response, next) => {
+    const { path: given, query } = targetOf(request);
+    const found = index.find(request.method ?? "", given);
+    if (found === undefined) return serveUnmatched(request, response, next);
+    const { route, path } = found;
+    const isPlain = route.isPrepared === true && isPlainRequest(guard, request);
     if (!isPlain && !admitRequest(guard, request, response)) return;
-    const call = { request, response, path, query, parameters: {} };
     const refuse = (error: unknown): void => {
       if (isPlain) setSecurityHeaders(response);
-      fail(matching(path)[0]?.table ?? tables[0] ?? {}, call, error, logger);
+      fail(route.table, { request, response, path }, error, logger);
     };
-    if (found === undefined) {
-      const allowed = matching(path).flatMap(({ methods }) => methods);
-      if (allowed.length === 0) return refuse(new HttpError(404, notFound));
-      response.setHeader("Allow", allowed.join(", "));
-      return refuse(new HttpError(405, "Method Not Allowed"));
-    }
     try {
-      const serving = found.serve(call);
+      const parameters = decodeParameters(found.parameters);
+      const serving = route.serve({ request, response, path, query, parameters });
       if (serving instanceof Promise) serving.catch(refuse);
     } catch (error) {
       refuse(error);
     }
   };
-  const shortcut: Shortcut = (request) => {
-    const target = targetOf(request);
-    const found = matchers.find((each) => hasPath(each, target.path) && hasMethod(each, request));
-    if (found?.shortcut === undefined || !isPlainHost(guard, request.host)) return undefined;
+  return Object.assign(listener, { routes, shortcut: shortcutOf(routing, guard) });
+}
+
+function shortcutOf({ routes, index }: Routing, guard: GuardOptions): Shortcut | undefined {
+  const methods = new Set<string>(routes.flatMap((each) => (each.shortcut ? each.methods : [])));
+  if (methods.size === 0) return undefined;
+  return (request) => {
+    // Hot: a request that can have no shortcut, such as an agent's read, is not parsed twice.
+    if (!methods.has(request.method) && !methods.has("any")) return undefined;
+    const { path, query } = targetOf(request);
+    const found = index.find(request.method, path);
+    if (found?.route.shortcut === undefined || !isPlainHost(guard, request.host)) return undefined;
     try {
-      return found.shortcut(target);
+      return found.route.shortcut({ path: found.path, query });
     } catch {
       // The handler meets the same error, and reports it.
       return undefined;
     }
   };
-  const hasShortcuts = routes.some((each) => each.shortcut !== undefined);
-  return Object.assign(listener, { routes, shortcut: hasShortcuts ? shortcut : undefined });
 }
 
-function hasPath(
-  { isPrefix, begin }: { readonly isPrefix: boolean; readonly begin: string },
-  path: string,
-): boolean {
-  return isPrefix ? path.startsWith(begin) : path === begin;
-}
-
-function hasMethod(
-  { methods }: Pick<Route, "methods">,
-  { method }: Pick<IncomingMessage, "method">,
-): boolean {
-  return methods === "any" || methods.some((each) => each === method);
+/** The methods that routes name. As in etcd, HEAD is not added to GET. */
+function allowedMethods(routes: readonly Route[]): string {
+  return [...new Set(routes.flatMap((each) => each.methods))].join(", ");
 }

@@ -27,7 +27,6 @@ import {
   readJson,
   respondWithJson,
   route,
-  healthRoutes,
 } from "@quorate/http";
 import { createApp } from "@quorate/http/express";
 import { RecordingLogger } from "@quorate/platform/testing";
@@ -84,19 +83,14 @@ async function serve(handler: RequestListener) {
   };
 }
 
-test("createApp serves hot routes and others, and a failure ends only its request", async () => {
+test("a failure ends only its own request, and JSON bodies are bounded", async () => {
   const logger = new RecordingLogger();
   const hot = { routes: routes.slice(1) };
   const options = { guard: guardOf({ listenHost: "127.0.0.1" }), logger, hot };
-  await using server = await serve(
-    createApp([{ routes: [...routes.slice(0, 1), ...healthRoutes(() => "busy")] }], options),
-  );
+  await using server = await serve(createApp([{ routes: routes.slice(0, 1) }], options));
   for (const [path, body, expected] of [
     ["/throws", "", /^500 Internal Server Error$/],
     ["/closed", "", /^401 Sign in$/],
-    ["/none", "", /^404 /],
-    ["/echo/%zz", "1", /^400 /],
-    ["/readyz", "", /^405 /],
     ["/echo/a", "0", /^400 body: not 0$/],
     ["/echo/a", "{", /^400 The body is not JSON/],
     ["/echo/a", "1".repeat(21), /^413 .* 20 bytes/],

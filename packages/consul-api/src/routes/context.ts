@@ -7,6 +7,7 @@ import {
   route,
   type Target,
 } from "@quorate/http";
+import { decodePath } from "@quorate/http/internal";
 import { within } from "@quorate/platform";
 import type { Catalog, CheckDefinition, LocalNode, Topic } from "@quorate/registry";
 import type { KeySpace } from "../kv/key-space.ts";
@@ -73,7 +74,7 @@ export function api(
     if (!isLocal && !context.isReady())
       throw new HttpError(503, "No cluster leader: this agent has not reached the store yet");
     if (target.query.size > 0) checkParameters(target.query, context.datacenter);
-    return decode(target.path.slice(restBegin));
+    return decodePath(target.path.slice(restBegin));
   };
   return route({
     methods: [method],
@@ -166,12 +167,4 @@ function checkParameters(query: URLSearchParams, datacenter: string): void {
   for (const name of ["ns", "partition", "peer", "sameness-group"])
     if ((query.get(name) || "default") !== "default")
       throw new HttpError(400, `Invalid query parameter: "${name}" is not supported`);
-}
-
-function decode(part: string): string {
-  try {
-    return part.includes("%") ? decodeURIComponent(part) : part;
-  } catch {
-    throw new HttpError(400, "The path is not URL-encoded");
-  }
 }
