@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { HttpError } from "@quorate/http";
 import { messageOf, sleep } from "@quorate/platform";
+import { FailureLog } from "@quorate/platform/internal";
 import type { CheckDefinition, LocalNode, ServiceDefinition } from "@quorate/registry";
 import type { Scripts } from "./prober.ts";
 import {
@@ -78,19 +79,20 @@ export class FileRegistrations {
   /** Registers what has been read, and every change of the files, until the signal aborts. */
   async follow(signal: AbortSignal): Promise<void> {
     const { timers, logger } = this.#local.catalog.client.runtime;
+    const failures = new FailureLog((error) =>
+      logger?.error("cannot apply the service files; the registrations stay as they are", {
+        error,
+      }),
+    );
     do {
       try {
         await this.#update(() => this.read());
         if (this.#found.empty !== undefined) throw new Error(emptyProblem(this.#found.empty));
-        this.problem = undefined;
+        failures.succeeded();
       } catch (error) {
-        const problem = messageOf(error);
-        if (problem !== this.problem && !signal.aborted)
-          logger?.error("cannot apply the service files; the registrations stay as they are", {
-            error: problem,
-          });
-        this.problem = problem;
+        if (!signal.aborted) failures.failed(error);
       }
+      this.problem = failures.reason;
     } while (await sleep(timers, pollMillis, signal));
   }
 

@@ -2,6 +2,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConsulApiOptions } from "@quorate/consul-api";
 import { decodeSecret, type Logger, messageOf } from "@quorate/platform";
+import { Reloadable } from "@quorate/platform/internal";
 import type { AgentOptions } from "./options.ts";
 
 /** How an agent checks tokens, by its flags and files. @throws If the default token cannot be read. */
@@ -11,7 +12,7 @@ export function tokenOptionsOf(options: AgentOptions, logger: Logger): ConsulApi
   const mark = dataDir === undefined ? undefined : join(dataDir, "checks-tokens");
   return {
     aclRoot: `${options.prefix}acl/`,
-    defaultToken: defaultTokenFile && followToken(defaultTokenFile),
+    defaultToken: defaultTokenFile && followToken(defaultTokenFile, logger),
     defaultPolicy: options.aclDefaultPolicy,
     hasKeyListPolicy: options.aclEnableKeyListPolicy,
     mayHaveUsers:
@@ -35,17 +36,16 @@ export function tokenOptionsOf(options: AgentOptions, logger: Logger): ConsulApi
 }
 
 /** The token in a file; the last one while the file cannot be read. */
-function followToken(path: string): () => string {
-  let last: string | undefined;
+function followToken(path: string, logger: Logger): () => string {
   const read = (): string => {
     try {
-      last = decodeSecret(readFileSync(path));
+      return decodeSecret(readFileSync(path));
     } catch (cause) {
-      if (last === undefined)
-        throw new Error(`Cannot read --default-token-file: ${messageOf(cause)}`, { cause });
+      throw new Error(`Cannot read --default-token-file: ${messageOf(cause)}`, { cause });
     }
-    return last;
   };
-  read();
-  return read;
+  const token = new Reloadable(read, (error) =>
+    logger.warn("the former default token stays in use", { error }),
+  );
+  return () => token.reload();
 }

@@ -3,3 +3,4 @@ export { withJsonForm } from "./json-form.ts";
 export { holdOptionNames } from "./lease.ts";
 export { checkChoice, checkOptions, optionProblems, type OptionNames } from "./option-names.ts";
 export { callOptionNames } from "./options.ts";
+export { isCertificateRefusal } from "./connect-failure.ts";

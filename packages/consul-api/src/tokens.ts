@@ -10,8 +10,10 @@
 import { isUtf8 } from "node:buffer";
 import type { IncomingMessage } from "node:http";
 import { type AuthOptions, type Client, compare, EtcdError, op } from "@quorate/client";
+import { isCertificateRefusal } from "@quorate/client/internal";
 import { type Access, HttpError, targetOf } from "@quorate/http";
 import { messageOf, onAbort, sleep } from "@quorate/platform";
+import { FailureLog } from "@quorate/platform/internal";
 import { AclRows } from "./acl/acl-rows.ts";
 import { Authorizer, checksOfRules, type DefaultPolicy } from "./acl/authorizer.ts";
 import type { Caller } from "./acl/caller.ts";
@@ -71,6 +73,7 @@ export class Tokens {
   readonly #stores: CallerStores;
   readonly #users = new Map<string, Promise<Caller>>();
   readonly #known = new Map<string, Known>();
+  readonly #warnings = new FailureLog((message) => this.#client.runtime.logger?.warn(message));
   #defaultToken = "";
   /** The caller of the default token, if that names a user. */
   #defaultUser: Caller | undefined;
@@ -83,7 +86,6 @@ export class Tokens {
   /** Whether the store lets the agent read the rows. One that never could serves only users. */
   #isFollowing = false;
   #problem: string | undefined;
-  #lastWarning = "";
   #lastIdentity = 1;
 
   constructor(client: Client, layout: Layout, options: TokenOptions = {}) {
@@ -161,7 +163,7 @@ export class Tokens {
     } catch (error) {
       const isNeeded = this.#isFollowing || this.#options.defaultPolicy !== undefined;
       if (codeOf(error) !== "permission-denied" || isNeeded) throw error;
-      this.#warn(
+      this.#warnings.failed(
         `the agent's user may not read ${this.rows.root}, so only NAME:PASSWORD works as a token`,
       );
     }
@@ -225,7 +227,9 @@ export class Tokens {
     this.#setOpen();
     const caller = await this.callerOf("").catch((error: unknown) => {
       if (!(error instanceof HttpError)) return this.#defaultUser;
-      this.#warn("the default token is neither a token's secret nor NAME:PASSWORD of a user");
+      this.#warnings.failed(
+        "the default token is neither a token's secret nor NAME:PASSWORD of a user",
+      );
       return undefined;
     });
     this.#defaultUser = caller?.kind === "user" ? caller : undefined;
@@ -251,7 +255,7 @@ export class Tokens {
       .then(op.put(key, own))
       .commit()
       .catch((error: unknown) =>
-        this.#warn(`cannot tell other agents the default policy: ${messageOf(error)}`),
+        this.#warnings.failed(`cannot tell other agents the default policy: ${messageOf(error)}`),
       );
   }
 
@@ -334,12 +338,6 @@ export class Tokens {
       },
     };
   }
-
-  /** A warning that repeats the last one is left out. */
-  #warn(message: string): void {
-    if (message !== this.#lastWarning) this.#client.runtime.logger?.warn(message);
-    this.#lastWarning = message;
-  }
 }
 
 /** The token that a request carries; empty for none. */
@@ -361,7 +359,7 @@ function isRefusal(error: unknown): boolean {
     error instanceof HttpError ||
     isLoginError(error) ||
     codeOf(error) === "permission-denied" ||
-    /this client's certificate|requires a client certificate/.test(messageOf(error))
+    isCertificateRefusal(error)
   );
 }
 

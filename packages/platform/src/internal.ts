@@ -2,3 +2,5 @@
 export { readText, replaceFile } from "./small-files.ts";
 export { keyBytes, keyText } from "./key-text.ts";
 export { randomMillis } from "./waiting/random-millis.ts";
+export { FailureLog } from "./failure-log.ts";
+export { Reloadable } from "./reloadable.ts";

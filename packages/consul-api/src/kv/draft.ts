@@ -65,6 +65,8 @@ export class Draft implements Changes {
   readonly deletedPrefixes: string[] = [];
   readonly keys: Map<string, StoredEntry | undefined> = new Map();
   readonly results: KvResult[] = [];
+  /** Whether an operation failed because it names no session, or one that does not exist. */
+  hasUnknownSession = false;
   readonly #facts: Facts;
 
   constructor(facts: Facts) {
@@ -113,9 +115,11 @@ export class Draft implements Changes {
     { key, session }: KvOperation,
     present: StoredEntry | undefined,
   ): string | undefined {
-    if (session === "") return "missing session";
-    // Patroni knows this error by its first words.
-    if (!this.#facts.holders.has(session)) return `invalid session "${session}"`;
+    if (session === "" || !this.#facts.holders.has(session)) {
+      this.hasUnknownSession = true;
+      // Patroni knows this error by its first words.
+      return session === "" ? "missing session" : `invalid session "${session}"`;
+    }
     if (present?.holder?.id === session) return undefined;
     if (present?.holder !== undefined) return `failed to lock key "${key}", lock is already held`;
     return this.#facts.delayed.has(key)

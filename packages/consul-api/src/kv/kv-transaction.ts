@@ -37,6 +37,8 @@ export interface KvOutcome {
   /** Folders are read while it is iterated. */
   readonly results: AsyncIterable<readonly [key: string, entry: StoredEntry]>;
   readonly errors: readonly { readonly OpIndex: number; readonly What: string }[];
+  /** Whether an operation failed because it names no session, or one that does not exist. */
+  readonly hasUnknownSession: boolean;
 }
 
 /** Who runs a transaction. */
@@ -114,7 +116,12 @@ export class KvTransactions {
       [snapshot.revision, revision] = [done.before, done.after];
     }
     const results = errors.length > 0 ? [] : draft.results;
-    return { errors, results: this.#expand(results, caller, snapshot, revision) };
+    const { hasUnknownSession } = draft;
+    return {
+      errors,
+      hasUnknownSession,
+      results: this.#expand(results, caller, snapshot, revision),
+    };
   }
 
   async #read(operations: readonly KvOperation[], snapshot: Snapshot): Promise<Basis> {

@@ -27,7 +27,7 @@ const registration = "";
 /** How many sessions are ended at once. */
 const parallel = 16;
 
-/** Cleans up sessions. Its work grows with what has changed, not with the number of sessions. */
+/** Ends failed sessions and frees their keys. Its work grows with what has changed, not with the number of sessions. */
 export class SessionSweeper {
   readonly #parts: SweeperParts;
   /** The sessions that depend on each check of each node. */

@@ -83,11 +83,11 @@ async function writeKey(
     index: Number(toUint64(query.get("cas") ?? "0")),
   };
   permit(caller, operation);
-  const { errors } = await withPatience(catalog, clientLeft(call), (patience) =>
+  const { errors, hasUnknownSession } = await withPatience(catalog, clientLeft(call), (patience) =>
     keySpace.transactions.run([operation], { caller, patience, isStale: false }),
   );
   const [error] = errors;
-  if (error !== undefined && /^(invalid|missing) session/.test(error.What))
+  if (error !== undefined && hasUnknownSession)
     throw new HttpError(500, error.What, { isFailure: false });
   respondWithJson(response, 200, error === undefined);
 }

@@ -63,7 +63,11 @@ export class DirectoryError extends Error {
     // A response that is too large; the store's own errors with this code are known.
     if (known === undefined && code === 8) return new DirectoryError(209, message);
     const isDenied =
-      code === 7 || code === 16 || /user name is empty|authentication failed/.test(message);
+      code === 7 ||
+      code === 16 ||
+      known === "user-empty" ||
+      known === "authentication-failed" ||
+      known === "no-password-user";
     return new DirectoryError(isDenied ? 110 : 300, message);
   }
 }

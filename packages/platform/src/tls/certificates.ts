@@ -7,7 +7,7 @@ import type {
 } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../logger.ts";
-import { messageOf } from "../untyped.ts";
+import { Reloadable } from "../reloadable.ts";
 import { Alert, type TlsRefusal } from "./alert.ts";
 import { CertificateError } from "./certificate-error.ts";
 import { readCertificateFields, type CertificateFields } from "./certificate-fields.ts";
@@ -45,19 +45,24 @@ export class Certificates {
   readonly #logger: Logger;
   readonly #onChange: ((options: TlsOptions) => void)[] = [];
   readonly #timer: NodeJS.Timeout;
-  #loaded: LoadedCertificates;
+  readonly #files: Reloadable<LoadedCertificates>;
   /** The state of the files when they were last loaded. */
   #seen: string;
-  /** Why the present files are not in use. */
-  #failure: string | undefined;
 
   /** @throws CertificateError for files that cannot be used. */
   constructor(options: CertificatesOptions, logger: Logger) {
     this.#options = options;
     this.#logger = logger;
     this.#seen = this.#look();
-    this.#loaded = this.#load();
-    for (const flaw of this.#loaded.flaws) {
+    this.#files = new Reloadable(
+      (last) => this.#load(last),
+      (error) =>
+        logger.error("cannot load new certificates; the old ones stay in use", {
+          file: options.certFile,
+          error,
+        }),
+    );
+    for (const flaw of this.#files.value.flaws) {
       logger.warn("TLS connections may fail", { error: flaw });
     }
     this.#timer = setInterval(() => this.reload(), checkMillis).unref();
@@ -65,17 +70,16 @@ export class Certificates {
 
   /** Options for accepting connections. {@link Certificates.check} must be applied as well. */
   get server(): TlsOptions {
-    const { isCertificateRequired: isRequired = false } = this.#options;
-    return { ...this.#loaded.server, requestCert: isRequired, rejectUnauthorized: isRequired };
+    return this.#serverOptionsOf(this.#files.value);
   }
 
   /** Options for opening connections. */
   get client(): ConnectionOptions {
     if (this.#options.isServerVerified === false) {
-      return { ...this.#loaded.client, rejectUnauthorized: false };
+      return { ...this.#files.value.client, rejectUnauthorized: false };
     }
     return {
-      ...this.#loaded.client,
+      ...this.#files.value.client,
       checkServerIdentity: (host, certificate) => {
         const refusal = this.check(certificate);
         return refusal === undefined
@@ -87,12 +91,12 @@ export class Certificates {
 
   /** When the certificates in use expire, in milliseconds since 1970. */
   get expiries(): ReadonlyMap<CertificateUse, number> {
-    return this.#loaded.expiries;
+    return this.#files.value.expiries;
   }
 
   /** Whether the files have changed and cannot be used. */
   get hasReloadFailed(): boolean {
-    return this.#failure !== undefined;
+    return this.#files.hasFailed;
   }
 
   /** Calls back with new options for accepting connections. */
@@ -112,7 +116,7 @@ export class Certificates {
       const reason = `the common name ${JSON.stringify(name)} of its certificate is not allowed`;
       return { alert: Alert.badCertificate, reason };
     }
-    const { revoked } = this.#loaded;
+    const { revoked } = this.#files.value;
     if (allowedHosts.length === 0 && revoked === undefined) return undefined;
     const chain = readChain(certificate);
     if (chain instanceof Error) return { alert: Alert.badCertificate, reason: chain.message };
@@ -130,34 +134,31 @@ export class Certificates {
   reload(): void {
     const seen = this.#look();
     // After a failure, unchanged files are tried again: a certificate may have become valid.
-    if (seen === this.#seen && this.#failure === undefined) return;
-    const file = this.#options.certFile;
-    try {
-      const loaded = this.#load();
-      const flaw = loaded.flaws.find((each) => !this.#loaded.flaws.includes(each));
-      // An old certificate that has expired must not hold back a new revocation list.
-      if (flaw !== undefined && !isSameCertificates(loaded, this.#loaded)) {
-        throw new CertificateError(flaw);
-      }
-      this.#loaded = loaded;
-      for (const listener of this.#onChange) listener(this.server);
-      this.#seen = seen;
-      this.#failure = undefined;
-      this.#logger.info("loaded new certificates", { file });
-    } catch (cause) {
-      const error = messageOf(cause);
-      if (error === this.#failure) return;
-      this.#failure = error;
-      this.#logger.error("cannot load new certificates; the old ones stay in use", { file, error });
-    }
+    if (seen === this.#seen && !this.#files.hasFailed) return;
+    this.#files.reload();
+    if (this.#files.hasFailed) return;
+    this.#seen = seen;
+    this.#logger.info("loaded new certificates", { file: this.#options.certFile });
   }
 
   close(): void {
     clearInterval(this.#timer);
   }
 
-  #load(): LoadedCertificates {
-    return loadCertificates(this.#options, this.#options.protocol ?? {}, Date.now());
+  #load(last: LoadedCertificates | undefined): LoadedCertificates {
+    const loaded = loadCertificates(this.#options, this.#options.protocol ?? {}, Date.now());
+    if (last === undefined) return loaded;
+    const flaw = loaded.flaws.find((each) => !last.flaws.includes(each));
+    // An old certificate that has expired must not hold back a new revocation list.
+    if (flaw !== undefined && !isSameCertificates(loaded, last)) throw new CertificateError(flaw);
+    // A listener that cannot use the certificates fails the reload, too.
+    for (const listener of this.#onChange) listener(this.#serverOptionsOf(loaded));
+    return loaded;
+  }
+
+  #serverOptionsOf({ server }: LoadedCertificates): TlsOptions {
+    const { isCertificateRequired: isRequired = false } = this.#options;
+    return { ...server, requestCert: isRequired, rejectUnauthorized: isRequired };
   }
 
   #look(): string {
