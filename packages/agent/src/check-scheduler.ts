@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { LinkedSignal, messageOf, sleep } from "@quorate/platform";
 import { randomMillis } from "@quorate/platform/internal";
 import type { Check, CheckDefinition, LocalNode, Status } from "@quorate/registry";
-import { maxCheckMillis } from "@quorate/registry/internal";
+import { hasResult, maxCheckMillis } from "@quorate/registry/internal";
 import { type ProbeResult, Thresholds } from "@quorate/registry/probes";
 import { ProbeDeadline } from "./probe-deadline.ts";
 import { probeOf, type Prober } from "./prober.ts";
@@ -143,7 +143,7 @@ export class CheckScheduler {
   /** A check with its stored result; undefined if nobody has reported one, or it has expired. */
   #storedResult(id: string): Check | undefined {
     const check = this.#find(id);
-    return check?.by === "" ? undefined : check;
+    return check !== undefined && hasResult(check) ? check : undefined;
   }
 
   #find(id: string): Check | undefined {

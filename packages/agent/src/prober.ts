@@ -6,7 +6,7 @@ import {
   type ProbeResult,
   runProbe,
 } from "@quorate/registry/probes";
-import { runScript } from "@quorate/registry/internal";
+import { nodeItself, runScript } from "@quorate/registry/internal";
 
 /** A script check as a service file declares it. Its command is never stored. */
 export interface Script {
@@ -100,7 +100,7 @@ export class Prober {
     const node = isOwn ? own.node() : catalog.node(given);
     const instance = isOwn ? own.instance(serviceId) : catalog.instancesOf(given).get(serviceId);
     const what = `${serviceId && `instance "${serviceId}" of `}node "${given || name}"`;
-    if (node === undefined || (serviceId !== "" && instance === undefined))
+    if (node === undefined || (serviceId !== nodeItself && instance === undefined))
       return { status: "critical", output: `Alias of ${what}: it is not registered` };
     const checks = [...node.checks, ...(instance?.checks ?? [])];
     const status = worstOf(checks.filter(({ id }) => !isOwn || id !== checkId));

@@ -18,6 +18,7 @@ import type {
 import { CatalogError, isNoSpace } from "./errors.ts";
 import { RegistrationGroups, type Registration } from "./registration-groups.ts";
 import { findProblem, type Writes } from "./rows.ts";
+import { nodeItself, type OwnerId, ownerIdOf } from "./states.ts";
 
 /** A check's state, with the lease that its row is attached to; 0n for none. */
 export interface LeasedState {
@@ -118,7 +119,7 @@ export class CatalogWriter {
   async registerNode(node: string, given: Omit<NodeDefinition, keyof Owner>): Promise<void> {
     await this.commit(() => {
       const { checks = [], maintenance } = this.#catalog.node(node)?.definition ?? {};
-      return this.#replace(node, "", this.#catalog.keys.node(node), {
+      return this.#replace(node, nodeItself, this.#catalog.keys.node(node), {
         ...given,
         checks,
         maintenance,
@@ -140,7 +141,7 @@ export class CatalogWriter {
           op.put(keys.state(name, id), JSON.stringify(state), { lease }),
         );
       const counted = this.#counted(name, [
-        this.#planRow(name, "", keys.node(name), node, { states }),
+        this.#planRow(name, nodeItself, keys.node(name), node, { states }),
         ...instances.map((each) => this.#planInstance(name, each, { states })),
       ]);
       return { ...counted, operations: [...counted.operations, ...operations] };
@@ -155,7 +156,9 @@ export class CatalogWriter {
   ): Promise<void> {
     const key = this.#catalog.keys.node(node);
     await this.commit(() =>
-      this.#counted(node, [this.#planRow(node, "", key, definition, { states, isWhole: true })]),
+      this.#counted(node, [
+        this.#planRow(node, nodeItself, key, definition, { states, isWhole: true }),
+      ]),
     );
   }
 
@@ -177,7 +180,7 @@ export class CatalogWriter {
   /** Plans to remove a node that has no instances left. */
   planNodeRemoval(node: string): Plan {
     const { keys } = this.#catalog;
-    const { conditions } = this.#replace(node, "", keys.node(node), undefined);
+    const { conditions } = this.#replace(node, nodeItself, keys.node(node), undefined);
     const prefixes = [keys.state(node, ""), keys.request(node, "")].map((prefix) => ({ prefix }));
     const gone = [keys.node(node), keys.writes(node), ...prefixes];
     return { conditions, operations: gone.map((range) => op.delete(range)) };
@@ -186,7 +189,7 @@ export class CatalogWriter {
   /** Adds or replaces a check. @param id - The id of its instance; empty for a check of the node. */
   async addCheck(
     node: string,
-    id: string,
+    id: OwnerId,
     check: CheckDefinition,
     states?: RegisterOptions["states"],
   ): Promise<void> {
@@ -201,7 +204,7 @@ export class CatalogWriter {
   async removeCheck(node: string, checkId: string): Promise<void> {
     await this.#edit(
       node,
-      () => this.#findCheck(node, checkId).instance?.definition.id ?? "",
+      () => ownerIdOf(this.#findCheck(node, checkId).instance),
       ({ checks }) => ({ checks: checks.filter((check) => check.id !== checkId) }),
     );
   }
@@ -213,7 +216,7 @@ export class CatalogWriter {
    */
   async setMaintenance(
     node: string,
-    id: string,
+    id: OwnerId,
     maintenance: Maintenance | undefined,
   ): Promise<void> {
     await this.#edit(
@@ -227,7 +230,7 @@ export class CatalogWriter {
     const { keys } = this.#catalog;
     await this.commit(() => {
       const { instance } = this.#findCheck(node, checkId);
-      const owner = this.#find(node, instance?.definition.id ?? "");
+      const owner = this.#find(node, ownerIdOf(instance));
       const key = keys.state(node, checkId);
       return {
         conditions: [compare.modRevision(owner.key, "==", owner.modRevision)],
@@ -280,7 +283,7 @@ export class CatalogWriter {
 
   async #edit(
     node: string,
-    findId: () => string,
+    findId: () => OwnerId,
     change: (owner: Owner) => Partial<Owner>,
     states?: RegisterOptions["states"],
   ): Promise<void> {
@@ -311,7 +314,7 @@ export class CatalogWriter {
 
   #replace(
     node: string,
-    id: string,
+    id: OwnerId,
     key: string,
     next: Owner | undefined,
     states?: RegisterOptions["states"],
@@ -336,7 +339,7 @@ export class CatalogWriter {
   /** Plans to write or delete the row of an instance or node, with the states of its checks. */
   #planRow(
     node: string,
-    id: string,
+    id: OwnerId,
     key: string,
     next: Owner | undefined,
     {
@@ -354,7 +357,7 @@ export class CatalogWriter {
       (owner) => new Set(owner?.checks.map((check) => check.id)),
     );
     const operations: Operation<unknown>[] = [next ? op.put(key, value) : op.delete(key)];
-    if (next !== undefined) checkRow(id === "" ? "node" : "instance", id || node, next);
+    if (next !== undefined) checkRow(node, id, next);
     for (const checkId of before ?? [])
       if (!after?.has(checkId)) operations.push(op.delete(keys.state(node, checkId)));
     for (const checkId of after ?? []) {
@@ -380,24 +383,24 @@ export class CatalogWriter {
 
   #look(
     node: string,
-    id: string,
+    id: OwnerId,
   ):
     | { readonly key: string; readonly modRevision: number; readonly definition: Owner }
     | undefined {
-    if (id !== "") return this.#catalog.instancesOf(node).get(id);
+    if (id !== nodeItself) return this.#catalog.instancesOf(node).get(id);
     const found = this.#catalog.node(node);
     return found && { ...found, key: this.#catalog.keys.node(node) };
   }
 
   #find(
     node: string,
-    id: string,
+    id: OwnerId,
   ): { readonly key: string; readonly modRevision: number; readonly definition: Owner } {
     const found = this.#look(node, id);
     if (found !== undefined) return found;
     throw new CatalogError(
       "not-found",
-      id === "" ? `Unknown node "${node}"` : `Unknown service ID "${id}" on node "${node}"`,
+      id === nodeItself ? `Unknown node "${node}"` : `Unknown service ID "${id}" on node "${node}"`,
     );
   }
 
@@ -415,7 +418,8 @@ function notGoneBack(key: string, writes: Writes | undefined): readonly Comparis
 }
 
 /** Rejects a row that the store would accept, but every reader would skip as invalid. */
-function checkRow(kind: "instance" | "node", name: string, owner: Owner): void {
+function checkRow(node: string, id: OwnerId, owner: Owner): void {
+  const [kind, name] = id === nodeItself ? (["node", node] as const) : (["instance", id] as const);
   const problem = findProblem(kind, owner);
   if (problem !== undefined)
     throw new CatalogError("conflict", `Cannot register "${name}": ${problem}`);

@@ -21,6 +21,7 @@ import {
 } from "./definitions.ts";
 import { CatalogError, isNoSpace } from "./errors.ts";
 import type { LeaseRenewer } from "./lease-renewer.ts";
+import { hasResult, noLease } from "./states.ts";
 import type { Check } from "./views.ts";
 
 /** A heartbeat, or the result of a probe. */
@@ -179,7 +180,7 @@ export class CheckReports {
       sinceMillis: this.#catalog.client.runtime.clock.wallMillis(),
       ttlSeconds,
     };
-    if (ttlSeconds === 0) return { state, lease: 0n };
+    if (ttlSeconds === 0) return { state, lease: noLease };
     if (definition.probe.kind !== "ttl")
       return { state, lease: await this.#sharedLease(definition.id, ttlSeconds) };
     if (present?.ttlSeconds !== ttlSeconds || this.#probeLeases.has(present.lease))
@@ -213,7 +214,7 @@ export class CheckReports {
     const sinceMillis = this.#now() - 4 * this.#catalog.client.responseMillis;
     for (const [ttlSeconds, { id, untilMillis }] of this.#shared)
       if (untilMillis > sinceMillis) {
-        if (id !== 0n) this.#renewer.renew(id, graceSeconds);
+        if (id !== noLease) this.#renewer.renew(id, graceSeconds);
       } else if (!this.#probeLeases.has(id)) this.#shared.delete(ttlSeconds);
   }
 
@@ -257,14 +258,14 @@ export class CheckReports {
   async #revokeExpired(): Promise<void> {
     for (const [id, report] of this.#reports) {
       if (report.untilMillis + lateMillis > this.#now()) continue;
-      const { lease = 0n, definition } = this.#catalog.check(this.#node, id)?.check ?? {};
-      if (lease !== 0n && definition?.probe.kind === "ttl" && !this.#probeLeases.has(lease))
+      const { lease = noLease, definition } = this.#catalog.check(this.#node, id)?.check ?? {};
+      if (lease !== noLease && definition?.probe.kind === "ttl" && !this.#probeLeases.has(lease))
         await this.#catalog.client.lease.revoke(lease);
     }
   }
 
   #renewOwnLease({ lease, ttlSeconds }: Check, { probe }: CheckDefinition): void {
-    if (lease !== 0n && probe.kind === "ttl") this.#renewer.renew(lease, ttlSeconds);
+    if (lease !== noLease && probe.kind === "ttl") this.#renewer.renew(lease, ttlSeconds);
   }
 
   #isInUse(lease: bigint, checkId: string): boolean {
@@ -279,9 +280,10 @@ export class CheckReports {
       const checks = this.#probeLeases.get(lease);
       if (checks?.delete(id) === true && checks.size === 0) this.#probeLeases.delete(lease);
     }
-    for (const { id, lease, definition, by, status } of after) {
+    for (const check of after) {
+      const { id, lease, definition, status } = check;
       if (
-        lease !== 0n &&
+        lease !== noLease &&
         definition !== undefined &&
         definition.probe.kind !== "ttl" &&
         ttlOf(definition) > 0
@@ -289,11 +291,11 @@ export class CheckReports {
         this.#probeLeases.set(lease, (this.#probeLeases.get(lease) ?? new Set()).add(id));
       this.#spare.delete(lease);
       const last = this.lastOf(id);
-      if (last !== undefined && (by === "" || (this.#isSole && status !== last.status)))
+      if (last !== undefined && (!hasResult(check) || (this.#isSole && status !== last.status)))
         this.#unsaved.add(id);
     }
     for (const { id, lease, ttlSeconds } of before)
-      if (lease !== 0n && ttlSeconds >= minRevokedSeconds && !this.#isInUse(lease, id))
+      if (lease !== noLease && ttlSeconds >= minRevokedSeconds && !this.#isInUse(lease, id))
         this.#spare.set(lease, { checkId: id, dueMillis: this.#now() + leftMillis });
   }
 
@@ -316,7 +318,7 @@ export class CheckReports {
    * count.
    */
   #isStored(check: Check, definition: CheckDefinition, { status }: CheckResult): boolean {
-    if (check.status !== status || check.by === "") return false;
+    if (check.status !== status || !hasResult(check)) return false;
     if (status === "critical") return true;
     // A probed check that has become a TTL check must leave the lease that the agent renews.
     if (definition.probe.kind === "ttl" && this.#probeLeases.has(check.lease)) return false;
@@ -361,7 +363,7 @@ export class CheckReports {
     if (known !== undefined && (known.untilMillis > this.#now() || this.#probeLeases.has(known.id)))
       return known.lease;
     const granting = this.#grant(checkId, ttlSeconds).then((id) => (shared.id = id));
-    const shared: SharedLease = { id: 0n, lease: granting, untilMillis: this.#now() + 2_000 };
+    const shared: SharedLease = { id: noLease, lease: granting, untilMillis: this.#now() + 2_000 };
     this.#shared.set(ttlSeconds, shared);
     return granting;
   }

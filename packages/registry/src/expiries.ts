@@ -2,13 +2,14 @@
  * Records when a check's status has expired, or a node has died. The store only deletes a row then,
  * so a catalog that starts later could not tell why the check is critical, or since when.
  *
- * The record is a critical state with an empty `by`, which counts as no result. An agent writes those
+ * The record is a critical state with an empty `by`: see `noResult`. An agent writes those
  * of its own node and of dead ones.
  */
 import { compare, op } from "@quorate/client";
 import type { Catalog } from "./catalog.ts";
 import type { CatalogWriter, Plan } from "./catalog-writer.ts";
 import type { CheckState } from "./definitions.ts";
+import { noResult } from "./states.ts";
 import { agentCheckId, type Check } from "./views.ts";
 
 /** A record has up to three conditions, and a transaction may have 128. */
@@ -78,5 +79,5 @@ export class Expiries {
 }
 
 function stateOf({ output, sinceMillis }: Check): CheckState {
-  return { status: "critical", output, sinceMillis, by: "", ttlSeconds: 0 };
+  return { ...noResult, output, sinceMillis };
 }

@@ -16,3 +16,4 @@ export { unescape } from "./rows.ts";
 export { zoneOf } from "./views.ts";
 export type { NetworkProbe } from "./probes/probes.ts";
 export { runScript } from "./probes/script-probe.ts";
+export { hasResult, nodeItself, ownerIdOf } from "./states.ts";

@@ -1,5 +1,6 @@
 /** The node of an agent: keeps it alive in the catalog, and its registrations in the store. */
 import { sleep } from "@quorate/platform";
+import { FailureLog } from "@quorate/platform/internal";
 import type { Catalog } from "./catalog.ts";
 import { CatalogWriter } from "./catalog-writer.ts";
 import { CheckReports, type CheckResult } from "./check-reports.ts";
@@ -15,6 +16,7 @@ import { Reaper } from "./reaper.ts";
 import type { RegistrationOptions, Registrations } from "./registrations.ts";
 import { RegistryCopies } from "./registry-copies.ts";
 import { Repairs } from "./repairs.ts";
+import { noLease } from "./states.ts";
 import { StoredRegistrations } from "./stored-registrations.ts";
 import type { Check } from "./views.ts";
 
@@ -171,27 +173,27 @@ export class LocalNode {
 
   /** Registers an instance. The TTLs of its checks begin anew. */
   async register(definition: ServiceDefinition, options: RegistrationOptions): Promise<void> {
-    await this.#entitled().register(definition, options);
+    await this.#writableRegistrations().register(definition, options);
   }
 
   /** Removes an instance and its checks. */
   async deregister(id: string): Promise<void> {
     this.#reaper.postpone(id);
-    await this.#entitled().deregister(id);
+    await this.#writableRegistrations().deregister(id);
   }
 
   /** Adds or replaces a check. @param id - The id of its instance; empty for a check of the node. */
   async addCheck(id: string, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
-    await this.#entitled().addCheck(id, check, options);
+    await this.#writableRegistrations().addCheck(id, check, options);
   }
 
   async removeCheck(checkId: string): Promise<void> {
-    await this.#entitled().removeCheck(checkId);
+    await this.#writableRegistrations().removeCheck(checkId);
   }
 
   /** Begins or ends maintenance. @param id - The id of an instance; empty for the whole node. */
   async setMaintenance(id: string, maintenance: Maintenance | undefined): Promise<void> {
-    await this.#entitled().setMaintenance(id, maintenance);
+    await this.#writableRegistrations().setMaintenance(id, maintenance);
   }
 
   /**
@@ -230,7 +232,7 @@ export class LocalNode {
    */
   async leave(): Promise<void> {
     await this.catalog.sync(5_000);
-    this.#entitled();
+    this.#writableRegistrations();
     this.#closed.abort();
     await Promise.all(this.#loops);
     // If this fails, the lease ends by itself.
@@ -249,7 +251,7 @@ export class LocalNode {
     await this.#directory?.close();
   }
 
-  #entitled(): Registrations {
+  #writableRegistrations(): Registrations {
     const problem = this.#closed.signal.aborted ? "This agent is stopping" : this.problem;
     if (problem !== undefined) throw new CatalogError("outdated", problem);
     return this.#registrations;
@@ -259,15 +261,15 @@ export class LocalNode {
   async #repeat(task: () => Promise<boolean | void> | void): Promise<void> {
     const { timers, logger } = this.catalog.client.runtime;
     const { signal } = this.#closed;
-    let lastError = "";
+    const failures = new FailureLog((error) =>
+      logger?.warn("cannot update the catalog; trying again", { error }),
+    );
     do {
       try {
         if ((await task()) === true) return;
-        lastError = "";
+        failures.succeeded();
       } catch (error) {
-        if (!signal.aborted && String(error) !== lastError)
-          logger?.warn("cannot update the catalog; trying again", { error: String(error) });
-        lastError = String(error);
+        if (!signal.aborted) failures.failed(String(error));
       }
     } while ((await sleep(timers, tickMillis, signal)) && !this.catalog.client.closed.aborted);
   }
@@ -280,14 +282,14 @@ export class LocalNode {
     if (this.#claim.problem !== undefined) return;
     this.#reports.renew();
     const { lease } = this.#claim;
-    if (lease !== 0n) this.#renewer.renew(lease, 1);
+    if (lease !== noLease) this.#renewer.renew(lease, 1);
   }
 
   async #repair(): Promise<void> {
     // A full store rejects the claim, but still accepts removals.
     const refusal: unknown = await this.#claim.renew().catch((error: unknown) => error);
     if (refusal instanceof Error && !isNoSpace(refusal)) throw refusal;
-    this.#entitled();
+    this.#writableRegistrations();
     if (this.#claim.problem === undefined) await this.#registrations.repair();
     if (refusal instanceof Error) throw refusal;
   }

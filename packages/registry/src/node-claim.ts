@@ -11,6 +11,7 @@ import type { Catalog } from "./catalog.ts";
 import { CatalogError } from "./errors.ts";
 import type { NodeDirectory } from "./owned/node-directory.ts";
 import type { Row } from "./rows.ts";
+import { noLease, sharedHolder } from "./states.ts";
 import { agentCheckId } from "./views.ts";
 
 type AliveRow = Extract<Row, { readonly kind: "alive" }>;
@@ -34,9 +35,9 @@ export class NodeClaim {
   readonly #own: Claimant;
   readonly #holder: string;
   /** Other nodes with the id of this agent's directory: its former names, or the original of a clone. */
-  readonly namesakes: Set<string> = new Set();
+  readonly formerNames: Set<string> = new Set();
   /** Other nodes whose names differ only in case, which DNS cannot tell apart. */
-  readonly #homonyms = new Set<string>();
+  readonly #caseVariants = new Set<string>();
   /** The revision of this agent's last `alive` row; 0 before it has seen one. */
   #claimedRevision = 0;
   #rival: AliveRow | undefined;
@@ -44,17 +45,18 @@ export class NodeClaim {
   constructor(catalog: Catalog, own: Claimant) {
     this.#catalog = catalog;
     this.#own = own;
-    this.#holder = own.directory?.place ?? "";
+    this.#holder = own.directory?.place ?? sharedHolder;
     catalog.listen({
       onNode: ({ name, definition: { id, isExternal } }) => {
         if (name === own.name && this.isHeld)
           this.#claimedRevision = catalog.revisionOf(catalog.keys.alive(name));
-        const wasNamesake = this.namesakes.delete(name);
+        const wasFormerName = this.formerNames.delete(name);
         if (id !== undefined && id === own.directory?.id && name !== own.name && !isExternal)
-          this.namesakes.add(name);
-        const isHomonym = name.toLowerCase() === own.name.toLowerCase();
-        if (isHomonym && name !== own.name && own.directory) this.#homonyms.add(name);
-        if (wasNamesake || isHomonym || this.namesakes.has(name)) this.#rival = this.#findRival();
+          this.formerNames.add(name);
+        const isCaseVariant = name.toLowerCase() === own.name.toLowerCase();
+        if (isCaseVariant && name !== own.name && own.directory) this.#caseVariants.add(name);
+        if (wasFormerName || isCaseVariant || this.formerNames.has(name))
+          this.#rival = this.#findRival();
       },
     });
   }
@@ -67,7 +69,7 @@ export class NodeClaim {
   /** The lease to renew; `noLease` unless the claim is held. */
   get lease(): bigint {
     const row = this.#aliveOf(this.#own.name);
-    return row?.holder === this.#holder ? row.lease : 0n;
+    return row?.holder === this.#holder ? row.lease : noLease;
   }
 
   /** Says who else has the node, and what to do; undefined if nobody has. */
@@ -139,8 +141,9 @@ export class NodeClaim {
       // A restore has brought back a row from before this agent's start.
       modRevision < this.#claimedRevision ||
       // An agent that now has a data directory takes over from one without it at the same address.
-      (holder === "" && (this.#catalog.node(node)?.definition.address ?? address) === address);
-    return [name, ...this.namesakes, ...this.#homonyms]
+      (holder === sharedHolder &&
+        (this.#catalog.node(node)?.definition.address ?? address) === address);
+    return [name, ...this.formerNames, ...this.#caseVariants]
       .map((each) => this.#aliveOf(each))
       .find((row) => row !== undefined && row.holder !== this.#holder && !isPredecessor(row));
   }
@@ -151,6 +154,6 @@ export class NodeClaim {
    */
   #aliveOf(name: string): AliveRow | undefined {
     const row = this.#catalog.rowOf(this.#catalog.keys.alive(name));
-    return row?.kind === "alive" && row.lease !== 0n ? row : undefined;
+    return row?.kind === "alive" && row.lease !== noLease ? row : undefined;
   }
 }

@@ -1,11 +1,11 @@
 import {
   worstOf,
   type CheckDefinition,
-  type CheckState,
   type Maintenance,
   type NodeDefinition,
 } from "./definitions.ts";
 import type { Row, Stamp } from "./rows.ts";
+import { hasResult, nodeItself, noLease, noResult, type OwnerId } from "./states.ts";
 import { agentCheckId, type Check, type Instance, type Node } from "./views.ts";
 
 type RowOf<Kind> = Extract<Row, { readonly kind: Kind }>;
@@ -31,14 +31,14 @@ export class NodeRows {
   #aliveChange = { sinceMillis: 0, revision: 0 };
   readonly #definitions = new Map<string, InstanceRow>();
   /** Instance rows that are hidden because an older row of another service has the same id, by key. */
-  readonly #rivals = new Map<string, InstanceRow>();
+  readonly #hidden = new Map<string, InstanceRow>();
   readonly #states = new Map<string, State>();
   /** The owner of each check, by check id. */
-  readonly #owners = new Map<string, string>();
+  readonly #owners = new Map<string, OwnerId>();
   /** Caches the results of {@link NodeRows.check}, until the check's owner changes. */
   readonly #found = new Map<string, OwnedCheck>();
   /** The owners whose views are outdated. If the node's view is, so are those of all its instances. */
-  readonly #outdated = new Set<string>();
+  readonly #outdated = new Set<OwnerId>();
 
   constructor(name: string) {
     this.name = name;
@@ -59,7 +59,7 @@ export class NodeRows {
   check(checkId: string): OwnedCheck | undefined {
     const known = this.#found.get(checkId);
     if (known !== undefined) return known;
-    const instance = this.instances.get(this.#owners.get(checkId) ?? "");
+    const instance = this.instances.get(this.#owners.get(checkId) ?? nodeItself);
     const check = (instance ?? this.view)?.checks.find(({ id }) => id === checkId);
     if (check === undefined) return undefined;
     const found = { check, instance };
@@ -71,21 +71,20 @@ export class NodeRows {
   set(key: string, row: Row, nowMillis: number): void {
     if (row.kind === "state") {
       // The row only records an expiry that this process has seen, so it must wake no blocking query.
-      const isKnown = row.state.by === "" && this.#states.get(row.checkId)?.state.by === "";
-      if (isKnown) return;
+      if (!hasResult(row.state) && this.#hasExpired(row.checkId)) return;
       this.#states.set(row.checkId, row);
       const isDeathNew = row.checkId === agentCheckId && this.#aliveChange.revision === 0;
-      this.#outdate(isDeathNew ? "" : this.#owners.get(row.checkId));
+      this.#outdate(isDeathNew ? nodeItself : this.#owners.get(row.checkId));
     } else if (row.kind === "instance") {
       const { definition, createRevision, modRevision } = row;
       this.#offer({ key, definition, createRevision, modRevision });
     } else if (row.kind === "node") {
-      this.#own("", this.#row?.definition.checks, row.definition.checks);
+      this.#own(nodeItself, this.#row?.definition.checks, row.definition.checks);
       this.#row = row;
     } else if (row.kind === "alive") {
       this.#alive = row;
       this.#aliveChange = { sinceMillis: nowMillis, revision: row.modRevision };
-      this.#outdate("");
+      this.#outdate(nodeItself);
     }
   }
 
@@ -93,28 +92,29 @@ export class NodeRows {
   delete(key: string, row: Row, revision: number, nowMillis: number): void {
     if (row.kind === "state") {
       const owner = this.#owners.get(row.checkId);
-      const { checks } = (owner ? this.#definitions.get(owner) : this.#row)?.definition ?? {};
+      const isOfNode = owner === undefined || owner === nodeItself;
+      const { checks } = (isOfNode ? this.#row : this.#definitions.get(owner))?.definition ?? {};
       const isTtl = checks?.find(({ id }) => id === row.checkId)?.probe.kind === "ttl";
       const output = isTtl ? "TTL expired" : "No agent runs this check";
-      const state = { ...noState, output, sinceMillis: nowMillis };
+      const state = { ...noResult, output, sinceMillis: nowMillis };
       if (owner === undefined) this.#states.delete(row.checkId);
-      else this.#states.set(row.checkId, { ...row, state, lease: 0n, modRevision: revision });
+      else this.#states.set(row.checkId, { ...row, state, lease: noLease, modRevision: revision });
       this.#outdate(owner);
     } else if (row.kind === "instance") {
       const { id, checks } = row.definition;
-      if (this.#rivals.delete(key) || this.#definitions.get(id)?.key !== key) return;
+      if (this.#hidden.delete(key) || this.#definitions.get(id)?.key !== key) return;
       // An instance that moves to another service has had its new row set already.
-      const heirs = [...this.#rivals.values()].filter(({ definition }) => definition.id === id);
+      const heirs = [...this.#hidden.values()].filter(({ definition }) => definition.id === id);
       this.#definitions.delete(id);
       for (const heir of heirs) this.#offer(heir);
       this.#own(id, checks, this.#definitions.get(id)?.definition.checks ?? []);
     } else if (row.kind === "node") {
-      this.#own("", row.definition.checks, []);
+      this.#own(nodeItself, row.definition.checks, []);
       this.#row = undefined;
     } else if (row.kind === "alive") {
       this.#alive = undefined;
       this.#aliveChange = { sinceMillis: nowMillis, revision };
-      this.#outdate("");
+      this.#outdate(nodeItself);
     }
   }
 
@@ -125,7 +125,7 @@ export class NodeRows {
    *   itself has changed.
    */
   refresh(): readonly (readonly [previous: Instance | undefined, next: Instance | undefined])[] {
-    if (this.#outdated.delete("") || this.view === undefined) {
+    if (this.#outdated.delete(nodeItself) || this.view === undefined) {
       this.view = this.#toNode();
       this.#found.clear();
       for (const id of this.#definitions.keys()) this.#outdated.add(id);
@@ -148,20 +148,25 @@ export class NodeRows {
     const present = this.#definitions.get(id);
     if (present !== undefined && present.key !== row.key) {
       const younger = present.createRevision > row.createRevision ? present : row;
-      this.#rivals.set(younger.key, younger);
+      this.#hidden.set(younger.key, younger);
       if (younger === row) return;
     }
-    this.#rivals.delete(row.key);
+    this.#hidden.delete(row.key);
     this.#own(id, present?.definition.checks, checks);
     this.#definitions.set(id, row);
   }
 
-  #outdate(id: string | undefined): void {
+  #hasExpired(checkId: string): boolean {
+    const known = this.#states.get(checkId);
+    return known !== undefined && !hasResult(known.state);
+  }
+
+  #outdate(id: OwnerId | undefined): void {
     if (id !== undefined) this.#outdated.add(id);
   }
 
   #own(
-    id: string,
+    id: OwnerId,
     before: readonly CheckDefinition[] | undefined,
     after: readonly CheckDefinition[],
   ): void {
@@ -170,7 +175,7 @@ export class NodeRows {
       if (kept.has(check.id) || this.#owners.get(check.id) !== id) continue;
       this.#owners.delete(check.id);
       // Such a state only stands in for an expired row, so no deletion from the store will remove it.
-      if (this.#states.get(check.id)?.state.by === "") this.#states.delete(check.id);
+      if (this.#hasExpired(check.id)) this.#states.delete(check.id);
     }
     for (const checkId of kept) this.#owners.set(checkId, id);
     this.#outdated.add(id);
@@ -193,7 +198,7 @@ export class NodeRows {
         output: isAlive ? "Agent alive and reachable" : "Agent not live or unreachable",
         sinceMillis,
         modRevision: Math.max(modRevision, revision),
-        lease: this.#alive?.lease ?? 0n,
+        lease: this.#alive?.lease ?? noLease,
       });
     }
     return { ...stamp, name: this.name, definition, isAlive, checks };
@@ -235,7 +240,11 @@ export class NodeRows {
   ): Check[] {
     const checks = owner.checks.map((definition): Check => {
       const { id, name, notes } = definition;
-      const { state = noState, lease = 0n, modRevision: changed = 0 } = this.#states.get(id) ?? {};
+      const {
+        state = noResult,
+        lease = noLease,
+        modRevision: changed = 0,
+      } = this.#states.get(id) ?? {};
       const { status, output, sinceMillis, by, ttlSeconds } = state;
       return {
         id,
@@ -259,13 +268,6 @@ export class NodeRows {
   }
 }
 
-const noState: CheckState = {
-  status: "critical",
-  output: "",
-  sinceMillis: 0,
-  by: "",
-  ttlSeconds: 0,
-};
 const unregistered: NodeDefinition = {
   address: "",
   taggedAddresses: {},
@@ -275,5 +277,5 @@ const unregistered: NodeDefinition = {
 };
 
 function toFixedCheck(id: string, name: string, stamp: Stamp): Check {
-  return { ...noState, ...stamp, id, name, notes: "", definition: undefined, lease: 0n };
+  return { ...noResult, ...stamp, id, name, notes: "", definition: undefined, lease: noLease };
 }

@@ -18,6 +18,7 @@ import { CatalogError, isDenied, isNoSpace } from "./errors.ts";
 import { parseForeignRow } from "./foreign-rows.ts";
 import { formatProgram, isProgram, programInstance } from "./programs.ts";
 import { CatalogKeys, parseRow } from "./rows.ts";
+import { noLease, noNode } from "./states.ts";
 import type { Instance } from "./views.ts";
 
 /** What the store has of a program after {@link ProgramRows.update}. */
@@ -60,7 +61,7 @@ export class ProgramRows {
     this.#keys = new CatalogKeys(`${prefix}catalog/`);
     this.#registryRoot = `${prefix}registry/`;
     this.registryKey = `${this.#registryRoot}${instance.service}/${instance.id}`;
-    this.catalogKey = this.#keys.instance("", instance);
+    this.catalogKey = this.#keys.instance(noNode, instance);
   }
 
   /**
@@ -130,7 +131,7 @@ export class ProgramRows {
    * catalog.
    */
   #isOwn(kv: KeyValue): boolean {
-    return this.#leases.has(kv.lease) || (kv.lease === 0n && kv.keyText() === this.catalogKey);
+    return this.#leases.has(kv.lease) || (kv.lease === noLease && kv.keyText() === this.catalogKey);
   }
 
   #observe([inRegistry, inCatalog]: readonly (KeyValue | undefined)[]): void {
@@ -173,8 +174,8 @@ export async function setProgramMaintenance(
   wanted: Maintenance | undefined,
 ): Promise<void> {
   const registryKey = `${catalog.registryRoot}${service}/${id}`;
-  const catalogKey = catalog.keys.instance("", { service, id });
-  let lease = 0n;
+  const catalogKey = catalog.keys.instance(noNode, { service, id });
+  let lease = noLease;
   await new CatalogWriter(catalog).commit(() => {
     const program = catalog.service(service).instances.find((each) => each.key === key);
     const [check] = program?.checks ?? [];

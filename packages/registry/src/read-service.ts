@@ -46,8 +46,8 @@ export async function readService(
 
   // Another service may have an older row with the same node and id, which hides this one.
   const places = new Set(named.map((key) => key.slice(endOfName(key))));
-  const withRivals = ownKeys.filter((key) => places.has(key.slice(endOfName(key))));
-  const own = await readInstances(client, { keys, registryRoot }, withRivals, revision);
+  const withSameIds = ownKeys.filter((key) => places.has(key.slice(endOfName(key))));
+  const own = await readInstances(client, { keys, registryRoot }, withSameIds, revision);
   const others = (await readValues(client, foreign, revision))
     .map((kv) => parseForeignRow({ format: "registry", prefix: registryRoot }, kv))
     .flatMap((row) => (row.kind === "instances" ? row.instances : []));

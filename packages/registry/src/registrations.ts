@@ -1,6 +1,7 @@
 import type { CheckResult } from "./check-reports.ts";
 import type { CheckDefinition, Maintenance, ServiceDefinition, Status } from "./definitions.ts";
 import type { OwnedCheck } from "./node-rows.ts";
+import type { OwnerId } from "./states.ts";
 import type { Instance, Node } from "./views.ts";
 
 /** Who makes a registration, and the initial statuses of its new checks. */
@@ -32,10 +33,10 @@ export interface Registrations {
   /** Removes an instance and its checks. */
   deregister(id: string): Promise<void>;
   /** Adds or replaces a check. */
-  addCheck(id: string, check: CheckDefinition, options: RegistrationOptions): Promise<void>;
+  addCheck(id: OwnerId, check: CheckDefinition, options: RegistrationOptions): Promise<void>;
   removeCheck(checkId: string): Promise<void>;
   /** Begins or ends maintenance. If it has begun already, its first reason stays. */
-  setMaintenance(id: string, maintenance: Maintenance | undefined): Promise<void>;
+  setMaintenance(id: OwnerId, maintenance: Maintenance | undefined): Promise<void>;
 
   /** Accepts a heartbeat or the result of a probe, as `LocalNode.report` does. */
   report(checkId: string, result: CheckResult): Promise<void> | undefined;

@@ -12,6 +12,7 @@ import { EtcdError, isServiceName, op, type Operation } from "@quorate/client";
 import { sleep } from "@quorate/platform";
 import type { Catalog, CatalogListener } from "./catalog.ts";
 import { isNoSpace } from "./errors.ts";
+import { noLease, noNode } from "./states.ts";
 import { agentCheckId, hostPortOf, type Instance } from "./views.ts";
 
 /** Changes within this time are written together. */
@@ -29,7 +30,7 @@ const bytesPerTransaction = 512 * 1024;
  * @throws Errors of the store.
  */
 export async function updateRegistryCopies(catalog: Catalog, node: string): Promise<void> {
-  await new RegistryCopies(catalog, { name: "", ttlSeconds: 0 }, catalog.client.closed).update(
+  await new RegistryCopies(catalog, { name: noNode, ttlSeconds: 0 }, catalog.client.closed).update(
     node,
   );
 }
@@ -40,7 +41,7 @@ export class RegistryCopies {
   readonly #own: { readonly name: string; readonly ttlSeconds: number };
   readonly #signal: AbortSignal;
   /** Keys of copies that may be out of sync, with their instances. */
-  readonly #doubtful = new Map<string, { readonly node: string; readonly id: string }>();
+  readonly #outOfSync = new Map<string, { readonly node: string; readonly id: string }>();
   #isWriting = false;
   #hasWarned = false;
 
@@ -57,27 +58,31 @@ export class RegistryCopies {
   /** The listener to pass to `Catalog.listen`. */
   get listener(): CatalogListener {
     return {
-      onCopy: (key, copy) => this.#doubt(key, copy),
+      onCopy: (key, copy) => this.#markOutOfSync(key, copy),
       onInstance: (...both) => {
         for (const each of both)
           if (each)
-            this.#doubt(this.#keyOf(each), { node: each.node.name, id: each.definition.id });
+            this.#markOutOfSync(this.#keyOf(each), {
+              node: each.node.name,
+              id: each.definition.id,
+            });
       },
     };
   }
 
   /** Writes the copies of a node at once, and again if the node has changed meanwhile. */
   async update(node: string): Promise<void> {
-    for (let round = 0; round < maxRounds && !this.#isOthers(node); round++) {
+    for (let round = 0; round < maxRounds && !this.#belongsToOtherAgent(node); round++) {
       await this.#catalog.sync(syncMillis);
       for (const [key, row] of this.#catalog.registryRows())
-        if (row.kind === "copy" && row.node === node) this.#doubtful.set(key, { node, id: row.id });
+        if (row.kind === "copy" && row.node === node)
+          this.#outOfSync.set(key, { node, id: row.id });
       for (const [id, instance] of this.#catalog.instancesOf(node)) {
         const key = this.#keyOf(instance);
-        if (key !== undefined) this.#doubtful.set(key, { node, id });
+        if (key !== undefined) this.#outOfSync.set(key, { node, id });
       }
       let written = 0;
-      while (this.#doubtful.size > 0) {
+      while (this.#outOfSync.size > 0) {
         const operations = this.#plan(new Map(), []);
         await this.#commit(operations);
         written += operations.length;
@@ -86,16 +91,16 @@ export class RegistryCopies {
     }
   }
 
-  #isOthers(node: string): boolean {
+  #belongsToOtherAgent(node: string): boolean {
     return node !== this.#own.name && this.#catalog.node(node)?.definition.isExternal === false;
   }
 
-  #doubt(
+  #markOutOfSync(
     key: string | undefined,
     { node, id }: { readonly node: string; readonly id: string },
   ): void {
-    if (key === undefined || this.#isOthers(node)) return;
-    this.#doubtful.set(key, { node, id });
+    if (key === undefined || this.#belongsToOtherAgent(node)) return;
+    this.#outOfSync.set(key, { node, id });
     if (!this.#isWriting) void this.#write();
   }
 
@@ -104,7 +109,7 @@ export class RegistryCopies {
     this.#isWriting = true;
     let delayMillis = gatherMillis;
     while (
-      this.#doubtful.size > 0 &&
+      this.#outOfSync.size > 0 &&
       (await sleep(client.runtime.timers, delayMillis, this.#signal))
     ) {
       delayMillis = retryMillis;
@@ -130,7 +135,7 @@ export class RegistryCopies {
           prefix: this.#catalog.registryRoot,
           error: String(error),
         });
-        for (const [key, owner] of taken) this.#doubtful.set(key, owner);
+        for (const [key, owner] of taken) this.#outOfSync.set(key, owner);
       }
     }
     this.#isWriting = false;
@@ -153,14 +158,17 @@ export class RegistryCopies {
   ): Operation<unknown>[] {
     const puts: Operation<unknown>[] = [];
     let bytes = 0;
-    for (const [key, owner] of this.#doubtful) {
+    for (const [key, owner] of this.#outOfSync) {
       if (puts.length + deletions.length === copiesPerTransaction || bytes > bytesPerTransaction)
         break;
-      this.#doubtful.delete(key);
+      this.#outOfSync.delete(key);
       taken.set(key, owner);
       const present = this.#catalog.registryRow(key);
       const instance = this.#catalog.instancesOf(owner.node).get(owner.id);
-      if (this.#isOthers(owner.node) || (present !== undefined && present.kind !== "copy"))
+      if (
+        this.#belongsToOtherAgent(owner.node) ||
+        (present !== undefined && present.kind !== "copy")
+      )
         continue;
       if (
         instance === undefined ||
@@ -186,10 +194,10 @@ export class RegistryCopies {
   }
 
   #leaseOf({ node, checks }: Instance): bigint {
-    let shortest = { lease: 0n, ttlSeconds: Infinity };
+    let shortest = { lease: noLease, ttlSeconds: Infinity };
     for (const { id, lease, ...check } of [...node.checks, ...checks]) {
       const ttlSeconds = id === agentCheckId ? this.#own.ttlSeconds : check.ttlSeconds;
-      if (lease !== 0n && ttlSeconds < shortest.ttlSeconds) shortest = { lease, ttlSeconds };
+      if (lease !== noLease && ttlSeconds < shortest.ttlSeconds) shortest = { lease, ttlSeconds };
     }
     return shortest.lease;
   }

@@ -19,6 +19,7 @@
 import type { KeyValue } from "@quorate/client";
 import { z } from "zod";
 import type { CheckState, NodeDefinition, ServiceDefinition } from "./definitions.ts";
+import { noNode } from "./states.ts";
 
 /** The default prefix of the catalog's rows. */
 export const defaultCatalogRoot = "/quorate/catalog/";
@@ -160,8 +161,8 @@ export function parseRow(keys: CatalogKeys, kv: KeyValue): Row {
       };
     }
     const definition = service.parse(kv.json());
-    const program = second === "" ? programStateOf(kv) : undefined;
-    if (program !== undefined && key === keys.instance("", definition))
+    const program = second === noNode ? programStateOf(kv) : undefined;
+    if (program !== undefined && key === keys.instance(noNode, definition))
       return { ...stamp, kind: "program", definition, state: program, lease };
     if (key === keys.instance(second, definition))
       return { createRevision, modRevision, node: name, kind: "instance", definition };

@@ -11,6 +11,7 @@ import { CatalogError } from "./errors.ts";
 import type { OwnedCheck } from "./node-rows.ts";
 import type { RegistrationOptions, Registrations } from "./registrations.ts";
 import type { Repairs } from "./repairs.ts";
+import type { OwnerId } from "./states.ts";
 import type { Check, Instance, Node } from "./views.ts";
 
 /**
@@ -94,7 +95,7 @@ export class StoredRegistrations implements Registrations {
     return this.#writer.deregister(this.#name, id);
   }
 
-  async addCheck(id: string, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
+  async addCheck(id: OwnerId, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
     await this.#writer.addCheck(this.#name, id, check, await this.#firstStates([check], options));
     await this.#restartTtls([check], options.by);
   }
@@ -103,7 +104,7 @@ export class StoredRegistrations implements Registrations {
     return this.#writer.removeCheck(this.#name, checkId);
   }
 
-  setMaintenance(id: string, maintenance: Maintenance | undefined): Promise<void> {
+  setMaintenance(id: OwnerId, maintenance: Maintenance | undefined): Promise<void> {
     return this.#writer.setMaintenance(this.#name, id, maintenance);
   }
 

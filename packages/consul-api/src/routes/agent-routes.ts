@@ -17,6 +17,7 @@ import {
   type Node,
   type Status,
 } from "@quorate/registry";
+import { nodeItself, ownerIdOf } from "@quorate/registry/internal";
 import { z } from "zod";
 import { filteredHeader, noteFiltering, requireAccess, requireWrite } from "../acl/caller.ts";
 import { bodyLimits, fields, parseJson, readFields, text } from "../consul-json.ts";
@@ -124,7 +125,7 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
       await local.deregister(call.rest);
     }),
     put("/agent/service/maintenance/*", (call) => maintain(call, serviceIdOf(call))),
-    put("/agent/maintenance", (call) => maintain(call, "")),
+    put("/agent/maintenance", (call) => maintain(call, nodeItself)),
     put("/agent/reload", async (call) => {
       requireAccess(call.caller, "write", "agent", local.name);
       await context.reload();
@@ -142,7 +143,7 @@ export function agentWriteRoutes(context: Context): readonly Route[] {
     }),
     put("/agent/check/deregister/*", async (call) => {
       if (local.own.check(call.rest) === undefined) await local.own.sync();
-      await permit(context, call, local.own.check(call.rest)?.instance?.definition.id ?? "");
+      await permit(context, call, ownerIdOf(local.own.check(call.rest)?.instance));
       await local.removeCheck(call.rest);
     }),
     put("/agent/leave", async (call) => {
@@ -287,9 +288,9 @@ function beat(
 /** Requires the permission to change an instance, or the node if the id is empty. */
 async function permit(context: Context, { caller }: ApiCall, id: string): Promise<void> {
   const { local } = context;
-  if (id !== "" && local.own.instance(id) === undefined) await local.own.sync();
+  if (id !== nodeItself && local.own.instance(id) === undefined) await local.own.sync();
   const instance = local.own.instance(id);
-  if (id !== "" && instance === undefined)
+  if (id !== nodeItself && instance === undefined)
     throw new CatalogError("not-found", `Unknown service ID "${id}" on node "${local.name}"`);
   requireWrite(caller, local.name, instance);
 }

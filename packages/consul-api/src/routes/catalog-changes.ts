@@ -9,6 +9,7 @@ import {
   type NodeDefinition,
   type ServiceDefinition,
 } from "@quorate/registry";
+import { hasResult, nodeItself } from "@quorate/registry/internal";
 import { z } from "zod";
 import { type Caller, requireAccess, requireWrite } from "../acl/caller.ts";
 import { fields, flag, readFields, text } from "../consul-json.ts";
@@ -111,17 +112,17 @@ function planChange(
       return { ...owner, checks: [...all.values()] };
     };
     const instance = instances.get(serviceId) ?? present.get(serviceId)?.definition;
-    if (serviceId === "") node = withCheck(node);
+    if (serviceId === nodeItself) node = withCheck(node);
     else if (instance !== undefined) instances.set(serviceId, withCheck(instance));
     else throw new CatalogError("not-found", `Unknown service ID "${serviceId}" for check "${id}"`);
     const known = catalog.check(body.node, id)?.check;
-    const since = known?.status === status && known.by !== "" ? known.sinceMillis : sinceMillis;
+    const since = known?.status === status && hasResult(known) ? known.sinceMillis : sinceMillis;
     const state = { status, output: output.slice(0, 4_096), sinceMillis: since, by, ttlSeconds: 0 };
     const isSame = since !== sinceMillis && known?.output === state.output && known.lease === 0n;
     if (!isSame && !maintenanceId.test(id)) states.set(id, { state, lease: 0n });
   }
   const isNodeChanged =
-    checks.some(({ serviceId }) => serviceId === "") ||
+    checks.some(({ serviceId }) => serviceId === nodeItself) ||
     !isDeepStrictEqual(JSON.parse(JSON.stringify(node)), catalog.node(body.node)?.definition);
   // As in Consul, a token needs only a service's permission to add it to a node that is there.
   if (caller.kind !== "token" || isNodeChanged) requireAccess(caller, "write", "node", body.node);

@@ -1,5 +1,6 @@
 /** The entries of the history of an instance or a node, and how they are derived from two views. */
 import type { Status } from "../definitions.ts";
+import { wholeInstance } from "../states.ts";
 import { agentCheckId, type Check } from "../views.ts";
 
 /** One change of a check, or the removal of an instance. */
@@ -36,7 +37,7 @@ const sameRemovalMillis = 10_000;
 export function statesOf(checks: readonly Check[]): CheckChange[] {
   // The store does not say since when an agent has been alive.
   const isTimed = ({ id, status }: Check): boolean => id !== agentCheckId || status === "critical";
-  return checks.filter((check) => hasResult(check) && isTimed(check)).map(toChange);
+  return checks.filter((check) => hasChanged(check) && isTimed(check)).map(toChange);
 }
 
 /**
@@ -53,8 +54,8 @@ export function changesBetween(
   const changes: CheckChange[] = [];
   for (const check of after) {
     const previous = before.find(({ id }) => id === check.id);
-    const status = previous !== undefined && hasResult(previous) ? previous.status : "passing";
-    if (check.status !== status && hasResult(check)) changes.push(toChange(check));
+    const status = previous !== undefined && hasChanged(previous) ? previous.status : "passing";
+    if (check.status !== status && hasChanged(check)) changes.push(toChange(check));
   }
   for (const check of before) {
     if (after.some(({ id }) => id === check.id)) continue;
@@ -93,22 +94,22 @@ export function withChanges(
 function isKnown(history: readonly CheckChange[], change: CheckChange): boolean {
   const own = history.filter(({ check }) => check === change.check);
   if (own.some(({ revision }) => revision === change.revision)) return true;
-  if (change.check === "") {
+  if (change.check === wholeInstance) {
     const last = history.at(-1);
-    return last?.check === "" && change.atMillis - last.atMillis < sameRemovalMillis;
+    return last?.check === wholeInstance && change.atMillis - last.atMillis < sameRemovalMillis;
   }
   const isLater = ({ revision, atMillis }: CheckChange): boolean =>
     revision > change.revision && atMillis > change.atMillis - lateMillis;
   // After a removal, the same status is that of another instance with this id.
   const last = history.findLast(
     ({ check, atMillis }) =>
-      check === change.check || (check === "" && atMillis <= change.atMillis),
+      check === change.check || (check === wholeInstance && atMillis <= change.atMillis),
   );
   return own.some(isLater) || (last?.check === change.check && last.status === change.status);
 }
 
 /** Whether a check has ever changed its status. A new check is critical, but has not failed. */
-function hasResult({ sinceMillis, status, output, definition, ...stamp }: Check): boolean {
+function hasChanged({ sinceMillis, status, output, definition, ...stamp }: Check): boolean {
   const isAsRegistered = definition !== undefined && stamp.modRevision === stamp.createRevision;
   return sinceMillis > 0 && !(isAsRegistered && status === "critical" && output === "");
 }

@@ -6,8 +6,10 @@
  * flapping check adds little to the store's revisions.
  */
 import { type Client, compare, op } from "@quorate/client";
-import { messageOf, sleep, within } from "@quorate/platform";
+import { sleep, within } from "@quorate/platform";
+import { FailureLog } from "@quorate/platform/internal";
 import { isDenied } from "../errors.ts";
+import { wholeInstance } from "../states.ts";
 import type { Check, Instance, Node } from "../views.ts";
 import { changesBetween, type CheckChange, statesOf, withChanges } from "./changes.ts";
 import {
@@ -44,6 +46,7 @@ const keptMillis = 7 * 24 * 3_600_000;
 export class HistoryRecorder implements AsyncDisposable {
   readonly #client: Client;
   readonly #keys: HistoryKeys;
+  readonly #failures: FailureLog;
   readonly #closed = new AbortController();
   readonly #unsaved = new Map<string, Unsaved>();
   /** The monotonic time at which each recently written row may have a full burst of writes again. */
@@ -53,12 +56,14 @@ export class HistoryRecorder implements AsyncDisposable {
   #trimmedMillis = -Infinity;
   #isWriting = false;
   #droppedCount = 0;
-  #lastError = "";
 
   /** @param root - Prefix of the history's rows. */
   constructor(client: Client, root: string = defaultHistoryRoot) {
     this.#client = client;
     this.#keys = new HistoryKeys(root);
+    this.#failures = new FailureLog((error) =>
+      client.runtime.logger?.warn("cannot write the history of checks", { prefix: root, error }),
+    );
   }
 
   /** How many instances and nodes have changes that the store lacks. */
@@ -76,7 +81,13 @@ export class HistoryRecorder implements AsyncDisposable {
   recordInstance(previous: Instance | undefined, next: Instance | undefined): void {
     if (previous === undefined) return;
     const atMillis = this.#client.runtime.clock.wallMillis();
-    const removal = { check: "", status: "removed", output: "", atMillis, by: "" } as const;
+    const removal = {
+      check: wholeInstance,
+      status: "removed",
+      output: "",
+      atMillis,
+      by: "",
+    } as const;
     const changes =
       next?.key === previous.key
         ? changesBetween(previous.checks, next.checks, { revision: next.modRevision, atMillis })
@@ -128,7 +139,7 @@ export class HistoryRecorder implements AsyncDisposable {
   #log(owner: Readonly<Record<string, string>>, changes: readonly CheckChange[]): void {
     const { logger } = this.#client.runtime;
     for (const { check, status, output, by } of changes)
-      if (check === "") logger?.info("an instance was removed", owner);
+      if (check === wholeInstance) logger?.info("an instance was removed", owner);
       else logger?.info("a check has changed", { ...owner, check, status, output, by });
   }
 
@@ -171,16 +182,10 @@ export class HistoryRecorder implements AsyncDisposable {
   async #attempt(signal: AbortSignal, task: () => Promise<void>): Promise<boolean> {
     try {
       await task();
-      this.#lastError = "";
+      this.#failures.succeeded();
       return true;
-    } catch (cause) {
-      const error = messageOf(cause);
-      if (!signal.aborted && error !== this.#lastError)
-        this.#client.runtime.logger?.warn("cannot write the history of checks", {
-          prefix: this.#keys.root,
-          error,
-        });
-      this.#lastError = error;
+    } catch (error) {
+      if (!signal.aborted) this.#failures.failed(error);
       return false;
     }
   }

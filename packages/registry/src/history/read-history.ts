@@ -1,6 +1,7 @@
 import type { Client } from "@quorate/client";
 import { isDenied } from "../errors.ts";
 import { unescape } from "../rows.ts";
+import { nodeItself } from "../states.ts";
 import type { Check, Instance } from "../views.ts";
 import { type CheckChange, statesOf, withChanges } from "./changes.ts";
 import {
@@ -66,7 +67,11 @@ export async function readHistory(
     const owner = { node: each.node.name, id: each.definition.id, checks: each.checks };
     if (!isWanted(owner)) continue;
     instances.set(keys.of(each), owner);
-    nodes.set(keys.node(owner.node), { node: owner.node, id: "", checks: each.node.checks });
+    nodes.set(keys.node(owner.node), {
+      node: owner.node,
+      id: nodeItself,
+      checks: each.node.checks,
+    });
   }
   const own = await readEntries(client, instances, instanceKeys, limit);
   // Changes of a node that the service has left are shown only up to the service's last change there.
@@ -74,7 +79,8 @@ export async function readHistory(
   for (const { node, atMillis } of own)
     if (!nodes.has(keys.node(node)))
       leftMillis.set(node, Math.max(atMillis, leftMillis.get(node) ?? 0));
-  for (const node of leftMillis.keys()) nodes.set(keys.node(node), { node, id: "", checks: [] });
+  for (const node of leftMillis.keys())
+    nodes.set(keys.node(node), { node, id: nodeItself, checks: [] });
   const ofNodes = (await readEntries(client, nodes, nodeKeys, limit)).filter(
     ({ node, atMillis }) => atMillis <= (leftMillis.get(node) ?? Infinity),
   );

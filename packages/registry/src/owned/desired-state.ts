@@ -14,6 +14,7 @@ import type { NodeDefinition, ServiceDefinition } from "../definitions.ts";
 import { CatalogError } from "../errors.ts";
 import { NodeRows, type OwnedCheck } from "../node-rows.ts";
 import { type CatalogKeys, findProblem, toNodeRow, toServiceRow } from "../rows.ts";
+import { nodeItself, noLease, type OwnerId, ownerIdOf, sharedHolder } from "../states.ts";
 import type { Instance, Node } from "../views.ts";
 import type { Journal } from "./journal.ts";
 import type { NodeDirectory } from "./node-directory.ts";
@@ -56,7 +57,11 @@ export class DesiredState {
     this.#base = own.definition;
     this.#node = { ...own.definition, checks: [] };
     this.#rows = new NodeRows(own.name);
-    this.#rows.set("", { ...stamp, node: own.name, kind: "alive", lease: 0n, holder: "" }, 0);
+    this.#rows.set(
+      keys.alive(own.name),
+      { ...stamp, node: own.name, kind: "alive", lease: noLease, holder: sharedHolder },
+      0,
+    );
     this.#showNode(this.#node);
     let skipped = journal.damagedLines;
     for (const [key, value] of values) {
@@ -95,7 +100,7 @@ export class DesiredState {
   /** Replaces the node's checks and its maintenance. @throws CatalogError */
   setNode(given: Pick<NodeDefinition, "checks" | "maintenance">): void {
     const definition = { ...this.#node, checks: given.checks, maintenance: given.maintenance };
-    this.#checkRow("", definition);
+    this.#checkRow(nodeItself, definition);
     this.#showNode(definition);
     this.#rows.refresh();
     this.journal.set("node", JSON.stringify(this.#node));
@@ -127,10 +132,10 @@ export class DesiredState {
     this.journal.set("complete", "true");
   }
 
-  #checkRow(id: string, definition: NodeDefinition | ServiceDefinition): void {
+  #checkRow(id: OwnerId, definition: NodeDefinition | ServiceDefinition): void {
     const taken = definition.checks.find((each) => {
       const found = this.check(each.id);
-      return found !== undefined && (found.instance?.definition.id ?? "") !== id;
+      return found !== undefined && ownerIdOf(found.instance) !== id;
     });
     const problem =
       findProblem("service" in definition ? "instance" : "node", definition) ??
@@ -138,14 +143,16 @@ export class DesiredState {
       (Buffer.byteLength(JSON.stringify(definition)) > maxRowBytes
         ? "it is too large: expected at most 1 MiB with all its checks"
         : undefined);
-    if (problem !== undefined)
-      throw new CatalogError("conflict", `Cannot register "${id || this.#rows.name}": ${problem}`);
+    if (problem === undefined) return;
+    const name = id === nodeItself ? this.#rows.name : id;
+    throw new CatalogError("conflict", `Cannot register "${name}": ${problem}`);
   }
 
   #showNode({ checks, maintenance }: NodeDefinition): void {
     const definition = toNodeRow({ ...this.#base, checks, maintenance });
     this.#node = definition;
-    this.#rows.set("", { ...stamp, node: this.#rows.name, kind: "node", definition }, 0);
+    const node = this.#rows.name;
+    this.#rows.set(this.#keys.node(node), { ...stamp, node, kind: "node", definition }, 0);
   }
 
   #showInstance(definition: ServiceDefinition): void {

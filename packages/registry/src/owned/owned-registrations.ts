@@ -25,6 +25,7 @@ import { CatalogError, isNoSpace } from "../errors.ts";
 import type { NodeClaim } from "../node-claim.ts";
 import type { OwnedCheck } from "../node-rows.ts";
 import type { RegistrationOptions, Registrations } from "../registrations.ts";
+import { hasResult, nodeItself, noResult, type OwnerId, ownerIdOf } from "../states.ts";
 import type { Check, Instance, Node } from "../views.ts";
 import type { DesiredState } from "./desired-state.ts";
 import { Reconciler, type ReconcilerParts } from "./reconciler.ts";
@@ -50,9 +51,9 @@ export class OwnedRegistrations implements Registrations {
    * Rows with a change from this host that the catalog has not shown yet. Such a change wins over a
    * request.
    */
-  readonly #changed = new Set<string>();
+  readonly #changed = new Set<OwnerId>();
   /** The rows that an operator has changed, and whether that change has been adopted. */
-  readonly #requests = new Map<string, boolean>();
+  readonly #requests = new Map<OwnerId, "pending" | "adopted">();
   /** Whether the first repair has run. Until then another host may hold the node, so nothing is written. */
   #hasBegun = false;
 
@@ -65,7 +66,7 @@ export class OwnedRegistrations implements Registrations {
     this.#desired = desired;
     this.#claim = parts.claim;
     this.#reconciler = new Reconciler(name, parts);
-    for (const id of ["", ...desired.instances.keys()]) this.#reconciler.doubtful.add(id);
+    for (const id of [nodeItself, ...desired.instances.keys()]) this.#reconciler.outOfSync.add(id);
     for (const [id, { untilMillis, ...result }] of desired.results) {
       const definition = desired.check(id)?.check.definition;
       const leftMillis = untilMillis - catalog.client.runtime.clock.wallMillis();
@@ -78,23 +79,23 @@ export class OwnedRegistrations implements Registrations {
             this.#requests.delete(previous.id);
           if (row?.kind !== "request" || row.node !== name) continue;
           // A reload lists an unchanged request again.
-          if (row.modRevision !== previous?.modRevision) this.#requests.set(row.id, false);
-          if (this.#mayWrite()) this.#obey(row.id);
+          if (row.modRevision !== previous?.modRevision) this.#requests.set(row.id, "pending");
+          if (this.#mayWrite()) this.#adoptRequest(row.id);
         }
       },
-      onNode: (node) => void (node.name === name && this.#reconciler.doubtful.add("")),
+      onNode: (node) => void (node.name === name && this.#reconciler.outOfSync.add(nodeItself)),
       onInstance: (previous, next) => {
         const { node, definition } = next ?? previous ?? {};
         if (node?.name === name && next === undefined) this.#keepResults(previous?.checks ?? []);
         if (node?.name === name && definition && previous?.definition !== next?.definition)
-          this.#reconciler.doubtful.add(definition.id);
+          this.#reconciler.outOfSync.add(definition.id);
       },
     });
   }
 
   /** How many rows differ between the catalog and the data directory. */
   get unsyncedCount(): number {
-    return [...this.#reconciler.doubtful].filter((id) => !this.#reconciler.isEqual(id)).length;
+    return [...this.#reconciler.outOfSync].filter((id) => !this.#reconciler.isEqual(id)).length;
   }
 
   node(): Node | undefined {
@@ -159,7 +160,7 @@ export class OwnedRegistrations implements Registrations {
     if (!this.#changed.has(id) && this.#reconciler.isEqual(id)) await this.deregister(id);
   }
 
-  async addCheck(id: string, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
+  async addCheck(id: OwnerId, check: CheckDefinition, options: RegistrationOptions): Promise<void> {
     const row = this.#find(id);
     const checks = mergeChecks(row.checks, [check]);
     await this.#change(id, { ...row, checks }, { ...options, checks: [check] });
@@ -167,12 +168,12 @@ export class OwnedRegistrations implements Registrations {
 
   async removeCheck(checkId: string): Promise<void> {
     this.#definitionOf(checkId);
-    const id = this.#desired.check(checkId)?.instance?.definition.id ?? "";
+    const id = ownerIdOf(this.#desired.check(checkId)?.instance);
     const row = this.#find(id);
     await this.#change(id, { ...row, checks: row.checks.filter((each) => each.id !== checkId) });
   }
 
-  async setMaintenance(id: string, wanted: Maintenance | undefined): Promise<void> {
+  async setMaintenance(id: OwnerId, wanted: Maintenance | undefined): Promise<void> {
     const row = this.#find(id);
     const error = await this.#change(id, {
       ...row,
@@ -197,13 +198,13 @@ export class OwnedRegistrations implements Registrations {
   async repair(): Promise<void> {
     if (!this.#hasBegun) this.#begin();
     if (!this.#mayWrite()) return;
-    for (const id of this.#requests.keys()) this.#obey(id);
-    for (const id of this.#reconciler.doubtful) this.#adoptTags(id);
+    for (const id of this.#requests.keys()) this.#adoptRequest(id);
+    for (const id of this.#reconciler.outOfSync) this.#adoptTags(id);
     try {
       await this.#reconciler.writeAll();
     } finally {
       for (const id of this.#changed)
-        if (!this.#reconciler.doubtful.has(id)) this.#changed.delete(id);
+        if (!this.#reconciler.outOfSync.has(id)) this.#changed.delete(id);
       for (const id of this.#desired.results.keys())
         if (this.#isResultStored(id)) this.#desired.setResult(id, undefined);
     }
@@ -213,7 +214,7 @@ export class OwnedRegistrations implements Registrations {
 
   #begin(): void {
     this.#hasBegun = true;
-    for (const former of this.#claim.namesakes) {
+    for (const former of this.#claim.formerNames) {
       this.#inheritRequests(former);
       for (const owner of [
         this.#catalog.node(former),
@@ -226,7 +227,7 @@ export class OwnedRegistrations implements Registrations {
     const { id, address } = this.#desired.nodeDefinition;
     // Another id at another address was another host, whose services do not run here.
     if (stored?.isExternal === false && ((stored.id ?? id) === id || stored.address === address)) {
-      for (const each of ["", ...this.#catalog.instancesOf(this.#name).keys()]) {
+      for (const each of [nodeItself, ...this.#catalog.instancesOf(this.#name).keys()]) {
         const [own, found] = [this.#rowOf(each), this.#reconciler.storedRow(each)];
         if (found === undefined || (own === undefined && this.#changed.has(each))) continue;
         const checks = mergeChecks(found.checks, own?.checks ?? []);
@@ -240,10 +241,10 @@ export class OwnedRegistrations implements Registrations {
   /** Adopts the changes that an operator made under the host's former name while the agent was stopped. */
   #inheritRequests(former: string): void {
     const stored = this.#catalog.instancesOf(former);
-    for (const id of new Set(["", ...this.#desired.instances.keys(), ...stored.keys()])) {
+    for (const id of new Set([nodeItself, ...this.#desired.instances.keys(), ...stored.keys()])) {
       if (this.#catalog.revisionOf(this.#catalog.keys.request(former, id)) === 0) continue;
-      const row = (id === "" ? this.#catalog.node(former) : stored.get(id))?.definition;
-      this.#obeyRow(id, row);
+      const row = (id === nodeItself ? this.#catalog.node(former) : stored.get(id))?.definition;
+      this.#adoptRequestedRow(id, row);
     }
   }
 
@@ -251,13 +252,13 @@ export class OwnedRegistrations implements Registrations {
   #keepResults(checks: readonly Check[]): void {
     for (const { id, status, output, by } of checks) {
       const definition = this.#desired.check(id)?.check.definition;
-      if (definition !== undefined && by !== "" && !this.#reports.has(id))
+      if (definition !== undefined && hasResult({ by }) && !this.#reports.has(id))
         this.#reports.keep(definition, { status, output, by });
     }
   }
 
   async #removeFormerNames(): Promise<void> {
-    for (const former of this.#claim.namesakes) {
+    for (const former of this.#claim.formerNames) {
       if (!this.#claim.isHeld || this.#catalog.node(former) === undefined) continue;
       await this.#desired.journal.flush();
       await this.#claim.release(former);
@@ -268,15 +269,15 @@ export class OwnedRegistrations implements Registrations {
     }
   }
 
-  #obey(id: string): void {
-    if (this.#requests.get(id) === true) return;
-    this.#requests.set(id, true);
-    this.#obeyRow(id, this.#reconciler.storedRow(id));
+  #adoptRequest(id: OwnerId): void {
+    if (this.#requests.get(id) === "adopted") return;
+    this.#requests.set(id, "adopted");
+    this.#adoptRequestedRow(id, this.#reconciler.storedRow(id));
   }
 
-  #obeyRow(id: string, stored: Owner | undefined): void {
+  #adoptRequestedRow(id: OwnerId, stored: Owner | undefined): void {
     const own = this.#rowOf(id);
-    if (id === "" && stored === undefined) return;
+    if (id === nodeItself && stored === undefined) return;
     if (!this.#changed.has(id)) this.#adopt(id, stored);
     else if (own && stored) this.#adopt(id, { ...own, maintenance: stored.maintenance });
   }
@@ -284,11 +285,11 @@ export class OwnedRegistrations implements Registrations {
   /** Deletes the requests whose changes have been adopted, once those are on disk. */
   async #deleteRequests(): Promise<void> {
     const { client, keys } = this.#catalog;
-    const obeyed = [...this.#requests]
-      .flatMap(([id, isObeyed]) => (isObeyed ? keys.request(this.#name, id) : []))
+    const adopted = [...this.#requests]
+      .flatMap(([id, state]) => (state === "adopted" ? keys.request(this.#name, id) : []))
       .map((key) => [key, this.#catalog.revisionOf(key)] as const);
     await this.#desired.journal.flush();
-    for (const [key, revision] of obeyed)
+    for (const [key, revision] of adopted)
       await client
         .txn()
         .if(compare.modRevision(key, "==", revision))
@@ -303,7 +304,7 @@ export class OwnedRegistrations implements Registrations {
     if (!isDeepStrictEqual(tags, own.tags)) this.#adopt(id, { ...own, tags });
   }
 
-  #adopt(id: string, row: Owner | undefined): void {
+  #adopt(id: OwnerId, row: Owner | undefined): void {
     try {
       this.#set(id, row);
     } catch (error) {
@@ -313,12 +314,12 @@ export class OwnedRegistrations implements Registrations {
     }
   }
 
-  #set(id: string, row: Owner | undefined): void {
+  #set(id: OwnerId, row: Owner | undefined): void {
     const before = this.#rowOf(id)?.checks ?? [];
     if (row === undefined) this.#desired.deleteInstance(id);
     else if ("service" in row) this.#desired.setInstance(row);
     else this.#desired.setNode(row);
-    this.#reconciler.doubtful.add(id);
+    this.#reconciler.outOfSync.add(id);
     for (const check of before)
       if (this.#desired.check(check.id) === undefined) this.#reports.forget(check.id);
     const ids = [...before, ...(row?.checks ?? [])].map((check) => check.id);
@@ -330,11 +331,11 @@ export class OwnedRegistrations implements Registrations {
    * rejected the row.
    */
   async #change(
-    id: string,
+    id: OwnerId,
     row: Owner | undefined,
     named?: RegistrationOptions & { readonly checks: readonly CheckDefinition[] },
   ): Promise<unknown> {
-    const { checks = [], statuses, by = "" } = named ?? {};
+    const { checks = [], statuses, by = noResult.by } = named ?? {};
     const results = checks.flatMap((check): (readonly [CheckDefinition, CheckResult])[] => {
       // A check that exists keeps its status, and its TTL begins anew.
       const known = this.#desired.check(check.id)?.check;
@@ -354,7 +355,7 @@ export class OwnedRegistrations implements Registrations {
     saved.catch(() => undefined);
     const error = await this.#awaitStore(async () => {
       await this.#reconciler.write(id);
-      if (!this.#reconciler.doubtful.has(id)) this.#changed.delete(id);
+      if (!this.#reconciler.outOfSync.has(id)) this.#changed.delete(id);
       for (const [check] of results) await this.#reports.save(check.id);
     });
     for (const [check] of results) this.#noteResult(check);
@@ -421,14 +422,18 @@ export class OwnedRegistrations implements Registrations {
     if (last !== undefined) return last.status === known.status ? known : { ...known, ...last };
     const isOver =
       definition.probe.kind === "ttl" && known.status !== "critical" && this.#reports.has(id);
-    return isOver ? { ...known, status: "critical", output: "TTL expired", by: "" } : known;
+    return isOver
+      ? { ...known, status: "critical", output: "TTL expired", by: noResult.by }
+      : known;
   }
 
-  #rowOf(id: string): Owner | undefined {
-    return id === "" ? this.#desired.nodeDefinition : this.#desired.instances.get(id)?.definition;
+  #rowOf(id: OwnerId): Owner | undefined {
+    return id === nodeItself
+      ? this.#desired.nodeDefinition
+      : this.#desired.instances.get(id)?.definition;
   }
 
-  #find(id: string): Owner {
+  #find(id: OwnerId): Owner {
     const row = this.#rowOf(id);
     if (row !== undefined) return row;
     throw new CatalogError("not-found", `Unknown service ID "${id}" on node "${this.#name}"`);

@@ -11,6 +11,7 @@ import type { Catalog } from "../catalog.ts";
 import type { CatalogWriter, LeasedState } from "../catalog-writer.ts";
 import type { CheckReports } from "../check-reports.ts";
 import type { CheckDefinition, NodeDefinition, ServiceDefinition } from "../definitions.ts";
+import { nodeItself, type OwnerId } from "../states.ts";
 import type { DesiredState } from "./desired-state.ts";
 
 /** How many rows are written at the same time: about two transactions' worth of registrations. */
@@ -25,10 +26,10 @@ export interface ReconcilerParts {
 
 /** Writes the rows of one node that differ from what its agent wants. */
 export class Reconciler {
-  readonly doubtful: Set<string> = new Set();
+  readonly outOfSync: Set<OwnerId> = new Set();
   readonly #name: string;
   readonly #parts: ReconcilerParts;
-  readonly #writing = new Map<string, Promise<void>>();
+  readonly #writing = new Map<OwnerId, Promise<void>>();
 
   constructor(name: string, parts: ReconcilerParts) {
     this.#name = name;
@@ -36,7 +37,7 @@ export class Reconciler {
   }
 
   /** Whether the catalog in memory has a row as it is desired. */
-  isEqual(id: string): boolean {
+  isEqual(id: OwnerId): boolean {
     const [desired, stored] = [this.#desiredRow(id), this.storedRow(id)];
     if (desired === undefined || stored === undefined) return desired === stored;
     const json = JSON.stringify(desired);
@@ -44,14 +45,14 @@ export class Reconciler {
     return json === JSON.stringify(stored) || isDeepStrictEqual(JSON.parse(json), stored);
   }
 
-  storedRow(id: string): NodeDefinition | ServiceDefinition | undefined {
+  storedRow(id: OwnerId): NodeDefinition | ServiceDefinition | undefined {
     const { catalog } = this.#parts;
-    return (id === "" ? catalog.node(this.#name) : catalog.instancesOf(this.#name).get(id))
+    return (id === nodeItself ? catalog.node(this.#name) : catalog.instancesOf(this.#name).get(id))
       ?.definition;
   }
 
   /** Resolves when the row is as desired. @throws Errors of the store; the row stays out of sync. */
-  async write(id: string): Promise<void> {
+  async write(id: OwnerId): Promise<void> {
     for (let other = this.#writing.get(id); other !== undefined; other = this.#writing.get(id))
       await other;
     if (!this.isEqual(id)) {
@@ -59,7 +60,7 @@ export class Reconciler {
       this.#writing.set(id, writing);
       await writing;
     }
-    if (this.isEqual(id)) this.doubtful.delete(id);
+    if (this.isEqual(id)) this.outOfSync.delete(id);
   }
 
   /**
@@ -67,24 +68,24 @@ export class Reconciler {
    * first error.
    */
   async writeAll(): Promise<void> {
-    const ids = [...this.doubtful];
+    const ids = [...this.outOfSync];
     const errors: unknown[] = [];
-    const write = (id: string): Promise<void> =>
+    const write = (id: OwnerId): Promise<void> =>
       this.write(id).catch((error: unknown) => void errors.push(error));
     // Without the node's row, instances would show no address.
-    if (this.doubtful.has("")) await write("");
+    if (this.outOfSync.has(nodeItself)) await write(nodeItself);
     for (let at = 0; at < ids.length && !errors.some(isOutage); at += parallelWrites)
       await Promise.all(ids.slice(at, at + parallelWrites).map(write));
     const [first] = errors;
     if (errors.length > 0) throw first instanceof Error ? first : new Error(messageOf(first));
   }
 
-  #desiredRow(id: string): NodeDefinition | ServiceDefinition | undefined {
+  #desiredRow(id: OwnerId): NodeDefinition | ServiceDefinition | undefined {
     const { desired } = this.#parts;
-    return id === "" ? desired.nodeDefinition : desired.instances.get(id)?.definition;
+    return id === nodeItself ? desired.nodeDefinition : desired.instances.get(id)?.definition;
   }
 
-  async #writeRow(id: string): Promise<void> {
+  async #writeRow(id: OwnerId): Promise<void> {
     const { writer } = this.#parts;
     const row = this.#desiredRow(id);
     if (row === undefined) return await writer.deregister(this.#name, id);
