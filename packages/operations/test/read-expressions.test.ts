@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { readExpressions } from "../src/rules/read-expressions.ts";
+import { readExpressions } from "../src/advice/read-expressions.ts";
 import { listingComment } from "../src/series/prometheus.ts";
 
 test("readExpressions reads query logs and what is compressed, and names what it cannot read", async (t) => {

@@ -12,24 +12,23 @@ import { readArrivals } from "../src/series/aggregator.ts";
 import { JsonItems } from "../src/series/json-items.ts";
 import { readPrometheus } from "../src/series/prometheus.ts";
 import { readSeries } from "../src/series/read-series.ts";
-import { checkSourceUrl } from "../src/series/remote-source.ts";
 import { receiveRemoteWrite } from "../src/series/remote-write.ts";
-import { SeriesIntake } from "../src/series/series-intake.ts";
+import { SeriesCollector } from "../src/series/series-collector.ts";
 
 const never = new AbortController().signal;
 
 /** Keeps ids, each with its type if that is known. */
-function intake(limit = 100, match?: string): SeriesIntake & { readonly ids: string[] } {
+function collector(limit = 100, match?: string): SeriesCollector & { readonly ids: string[] } {
   const ids: string[] = [];
   const selector = match === undefined ? undefined : parseSelector(match);
-  const series = new SeriesIntake({ limit, selector }, ({ id }, type) =>
+  const series = new SeriesCollector({ limit, selector }, ({ id }, type) =>
     ids.push(type === undefined ? id : `${id} ${type}`),
   );
   return Object.assign(series, { ids });
 }
 
-async function readText(text: string, series = intake()): Promise<readonly string[]> {
-  await readSeries("-", Readable.from([text]), series);
+async function readText(text: string, series = collector()): Promise<readonly string[]> {
+  await readSeries({ name: "standard input", open: () => Readable.from([text]) }, series);
   return series.ids;
 }
 
@@ -62,15 +61,24 @@ describe("readSeries", () => {
   });
 
   test("reads UTF-16, and rejects Latin-1", async () => {
-    const [text, series] = ['x{city="Zürich"}', intake()];
-    await readSeries("-", Readable.from([Buffer.from(`\ufeff${text}\r\n`, "utf16le")]), series);
+    const [text, series] = ['x{city="Zürich"}', collector()];
+    await readSeries(
+      {
+        name: "standard input",
+        open: () => Readable.from([Buffer.from(`\ufeff${text}\r\n`, "utf16le")]),
+      },
+      series,
+    );
     assert.deepEqual(series.ids, [text]);
-    const latin = readSeries("-", Readable.from([Buffer.from(text, "latin1")]), intake());
+    const latin = readSeries(
+      { name: "standard input", open: () => Readable.from([Buffer.from(text, "latin1")]) },
+      collector(),
+    );
     await assert.rejects(latin, /standard input: not text; save it as UTF-8/);
   });
 
   test("says that series are missing only if there are more than the limit", async () => {
-    const [enough, few] = [intake(2), intake(2)];
+    const [enough, few] = [collector(2), collector(2)];
     await readText("a\nb\na", enough);
     assert.deepEqual(await readText("a\nb\nc", few), ["a", "b"]);
     assert.deepEqual([enough.gaps.size, few.gaps.size], [0, 1]);
@@ -79,7 +87,7 @@ describe("readSeries", () => {
   test("names the line that is none", async () => {
     await assert.rejects(
       readText("up\nup{job=}"),
-      /^Failure: standard input:2: Cannot read metric/,
+      /^OperationError: standard input:2: Cannot read metric/,
     );
   });
 });
@@ -116,7 +124,7 @@ describe("readPrometheus", () => {
     };
 
   test("asks for the live series of each name at the server's time, as its user", async () => {
-    const series = intake(5, '{__name__=~"k.+", job="a"}');
+    const series = collector(5, '{__name__=~"k.+", job="a"}');
     const asked = await serve(prometheus(vector), (address) =>
       readPrometheus({ url: `http://me:x%20y@${address}/p/`, tenant: "t", signal: never }, series),
     );
@@ -136,7 +144,7 @@ describe("readPrometheus", () => {
   });
 
   test("adds external labels, and tells how often and how late samples come", async () => {
-    const series = intake(5, 'keys_total{cluster="1.10"}');
+    const series = collector(5, 'keys_total{cluster="1.10"}');
     const yaml = "global:\n  external_labels:\n    cluster: 1.10\n    job2: ''\n";
     const values = [3_700, 3_730, 3_760, 3_820, 3_850].map((seconds) => [seconds, "1"]);
     const respond = (url: URL): readonly [number, string] => {
@@ -162,26 +170,22 @@ describe("readPrometheus", () => {
     const cases = [
       [() => [400, '{"status":"error","error":"parse error"}'] as const, /: parse error$/],
       [() => [404, "<html>"] as const, /: it responds with 404, expected the API of Prometheus$/],
-      [() => [401, ""] as const, /expected user:password@ in the URL/],
+      [() => [401, ""] as const, { message: /401, expected credentials/, remedy: "credentials" }],
       [prometheus(vector.slice(0, -30)), /expected the API of Prometheus$/],
     ] as const;
     for (const [respond, problem] of cases) {
       await serve(respond, (address) =>
         assert.rejects(
-          readPrometheus({ url: `http://${address}`, signal: never }, intake()),
+          readPrometheus({ url: `http://${address}`, signal: never }, collector()),
           problem,
         ),
       );
     }
     const [port] = await freePorts(1);
-    const gone = readPrometheus({ url: `http://127.0.0.1:${port}`, signal: never }, intake());
+    const gone = readPrometheus({ url: `http://127.0.0.1:${port}`, signal: never }, collector());
     await assert.rejects(
       gone,
       /^OperationError: Cannot reach http:\/\/127\.0\.0\.1:\d+: ECONNREFUSED/,
-    );
-    assert.throws(
-      () => checkSourceUrl("prometheus", "localhost", 9090),
-      /is "localhost": expected a URL/,
     );
   });
 });
@@ -192,7 +196,7 @@ test("readArrivals takes the types that an aggregator states, and notices a list
     ["# CUT the instance stops\n", 1],
     ["", 1],
   ] as const) {
-    const series = intake();
+    const series = collector();
     const asked = await serve(
       () => [200, `# STATED a delta\na{b="1"}\n# STATED\na{b="2"}\n${end}`],
       (address) =>
@@ -215,7 +219,7 @@ describe("receiveRemoteWrite", () => {
   };
 
   test("collects what Prometheus sends until there is enough, and refuses the rest", async () => {
-    const set = intake(1);
+    const set = collector(1);
     const statuses: number[] = [];
     let sending: Promise<void> | undefined;
     const send = async (address: string): Promise<void> => {
@@ -256,7 +260,7 @@ describe("receiveRemoteWrite", () => {
         signal: interruption.signal,
         onListening: () => interruption.abort(),
       },
-      intake(),
+      collector(),
     );
   });
 });

@@ -7,7 +7,7 @@ import { messageOf, parseFields } from "@quorate/platform";
 import { type FoundInstance, findInstances } from "../aggregator/find-instances.ts";
 import { tlsOf } from "../aggregator/instance-status.ts";
 import type { Context } from "../program/context.ts";
-import { requestTo } from "../series/remote-source.ts";
+import { requestTo } from "@quorate/operations/series";
 
 /** The series that were heard so far. */
 export interface Heard extends Pick<

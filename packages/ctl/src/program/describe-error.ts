@@ -1,4 +1,9 @@
-import { OperationError, type OperationErrorCode, failureReason } from "@quorate/operations/io";
+import {
+  failureReason,
+  OperationError,
+  type OperationErrorCode,
+  type OperationRemedy,
+} from "@quorate/operations/io";
 import { codeOf } from "@quorate/platform";
 import { exitCodes, Failure } from "./failure.ts";
 
@@ -16,8 +21,10 @@ export interface ErrorReport {
  */
 export function describeError(error: unknown): ErrorReport {
   if (error instanceof Failure) return error;
-  if (error instanceof OperationError)
-    return { message: error.message, exitCode: exitCodes[operationKinds[error.code]] };
+  if (error instanceof OperationError) {
+    const advice = error.remedy === undefined ? "" : flagAdvice[error.remedy];
+    return { message: error.message + advice, exitCode: exitCodes[operationKinds[error.code]] };
+  }
   if (!(error instanceof Error)) return { message: String(error), exitCode: exitCodes.error };
   if (error.name === "TransportError") {
     const reason = failureReason(error);
@@ -65,4 +72,11 @@ const operationKinds: Readonly<Record<OperationErrorCode, keyof typeof exitCodes
   unreachable: "badConnection",
   "bad-response": "serverError",
   io: "io",
+};
+
+/** Continues the message of an operation with the flags that would help. */
+const flagAdvice: Readonly<Record<OperationRemedy, string>> = {
+  credentials: ": user:password@ in the URL, --token-file or --tenant",
+  ignoresUnreadable: " Correct it, or give --ignore-unreadable.",
+  propagationDelay: ", or a shorter --propagation-delay if they are faster",
 };

@@ -1,19 +1,17 @@
+import { type ChangedRule, changedRules, describeRule } from "@quorate/operations/rules";
 import { formatDifferences, type RuleDifference } from "@quorate/rules";
 import type { Output } from "../program/output.ts";
-import { describeRule } from "./describe-rule.ts";
 
-/** A difference as JSON shows it. */
-export interface ChangeRecord extends Pick<RuleDifference, "kind" | "fields"> {
-  readonly op: "add" | "change" | "delete";
-  readonly name: string;
-}
-
-/** Puts differences into a form for JSON. */
-export function changeRecords(differences: readonly RuleDifference[]): readonly ChangeRecord[] {
-  return differences.map(({ kind, before, after, fields }) => {
-    const op = before === undefined ? "add" : after === undefined ? "delete" : "change";
-    return { kind, op, name: (after ?? before)?.name ?? "", fields };
-  });
+/** The differences as `-o json` prints them. */
+export function changeRecords(
+  differences: readonly RuleDifference[],
+): readonly Pick<ChangedRule, "kind" | "op" | "name" | "fields">[] {
+  return changedRules(differences).map(({ kind, op, name, fields }) => ({
+    kind,
+    op,
+    name,
+    fields,
+  }));
 }
 
 /** Puts differences into words, in colours: `+` is new, `~` changed, `-` deleted. */

@@ -1,6 +1,6 @@
+import { changeOptionsOf, newNamespaceEffects } from "@quorate/operations/rules";
 import type { Context } from "../program/context.ts";
-import { openRules, toChangeOptions, type ChangeFlags } from "./rule-access.ts";
-import { noteNewNamespace } from "./side-effects.ts";
+import { changeRequestOf, openRules, type ChangeFlags } from "./rule-access.ts";
 
 /** Creates a namespace without rules. */
 export async function create(
@@ -9,7 +9,8 @@ export async function create(
   [namespace = ""]: readonly string[],
 ): Promise<void> {
   const store = await openRules(context, flags);
-  await store.createNamespace(namespace, toChangeOptions(context, flags, store));
+  await store.createNamespace(namespace, changeOptionsOf(store, changeRequestOf(context, flags)));
   context.output.note(`Created namespace "${namespace}".`);
-  await noteNewNamespace(context.output, store, namespace);
+  for (const { message } of await newNamespaceEffects(store, namespace))
+    context.output.note(message);
 }

@@ -1,7 +1,8 @@
+import { changeOptionsOf, versionOf } from "@quorate/operations/rules";
 import { allRules, definitionsOf, type RuleChange, type RuleSet } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { noteVersion, openRules, toChangeOptions, type ChangeFlags } from "./rule-access.ts";
+import { changeRequestOf, noteVersion, openRules, type ChangeFlags } from "./rule-access.ts";
 
 /** Deletes rules by their names, or a namespace. */
 export async function deleteRules(
@@ -17,7 +18,7 @@ export async function deleteRules(
   }
   const store = await openRules(context, flags);
   const present = await store.get(namespace);
-  const options = toChangeOptions(context, flags, store, present.ruleSet);
+  const options = changeOptionsOf(store, changeRequestOf(context, flags), present.ruleSet);
   const changed = flags.all
     ? await store.deleteNamespace(namespace, options)
     : await store.change(
@@ -25,10 +26,10 @@ export async function deleteRules(
         (present) => names.flatMap((name) => deletionsOf(present, name)),
         options,
       );
-  noteVersion(context, changed);
+  noteVersion(context, versionOf(changed));
 }
 
-/** Rules of several kinds may share a name: all are meant then. */
+/** The changes that delete every rule with a name. Rules of different kinds may share one. */
 function deletionsOf(ruleSet: RuleSet, name: string): readonly RuleChange[] {
   const changes = allRules(definitionsOf(ruleSet))
     .filter(({ rule }) => rule.name === name)

@@ -1,51 +1,26 @@
-import { counted } from "@quorate/operations/text";
-import type { Effect, ExpressionReport, SeriesList } from "@quorate/rule-tools";
+import type { DryRunResult, Unchecked } from "@quorate/operations/advice";
+import { counted, expressionSource } from "@quorate/operations/text";
+import type { ExpressionReport, SeriesList } from "@quorate/rule-tools";
 import type { Output } from "../program/output.ts";
 import { formatTable } from "../program/table.ts";
-import type { AggregatorSettings } from "./aggregator-settings.ts";
-import type { RuleCount } from "./rule-counts.ts";
-
-/** What a dry run has found. */
-export interface DryRunOutcome {
-  readonly sampled: number;
-  readonly settings: AggregatorSettings;
-  readonly effect: Effect;
-  /** Of the file's namespaces, and those of others that match other series than before. */
-  readonly rules: readonly RuleCount[];
-  /** The file's namespaces. */
-  readonly named: ReadonlySet<string>;
-  /** Names of results that stand for a series for each bucket. */
-  readonly bucketed: readonly string[];
-  /** Of results that are probably not what was meant. */
-  readonly warnings: readonly string[];
-  readonly report: ExpressionReport | undefined;
-  /** Why the check is not complete. */
-  readonly unchecked: readonly string[];
-}
 
 const shownExamples = 5;
 
-/** Prints it in the form that was asked for. */
-export async function printDryRun(output: Output, outcome: DryRunOutcome): Promise<void> {
-  const { sampled, settings, effect, rules, report, unchecked } = outcome;
-  const { vanishing, appearing, colliding } = effect;
-  const series = { sampled, before: effect.before.count, after: effect.after.count };
-  const overflowing = [...effect.after.overflowing.values()].reduce((sum, each) => sum + each, 0);
-  const originals = settings.passesOriginals ? "send" : "drop";
+/** Prints the result of a dry run in the chosen output format. */
+export async function printDryRun(output: Output, result: DryRunResult): Promise<void> {
+  const { series, vanishing, appearing, colliding, rules, expressions: report } = result;
+  const { originals, latenessSeconds, isAssumed } = result.aggregator;
+  const warnings = result.warnings.map(({ message }) => message);
   const value = {
-    series: { ...series, overflowing },
-    aggregator: {
-      originals,
-      latenessSeconds: settings.latenessMillis / 1_000,
-      isAssumed: settings.isAssumed,
-    },
+    series,
+    aggregator: { originals, latenessSeconds, isAssumed },
     vanishing: vanishing.ids,
     appearing: appearing.ids,
     colliding: colliding.ids,
     rules,
-    warnings: outcome.warnings,
+    warnings,
     ...(report && { expressions: report }),
-    unchecked,
+    unchecked: result.unchecked.map(uncheckedText),
   };
   if (output.format === "json") return writeJson(output, value);
   await output.print(value, () =>
@@ -54,38 +29,39 @@ export async function printDryRun(output: Output, outcome: DryRunOutcome): Promi
         `${vanishing.count} vanish, ${appearing.count} appear.\n`,
       ...examples("-", vanishing).map((line) => output.paint("red", line)),
       ...examples("+", appearing).map((line) => output.paint("green", line)),
-      ...remarks(outcome, overflowing).map((line) => `${line}\n`),
+      ...remarks(result).map((line) => `${line}\n`),
       ...examples("!", colliding).map((line) => output.paint("yellow", line)),
-      ...outcome.warnings.map((line) => output.paint("yellow", `Warning: ${line}\n`)),
-      `\n${rulesText(outcome)}`,
+      ...warnings.map((line) => output.paint("yellow", `Warning: ${line}\n`)),
+      `\n${rulesText(result)}`,
       report === undefined ? "" : `\n${expressionText(report)}`,
     ].join(""),
   );
 }
 
-/** Where an expression is from. Those that Prometheus has loaded have no line. */
-export function sourceOf({ file, line }: { readonly file: string; readonly line: number }): string {
-  return line === 0 ? file : `${file}:${line}`;
+/** Why a dry run is incomplete, with the flag that would help. */
+export function uncheckedText({ kind, message }: Unchecked): string {
+  return kind === "no-expressions" ? `${message}: see --expressions.` : message;
 }
 
-function remarks(outcome: DryRunOutcome, overflowing: number): readonly string[] {
-  const { sampled, settings, bucketed, effect } = outcome;
-  const policies = settings.storagePolicies ?? [];
+function remarks({ series, aggregator, bucketed, colliding }: DryRunResult): readonly string[] {
+  const { sampled, overflowing } = series;
+  const policies = aggregator.storagePolicies;
   return [
-    !settings.passesOriginals &&
+    aggregator.originals === "drop" &&
       `With --originals drop only results arrive, and none of the ${sampled} inputs.`,
     policies.length > 0 &&
       `That is for a receiver that names no storage policies; others get only ${policies.join(", ")}.`,
     overflowing > 0 && `Caps put ${counted(overflowing, "result")} into overflow series.`,
     bucketed.length > 0 &&
       `More will arrive: each series of ${bucketed.join(", ")} becomes one for each bucket that has samples.`,
-    effect.colliding.count > 0 &&
-      `${effect.colliding.count} series would collide with an input or another rule's result. ` +
+    colliding.count > 0 &&
+      `${colliding.count} series would collide with an input or another rule's result. ` +
         "Drop the inputs, or give the results another name:",
   ].filter((line) => line !== false);
 }
 
-function rulesText({ rules, named }: DryRunOutcome): string {
+function rulesText({ rules, namespaces }: DryRunResult): string {
+  const named = new Set(namespaces);
   const hasSeveral = new Set(rules.map(({ namespace }) => namespace)).size > 1;
   const unused = rules.filter(({ matches, namespace }) => matches === 0 && named.has(namespace));
   const stopped = rules.filter(
@@ -125,13 +101,13 @@ function examples(sign: string, { count, ids }: SeriesList): readonly string[] {
 
 function expressionText({ broken, starting, affected, unreadable }: ExpressionReport): string {
   const lines = broken.flatMap((each) =>
-    each.reasons.map((reason) => `${sourceOf(each)}: ${each.place}: ${reason}\n`),
+    each.reasons.map((reason) => `${expressionSource(each)}: ${each.place}: ${reason}\n`),
   );
   const skipped = unreadable.map(
-    (each) => `${sourceOf(each)}: ${each.place}: not PromQL: ${each.reason}\n`,
+    (each) => `${expressionSource(each)}: ${each.place}: not PromQL: ${each.reason}\n`,
   );
   const readers = `${counted(affected, "expression")} that ${affected === 1 ? "reads" : "read"}`;
-  const started = starting.map((each) => `${sourceOf(each)}: ${each.place}\n`).join("");
+  const started = starting.map((each) => `${expressionSource(each)}: ${each.place}\n`).join("");
   return [
     started && `These would begin to select series, where a selector has none now:\n${started}\n`,
     affected === 0
@@ -142,7 +118,7 @@ function expressionText({ broken, starting, affected, unreadable }: ExpressionRe
   ].join("");
 }
 
-/** In pieces: the ids of millions of series do not fit into one text. */
+/** Writes JSON in pieces, because the ids of millions of series do not fit into one string. */
 function writeJson(output: Output, value: object): void {
   const text = (part: unknown): string => JSON.stringify(part, null, 2).replaceAll("\n", "\n  ");
   for (const [index, [key, part]] of Object.entries(value).entries()) {

@@ -1,13 +1,8 @@
-import { escapeControls } from "@quorate/platform";
-import type { StoredRuleSet } from "@quorate/rule-store";
+import { ruleText } from "@quorate/operations/rules";
 import {
   allRules,
   definitionsOf,
-  diffRules,
   formatRules,
-  mergeRules,
-  parseRules,
-  RuleDocumentError,
   type RuleDefinition,
   type RuleDefinitions,
 } from "@quorate/rules";
@@ -25,7 +20,7 @@ export async function get(
   const store = await openRules(context, flags);
   const stored = await store.get(namespace);
   const { output, globals } = context;
-  // A file is asked for unless the user says otherwise.
+  // The default output is a file; a table needs an explicit -o table.
   if (globals.output === "table") return printRules(context, stored.ruleSet);
   const rules = { ...definitionsOf(stored.ruleSet), namespace };
   if (names.length > 0) {
@@ -33,39 +28,8 @@ export async function get(
     return output.write(formatRules(chooseRules(rules, names), { format }));
   }
   output.write(
-    globals.output === "json" ? formatRules(rules, { format: "json" }) : toText(stored, rules),
+    globals.output === "json" ? formatRules(rules, { format: "json" }) : ruleText(stored),
   );
-}
-
-function toText({ document }: StoredRuleSet, rules: RuleDefinitions): string {
-  // Printing escapes control characters, which keeps their meaning only within double quotes.
-  if (document === undefined || escapeControls(document.text) !== document.text)
-    return formatRules(rules);
-  const { text, isCurrent } = document;
-  return isCurrent && isComplete(text, rules) && !namesOther(text, rules)
-    ? text
-    : mergeRules(text, rules);
-}
-
-/** `apply --namespace` stores a file as it is, with the name of another namespace. */
-function namesOther(text: string, { namespace }: RuleDefinitions): boolean {
-  try {
-    const [only, second] = parseRules(text);
-    return second === undefined && (only?.namespace ?? namespace) !== namespace;
-  } catch (error) {
-    // Another version may have written what this one cannot read.
-    if (error instanceof RuleDocumentError) return false;
-    throw error;
-  }
-}
-
-/** A writer that knows neither options nor aggregation rules leaves them out of its document. */
-function isComplete(text: string, rules: RuleDefinitions): boolean {
-  if (
-    allRules(rules).every(({ kind, rule }) => kind !== "aggregation" && rule.options === undefined)
-  )
-    return true;
-  return parseRules(text).some((document) => diffRules(document, rules).length === 0);
 }
 
 function chooseRules(rules: RuleDefinitions, names: readonly string[]): RuleDefinitions {

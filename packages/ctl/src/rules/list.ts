@@ -1,10 +1,9 @@
+import { describeRule, listNamespaces } from "@quorate/operations/rules";
 import { formatInstant } from "@quorate/operations/text";
 import { allRules, definitionsOf, type RuleSet } from "@quorate/rules";
-import type { StoredRuleSet } from "@quorate/rule-store";
 import type { Context } from "../program/context.ts";
 import { formatTable } from "../program/table.ts";
-import { describeRule } from "./describe-rule.ts";
-import { openRules, toMillis } from "./rule-access.ts";
+import { openRules } from "./rule-access.ts";
 
 /** Lists namespaces, or the rules of one. */
 export async function list(
@@ -17,9 +16,7 @@ export async function list(
     await printRules(context, (await store.get(namespace)).ruleSet);
     return;
   }
-  const { namespaces } = await store.namespaces();
-  const live = namespaces.filter(({ snapshots }) => snapshots.at(-1)?.tombstoned === false);
-  const rows = await Promise.all(live.map(async ({ name }) => toRow(await store.get(name))));
+  const rows = await listNamespaces(store);
   await context.output.print(rows, () =>
     formatTable(
       ["namespace", "version", "rules", "mapping rules", "rollup rules", "changed", "by"],
@@ -34,19 +31,6 @@ export async function list(
       ]),
     ),
   );
-}
-
-function toRow({ ruleSet, version }: StoredRuleSet) {
-  const { mappingRules, rollupRules, aggregationRules = [] } = definitionsOf(ruleSet);
-  return {
-    namespace: ruleSet.namespace,
-    version,
-    aggregationRules: aggregationRules.length,
-    mappingRules: mappingRules.length,
-    rollupRules: rollupRules.length,
-    lastUpdatedAtMillis: toMillis(ruleSet.lastUpdatedAtNanos),
-    lastUpdatedBy: ruleSet.lastUpdatedBy,
-  };
 }
 
 /** Prints one line for each rule that is not deleted. */

@@ -1,9 +1,14 @@
+import {
+  checkRuleFile,
+  ignoredByM3Effects,
+  type Validation,
+  validationOf,
+} from "@quorate/operations/rules";
 import { counted } from "@quorate/operations/text";
-import { allRules, formatProblem, ignoredByM3, type RuleProblem } from "@quorate/rules";
+import { formatProblem } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { checkRuleFile } from "./rule-file.ts";
-import { noteIgnoredByM3 } from "./side-effects.ts";
+import { nameOf, readInput } from "../program/text-file.ts";
 
 /** Checks files without a store. */
 export async function validate(
@@ -11,17 +16,12 @@ export async function validate(
   _flags: object,
   paths: readonly string[],
 ): Promise<void> {
-  const results: Array<{
-    readonly file: string;
-    readonly rules: number;
-    readonly problems: readonly RuleProblem[];
-    readonly ignoredByM3: readonly string[];
-  }> = [];
+  const results: Array<Validation & { readonly file: string }> = [];
   for (const path of paths) {
-    const { files, problems } = await checkRuleFile(path, input, { comparesNamespaces: true });
-    const rules = files.flatMap((file) => allRules(file.rules));
-    const ignored = files.flatMap((file) => ignoredByM3(file.rules));
-    results.push({ file: path, rules: rules.length, problems, ignoredByM3: ignored });
+    const checked = checkRuleFile(nameOf(path), await readInput(path, input), {
+      comparesNamespaces: true,
+    });
+    results.push({ file: path, ...validationOf(checked) });
   }
   await output.print(results, () =>
     results
@@ -31,10 +31,8 @@ export async function validate(
       })
       .join(""),
   );
-  noteIgnoredByM3(
-    output,
-    results.flatMap((each) => each.ignoredByM3),
-  );
+  for (const { message } of ignoredByM3Effects(results.flatMap((each) => each.ignoredByM3)))
+    output.note(message);
   const errors = results.flatMap(({ problems }) =>
     problems.filter(({ severity }) => severity === "error"),
   );

@@ -1,14 +1,16 @@
 import type { Prediction } from "@quorate/planner";
 import { keepsLabel, type Metric } from "@quorate/rules";
+import type { DryRunWarning } from "./warning.ts";
 
 /** Labels that usually tell an HA pair apart. */
 const replicaLabels = new Set(["replica", "prometheus_replica", "__replica__"]);
-/** Outputs that grow with the number of series. */
+/** Outputs that add up their inputs, and so count a duplicated series twice. */
 const adding = /^(sum|count|total|increase|rate_sum|histogram_bucket)/;
 
 /** Finds aggregation rules that add up what must not be added: copies of a series, and quantiles. */
 export class DoubtfulSums {
-  readonly warnings: Set<string> = new Set();
+  /** The warnings by their messages, so that each appears once. */
+  readonly warnings: Map<string, DryRunWarning> = new Map();
   /** The first value of each replica label that each rule removes. */
   readonly #replicas = new Map<string, string>();
 
@@ -23,19 +25,25 @@ export class DoubtfulSums {
         const first = this.#replicas.get(`${uuid} ${name}`) ?? value;
         this.#replicas.set(`${uuid} ${name}`, first);
         if (first === value) continue;
-        this.warnings.add(
+        this.#warn(
+          { kind: "sums-replicas", rule },
           `Rule "${rule}" adds up series that differ in ${name}. If they are from an HA pair, ` +
             `each counts twice: add "replicaLabel: ${name}".`,
         );
       }
       const isSum = aggregate.outputs.some(({ type }) => type === "sum");
       if (isSum && labels.some(({ name }) => name === "quantile") && removed.some(isMerging)) {
-        this.warnings.add(
+        this.#warn(
+          { kind: "sums-quantiles", rule, metric },
           `Rule "${rule}" adds up the quantiles of ${metric}, and their sum is no quantile: ` +
             'add quantile="" to its selector, or take their max.',
         );
       }
     }
+  }
+
+  #warn(warning: Omit<DryRunWarning, "message">, message: string): void {
+    this.warnings.set(message, { ...warning, message });
   }
 }
 

@@ -6,7 +6,7 @@ import {
   type Metric,
 } from "@quorate/rules";
 
-/** What a version of a rule of any kind has to do with a series. */
+/** Whether one version of a rule matches a series, and if not, why. */
 export type RuleVerdict = Omit<ExplainedRule, "kind" | "uuid" | "pipelines"> & {
   readonly kind: ExplainedRule["kind"] | "aggregation";
 };

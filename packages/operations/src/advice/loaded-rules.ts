@@ -1,19 +1,14 @@
 import { toFields } from "@quorate/platform";
 import type { PlacedExpression } from "@quorate/rule-tools";
-import type { Context } from "../program/context.ts";
 import { listOf } from "../series/prometheus-forms.ts";
 import { askIfServed } from "../series/prometheus.ts";
-import { checkSourceUrl } from "../series/remote-source.ts";
-import { remoteSource, type SourceFlags } from "./collect-series.ts";
+import type { RemoteSource } from "../series/remote-source.ts";
 
-/** The alerts and recording rules of the Prometheus that has the series. */
+/** The expressions of the alerts and recording rules that a Prometheus has loaded; none without a source. */
 export async function loadedRules(
-  context: Context,
-  flags: SourceFlags,
+  source: RemoteSource | undefined,
 ): Promise<readonly PlacedExpression[]> {
-  if (flags.prometheus === undefined) return [];
-  checkSourceUrl("prometheus", flags.prometheus, 9090);
-  const source = await remoteSource(context, flags, flags.prometheus);
+  if (source === undefined) return [];
   const { groups } = toFields(await askIfServed(source, "rules"));
   return listOf(groups).flatMap((group) => {
     const { name: groupName, rules } = toFields(group);

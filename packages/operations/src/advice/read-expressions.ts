@@ -1,55 +1,73 @@
-import { createReadStream } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { pipeline, Readable } from "node:stream";
 import { createGunzip, gunzipSync } from "node:zlib";
-import { reasonOf } from "@quorate/operations/io";
-import { counted } from "@quorate/operations/text";
 import { decodeText, parseFields, toFields } from "@quorate/platform";
 import { ExpressionFinder, type PlacedExpression } from "@quorate/rule-tools";
-import { Failure } from "../program/failure.ts";
+import { OperationError, reasonOf } from "../io/index.ts";
+import { counted } from "../text/index.ts";
 import { listingComment } from "../series/prometheus.ts";
+import { fileSource, type TextSource } from "../series/read-series.ts";
 
-/** What was found in some folders. */
+/** The PromQL expressions in a set of dashboards, rule files and query logs. */
 export interface FoundExpressions {
   readonly expressions: readonly PlacedExpression[];
   /** Files, or parts of them, that could not be read, and why. */
   readonly problems: readonly string[];
-  /** Of files in which nothing was found. They may have queries in a form that is not known. */
+  /** Names the files without expressions, which may have queries in an unknown form. */
   readonly warnings: readonly string[];
 }
 
-/** The `place` of what a query log has. */
+/** The `place` of the expressions from a query log. */
 export const loggedPlace = "query log";
 
-/** Of a file that is parsed as a whole. A query log can have any size. */
+/** The size limit of a file that is parsed as a whole. A query log is streamed, and has no limit. */
 const maxFileBytes = 32 * 1024 * 1024;
 const maxLoggedQueries = 200_000;
 const shownFiles = 20;
-/** Jsonnet is among them so that it is reported. */
+/** The files that are read from a folder. Jsonnet is included only to be reported as unreadable. */
 const knownFiles = /\.(?:ya?ml|json|jsonl|ndjson|jsonnet|rules?|log(?:[.-]\d+)?)(?:\.gz)?$/i;
 
 /**
  * Reads dashboards, rule files and query logs of Prometheus in and below folders.
  *
  * @param paths - Folders or files.
- * @throws {@link Failure} if one does not exist, or has no such files at all.
+ * @throws {@link OperationError} if a path does not exist, or a folder has no such files.
  */
 export async function readExpressions(paths: readonly string[]): Promise<FoundExpressions> {
   const listed = await Promise.all(paths.map(filesOf));
   const files = new Set(listed.flatMap(({ known }) => known));
+  const skipped = listed.flatMap(({ others }) => others).filter((file) => !files.has(file));
+  return await findExpressions([...files].map(fileSource), skipped);
+}
+
+/** Finds the expressions in dashboards, rule files and query logs that are in memory. Opens no file. */
+export function parseExpressions(
+  files: readonly { readonly name: string; readonly text: string }[],
+): Promise<FoundExpressions> {
+  return findExpressions(
+    files.map(({ name, text }) => ({ name, open: () => [Buffer.from(text)] })),
+    [],
+  );
+}
+
+/** @param skipped - Files that are not read, but are named in the warning. */
+async function findExpressions(
+  sources: readonly TextSource[],
+  skipped: readonly string[],
+): Promise<FoundExpressions> {
   const finder = new ExpressionFinder((base64) =>
     gunzipSync(Buffer.from(base64, "base64"), { maxOutputLength: maxFileBytes }).toString(),
   );
   const logged = new Map<string, PlacedExpression>();
   const problems: string[] = [];
-  const empty = listed.flatMap(({ others }) => others).filter((file) => !files.has(file));
-  for (const file of files) {
+  const empty = [...skipped];
+  for (const { name: file, open } of sources) {
     let stream: Readable | undefined;
     try {
       if (file.endsWith(".jsonnet")) throw new Error("it is Jsonnet; give the JSON that it makes");
-      stream = createReadStream(file);
+      stream = Readable.from(open());
       // The error of either stream comes out of the last one.
       if (file.endsWith(".gz")) stream = pipeline(stream, createGunzip(), () => {});
       const before = finder.expressions.length + logged.size;
@@ -71,7 +89,7 @@ export async function readExpressions(paths: readonly string[]): Promise<FoundEx
   };
 }
 
-/** Reads only once, so that a pipe will do. @returns A problem. */
+/** Reads a stream in one pass, so that a pipe works too. @returns Why it cannot be read, if so. */
 async function readFile(
   file: string,
   stream: Readable,
@@ -87,7 +105,7 @@ async function readFile(
     if (sizeBytes > maxFileBytes) break;
   }
   const bytes = Buffer.concat(chunks);
-  // The first line can be cut.
+  // The first line of a rotated log may be incomplete, so the second line is tried too.
   const firstLines = bytes.toString("utf8", 0, 1024 * 1024).split("\n", 2);
   if (firstLines.some((line) => queryOf(line) !== undefined)) {
     const all = async function* (): AsyncGenerator {
@@ -104,7 +122,7 @@ async function readFile(
   return undefined;
 }
 
-/** Keeps the first line of each query. The last line may be cut: Prometheus is writing it. */
+/** Keeps the first occurrence of each query. The last line may be incomplete while Prometheus writes it. */
 async function readQueryLog(
   file: string,
   input: Readable,
@@ -137,7 +155,7 @@ async function filesOf(path: string): Promise<Record<"known" | "others", readonl
     if (!(await stat(path)).isDirectory()) return { known: [path], others: [] };
     names = await readdir(path, { recursive: true });
   } catch (error) {
-    throw new Failure("io", `Cannot read "${path}": ${reasonOf(error)}`, error);
+    throw new OperationError("io", `Cannot read "${path}": ${reasonOf(error)}`, error);
   }
   const folders = new Set(names.map(dirname));
   // A mounted ConfigMap has each file again in folders whose names begin with two dots.
@@ -148,5 +166,8 @@ async function filesOf(path: string): Promise<Record<"known" | "others", readonl
   );
   const inside = (name: string): string => join(path, name);
   if (known.length > 0) return { known: known.map(inside), others: others.map(inside) };
-  throw new Failure("io", `Cannot find expressions in "${path}": no YAML, JSON or query log there`);
+  throw new OperationError(
+    "io",
+    `Cannot find expressions in "${path}": no YAML, JSON or query log there`,
+  );
 }

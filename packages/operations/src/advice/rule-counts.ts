@@ -18,21 +18,22 @@ export interface RuleCount {
   readonly kind: RuleKind;
   readonly name: string;
   readonly matches: number;
-  /** Before the change. */
+  /** How many series the rule matched before the change. */
   readonly matched: number;
-  /** How many series it makes of them. */
+  /** How many output series the rule produces. */
   readonly makes: number;
 }
 
 interface Tally extends Omit<RuleCount, "matches" | "matched" | "makes"> {
   matches: number;
   matched: number;
-  /** Ids, with those of overflow series. Only those count that arrive. */
+  /** The ids of possible output series, including overflow series. `finish` counts those that are sent. */
   readonly made: Set<string>;
+  /** A rule set with only this rule, compiled on first use. */
   alone?: Namespaces;
 }
 
-/** Counts for each rule that holds after a change. */
+/** Counts the input and output series of each rule that is in force after a change. */
 export class RuleCounts {
   readonly #before: Namespaces;
   readonly #after: Namespaces;
@@ -58,7 +59,7 @@ export class RuleCounts {
     for (const [uuid, tally] of matching) {
       tally.matches += 1;
       if (after.results.length === 0 || tally.kind === "mapping") continue;
-      // A prediction does not say which rule a result is of.
+      // A prediction does not say which rule made an output, so overlapping rules are tried alone.
       const { results } =
         matching.length === 1
           ? after
@@ -70,7 +71,7 @@ export class RuleCounts {
     }
   }
 
-  /** @param arrivals - After the change. */
+  /** @param arrivals - The series that a receiver gets after the change. */
   finish({ results }: Arrivals): readonly RuleCount[] {
     return [...this.#tallies.values()].map(({ namespace, kind, name, matches, matched, made }) => {
       const makes = [...made].filter((id) => results.has(id)).length;

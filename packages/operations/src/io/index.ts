@@ -1,6 +1,10 @@
 export { readBytes, reasonOf } from "./files.ts";
 export { type HttpRequest, openRequest, readBody, request } from "./http-request.ts";
 export { listenOn } from "./listen.ts";
-export { OperationError, type OperationErrorCode } from "./operation-error.ts";
+export {
+  OperationError,
+  type OperationErrorCode,
+  type OperationRemedy,
+} from "./operation-error.ts";
 export { withTimeLimit } from "./time-limit.ts";
 export { failureReason, type RequestOptions, requestPath } from "./remote-calls.ts";

@@ -1,39 +1,61 @@
-import { NamespaceNotFoundError, type RuleStore } from "@quorate/rule-store";
-import { CompiledRules, planChanges } from "@quorate/rules";
-import { changedRuleSet, emptyRuleSet } from "./planned-change.ts";
-import type { RuleFile } from "./rule-file.ts";
+/** Reads the stored rules of namespaces. */
+import { NamespaceNotFoundError, type RuleStore, type StoredRuleSet } from "@quorate/rule-store";
+import { definitionsOf } from "@quorate/rules";
+import { toMillis } from "./cutover.ts";
 
-/** The rules of all namespaces, ready to match. */
-export interface RuleSource {
-  readonly rules: ReadonlyMap<string, CompiledRules>;
-  /** Of those that are stored. */
-  readonly versions: ReadonlyMap<string, number>;
+/** The stored rules by namespace. Deleted namespaces are included, as the aggregator sees them. */
+export type StoredRules = ReadonlyMap<string, StoredRuleSet>;
+
+/** A namespace in a list, with the number of its rules of each kind. */
+export interface NamespaceSummary {
+  readonly namespace: string;
+  readonly version: number;
+  readonly aggregationRules: number;
+  readonly mappingRules: number;
+  readonly rollupRules: number;
+  readonly lastUpdatedAtMillis: number;
+  readonly lastUpdatedBy: string;
 }
 
-/** Rules of a store, as the aggregator has them now: deleted namespaces are among them. */
-export async function storedNamespaces(store: RuleStore): Promise<RuleSource> {
+/** Lists the namespaces that are not deleted. */
+export async function listNamespaces(store: RuleStore): Promise<readonly NamespaceSummary[]> {
   const { namespaces } = await store.namespaces();
-  const [rules, versions] = [new Map<string, CompiledRules>(), new Map<string, number>()];
-  for (const { name } of namespaces) {
-    try {
-      const { ruleSet, version } = await store.get(name);
-      rules.set(name, new CompiledRules(ruleSet));
-      versions.set(name, version);
-    } catch (error) {
-      if (!(error instanceof NamespaceNotFoundError)) throw error;
-    }
-  }
-  return { rules, versions };
+  const live = namespaces.filter(({ snapshots }) => snapshots.at(-1)?.tombstoned === false);
+  return await Promise.all(live.map(async ({ name }) => summaryOf(await store.get(name))));
 }
 
-/** Rules of a file, as if they had always been in force. */
-export function rulesOfFile(files: readonly RuleFile[]): RuleSource {
-  const compiled = files.map(({ namespace, rules }) => {
-    const none = emptyRuleSet(namespace);
-    return [
-      namespace,
-      new CompiledRules(changedRuleSet(none, planChanges(none, rules), 0n)),
-    ] as const;
-  });
-  return { rules: new Map(compiled), versions: new Map() };
+/** Reads the rules of all namespaces. */
+export async function readStoredRules(store: RuleStore): Promise<StoredRules> {
+  const all = new Map<string, StoredRuleSet>();
+  for (const { name } of (await store.namespaces()).namespaces) {
+    const stored = await findNamespace(store, name);
+    if (stored !== undefined) all.set(name, stored);
+  }
+  return all;
+}
+
+/** Reads the rules of a namespace, even a deleted one; undefined if it has never existed. */
+export async function findNamespace(
+  store: RuleStore,
+  namespace: string,
+): Promise<StoredRuleSet | undefined> {
+  try {
+    return await store.get(namespace);
+  } catch (error) {
+    if (error instanceof NamespaceNotFoundError) return undefined;
+    throw error;
+  }
+}
+
+function summaryOf({ ruleSet, version }: StoredRuleSet): NamespaceSummary {
+  const { mappingRules, rollupRules, aggregationRules = [] } = definitionsOf(ruleSet);
+  return {
+    namespace: ruleSet.namespace,
+    version,
+    aggregationRules: aggregationRules.length,
+    mappingRules: mappingRules.length,
+    rollupRules: rollupRules.length,
+    lastUpdatedAtMillis: toMillis(ruleSet.lastUpdatedAtNanos),
+    lastUpdatedBy: ruleSet.lastUpdatedBy,
+  };
 }

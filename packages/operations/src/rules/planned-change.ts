@@ -1,10 +1,5 @@
 import { randomUUID } from "node:crypto";
-import {
-  checkRules,
-  NamespaceNotFoundError,
-  type RuleStore,
-  type StoredRuleSet,
-} from "@quorate/rule-store";
+import { checkRules, type StoredRuleSet } from "@quorate/rule-store";
 import {
   applyChanges,
   createNamespace,
@@ -15,36 +10,45 @@ import {
   type RuleDefinitions,
   type RuleDifference,
   type RuleSet,
+  type ValidationSettings,
 } from "@quorate/rules";
 import type { RuleFile } from "./rule-file.ts";
 
 /** What a file would change in a namespace. */
 export interface PlannedChange {
   readonly file: RuleFile;
-  /** Undefined if there is no such namespace. */
+  /** The stored namespace; undefined if it does not exist or was deleted. */
   readonly stored: StoredRuleSet | undefined;
-  /** The stored rules, without those of a deleted namespace. */
+  /** The rules before the change. A new or deleted namespace has none. */
   readonly ruleSet: RuleSet;
   readonly changes: readonly RuleChange[];
   readonly differences: readonly RuleDifference[];
-  /** Rules that are stored, and stay although the file does not name them. */
+  /** The names of stored rules that stay although the file lacks them. */
   readonly kept: readonly string[];
 }
 
-/** Compares a file with the stored rules. */
-export async function planFile(
-  store: RuleStore,
+/**
+ * Compares a file with the stored rules of its namespace.
+ *
+ * @param found - The stored rules; undefined if the namespace has never existed.
+ * @throws {@link InvalidRulesError} if the file conflicts with stored rules that stay.
+ */
+export function planFile(
+  found: StoredRuleSet | undefined,
   file: RuleFile,
-  isPruned: boolean,
-): Promise<PlannedChange> {
-  const stored = await readIfThere(store, file.namespace);
+  {
+    prune: isPruned,
+    validation,
+  }: { readonly prune: boolean; readonly validation: ValidationSettings },
+): PlannedChange {
+  const stored = found?.ruleSet.tombstoned === false ? found : undefined;
   const ruleSet = stored?.ruleSet ?? emptyRuleSet(file.namespace);
   const all = planChanges(ruleSet, file.rules);
   const changes = isPruned ? all : all.filter(({ op }) => op !== "delete");
   const before = definitionsOf(ruleSet);
   const differences = diffRules(before, file.rules);
   // Rules of a file may be right by themselves, but not beside those that are stored.
-  checkRules(ruleSet, changedRuleSet(ruleSet, changes, 0n), store.validation);
+  checkRules(ruleSet, changedRuleSet(ruleSet, changes, 0n), validation);
   return {
     file,
     stored,
@@ -64,7 +68,7 @@ export function definitionsAfter({ ruleSet, changes }: PlannedChange): RuleDefin
   return definitionsOf(changedRuleSet(ruleSet, changes, 0n));
 }
 
-/** The rule set with the changes, in force from an instant on. For a preview. */
+/** Previews a rule set with changes that take effect at `cutoverNanos`. Nothing is stored. */
 export function changedRuleSet(
   ruleSet: RuleSet,
   changes: readonly RuleChange[],
@@ -80,20 +84,7 @@ export function changedRuleSet(
   });
 }
 
-async function readIfThere(
-  store: RuleStore,
-  namespace: string,
-): Promise<StoredRuleSet | undefined> {
-  try {
-    const stored = await store.get(namespace);
-    return stored.ruleSet.tombstoned ? undefined : stored;
-  } catch (error) {
-    if (error instanceof NamespaceNotFoundError) return undefined;
-    throw error;
-  }
-}
-
-/** Rules that no store has yet. */
+/** The rule set of a namespace that has just been created. */
 export function emptyRuleSet(namespace: string): RuleSet {
   const options = { nowNanos: 0n, cutoverNanos: 0n, author: "", newId: randomUUID };
   return createNamespace({ namespaces: [] }, namespace, undefined, options).ruleSet;

@@ -1,6 +1,8 @@
+import { InvalidRulesError } from "@quorate/rule-store";
 import {
+  allRules,
   defaultNamespace,
-  formatProblem,
+  ignoredByM3,
   joinDocuments,
   parseRules,
   RuleDocumentError,
@@ -9,98 +11,74 @@ import {
   type RuleDocument,
   type RuleProblem,
 } from "@quorate/rules";
-import type { Context, Input } from "../program/context.ts";
-import { Failure } from "../program/failure.ts";
-import { nameOf, readInput } from "../program/text-file.ts";
+import { OperationError } from "../io/index.ts";
 
 /** The rules that a file has for one namespace. */
 export interface RuleFile {
-  /** The file, as messages name it. */
-  readonly name: string;
   readonly namespace: string;
   readonly rules: RuleDocument;
-  /** What it was read from; undefined if that cannot be told from its neighbours. */
+  /** The source text with its comments; undefined if it cannot be separated from the file's other documents. */
   readonly text: string | undefined;
 }
 
-/**
- * Reads the rules of a file and checks them. Warnings are printed.
- *
- * @param path - `-` is standard input.
- * @param namespace - Instead of the one that the file names.
- * @param maxBytes - See {@link checkRuleFile}.
- * @returns One for each namespace of the file.
- * @throws {@link Failure} with every error.
- */
-export async function readRuleFile(
-  { input, output }: Pick<Context, "input" | "output">,
-  path: string | undefined,
-  namespace?: string,
-  maxBytes: number = Infinity,
-): Promise<readonly RuleFile[]> {
-  if (path === undefined) {
-    throw new Failure(
-      "badArguments",
-      "No file was given: expected -f FILE, or -f - for standard input",
-    );
-  }
-  const { files, problems } = await checkRuleFile(path, input, { maxBytes });
-  const lines = problems.map((problem) => formatProblem(problem, nameOf(path)));
-  if (problems.some(({ severity }) => severity === "error")) {
-    throw new Failure("invalidInput", lines.join("\n"));
-  }
-  for (const line of lines) output.note(line);
-  if (namespace === undefined) return files;
-  const [file, second] = files;
-  if (file === undefined || second !== undefined) {
-    const names = files.map((each) => `"${each.namespace}"`).join(" and ");
-    throw new Failure(
-      "badArguments",
-      `--namespace cannot stand for ${names}: the file names several`,
-    );
-  }
-  return [{ ...file, namespace }];
-}
-
-/** What is in a file, and what is wrong with it. */
+/** The rules of a file, one entry per namespace, and their errors and warnings. */
 export interface CheckedRuleFile {
   readonly files: readonly RuleFile[];
   readonly problems: readonly RuleProblem[];
 }
 
+/** Options of {@link checkRuleFile}. */
+export interface CheckOptions {
+  /** The namespace of documents that name none. @default "default" */
+  readonly namespace?: string;
+  /** Also checks each namespace against the file's `default`, for callers without a store. @default false */
+  readonly comparesNamespaces?: boolean;
+  /** A larger file of one document is rejected without parsing, which would take seconds. @default no limit */
+  readonly maxBytes?: number;
+}
+
+/** The result of validating a file without a store. */
+export interface Validation {
+  /** How many rules the file has. */
+  readonly rules: number;
+  readonly problems: readonly RuleProblem[];
+  /** The parts of the file that only Quorate's aggregator obeys. */
+  readonly ignoredByM3: readonly string[];
+}
+
 /**
- * Reads and checks the rules of a file.
+ * Parses and validates a rule file in YAML or JSON.
  *
- * @param options - `comparesNamespaces`: for callers that do not compare them with those of a store.
- *   `maxBytes`: a larger file of one document is refused before it is parsed, which would take seconds.
+ * @param name - The file's name in error messages.
+ * @throws {@link OperationError} `too-large`. Every other fault is among the returned problems.
  */
-export async function checkRuleFile(
-  path: string,
-  input: Input,
-  {
+export function checkRuleFile(
+  name: string,
+  bytes: Uint8Array,
+  options: CheckOptions = {},
+): CheckedRuleFile {
+  const {
+    namespace: fallback = defaultNamespace,
     comparesNamespaces = false,
     maxBytes = Infinity,
-  }: { readonly comparesNamespaces?: boolean; readonly maxBytes?: number } = {},
-): Promise<CheckedRuleFile> {
-  const bytes = await readInput(path, input);
+  } = options;
   const texts = splitDocuments(Buffer.from(bytes).toString());
   if (bytes.length > maxBytes && texts.length === 1) {
-    throw new Failure(
-      "invalidInput",
-      `Cannot store the rules of ${nameOf(path)}: the file alone takes ${bytes.length} bytes, and ` +
+    throw new OperationError(
+      "too-large",
+      `Cannot store the rules of ${name}: the file alone takes ${bytes.length} bytes, and ` +
         `the store accepts ${maxBytes}; shorten it, or divide the rules among several namespaces`,
     );
   }
   try {
     const documents = parseRules(bytes);
     const places = new Map<string, number[]>();
-    for (const [index, { namespace = defaultNamespace }] of documents.entries())
+    for (const [index, { namespace = fallback }] of documents.entries())
       places.set(namespace, [...(places.get(namespace) ?? []), index]);
     const files = [...places].map(([namespace, indexes]) => {
       const rules = joinDocuments(indexes.flatMap((index) => documents[index] ?? []));
       const isWhole = indexes.length === 1 && texts.length === documents.length;
       return {
-        name: nameOf(path),
         namespace,
         rules,
         text: isWhole ? texts[indexes[0] ?? 0] : undefined,
@@ -119,7 +97,46 @@ export async function checkRuleFile(
   }
 }
 
-/** Documents of a YAML file; those of only comments belong to the next one. */
+/** Parses and validates a text that may only have rules for the given namespace. */
+export function checkNamespaceRules(namespace: string, text: string | Uint8Array): CheckedRuleFile {
+  const { files, problems } = checkRuleFile(namespace, Buffer.from(text), { namespace });
+  const other = files.find((file) => file.namespace !== namespace)?.namespace;
+  const rejected = (message: string): CheckedRuleFile => ({
+    files: [],
+    problems: [{ severity: "error", path: "", message }],
+  });
+  if (other !== undefined)
+    return rejected(`The text names the namespace "${other}", expected "${namespace}" or no name`);
+  if (files.length === 0 && problems.length === 0)
+    return rejected('The text is empty, expected rules or "rules: []"');
+  return { files, problems };
+}
+
+/**
+ * Parses a text that may only have rules for the given namespace.
+ *
+ * @throws {@link InvalidRulesError} with every error.
+ */
+export function parseNamespaceRules(namespace: string, text: string | Uint8Array): RuleFile {
+  const {
+    files: [file],
+    problems,
+  } = checkNamespaceRules(namespace, text);
+  const errors = problems.filter(({ severity }) => severity === "error");
+  if (file === undefined || errors.length > 0) throw new InvalidRulesError(namespace, errors);
+  return file;
+}
+
+/** Summarizes a checked file. */
+export function validationOf({ files, problems }: CheckedRuleFile): Validation {
+  return {
+    rules: files.flatMap((file) => allRules(file.rules)).length,
+    problems,
+    ignoredByM3: files.flatMap((file) => ignoredByM3(file.rules)),
+  };
+}
+
+/** Splits a YAML file at `---`, and leaves out parts that have only comments. */
 function splitDocuments(text: string): readonly string[] {
   return text.split(/^---(?:[ \t].*)?\r?\n/m).filter((part) => /^[^#\s]/m.test(part));
 }

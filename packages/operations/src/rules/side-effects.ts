@@ -1,4 +1,4 @@
-/** Says what a change does beyond the rules that it names. */
+/** Finds the effects of a change beyond the rules that it names. */
 import { ServerError } from "@quorate/client";
 import { messageOf } from "@quorate/platform";
 import { NamespaceNotFoundError, type RuleStore, RuleStoreError } from "@quorate/rule-store";
@@ -14,69 +14,79 @@ import {
   validateBesideDefault,
   validateRules,
 } from "@quorate/rules";
-import type { Output } from "../program/output.ts";
+import { listed } from "../text/index.ts";
 import { definitionsAfter, type PlannedChange } from "./planned-change.ts";
 
-/** Says in one line what M3 would not obey, if there is anything. */
-export function noteIgnoredByM3(output: Output, ignored: readonly string[]): void {
-  if (ignored.length > 0)
-    output.note(`Only for Quorate's aggregator; M3 would ignore ${listed(ignored)}.`);
+/** An effect of a change that its author may not expect. */
+export interface SideEffect {
+  /**
+   * - `ignored-by-m3`: only Quorate's aggregator obeys a part of the file.
+   * - `stops-default-rules`: a new namespace takes series away from rules of `default`.
+   * - `overlap`: a rule of the file overlaps with a stored rule.
+   * - `unknown`: another namespace cannot be read, so the effect on it is not known.
+   */
+  readonly kind: "ignored-by-m3" | "stops-default-rules" | "overlap" | "unknown";
+  readonly message: string;
+}
+
+/** One side effect that lists what M3 would not obey; none if it obeys everything. */
+export function ignoredByM3Effects(ignored: readonly string[]): readonly SideEffect[] {
+  const message = `Only for Quorate's aggregator; M3 would ignore ${listed(ignored)}.`;
+  return ignored.length === 0 ? [] : [{ kind: "ignored-by-m3", message }];
 }
 
 /** Names the rules of `default` that a new namespace takes series away from. */
-export async function noteNewNamespace(
-  output: Output,
+export async function newNamespaceEffects(
   store: RuleStore,
   namespace: string,
   plans: readonly PlannedChange[] = [],
-): Promise<void> {
-  if (namespace === defaultNamespace) return;
-  const common = await rulesAfter(output, store, defaultNamespace, plans);
+): Promise<readonly SideEffect[]> {
+  if (namespace === defaultNamespace) return [];
+  const effects: SideEffect[] = [];
+  const common = await rulesAfter(store, defaultNamespace, plans, effects);
   const stopped = allRules({ ...common, aggregationRules: [] }).filter(({ rule }) =>
     parseFilter(rule.filter).clauses.every(
       ({ tag, pattern }) => tag !== "namespace" || pattern.matches(namespace),
     ),
   );
-  if (stopped.length === 0) return;
-  output.note(
+  if (stopped.length === 0) return effects;
+  const message =
     `Warning: with namespace "${namespace}", these rules of "${defaultNamespace}" no longer apply to series with ` +
-      `the label namespace="${namespace}": ${listed(stopped.map(({ kind, rule }) => `${kind} rule "${rule.name}"`))}. ` +
-      `Repeat them in "${namespace}", or write them as aggregation rules, which apply to all namespaces.`,
-  );
+    `the label namespace="${namespace}": ${listed(stopped.map(({ kind, rule }) => `${kind} rule "${rule.name}"`))}. ` +
+    `Repeat them in "${namespace}", or write them as aggregation rules, which apply to all namespaces.`;
+  return [{ kind: "stops-default-rules", message }];
 }
 
-/** Says what the changes of a file mean for M3, and for stored rules that the file does not name. */
-export async function noteSideEffects(
-  output: Output,
+/** Finds what planned changes mean for M3, and for stored rules that the files do not name. */
+export async function findSideEffects(
   store: RuleStore,
   plans: readonly PlannedChange[],
-): Promise<void> {
+): Promise<readonly SideEffect[]> {
   const changed = plans.filter(({ changes }) => changes.length > 0);
-  if (changed.length > 0)
-    noteIgnoredByM3(
-      output,
-      changed.flatMap(({ file }) => ignoredByM3(file.rules)),
-    );
+  const effects = [...ignoredByM3Effects(changed.flatMap(({ file }) => ignoredByM3(file.rules)))];
   for (const { file, stored } of plans)
-    if (stored === undefined) await noteNewNamespace(output, store, file.namespace, plans);
+    if (stored === undefined)
+      effects.push(...(await newNamespaceEffects(store, file.namespace, plans)));
   const warn = (namespace: string, problems: readonly RuleProblem[]): void => {
-    for (const problem of problems) output.note(formatProblem(problem, `"${namespace}"`));
+    for (const problem of problems)
+      effects.push({ kind: "overlap", message: formatProblem(problem, `"${namespace}"`) });
   };
   for (const plan of changed) warn(plan.file.namespace, warningsBesideStored(plan));
   const names = changed.map(({ file }) => file.namespace);
-  if (names.length === 0) return;
-  const common = await rulesAfter(output, store, defaultNamespace, plans);
-  if ((common.aggregationRules ?? []).length === 0) return;
+  if (names.length === 0) return effects;
+  const common = await rulesAfter(store, defaultNamespace, plans, effects);
+  if ((common.aggregationRules ?? []).length === 0) return effects;
   if (names.includes(defaultNamespace))
     names.push(...(await store.namespaces()).namespaces.map(({ name }) => name));
   for (const namespace of new Set(names)) {
     if (namespace === defaultNamespace) continue;
-    const own = await rulesAfter(output, store, namespace, plans);
+    const own = await rulesAfter(store, namespace, plans, effects);
     warn(namespace, validateBesideDefault({ ...own, namespace }, common));
   }
+  return effects;
 }
 
-/** Those that neither the file nor the stored rules have by themselves. */
+/** The warnings that only arise when the file and the stored rules are combined. */
 function warningsBesideStored(plan: PlannedChange): readonly RuleProblem[] {
   const after = definitionsAfter(plan);
   if (allRules(after).length === allRules(plan.file.rules).length) return [];
@@ -89,12 +99,15 @@ function warningsBesideStored(plan: PlannedChange): readonly RuleProblem[] {
   return validateRules(after).filter((problem) => !known.has(textOf(problem)));
 }
 
-/** A namespace that the user may not read, or that is damaged, does not stand in the way of others. */
+/**
+ * The rules of a namespace after the planned changes. A namespace that is damaged, or that the user may
+ * not read, counts as empty and is reported in `effects`, so that it does not block other changes.
+ */
 async function rulesAfter(
-  output: Output,
   store: RuleStore,
   namespace: string,
   plans: readonly PlannedChange[],
+  effects: SideEffect[],
 ): Promise<RuleDocument> {
   const plan = plans.find(({ file }) => file.namespace === namespace);
   if (plan !== undefined) return definitionsAfter(plan);
@@ -104,13 +117,8 @@ async function rulesAfter(
     if (error instanceof NamespaceNotFoundError) return {};
     const isDenied = error instanceof ServerError && error.code === "permission-denied";
     if (!isDenied && !(error instanceof RuleStoreError)) throw error;
-    output.note(`The effect on the rules of "${namespace}" is not known: ${messageOf(error)}`);
+    const message = `The effect on the rules of "${namespace}" is not known: ${messageOf(error)}`;
+    effects.push({ kind: "unknown", message });
     return {};
   }
-}
-
-/** The first ten, and how many more there are. */
-export function listed(items: readonly string[]): string {
-  const shown = items.slice(0, 10).join(", ");
-  return items.length > 10 ? `${shown} and ${items.length - 10} more` : shown;
 }

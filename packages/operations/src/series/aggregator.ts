@@ -1,21 +1,21 @@
-import { openRequest, readBody } from "@quorate/operations/io";
 import { parseFields } from "@quorate/platform";
-import { Failure } from "../program/failure.ts";
+import { openRequest, OperationError, readBody } from "../io/index.ts";
 import { readSeriesText } from "./read-series.ts";
 import { type RemoteSource, requestTo } from "./remote-source.ts";
-import type { SeriesIntake } from "./series-intake.ts";
+import type { SeriesCollector } from "./series-collector.ts";
 
 const extraMillis = 60_000;
 
 /**
- * Reads the series that arrive at an aggregator for some time. If the signal fires, what has come counts.
+ * Reads the series that arrive at an aggregator within `listenMillis`. If the signal fires earlier, the
+ * series read so far are kept.
  *
- * @throws {@link Failure} with what the aggregator says.
+ * @throws {@link OperationError} with the aggregator's error message.
  */
 export async function readArrivals(
   source: RemoteSource,
   listenMillis: number,
-  series: SeriesIntake,
+  series: SeriesCollector,
 ): Promise<void> {
   const seconds = String(listenMillis / 1_000);
   const request = requestTo(source, "arrivals", [["seconds", seconds]], listenMillis + extraMillis);
@@ -27,7 +27,7 @@ export async function readArrivals(
     const problem = isTold
       ? error
       : `it responds with ${status}, expected an aggregator of this release`;
-    throw new Failure("serverError", `Cannot read series from ${origin}: ${problem}`);
+    throw new OperationError("bad-response", `Cannot read series from ${origin}: ${problem}`);
   }
   try {
     const isWhole = await readSeriesText(origin, text, series);

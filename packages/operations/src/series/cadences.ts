@@ -1,30 +1,29 @@
-/** How often the samples of metrics come, and how late, by those that a server has. */
 import { toFields } from "@quorate/platform";
 import type { Cadence } from "@quorate/rule-tools";
 import type { Tag } from "@quorate/rules";
 import { listOf, selectorOfName } from "./prometheus-forms.ts";
 
-/** Asks a server for the result of a query at the time of the listing. */
+/** Evaluates a PromQL query at the time at which the series were listed. */
 export type Query = (text: string) => Promise<unknown>;
 
-/** Jobs have their own intervals. */
+/** Each job has its own scrape interval, so a metric is measured per job, for at most this many. */
 const maxJobsOfName = 20;
 const rangeSeconds = 900;
 const namesAtOnce = 3;
 
-/** See the head of the file. */
+/** Measures how often the samples of a metric arrive, and how late, by querying a Prometheus server. */
 export class Cadences {
   readonly #query: Query;
-  /** By name and job: the selector of one series. */
+  /** The selector of one example series, by metric name and job. */
   readonly #examples = new Map<string, Map<string, string>>();
-  /** By job. */
+  /** The scrape interval of each job, in milliseconds. */
   readonly #scrapeIntervals = new Map<string, number>();
 
   constructor(query: Query) {
     this.#query = query;
   }
 
-  /** @param labels - As the server has them. */
+  /** Remembers an example series. @param labels - Its stored labels, without external labels. */
   add(name: string, job: string, labels: readonly Tag[]): void {
     const jobs = this.#examples.get(name) ?? new Map<string, string>();
     if (jobs.has(job) || jobs.size === maxJobsOfName) return;
@@ -36,7 +35,7 @@ export class Cadences {
     this.#examples.set(name, jobs.set(job, selectorOfName(name, matchers)));
   }
 
-  /** One for each job of each name. @param onRead - Is called after each name. */
+  /** Measures each job of the named metrics. @param onRead - Called after each metric. */
   async of(
     names: Iterable<string>,
     onRead?: () => void,
@@ -57,7 +56,7 @@ export class Cadences {
     const late = await this.#lateness(name);
     const cadences: Cadence[] = [];
     for (const [job, selector] of this.#examples.get(name) ?? []) {
-      // Samples that have the times of the scrapes come as often as those.
+      // Samples that carry the scrape's timestamp arrive once per scrape interval.
       const isScraped = late.get(job) === 0;
       const known = isScraped ? this.#scrapeIntervals.get(job) : undefined;
       const everyMillis = known ?? (await this.#spacing(selector));
@@ -67,7 +66,10 @@ export class Cadences {
     return cadences;
   }
 
-  /** By job. `up` has the time of a target's last scrape, so neither a gap nor a series that has ended counts. */
+  /**
+   * How far a metric's timestamps lag behind the scrapes, in milliseconds by job. The reference is the
+   * timestamp of `up`, so a missed scrape or a stale series does not count as lag.
+   */
   async #lateness(name: string): Promise<ReadonlyMap<string, number>> {
     // A kubelet is several targets with one job and instance.
     const scraped = "min by (job, instance) (timestamp(up))";
@@ -81,7 +83,7 @@ export class Cadences {
     );
   }
 
-  /** The median, in whole seconds. */
+  /** The median time between the samples of a series, in milliseconds, rounded to whole seconds. */
   async #spacing(selector: string): Promise<number | undefined> {
     const [first] = listOf(await this.#query(`${selector}[${rangeSeconds}s]`));
     const { values, histograms } = toFields(first);

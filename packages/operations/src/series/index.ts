@@ -1,1 +1,3 @@
-export {};
+export { fileSource, readLines, type TextSource, textSource } from "./read-series.ts";
+export { type RemoteSource, requestTo } from "./remote-source.ts";
+export type { Progress, SeriesSources } from "./stream-series.ts";

@@ -1,15 +1,15 @@
 /** Cuts the objects at one depth out of JSON that arrives in pieces, so that no long text is kept. */
 export class JsonItems {
-  /** The text without them, with a `0` in the place of each. */
+  /** The JSON text around the items, with a `0` in place of each item. */
   rest = "";
   readonly #itemDepth: number;
   #depth = 0;
   #isInString = false;
   #isEscaped = false;
-  /** What earlier pieces have of the present item; undefined between items. */
+  /** The start of the current item, from earlier pieces; undefined between items. */
   #item: string | undefined;
 
-  /** @param itemDepth - How many objects and arrays are around each. */
+  /** @param itemDepth - How many objects and arrays enclose each item. */
   constructor(itemDepth: number) {
     this.#itemDepth = itemDepth;
   }
@@ -40,7 +40,7 @@ export class JsonItems {
     return items;
   }
 
-  /** How many characters it holds. */
+  /** The number of buffered characters. */
   get size(): number {
     return this.rest.length + (this.#item?.length ?? 0);
   }

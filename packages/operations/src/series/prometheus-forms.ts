@@ -1,7 +1,6 @@
-/** Forms that several readers of Prometheus' API need. */
 import { formatSelector } from "@quorate/rules";
 
-/** A selector with the name inside its braces: before them, it could be a keyword. */
+/** Formats a selector as `{__name__="name", …}`: in front of the braces, a name could be a PromQL keyword. */
 export function selectorOfName(
   name: string,
   matchers: Parameters<typeof formatSelector>[0],
@@ -10,7 +9,7 @@ export function selectorOfName(
   return `{__name__=${JSON.stringify(name)}${others === "{}" ? "}" : `, ${others.slice(1)}`}`;
 }
 
-/** A list of a response; empty if the value is none. */
+/** The value if it is an array, else an empty array. */
 export function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }

@@ -1,40 +1,39 @@
 /**
- * Reads by Prometheus' HTTP API, which Thanos, Mimir and VictoriaMetrics have as well.
+ * Lists series through Prometheus' HTTP API, which Thanos, Mimir and VictoriaMetrics have as well.
  *
- * `/api/v1/series` lists every series of the last hours, whatever time it is asked for. So the series are
- * those of instant queries, all at one time, and one for each name, so that the server holds no more than
- * one metric for each.
+ * `/api/v1/series` lists every series of the last hours, whatever time it is asked for. So this file runs
+ * instant queries instead, all for the same timestamp. There is one query per metric name, which bounds the
+ * server's memory.
  */
-import { openRequest, request } from "@quorate/operations/io";
 import { parseFields, toFields } from "@quorate/platform";
 import { type LabelMatcher, prometheusMetric, type Tag } from "@quorate/rules";
 import { parseDocument } from "yaml";
-import { Failure } from "../program/failure.ts";
+import { openRequest, OperationError, request } from "../io/index.ts";
 import { Cadences } from "./cadences.ts";
 import { JsonItems } from "./json-items.ts";
 import { selectorOfName } from "./prometheus-forms.ts";
 import { type RemoteSource, requestTo } from "./remote-source.ts";
-import type { SeriesIntake } from "./series-intake.ts";
+import type { SeriesCollector } from "./series-collector.ts";
 
 type Fields = ReturnType<typeof toFields>;
 type Parameters = readonly (readonly [string, string])[];
 
-/** Begins the queries that list series. In a query log they would pass for readers of every label. */
+/** A comment that marks our own queries. In a query log they would otherwise seem to need every label. */
 export const listingComment = "# quoratectl lists series\n";
 
-/** Beyond the two minutes after which Prometheus gives a query up. */
+/** The request timeout is longer than Prometheus' own query timeout of two minutes. */
 const timeoutMillis = 150_000;
 const queriesAtOnce = 3;
-/** For the names. It is longer than any lookback in use. */
+/** How far back metric names are listed: longer than any lookback delta in use. */
 const recentSeconds = 3_600;
 const heldCharactersMax = 64 * 1024 * 1024;
 
 /**
- * Reads the series that are live now, as the server sends them, and their types.
+ * Reads the series that are live now, with the labels that remote write would send, and their types.
  *
- * @throws {@link Failure} with what the server says.
+ * @throws {@link OperationError} with the server's error message.
  */
-export async function readPrometheus(source: RemoteSource, series: SeriesIntake): Promise<void> {
+export async function readPrometheus(source: RemoteSource, series: SeriesCollector): Promise<void> {
   const seconds = await timeOf(source);
   const metadata = toFields(await askIfServed(source, "metadata"));
   for (const [family, entries] of Object.entries(metadata))
@@ -49,7 +48,7 @@ export async function readPrometheus(source: RemoteSource, series: SeriesIntake)
     const { data } = await ask(source, "query", parametersOf(query, seconds));
     return toFields(data)["result"];
   });
-  // The server does not select by those. The intake does.
+  // Queries cannot select by external labels, so the collector applies those matchers.
   const alternatives = (series.selector?.alternatives ?? [[]]).map((matchers) =>
     matchers.filter(({ label }) => external.every(({ name }) => name !== label)),
   );
@@ -73,7 +72,7 @@ export async function readPrometheus(source: RemoteSource, series: SeriesIntake)
 /**
  * The `data` of a path below `/api/v1`; undefined if the server does not have the path.
  *
- * @throws {@link Failure}
+ * @throws {@link OperationError}
  */
 export async function askIfServed(source: RemoteSource, path: string): Promise<unknown> {
   const { status, body } = await request(requestTo(source, `api/v1/${path}`, [], timeoutMillis));
@@ -86,7 +85,7 @@ async function ask(source: RemoteSource, path: string, parameters: Parameters): 
   return checked(source, status, body);
 }
 
-/** By the server's clock. */
+/** The server's current time, in Unix seconds. */
 async function timeOf(source: RemoteSource): Promise<number> {
   const { result } = toFields((await ask(source, "query", [["query", "vector(1)"]]))["data"]);
   const { value } = toFields(Array.isArray(result) ? result[0] : undefined);
@@ -94,7 +93,7 @@ async function timeOf(source: RemoteSource): Promise<number> {
   throw failure(source, "it does not evaluate vector(1), expected the API of Prometheus");
 }
 
-/** Remote write adds them, but no query shows them. Other servers have none, or do not show their settings. */
+/** Prometheus' external labels, which remote write adds but queries do not show. Empty for other servers. */
 async function externalLabelsOf(source: RemoteSource): Promise<readonly Tag[]> {
   const { body } = await request(requestTo(source, "api/v1/status/config", [], timeoutMillis));
   const { yaml } = toFields(parseFields(body)["data"]);
@@ -109,7 +108,7 @@ function parametersOf(query: string, seconds: number): Parameters {
   return Object.entries({ query: listingComment + query, time: String(seconds) });
 }
 
-/** Empty if the selectors admit no series of that name. */
+/** The query for the selected series of one metric; empty if the selectors exclude its name. */
 function queryOf(name: string, alternatives: readonly (readonly LabelMatcher[])[]): string {
   return alternatives
     .filter((matchers) => matchers.every((each) => each.label !== "__name__" || each.matches(name)))
@@ -121,7 +120,7 @@ async function readVector(
   source: RemoteSource,
   query: string,
   { seconds, external }: { readonly seconds: number; readonly external: readonly Tag[] },
-  series: SeriesIntake,
+  series: SeriesCollector,
 ): Promise<void> {
   const sent = requestTo(source, "api/v1/query", parametersOf(query, seconds), timeoutMillis);
   const { status, text } = await openRequest(sent);
@@ -152,19 +151,19 @@ function checked(source: RemoteSource, status: number, body: string): Fields {
   if (status === 200 && fields["status"] === "success") return fields;
   const { error } = fields;
   if (typeof error === "string") throw failure(source, error);
-  const isRefused = status === 401 || status === 403;
-  const expected = isRefused
-    ? "user:password@ in the URL, --token-file or --tenant"
-    : "the API of Prometheus";
-  throw failure(source, `it responds with ${status}, expected ${expected}`);
+  if (status !== 401 && status !== 403)
+    throw failure(source, `it responds with ${status}, expected the API of Prometheus`);
+  throw failure(source, `it responds with ${status}, expected credentials`).withRemedy(
+    "credentials",
+  );
 }
 
-/** That is how a partial response says so. */
-function noteWarnings({ warnings }: Fields, series: SeriesIntake): void {
+/** Records the server's warnings, which mark a partial response. */
+function noteWarnings({ warnings }: Fields, series: SeriesCollector): void {
   for (const warning of Array.isArray(warnings) ? warnings : [])
     if (series.gaps.size < 10) series.gaps.add(`Prometheus warns: ${String(warning)}`);
 }
 
-function failure({ url }: RemoteSource, problem: string): Failure {
-  return new Failure("serverError", `Cannot read from ${new URL(url).origin}: ${problem}`);
+function failure({ url }: RemoteSource, problem: string): OperationError {
+  return new OperationError("bad-response", `Cannot read from ${new URL(url).origin}: ${problem}`);
 }

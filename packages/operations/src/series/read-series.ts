@@ -1,14 +1,28 @@
 import { createReadStream } from "node:fs";
 import { createInterface } from "node:readline";
 import { Readable } from "node:stream";
-import { reasonOf } from "@quorate/operations/io";
 import { encodingOf, toFields } from "@quorate/platform";
 import { MetricError, parseMetric } from "@quorate/rules";
 import type { StatedType } from "@quorate/samples";
-import type { Input } from "../program/context.ts";
-import { Failure } from "../program/failure.ts";
-import { nameOf } from "../program/text-file.ts";
-import type { SeriesIntake } from "./series-intake.ts";
+import { OperationError, reasonOf } from "../io/index.ts";
+import type { SeriesCollector } from "./series-collector.ts";
+
+/** A file, standard input, or a text in memory. */
+export interface TextSource {
+  /** The name that error messages use. */
+  readonly name: string;
+  readonly open: () => AsyncIterable<string | Uint8Array> | Iterable<string | Uint8Array>;
+}
+
+/** A source that opens a file when it is read. */
+export function fileSource(path: string): TextSource {
+  return { name: path, open: () => createReadStream(path) };
+}
+
+/** A source for a text in memory. */
+export function textSource(name: string, text: string): TextSource {
+  return { name, open: () => [text] };
+}
 
 const lineLengthMax = 1024 * 1024;
 const statedTypes: readonly StatedType[] = [
@@ -23,24 +37,23 @@ const statedTypes: readonly StatedType[] = [
 ];
 
 /**
- * Reads series from a file, one a line, and types from its lines `# TYPE`.
+ * Reads series, one per line, and their types from `# TYPE` lines.
  *
- * @param path - `-` is standard input.
- * @throws {@link Failure} naming the line.
+ * @throws {@link OperationError} naming the line.
  */
-export async function readSeries(path: string, input: Input, series: SeriesIntake): Promise<void> {
-  await readSeriesText(nameOf(path), textOf(path, input), series);
+export async function readSeries(source: TextSource, series: SeriesCollector): Promise<void> {
+  await readSeriesText(source.name, textOf(source), series);
 }
 
 /**
- * The same for any text, such as what an aggregator lists at `/arrivals`.
+ * Reads series from decoded text, such as the response to an aggregator's `/arrivals`.
  *
- * @returns Whether it has a line that marks the end.
+ * @returns Whether the text has an end marker, `# EOF` or `# CUT`.
  */
 export async function readSeriesText(
   source: string,
   text: AsyncIterable<string>,
-  series: SeriesIntake,
+  series: SeriesCollector,
 ): Promise<boolean> {
   let [rest, number, hasEnd] = ["", 0, false];
   let stated: { name: string; type: StatedType | undefined } | undefined;
@@ -65,21 +78,23 @@ export async function readSeriesText(
       for (const line of lines) take(line.trim());
       if (series.isFull) return hasEnd;
       if (rest.length > lineLengthMax)
-        throw new Failure("invalidInput", `${source}:${number + 1}: expected one series a line`);
+        throw new OperationError(
+          "invalid-input",
+          `${source}:${number + 1}: expected one series a line`,
+        );
     }
     take(rest.trim());
   } catch (error) {
     if (!(error instanceof MetricError)) throw error;
-    throw new Failure("invalidInput", `${source}:${number}: ${error.message}`, error);
+    throw new OperationError("invalid-input", `${source}:${number}: ${error.message}`, error);
   }
   return hasEnd;
 }
 
-async function* textOf(path: string, input: Input): AsyncGenerator<string> {
-  const pieces: Input = path === "-" ? input : createReadStream(path);
+async function* textOf({ name, open }: TextSource): AsyncGenerator<string> {
   let decoder: InstanceType<typeof TextDecoder> | undefined;
   try {
-    for await (const piece of pieces) {
+    for await (const piece of open()) {
       const bytes = typeof piece === "string" ? Buffer.from(piece) : piece;
       decoder ??= new TextDecoder(encodingOf(bytes), { fatal: true });
       yield decoder.decode(bytes, { stream: true });
@@ -87,22 +102,18 @@ async function* textOf(path: string, input: Input): AsyncGenerator<string> {
     yield decoder?.decode() ?? "";
   } catch (error) {
     if (toFields(error)["code"] === "ERR_ENCODING_INVALID_ENCODED_DATA")
-      throw new Failure("invalidInput", `${nameOf(path)}: not text; save it as UTF-8`, error);
-    throw new Failure("io", `Cannot read "${path}": ${reasonOf(error)}`, error);
+      throw new OperationError("invalid-input", `${name}: not text; save it as UTF-8`, error);
+    throw new OperationError("io", `Cannot read "${name}": ${reasonOf(error)}`, error);
   }
 }
 
 /**
  * Reads lines, without empty ones and comments, so that a copy of `/metrics` will do.
  *
- * @param path - `-` is standard input.
- * @throws {@link Failure} if there is no such file.
+ * @throws {@link OperationError} if there is no such file.
  */
-export async function* readLines(
-  path: string,
-  input: Input,
-): AsyncGenerator<string, void, undefined> {
-  const stream = Readable.from(textOf(path, input));
+export async function* readLines(source: TextSource): AsyncGenerator<string, void, undefined> {
+  const stream = Readable.from(textOf(source));
   for await (const line of createInterface({ input: stream, crlfDelay: Infinity }))
     if (!/^\s*(#|$)/.test(line)) yield line;
 }

@@ -1,25 +1,15 @@
 import { unescape } from "node:querystring";
 import type { ConnectionOptions } from "node:tls";
-import { type HttpRequest, withTimeLimit } from "@quorate/operations/io";
-import { redactUrl } from "@quorate/platform";
-import { parseHttpUrl } from "@quorate/program";
-import { Failure } from "../program/failure.ts";
+import { type HttpRequest, withTimeLimit } from "../io/index.ts";
 
 /** A server that has series, and how to sign in there. */
 export interface RemoteSource {
-  /** Address as in a browser, with a path if there is one; `user:password@` before the host. */
+  /** The base URL. It may have a path, and `user:password@` before the host. */
   readonly url: string;
   readonly tenant?: string | undefined;
   readonly token?: string | undefined;
   readonly tls?: ConnectionOptions | undefined;
   readonly signal: AbortSignal;
-}
-
-/** @throws {@link Failure} if the value of a flag is no URL. */
-export function checkSourceUrl(flag: string, url: string, examplePort: number): void {
-  if (parseHttpUrl(url) !== undefined) return;
-  const expected = `expected a URL: http://127.0.0.1:${examplePort}`;
-  throw new Failure("badArguments", `--${flag} is "${redactUrl(url)}": ${expected}`);
 }
 
 /** A request for a path below the address of a source. */

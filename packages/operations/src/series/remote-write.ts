@@ -1,5 +1,4 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { listenOn } from "@quorate/operations/io";
 import {
   answerFailure,
   answerTaken,
@@ -15,30 +14,26 @@ import {
 import { anyone, createRouter, guardOf, HttpListener, route } from "@quorate/http";
 import { deferred, NodeTimers, within } from "@quorate/platform";
 import { prometheusMetric } from "@quorate/rules";
-import { Failure } from "../program/failure.ts";
-import type { SeriesIntake } from "./series-intake.ts";
+import { listenOn } from "../io/index.ts";
+import type { SeriesCollector } from "./series-collector.ts";
 
 /** Where and for how long to receive series. */
 export interface RemoteWriteListener {
-  /** Such as `http://127.0.0.1:9201/write`; port 0 takes a free one. */
+  /** An `http` URL, such as `http://127.0.0.1:9201/write`. Port 0 picks a free port. */
   readonly url: string;
   readonly listenMillis: number;
-  /** Ends it early. What has arrived counts. */
+  /** Stops listening early. The series received so far are kept. */
   readonly signal: AbortSignal;
-  /** Told the address once it listens. */
+  /** Called with the address once the port is open. */
   readonly onListening: (address: string) => void;
 }
 
-/** Receives series as the aggregator does, such as by remote write, until the time is up or there are enough. */
+/** Receives series over the aggregator's HTTP protocols, until the time is up or the limit is reached. */
 export async function receiveRemoteWrite(
   { url, listenMillis, signal, onListening }: RemoteWriteListener,
-  series: SeriesIntake,
+  series: SeriesCollector,
 ): Promise<void> {
-  const { hostname, port, protocol } = URL.canParse(url) ? new URL(url) : new URL("none:");
-  if (protocol !== "http:") {
-    const example = "http://127.0.0.1:9201/write";
-    throw new Failure("badArguments", `--listen-remote-write is "${url}": expected ${example}`);
-  }
+  const { hostname, port } = new URL(url);
   const { promise: isFull, resolve: finish } = deferred();
   const anyPath = route({
     methods: "any",
@@ -62,7 +57,7 @@ export async function receiveRemoteWrite(
 async function receive(
   request: IncomingMessage,
   response: ServerResponse,
-  series: SeriesIntake,
+  series: SeriesCollector,
 ): Promise<void> {
   const { url = "", method = "", headers } = request;
   // Any path is for remote write, unless it belongs to another protocol.

@@ -5,34 +5,39 @@ import type { StatedType } from "@quorate/samples";
 import type { Cadences } from "./cadences.ts";
 
 /**
- * Takes one series. Its texts may be parts of much longer ones: copy what is kept of many series.
+ * Receives one series. Its strings may be slices that keep a large buffer alive: copy them before
+ * keeping many.
  *
  * @param type - Undefined unless the source, or metadata that came before the series, says it.
  */
 export type SeriesVisitor = (metric: Metric, type: StatedType | undefined) => void;
 
-/** Options of a {@link SeriesIntake}. */
-export interface IntakeOptions {
+/** Options of a {@link SeriesCollector}. */
+export interface CollectorOptions {
   readonly limit: number;
-  /** Others are passed over. @default all series */
+  /** How a user can raise the limit, such as `see --limit`, for the message that it was reached. */
+  readonly limitAdvice?: string | undefined;
+  /** Series that do not match are skipped. @default all series */
   readonly selector?: SeriesSelector | undefined;
 }
 
-/** Where all sources deliver. It passes each series on once, up to a limit. */
-export class SeriesIntake {
+/** Collects the series of all sources, and hands each distinct series to a visitor, up to a limit. */
+export class SeriesCollector {
   readonly types: FamilyTypes = new FamilyTypes();
   /** Why series are missing. */
   readonly gaps: Set<string> = new Set();
   readonly selector: SeriesSelector | undefined;
-  /** Only a server that stores samples knows them. */
+  /** Measures scrape intervals. Only a Prometheus source sets it. */
   cadences: Cadences | undefined;
   readonly #limit: number;
+  readonly #limitAdvice: string;
   readonly #visit: SeriesVisitor;
   readonly #seen = new FingerprintSet();
   #isFull = false;
 
-  constructor({ limit, selector }: IntakeOptions, visit: SeriesVisitor) {
+  constructor({ limit, limitAdvice, selector }: CollectorOptions, visit: SeriesVisitor) {
     this.#limit = limit;
+    this.#limitAdvice = limitAdvice === undefined ? "" : `: ${limitAdvice}`;
     this.selector = selector;
     this.#visit = visit;
   }
@@ -41,7 +46,7 @@ export class SeriesIntake {
     return this.#seen.size;
   }
 
-  /** Whether a series has come that there was no room for. */
+  /** Whether a series was skipped because the limit was reached. */
   get isFull(): boolean {
     return this.#isFull;
   }
@@ -54,7 +59,7 @@ export class SeriesIntake {
       if (seen.add()) this.#visit(metric, stated ?? this.types.typeOf(metric.name));
     } else if (!seen.has()) {
       this.#isFull = true;
-      this.gaps.add(`Only the first ${this.#limit} series are looked at: see --limit.`);
+      this.gaps.add(`Only the first ${this.#limit} series are looked at${this.#limitAdvice}.`);
     }
   }
 }

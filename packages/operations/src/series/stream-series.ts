@@ -1,79 +1,84 @@
 import type { Cadence, FamilyTypes } from "@quorate/rule-tools";
-import { parseSelector, RuleTextError, type SeriesSelector } from "@quorate/rules";
-import { tlsOf } from "../aggregator/instance-status.ts";
-import type { Context } from "../program/context.ts";
-import { Failure } from "../program/failure.ts";
-import { readText } from "../program/text-file.ts";
-import { readArrivals } from "../series/aggregator.ts";
-import { readPrometheus } from "../series/prometheus.ts";
-import { readSeries } from "../series/read-series.ts";
-import { checkSourceUrl, type RemoteSource } from "../series/remote-source.ts";
-import { SeriesIntake, type SeriesVisitor } from "../series/series-intake.ts";
+import { OperationError } from "../io/index.ts";
+import { readArrivals } from "./aggregator.ts";
+import { readPrometheus } from "./prometheus.ts";
+import { readSeries, type TextSource } from "./read-series.ts";
+import type { RemoteSource } from "./remote-source.ts";
+import { type CollectorOptions, SeriesCollector, type SeriesVisitor } from "./series-collector.ts";
 
-/** Flags that say where series come from. */
-export interface SourceFlags {
-  readonly series: readonly string[];
-  readonly prometheus: string | undefined;
-  readonly aggregator: string | undefined;
-  readonly "listen-remote-write": string | undefined;
-  readonly match: readonly string[];
-  /** In milliseconds. */
-  readonly for: number | undefined;
-  readonly limit: number | undefined;
-  readonly tenant: string | undefined;
-  readonly "token-file": string | undefined;
+/** Where series come from. The sources are read one after the other. */
+export interface SeriesSources extends Omit<CollectorOptions, "limit"> {
+  /** Texts with one series per line, such as a copy of `/metrics`. */
+  readonly texts?: readonly TextSource[];
+  readonly prometheus?: RemoteSource | undefined;
+  readonly aggregator?: RemoteSource | undefined;
+  /** A local URL on which to receive remote write. The signal stops listening early. */
+  readonly remoteWrite?: { readonly url: string; readonly signal: AbortSignal } | undefined;
+  /** How long to wait for series at the aggregator, and on the remote-write URL. @default 70000 */
+  readonly listenMillis?: number | undefined;
+  /** The largest number of series to read. @default 2000000 */
+  readonly limit?: number | undefined;
+  readonly onProgress?: (progress: Progress) => void;
 }
+
+/** How far a long operation on series has come. */
+export type Progress =
+  | { readonly kind: "series-read"; readonly series: number }
+  | { readonly kind: "series-missing"; readonly message: string }
+  | { readonly kind: "listing-arrivals"; readonly listenMillis: number }
+  | { readonly kind: "receiving"; readonly url: string }
+  | { readonly kind: "scrapes-measured" | "labels-compared"; readonly metrics: number };
 
 /** What {@link streamSeries} has found, beside the series. */
 export interface SeriesSummary {
   readonly count: number;
-  /** All metadata, also what came after the series that it describes. */
+  /** All metadata, including any that arrived after the series that it describes. */
   readonly types: FamilyTypes;
-  /** Why series are missing, as sentences that are on standard error already. Empty if none are. */
+  /** Sentences that say why series are missing. Empty if the list is complete. */
   readonly gaps: readonly string[];
-  /** Asks `--prometheus` when the samples of some metrics come. Other sources do not tell. */
+  /** Measures the scrape intervals of some metrics. The result is empty without a Prometheus source. */
   cadencesOf(names: Iterable<string>): Promise<ReadonlyMap<string, readonly Cadence[]>>;
 }
 
 /** Prometheus scrapes at least once a minute by default, and sends its metadata as often. */
 const defaultListenMillis = 70_000;
-const progressMillis = 2_000;
+
+/** The interval between reports of progress. */
+export const progressMillis = 2_000;
 
 /**
- * Passes on each distinct series of all sources that are given, and keeps none. Progress goes to
- * standard error.
+ * Hands each distinct series of the sources to a visitor, without keeping the series in memory.
  *
- * @throws {@link Failure} if there are no sources, or no series.
+ * @throws {@link OperationError} if a source cannot be read, or there are no series.
  */
 export async function streamSeries(
-  context: Context,
-  flags: SourceFlags,
+  sources: SeriesSources,
   visit: SeriesVisitor,
 ): Promise<SeriesSummary> {
-  const { output } = context;
-  const options = { limit: flags.limit ?? 2_000_000, selector: selectorOf(flags.match) };
-  const series = new SeriesIntake(options, visit);
-  let shown = 0;
+  const { limit = 2_000_000, onProgress } = sources;
+  const series = new SeriesCollector({ ...sources, limit }, visit);
+  let reported = 0;
   const progress = setInterval(() => {
-    if (series.count > shown) output.note(`${series.count} series so far`);
-    shown = series.count;
+    if (series.count > reported) onProgress?.({ kind: "series-read", series: series.count });
+    reported = series.count;
   }, progressMillis);
   try {
-    await readSources(context, flags, series);
+    await readSources(sources, series);
   } finally {
     clearInterval(progress);
   }
   const gaps = [...series.gaps];
-  for (const gap of gaps) output.note(gap);
-  if (series.count === 0) throw new Failure("invalidInput", "There are no series: none came");
+  for (const message of gaps) onProgress?.({ kind: "series-missing", message });
+  if (series.count === 0)
+    throw new OperationError("invalid-input", "There are no series: none came");
   const cadencesOf: SeriesSummary["cadencesOf"] = async (names) => {
-    let read = 0;
+    let metrics = 0;
     const timer = setInterval(
-      () => output.note(`The scrapes of ${read} metrics so far`),
+      () => onProgress?.({ kind: "scrapes-measured", metrics }),
       progressMillis,
     );
     try {
-      return (await series.cadences?.of(names, () => (read += 1))) ?? new Map();
+      return (await series.cadences?.of(names, () => (metrics += 1))) ?? new Map();
     } finally {
       clearInterval(timer);
     }
@@ -81,60 +86,18 @@ export async function streamSeries(
   return { count: series.count, types: series.types, gaps, cadencesOf };
 }
 
-/** A server with the credentials that the flags give. */
-export async function remoteSource(
-  { input, signal }: Context,
-  { tenant, "token-file": tokenFile }: SourceFlags,
-  url: string,
-): Promise<RemoteSource> {
-  const token =
-    tokenFile === undefined ? undefined : (await readText(tokenFile, input)).text.trim();
-  if (token !== undefined && !/^[!-~]+$/.test(token))
-    throw new Failure("invalidInput", `Cannot use "${tokenFile}": expected one token in it`);
-  return { url, tenant, token, signal };
-}
-
-async function readSources(
-  context: Context,
-  flags: SourceFlags,
-  series: SeriesIntake,
-): Promise<void> {
-  const { output, signal } = context;
-  const { prometheus, aggregator, "listen-remote-write": address } = flags;
-  if (flags.series.length === 0 && (prometheus ?? aggregator ?? address) === undefined) {
-    throw new Failure(
-      "badArguments",
-      "There are no series to try it on: expected --series FILE, --prometheus URL, --aggregator URL or " +
-        "--listen-remote-write URL",
-    );
-  }
-  if (prometheus !== undefined) checkSourceUrl("prometheus", prometheus, 9090);
-  if (aggregator !== undefined) checkSourceUrl("aggregator", aggregator, 7206);
-  const listenMillis = flags.for ?? defaultListenMillis;
-  for (const path of flags.series) await readSeries(path, context.input, series);
-  if (prometheus !== undefined)
-    await readPrometheus(await remoteSource(context, flags, prometheus), series);
+async function readSources(sources: SeriesSources, series: SeriesCollector): Promise<void> {
+  const { texts = [], prometheus, aggregator, remoteWrite, onProgress } = sources;
+  const { listenMillis = defaultListenMillis } = sources;
+  for (const text of texts) await readSeries(text, series);
+  if (prometheus !== undefined) await readPrometheus(prometheus, series);
   if (aggregator !== undefined) {
-    const tls = /^https:/i.test(aggregator) ? await tlsOf(context.globals) : undefined;
-    const source = { ...(await remoteSource(context, flags, aggregator)), tls };
-    output.note(`Listing the series that arrive within ${listenMillis / 1_000} s.`);
-    await readArrivals(source, listenMillis, series);
+    onProgress?.({ kind: "listing-arrivals", listenMillis });
+    await readArrivals(aggregator, listenMillis, series);
   }
-  if (address !== undefined) {
-    const { receiveRemoteWrite } = await import("../series/remote-write.ts");
-    const onListening = (url: string): void => {
-      output.note(`Receiving on ${url}. Ctrl-C ends it and shows the result.`);
-    };
-    await receiveRemoteWrite({ url: address, listenMillis, signal, onListening }, series);
-  }
-}
-
-/** What `--match` selects; undefined for all series. */
-export function selectorOf(selectors: readonly string[]): SeriesSelector | undefined {
-  try {
-    return selectors.length === 0 ? undefined : parseSelector(selectors.join("\nor "));
-  } catch (error) {
-    if (!(error instanceof RuleTextError)) throw error;
-    throw new Failure("badArguments", `--match: ${error.message}`, error);
+  if (remoteWrite !== undefined) {
+    const { receiveRemoteWrite } = await import("./remote-write.ts");
+    const onListening = (url: string): void => onProgress?.({ kind: "receiving", url });
+    await receiveRemoteWrite({ ...remoteWrite, listenMillis, onListening }, series);
   }
 }

@@ -1,0 +1,112 @@
+/** Turns the flags that say where series come from into the arguments of an operation. */
+import {
+  fileSource,
+  type Progress,
+  type RemoteSource,
+  type SeriesSources,
+  type TextSource,
+} from "@quorate/operations/series";
+import { counted } from "@quorate/operations/text";
+import { redactUrl } from "@quorate/platform";
+import { parseHttpUrl } from "@quorate/program";
+import { parseSelector, RuleTextError, type SeriesSelector } from "@quorate/rules";
+import type { Context } from "../program/context.ts";
+import { Failure } from "../program/failure.ts";
+import { nameOf, readText } from "../program/text-file.ts";
+import { tlsOf } from "../program/tls.ts";
+
+/** Flags that say where series come from. */
+export interface SourceFlags {
+  readonly series: readonly string[];
+  readonly prometheus: string | undefined;
+  readonly aggregator: string | undefined;
+  readonly "listen-remote-write": string | undefined;
+  readonly match: readonly string[];
+  /** How long to wait for series, in milliseconds. */
+  readonly for: number | undefined;
+  readonly limit: number | undefined;
+  readonly tenant: string | undefined;
+  readonly "token-file": string | undefined;
+}
+
+/** The sources that the flags name, with progress on standard error. @throws {@link Failure} for wrong flags. */
+export async function sourcesOf(context: Context, flags: SourceFlags): Promise<SeriesSources> {
+  const { output, signal } = context;
+  const { prometheus, aggregator, "listen-remote-write": address } = flags;
+  const selector = selectorOf(flags.match);
+  if (flags.series.length === 0 && (prometheus ?? aggregator ?? address) === undefined) {
+    throw new Failure(
+      "badArguments",
+      "There are no series to try it on: expected --series FILE, --prometheus URL, --aggregator URL or " +
+        "--listen-remote-write URL",
+    );
+  }
+  if (prometheus !== undefined) checkSourceUrl("prometheus", prometheus, 9090);
+  if (aggregator !== undefined) checkSourceUrl("aggregator", aggregator, 7206);
+  if (address !== undefined && parseHttpUrl(address)?.protocol !== "http:") {
+    const example = "http://127.0.0.1:9201/write";
+    throw new Failure("badArguments", `--listen-remote-write is "${address}": expected ${example}`);
+  }
+  const token =
+    (prometheus ?? aggregator) === undefined ? undefined : await readToken(context, flags);
+  const remote = (url: string): RemoteSource => ({ url, tenant: flags.tenant, token, signal });
+  const tls = /^https:/i.test(aggregator ?? "") ? await tlsOf(context.globals) : undefined;
+  return {
+    texts: flags.series.map((path) => textSourceOf(context, path)),
+    prometheus: prometheus === undefined ? undefined : remote(prometheus),
+    aggregator: aggregator === undefined ? undefined : { ...remote(aggregator), tls },
+    remoteWrite: address === undefined ? undefined : { url: address, signal },
+    listenMillis: flags.for,
+    limit: flags.limit,
+    limitAdvice: "see --limit",
+    selector,
+    onProgress: (progress) => output.note(progressText(progress)),
+  };
+}
+
+/** A file, or standard input for `-`. */
+export function textSourceOf({ input }: Context, path: string): TextSource {
+  return path === "-" ? { name: nameOf(path), open: () => input } : fileSource(path);
+}
+
+function progressText(progress: Progress): string {
+  switch (progress.kind) {
+    case "series-read":
+      return `${progress.series} series so far`;
+    case "series-missing":
+      return progress.message;
+    case "listing-arrivals":
+      return `Listing the series that arrive within ${progress.listenMillis / 1_000} s.`;
+    case "receiving":
+      return `Receiving on ${progress.url}. Ctrl-C ends it and shows the result.`;
+    case "scrapes-measured":
+      return `The scrapes of ${progress.metrics} metrics so far`;
+    case "labels-compared":
+      return `The labels of ${counted(progress.metrics, "metric")} are compared so far`;
+  }
+}
+
+async function readToken(
+  { input }: Context,
+  { "token-file": path }: SourceFlags,
+): Promise<string | undefined> {
+  if (path === undefined) return undefined;
+  const token = (await readText(path, input)).text.trim();
+  if (/^[!-~]+$/.test(token)) return token;
+  throw new Failure("invalidInput", `Cannot use "${path}": expected one token in it`);
+}
+
+function checkSourceUrl(flag: string, url: string, examplePort: number): void {
+  if (parseHttpUrl(url) !== undefined) return;
+  const expected = `expected a URL: http://127.0.0.1:${examplePort}`;
+  throw new Failure("badArguments", `--${flag} is "${redactUrl(url)}": ${expected}`);
+}
+
+function selectorOf(selectors: readonly string[]): SeriesSelector | undefined {
+  try {
+    return selectors.length === 0 ? undefined : parseSelector(selectors.join("\nor "));
+  } catch (error) {
+    if (!(error instanceof RuleTextError)) throw error;
+    throw new Failure("badArguments", `--match: ${error.message}`, error);
+  }
+}

@@ -1,0 +1,244 @@
+/** Predicts what a change of rules does to real series, and to the dashboards and alerts that read them. */
+import { predict, type PredictOptions, type SeriesType } from "@quorate/planner";
+import {
+  EffectTally,
+  ExpressionCheck,
+  type ExpressionReport,
+  type SeriesList,
+} from "@quorate/rule-tools";
+import {
+  CompiledRules,
+  parseMetric,
+  prometheusMetric,
+  type Metric,
+  type ValidationSettings,
+} from "@quorate/rules";
+import { lastCutover } from "../rules/cutover.ts";
+import type { StoredRules } from "../rules/namespaces.ts";
+import { changedRuleSet, planFile } from "../rules/planned-change.ts";
+import type { RuleFile } from "../rules/rule-file.ts";
+import { type SeriesSources, type SeriesSummary, streamSeries } from "../series/stream-series.ts";
+import { expressionSource } from "../text/index.ts";
+import { AggregatedInputs } from "./aggregated-inputs.ts";
+import type { AggregatorSettings } from "./aggregator-settings.ts";
+import { DoubtfulSums } from "./doubtful-sums.ts";
+import { loadedRules } from "./loaded-rules.ts";
+import type { FoundExpressions } from "./read-expressions.ts";
+import { type Namespaces, type RuleCount, RuleCounts } from "./rule-counts.ts";
+import { compileStored } from "./rule-source.ts";
+import type { DryRunWarning } from "./warning.ts";
+
+/** The input of {@link dryRun}. */
+export interface DryRunRequest {
+  readonly stored: StoredRules;
+  readonly files: readonly RuleFile[];
+  /** Whether stored rules that the files lack are deleted. */
+  readonly prune: boolean;
+  readonly validation: ValidationSettings;
+  readonly settings: AggregatorSettings;
+  readonly sources: SeriesSources;
+  /** The expressions to check. The rules that a Prometheus source has loaded are checked as well. */
+  readonly expressions?: FoundExpressions | undefined;
+  /** The scrape interval of Grafana's data source, for `$__rate_interval`. @default 15000 */
+  readonly scrapeIntervalMillis?: number | undefined;
+  /** How many ids each list of series holds at most. The counts are always complete. */
+  readonly maxIds: number;
+  readonly nowMillis: number;
+}
+
+/** What a change would do, for a receiver that asks for no storage policy. */
+export interface DryRunResult {
+  /** The namespaces of the files. */
+  readonly namespaces: readonly string[];
+  readonly series: {
+    /** The input series that were read. */
+    readonly sampled: number;
+    /** The series that a receiver gets with the stored rules. */
+    readonly before: number;
+    /** The series that a receiver would get after the change. */
+    readonly after: number;
+    /** The output series that a rule's limit would merge into overflow series. */
+    readonly overflowing: number;
+  };
+  /** The aggregator's settings that the prediction is based on. */
+  readonly aggregator: {
+    readonly originals: "drop" | "send";
+    readonly latenessSeconds: number;
+    readonly isAssumed: boolean;
+    /** The storage policies that receivers ask for. */
+    readonly storagePolicies: readonly string[];
+  };
+  readonly vanishing: SeriesList;
+  readonly appearing: SeriesList;
+  /** Output series that would have the same labels as an input series or another rule's output. */
+  readonly colliding: SeriesList;
+  /** The rules of the files' namespaces, and other rules whose number of matches changes. */
+  readonly rules: readonly RuleCount[];
+  /** Output metrics that are counted as one series, but are sent as one series per bucket. */
+  readonly bucketed: readonly string[];
+  readonly warnings: readonly DryRunWarning[];
+  /** The effect on dashboards and alerts; absent if none were given. */
+  readonly expressions?: ExpressionReport;
+  /** The reasons why the check is incomplete. */
+  readonly unchecked: readonly Unchecked[];
+}
+
+/** One reason why a dry run could not check everything. */
+export interface Unchecked {
+  readonly kind: "missing-series" | "unreadable-file" | "unreadable-expression" | "no-expressions";
+  readonly message: string;
+}
+
+/**
+ * Runs every input series through the stored rules and through the changed rules, and compares the outputs.
+ *
+ * @throws {@link OperationError} if the series cannot be read; {@link InvalidRulesError}
+ */
+export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
+  const { files, settings, sources, expressions: found, scrapeIntervalMillis = 15_000 } = request;
+  const { before, after, atMillis } = rulesOf(request);
+  const options = { ...settings, storagePolicies: [], atMillis };
+  const loaded = await loadedRules(sources.prometheus);
+  const rules = files.flatMap((file) => file.rules.aggregationRules ?? []);
+  const check =
+    found !== undefined || loaded.length > 0
+      ? new ExpressionCheck([...(found?.expressions ?? []), ...loaded], {
+          ...settings,
+          scrapeIntervalMillis,
+          rules,
+        })
+      : undefined;
+  const tally = new EffectTally(request.maxIds);
+  const counts = new RuleCounts(before, after, options);
+  const doubts = new DoubtfulSums();
+  const bucketed = new Set<string>();
+  const inputs = new AggregatedInputs(settings.latenessMillis);
+  const summary = await visitSeries(sources, [before, after], options, (metric, type) => {
+    const old = predict(before, metric, options, type);
+    const current = predict(after, metric, options, type);
+    tally.add(metric, old, current);
+    counts.add(metric, type, old, current);
+    doubts.add(metric, current);
+    check?.add(metric, old, current);
+    inputs.add(metric, current);
+    for (const result of current.results) if (result.hasBuckets) bucketed.add(result.metric.name);
+  });
+  const { cadences, warnings: late } = await inputs.finish(summary);
+  const effect = tally.finish();
+  const report = check?.report({
+    ...effect,
+    cadences,
+    predict: (metric) => {
+      const type = summary.types.typeOf(metric.name);
+      return [predict(before, metric, options, type), predict(after, metric, options, type)];
+    },
+  });
+  const namespaces = files.map(({ namespace }) => namespace);
+  const overflowing = [...effect.after.overflowing.values()].reduce((sum, each) => sum + each, 0);
+  const unread = (found?.warnings ?? []).map((message) => ({
+    kind: "no-expressions" as const,
+    message,
+  }));
+  return {
+    namespaces,
+    series: {
+      sampled: summary.count,
+      before: effect.before.count,
+      after: effect.after.count,
+      overflowing,
+    },
+    aggregator: describeSettings(settings),
+    vanishing: effect.vanishing,
+    appearing: effect.appearing,
+    colliding: effect.colliding,
+    rules: counts
+      .finish(effect.after)
+      .filter((each) => namespaces.includes(each.namespace) || each.matches !== each.matched),
+    bucketed: [...bucketed],
+    warnings: [...doubts.warnings.values(), ...late, ...unread],
+    ...(report && { expressions: report }),
+    unchecked: uncheckedOf(summary, found, report, loaded.length > 0),
+  };
+}
+
+function describeSettings(settings: AggregatorSettings): DryRunResult["aggregator"] {
+  return {
+    originals: settings.passesOriginals ? "send" : "drop",
+    latenessSeconds: settings.latenessMillis / 1_000,
+    isAssumed: settings.assumedBecause !== undefined,
+    storagePolicies: settings.storagePolicies ?? [],
+  };
+}
+
+function uncheckedOf(
+  { gaps }: SeriesSummary,
+  found: FoundExpressions | undefined,
+  report: ExpressionReport | undefined,
+  hasLoadedRules: boolean,
+): readonly Unchecked[] {
+  const all = (kind: Unchecked["kind"], messages: readonly string[] = []): Unchecked[] =>
+    messages.map((message) => ({ kind, message }));
+  const beside = hasLoadedRules ? " beside the rules that Prometheus has loaded" : "";
+  const isEmpty = (found?.expressions.length ?? 0) === 0;
+  return [
+    ...all("missing-series", gaps),
+    ...all("unreadable-file", found?.problems),
+    ...all(
+      "unreadable-expression",
+      report?.unreadable.map((each) => `${expressionSource(each)}: ${each.reason}`),
+    ),
+    ...all("no-expressions", isEmpty ? [`No expression was found${beside}`] : []),
+  ];
+}
+
+/** The rules before and after the change, and a time at which all stored changes are in force. */
+function rulesOf(request: DryRunRequest): {
+  before: Namespaces;
+  after: Namespaces;
+  atMillis: number;
+} {
+  const { stored, files, nowMillis } = request;
+  const before = compileStored(stored).rules;
+  const plans = files.map((file) => planFile(stored.get(file.namespace), file, request));
+  const atMillis = [...before.values(), ...plans].reduce(
+    (last, { ruleSet }) => Math.max(last, Math.ceil(Number(lastCutover(ruleSet)) / 1e6) + 1),
+    nowMillis,
+  );
+  const after = new Map(before);
+  for (const { file, ruleSet, changes } of plans) {
+    const changed = changedRuleSet(ruleSet, changes, BigInt(atMillis) * 1_000_000n);
+    after.set(file.namespace, new CompiledRules(changed));
+  }
+  return { before, after, atMillis };
+}
+
+/**
+ * Visits each series with its type. In live traffic the metadata can arrive after a series, so an
+ * aggregated series of unknown type is visited last.
+ */
+async function visitSeries(
+  sources: SeriesSources,
+  namespaces: readonly Namespaces[],
+  options: PredictOptions,
+  visit: (metric: Metric, type: SeriesType | undefined) => void,
+): Promise<SeriesSummary> {
+  const isTraffic = (sources.aggregator ?? sources.remoteWrite) !== undefined;
+  const waiting: Buffer[] = [];
+  const summary = await streamSeries(sources, (given, type) => {
+    // An id of M3 stands for the series with its name and tags.
+    const metric =
+      given.scheme.kind === "m3"
+        ? prometheusMetric([{ name: "__name__", value: given.name }, ...given.labels])
+        : given;
+    const isAggregated = (rules: Namespaces): boolean =>
+      predict(rules, metric, options).results.length > 0;
+    if (isTraffic && type === undefined && namespaces.some(isAggregated))
+      waiting.push(Buffer.from(metric.id));
+    else visit(metric, type);
+  });
+  for (const id of waiting) {
+    const metric = parseMetric(id.toString());
+    visit(metric, summary.types.typeOf(metric.name));
+  }
+  return summary;
+}

@@ -1,0 +1,165 @@
+/** Suggests aggregation rules that save series and change the value of no known expression. */
+import { predict } from "@quorate/planner";
+import {
+  type Advice,
+  Readers,
+  SeriesTable,
+  type SuggestOptions,
+  suggestRules,
+} from "@quorate/rule-tools";
+import type { CompiledRules, Metric } from "@quorate/rules";
+import { OperationError } from "../io/index.ts";
+import type { StoredRules } from "../rules/namespaces.ts";
+import type { RemoteSource } from "../series/remote-source.ts";
+import { type SeriesSources, streamSeries } from "../series/stream-series.ts";
+import type { AggregatorSettings } from "./aggregator-settings.ts";
+import { loadedRules } from "./loaded-rules.ts";
+import { type FoundExpressions, loggedPlace } from "./read-expressions.ts";
+import { compileStored } from "./rule-source.ts";
+
+/** A reason to trust the suggestions less. */
+export interface SuggestWarning {
+  readonly kind:
+    | "unreadable"
+    | "no-expressions"
+    | "missing-series"
+    | "drops-inputs"
+    | "no-metadata";
+  readonly message: string;
+}
+
+/** The expressions whose values the suggested rules must keep. */
+export interface KnownReaders {
+  readonly readers: Readers;
+  readonly warnings: readonly SuggestWarning[];
+}
+
+/** The input of {@link suggest}. */
+export interface SuggestRequest {
+  readonly readers: KnownReaders;
+  /** Metrics that a stored rule already replaces or drops get no suggestion. */
+  readonly stored: StoredRules;
+  readonly settings: AggregatorSettings;
+  readonly sources: SeriesSources;
+  readonly options: Omit<SuggestOptions, "latenessMillis" | "scope">;
+}
+
+/** The suggested rules, and why the other metrics get none. */
+export interface Suggestions extends Advice {
+  /** How many series were read. */
+  readonly series: number;
+  /** How many series would remain with all suggested rules. */
+  readonly seriesAfter: number;
+  /** How many expressions the rules were checked against. */
+  readonly expressions: number;
+  readonly warnings: readonly SuggestWarning[];
+}
+
+const shownProblems = 20;
+/** Settings for a prediction at a time when all stored changes are in force. */
+const eventually = { atMillis: Date.UTC(2200, 0), passesOriginals: true, latenessMillis: 15_000 };
+
+/**
+ * Analyzes the given expressions, and the rules that a Prometheus has loaded.
+ *
+ * @param found - Undefined if the user has given no dashboards.
+ * @throws {@link OperationError} if a file or expression is unreadable, unless `ignoresUnreadable`.
+ */
+export async function findReaders(
+  found: FoundExpressions | undefined,
+  options: { readonly prometheus?: RemoteSource | undefined; readonly ignoresUnreadable: boolean },
+): Promise<KnownReaders> {
+  const {
+    expressions = [],
+    problems = [],
+    warnings: empty = ["No dashboards were given: these rules may break any of them."],
+  } = found ?? {};
+  // A query log repeats the expressions of rules without their names, so it goes last.
+  const readers = new Readers(
+    [...expressions, ...(await loadedRules(options.prometheus))].sort(
+      (one, other) => Number(one.place === loggedPlace) - Number(other.place === loggedPlace),
+    ),
+  );
+  const all = [
+    ...problems,
+    ...readers.unreadable.map(({ place, problem }) => `${place}: ${problem}`),
+  ];
+  const more = all.length - shownProblems;
+  const shown = [...all.slice(0, shownProblems), ...(more > 0 ? [`and ${more} more`] : [])];
+  if (all.length > 0 && !options.ignoresUnreadable) {
+    const message = [...shown, "Rules could break what cannot be read."].join("\n");
+    throw new OperationError("invalid-input", message).withRemedy("ignoresUnreadable");
+  }
+  const warnings = [
+    ...shown.map((problem) => warning("unreadable", `Not checked: ${problem}`)),
+    ...empty.map((message) => warning("no-expressions", message)),
+  ];
+  return { readers, warnings };
+}
+
+/** Reads the series and suggests rules, ordered by the series that they save. */
+export async function suggest(request: SuggestRequest): Promise<Suggestions> {
+  const {
+    sources,
+    settings,
+    readers: { readers, warnings: doubts },
+  } = request;
+  const stored = compileStored(request.stored).rules;
+  const table = new SeriesTable();
+  const covered = new Map<string, string>();
+  const found = await streamSeries(sources, (metric, type) => {
+    table.add(metric, type);
+    const rule = covered.has(metric.name) ? undefined : coveringRule(stored, metric);
+    if (rule !== undefined) covered.set(metric.name, rule);
+  });
+  const { count, types, gaps } = found;
+  const input = { table, types, readers, covered };
+  const options = {
+    ...request.options,
+    scope: sources.selector,
+    latenessMillis: settings.latenessMillis,
+  };
+  // Measuring a metric's scrapes costs queries, so a first pass finds the metrics that could get a rule.
+  const first = suggestRules(input, options);
+  const cadences = await found.cadencesOf(first.suggestions.flatMap(({ names }) => names));
+  const advice = cadences.size === 0 ? first : suggestRules({ ...input, cadences }, options);
+  const warnings = [...doubts, ...gaps.map((gap) => warning("missing-series", gap))];
+  if (!settings.passesOriginals)
+    warnings.push(
+      warning(
+        "drops-inputs",
+        "With --originals drop, the aggregator passes on no series but these results.",
+      ),
+    );
+  if (types.size === 0)
+    warnings.push(
+      warning("no-metadata", "The series came without metadata, so most types are unknown."),
+    );
+  const saved = advice.suggestions.reduce((sum, each) => sum + each.series - each.seriesAfter, 0);
+  return {
+    series: count,
+    seriesAfter: count - saved,
+    expressions: readers.count,
+    warnings,
+    ...advice,
+  };
+}
+
+function warning(kind: SuggestWarning["kind"], message: string): SuggestWarning {
+  return { kind, message };
+}
+
+/**
+ * Names the stored rule that drops a series, or that produces outputs with the same metric name.
+ * A rule that only adds other metrics does not count.
+ */
+function coveringRule(
+  stored: ReadonlyMap<string, CompiledRules>,
+  metric: Metric,
+): string | undefined {
+  if (stored.size === 0) return undefined;
+  const { isPassedOn, results, aggregations } = predict(stored, metric, eventually);
+  if (isPassedOn && results.every((each) => each.metric.name !== metric.name)) return undefined;
+  const rule = aggregations.find(({ snapshot }) => snapshot.aggregate.dropsInputs);
+  return rule === undefined ? "a stored rule" : `the stored rule "${rule.snapshot.name}"`;
+}

@@ -1,0 +1,130 @@
+/** Makes the stored rules equal to those of a file, in two steps so that a caller can show the plan first. */
+import type { RuleStore, StoredRuleSet } from "@quorate/rule-store";
+import { allRules, mergeRules, planChanges } from "@quorate/rules";
+import { changeOptionsOf, type ChangeRequest, toMillis } from "./cutover.ts";
+import { type ChangedRule, changedRules, diffFiles } from "./diff.ts";
+import { changedRuleSet, definitionsAfter, type PlannedChange } from "./planned-change.ts";
+import type { RuleFile } from "./rule-file.ts";
+import { findSideEffects, type SideEffect } from "./side-effects.ts";
+import { checkVersion } from "./versions.ts";
+
+/** Options of {@link planApply} and {@link applyPlan}. */
+export interface ApplyOptions extends ChangeRequest {
+  /** Whether stored rules that the file lacks are deleted. */
+  readonly prune: boolean;
+  /** The version that the namespace must have; 0 if it must not exist. @default any */
+  readonly ifVersion?: number | undefined;
+  /** Checks the change without writing it. @default false */
+  readonly isPreview?: boolean;
+}
+
+/** What applying a file did to one namespace, or would do. */
+export interface AppliedRules {
+  readonly namespace: string;
+  /** The stored version afterwards; 0 if a preview finds no such namespace. */
+  readonly version: number;
+  /** When the last stored change takes effect; absent if the namespace does not exist. */
+  readonly cutoverMillis?: number;
+  readonly isWritten: boolean;
+  /** Whether the namespace did not exist before. */
+  readonly isNew: boolean;
+  readonly changes: readonly ChangedRule[];
+  /** The names of stored rules that stay although the file lacks them. */
+  readonly kept: readonly string[];
+}
+
+/** The result of {@link applyFile}. */
+export interface AppliedFile extends AppliedRules {
+  readonly sideEffects: readonly SideEffect[];
+}
+
+/** Plans and applies the rules of one namespace. @throws The errors of both steps. */
+export async function applyFile(
+  store: RuleStore,
+  file: RuleFile,
+  options: ApplyOptions,
+): Promise<AppliedFile> {
+  const {
+    plans: [plan],
+    sideEffects,
+  } = await planApply(store, [file], options);
+  if (plan === undefined) throw new Error("Every file has a plan");
+  return { ...(await applyPlan(store, plan, options)), sideEffects };
+}
+
+/**
+ * Checks all files against the store, and writes nothing.
+ *
+ * @throws {@link OperationError} `conflict`; {@link InvalidRulesError}; {@link RulesTooLargeError}
+ */
+export async function planApply(
+  store: RuleStore,
+  files: readonly RuleFile[],
+  { prune, ifVersion, nowMillis, author }: ApplyOptions,
+): Promise<{
+  readonly plans: readonly PlannedChange[];
+  readonly sideEffects: readonly SideEffect[];
+}> {
+  const plans = await diffFiles(store, files, prune);
+  for (const { file, stored } of plans)
+    checkVersion(file.namespace, stored?.version ?? 0, ifVersion);
+  const nowNanos = BigInt(Math.floor(nowMillis)) * 1_000_000n;
+  for (const { ruleSet, changes, file } of plans)
+    if (changes.length > 0)
+      store.checkSize(changedRuleSet(ruleSet, changes, nowNanos, author), file.text);
+  return { plans, sideEffects: await findSideEffects(store, plans) };
+}
+
+/**
+ * Writes a planned change, and creates its namespace if necessary.
+ *
+ * @throws The errors of {@link changeOptionsOf} and {@link RuleStore.change}.
+ */
+export async function applyPlan(
+  store: RuleStore,
+  plan: PlannedChange,
+  options: ApplyOptions,
+): Promise<AppliedRules> {
+  const isNew = plan.stored === undefined;
+  const isWritten = (isNew || plan.changes.length > 0) && options.isPreview !== true;
+  const stored = isWritten ? await write(store, plan, options) : plan.stored;
+  return {
+    namespace: plan.file.namespace,
+    version: stored?.version ?? 0,
+    ...(stored && { cutoverMillis: toMillis(stored.ruleSet.cutoverNanos) }),
+    isWritten,
+    isNew,
+    changes: changedRules(plan.differences),
+    kept: plan.kept,
+  };
+}
+
+async function write(
+  store: RuleStore,
+  plan: PlannedChange,
+  request: ApplyOptions,
+): Promise<StoredRuleSet> {
+  const { file, stored, changes } = plan;
+  const { namespace, text } = file;
+  const options = changeOptionsOf(store, request, stored?.ruleSet);
+  const created =
+    stored ?? (await store.createNamespace(namespace, { ...options, reason: "namespace created" }));
+  if (changes.length === 0) return created;
+  // The stored text must describe all rules, so those that the file lacks are merged into it.
+  const after = definitionsAfter(plan);
+  const isWhole = allRules(after).length === allRules(file.rules).length;
+  const document = isWhole || text === undefined ? text : mergeRules(text, { ...after, namespace });
+  return await store.change(
+    namespace,
+    (present) => {
+      const wanted = planChanges(present, file.rules);
+      return request.prune ? wanted : wanted.filter(({ op }) => op !== "delete");
+    },
+    {
+      ...options,
+      ...(document !== undefined && { document }),
+      // Pruning must not delete rules that somebody has added since the plan was made.
+      ...((request.prune || request.ifVersion !== undefined) && { version: created.version }),
+    },
+  );
+}

@@ -1,0 +1,54 @@
+/** Restores an earlier version of a namespace, in two steps so that a caller can show the plan first. */
+import type { RuleStore, StoredRuleSet } from "@quorate/rule-store";
+import { definitionsOf, diffRules, type RuleDifference } from "@quorate/rules";
+import { OperationError } from "../io/index.ts";
+import { changeOptionsOf, type ChangeRequest } from "./cutover.ts";
+import { checkVersion, type NamespaceVersion, versionOf } from "./versions.ts";
+
+/** What a rollback would change. */
+export interface RollbackPlan {
+  readonly present: StoredRuleSet;
+  /** The version whose rules are restored. */
+  readonly to: number;
+  readonly differences: readonly RuleDifference[];
+}
+
+/**
+ * Compares the current rules with an earlier version, and writes nothing.
+ *
+ * @param options - `to` defaults to the previous version. `ifVersion` is the version that the namespace must have.
+ * @throws {@link OperationError} `conflict` or `not-found`; the errors of {@link RuleStore.getAt}.
+ */
+export async function planRollback(
+  store: RuleStore,
+  namespace: string,
+  options: { readonly to?: number | undefined; readonly ifVersion?: number | undefined },
+): Promise<RollbackPlan> {
+  const present = await store.get(namespace);
+  checkVersion(namespace, present.version, options.ifVersion);
+  const { to = present.version - 1 } = options;
+  if (to < 1 || to >= present.version) {
+    throw new OperationError(
+      "not-found",
+      `Cannot go back to version ${to} of "${namespace}": expected 1 to ${present.version - 1}`,
+    );
+  }
+  const earlier = await store.getAt(namespace, { version: to });
+  return {
+    present,
+    to,
+    differences: diffRules(definitionsOf(present.ruleSet), definitionsOf(earlier)),
+  };
+}
+
+/** Stores the earlier rules as a new version. @throws {@link RuleConflictError} if the plan is outdated. */
+export async function rollBack(
+  store: RuleStore,
+  { present, to }: RollbackPlan,
+  request: ChangeRequest,
+): Promise<NamespaceVersion> {
+  const { ruleSet, version } = present;
+  const reason = request.reason ?? `back to version ${to}`;
+  const options = { ...changeOptionsOf(store, request, ruleSet), reason, version };
+  return versionOf(await store.rollback(ruleSet.namespace, { version: to }, options));
+}

@@ -1,0 +1,5 @@
+/** Joins the first ten items with commas, and says how many more there are. */
+export function listed(items: readonly string[]): string {
+  const shown = items.slice(0, 10).join(", ");
+  return items.length > 10 ? `${shown} and ${items.length - 10} more` : shown;
+}
