@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { type Access, HttpError } from "@quorate/http";
 import { type Clock, type Logger, messageOf } from "@quorate/platform";
+import { Reloadable } from "@quorate/platform/internal";
 import { type Settings, text } from "@quorate/program";
 
 /** Where the credentials of senders are. Without any file, everybody may send. */
@@ -32,7 +33,6 @@ const readAgainMillis = 1_000;
 export class SenderCredentials implements Access<undefined> {
   readonly name = "senders";
   readonly #clock: Clock;
-  readonly #logger: Logger;
   readonly #files: readonly CredentialFile[];
   #readMillis: number;
 
@@ -42,14 +42,17 @@ export class SenderCredentials implements Access<undefined> {
     { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
   ) {
     this.#clock = clock;
-    this.#logger = logger;
     this.#readMillis = clock.monotonicMillis();
     const paths = [
       ["bearer", files.senderTokenFile],
       ["basic", files.senderPasswordFile],
     ] as const;
+    const logFailure = (reason: string): void =>
+      logger.warn("The former credentials of senders stay in use", { reason });
     this.#files = paths.flatMap(([scheme, path]) =>
-      path === undefined ? [] : [{ scheme, path, hashes: readHashes(scheme, path), problem: "" }],
+      path === undefined
+        ? []
+        : [{ scheme, hashes: new Reloadable(() => readHashes(scheme, path), logFailure) }],
     );
   }
 
@@ -68,7 +71,7 @@ export class SenderCredentials implements Access<undefined> {
       return `The request has no credentials that a sender may use: expected ${expected}`;
     }
     const secret = Buffer.from(value, file.scheme === "basic" ? "base64" : "latin1");
-    return file.hashes.has(hashOf(secret))
+    return file.hashes.value.has(hashOf(secret))
       ? undefined
       : "The credentials are not those of a sender";
   }
@@ -87,17 +90,7 @@ export class SenderCredentials implements Access<undefined> {
     const nowMillis = this.#clock.monotonicMillis();
     if (nowMillis - this.#readMillis < readAgainMillis) return;
     this.#readMillis = nowMillis;
-    for (const file of this.#files) {
-      try {
-        file.hashes = readHashes(file.scheme, file.path);
-        file.problem = "";
-      } catch (error) {
-        const reason = messageOf(error);
-        if (reason !== file.problem)
-          this.#logger.warn("The former credentials of senders stay in use", { reason });
-        file.problem = reason;
-      }
-    }
+    for (const file of this.#files) file.hashes.reload();
   }
 }
 
@@ -105,11 +98,8 @@ type Scheme = "bearer" | "basic";
 
 interface CredentialFile {
   readonly scheme: Scheme;
-  readonly path: string;
   /** Comparing hashes takes a time that says nothing about the secrets. */
-  hashes: ReadonlySet<string>;
-  /** The last one that was logged. */
-  problem: string;
+  readonly hashes: Reloadable<ReadonlySet<string>>;
 }
 
 const titles = { bearer: "a bearer token", basic: "basic authentication" } as const;

@@ -1,5 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { decodeText, type Logger, messageOf, sleep, type Timers } from "@quorate/platform";
+import { FailureLog } from "@quorate/platform/internal";
 import { parseStatsdMappings, StatsdMappingError, type StatsdMappings } from "@quorate/samples";
 
 const pollMillis = 1_000;
@@ -10,14 +11,17 @@ export class StatsdMappingFile {
   mappings: StatsdMappings | undefined;
   readonly #path: string;
   readonly #logger: Logger;
+  readonly #failures: FailureLog;
   /** What the last check found, and what was last applied or rejected. */
   #seen: Buffer | undefined;
   #handled: Buffer | undefined;
-  #problem: string | undefined;
 
   constructor(path: string, logger: Logger) {
     this.#path = path;
     this.#logger = logger;
+    this.#failures = new FailureLog((error) =>
+      logger.error("Cannot use the StatsD mapping file; the last mappings stay", { path, error }),
+    );
   }
 
   /** @throws Error if the file cannot be read or is invalid. */
@@ -45,14 +49,9 @@ export class StatsdMappingFile {
       const isSettled = this.#seen?.equals(bytes) === true;
       this.#seen = bytes;
       if (isSettled && this.#handled?.equals(bytes) !== true) this.#apply(bytes);
-      this.#problem = undefined;
+      this.#failures.succeeded();
     } catch (error) {
-      const problem = messageOf(error);
-      if (problem !== this.#problem) {
-        const fields = { path: this.#path, error: problem };
-        this.#logger.error("Cannot use the StatsD mapping file; the last mappings stay", fields);
-      }
-      this.#problem = problem;
+      this.#failures.failed(error);
     }
   }
 
