@@ -35,6 +35,15 @@ function toAnchor(heading: string): string {
     .replaceAll(" ", "-");
 }
 
+test("the manual's table of contents lists every page", () => {
+  const contents = readFileSync(join(root, "deploy/manual/README.md"), "utf8");
+  const pages = readdirSync(join(root, "deploy/manual")).filter((name) => name !== "README.md");
+  assert.deepEqual(
+    pages.filter((name) => !contents.includes(`](${name})`)),
+    [],
+  );
+});
+
 for (const path of documents) {
   const markdown = readFileSync(join(root, path), "utf8");
   const prose = markdown.replace(/^```[^]*?^```/gm, "");
