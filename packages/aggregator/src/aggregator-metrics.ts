@@ -1,12 +1,12 @@
-/** What an aggregator tells about itself. */
+/** The metrics that an aggregator exposes about itself. */
 export const aggregatorCatalogue = {
   quorate_aggregator_samples_total: {
     type: "counter",
-    help: "Samples that were taken, whether or not a rule asks for them.",
+    help: "Samples ingested, whether or not a rule matches them.",
   },
   quorate_aggregator_refused_samples_total: {
     type: "counter",
-    help: "Samples that were not aggregated: repeated ones, those for a window that was closed, those too far ahead of the clock, those that contradict another sample of their series, those of new series beyond the limit or with more than 64 KiB of labels, native histograms that a rule does not want to be summed, what cannot be read or is not supported, and lines of StatsD that came faster than they could be taken.",
+    help: "Samples that the aggregator rejected or skipped, by cause: repeated, late for their window, too far in the future, in conflict with another sample of their series, over --max-series or 64 KiB of labels, native histograms that a rule cannot sum, invalid or unsupported input, and StatsD lines that arrived too fast.",
     labels: {
       cause: [
         "repeated",
@@ -30,30 +30,30 @@ export const aggregatorCatalogue = {
   },
   quorate_aggregator_delayed_requests_total: {
     type: "counter",
-    help: "Requests that have to come again later, because their sender exceeds --max-sender-rate.",
+    help: "Requests that the sender was asked to retry, because it exceeds --max-sender-rate.",
     labels: { source: "text" },
   },
   quorate_aggregator_series: {
     type: "gauge",
-    help: "Series that rules aggregate. Others take no memory, and do not count against --max-series.",
+    help: "Input series that rules aggregate. Other series use no memory, and do not count against --max-series.",
   },
   quorate_aggregator_clock_step_seconds: {
     type: "gauge",
-    help: "How far the wall clock has stepped ahead without the senders agreeing; 0 normally.",
+    help: "Size of a forward step of the wall clock that the timestamps of senders do not confirm; normally 0.",
   },
   quorate_aggregator_outputs: {
     type: "gauge",
-    help: "Series that are made of others, by the name that a rule gives them.",
+    help: "Output series, by metric name.",
     labels: { metric: "text" },
   },
   quorate_aggregator_source_samples_total: {
     type: "counter",
-    help: "Samples by who sent them. Beyond 1,000 senders, the others are one.",
+    help: "Samples received, by sender. Senders after the first 1,000 share one label value.",
     labels: { source: "text" },
   },
   quorate_aggregator_source_new_series_total: {
     type: "counter",
-    help: "Series that were not known, by who sent them first.",
+    help: "New input series, by the sender that first wrote them.",
     labels: { source: "text" },
   },
   quorate_aggregator_is_leader: {
@@ -63,7 +63,7 @@ export const aggregatorCatalogue = {
   },
   quorate_aggregator_is_ready: {
     type: "gauge",
-    help: "1 if this instance takes samples.",
+    help: "1 if this instance accepts samples, otherwise 0.",
   },
   quorate_aggregator_queued_samples: {
     type: "gauge",
@@ -79,17 +79,17 @@ export const aggregatorCatalogue = {
   },
   quorate_aggregator_window_seconds: {
     type: "gauge",
-    help: "Length of the windows that rules ask for.",
+    help: "Length of each window that rules use.",
     labels: { window: "text" },
   },
   quorate_aggregator_window_lag_seconds: {
     type: "gauge",
-    help: "How much too late the oldest results are that have not been sent, by the length of their window; 0 if all are on time.",
+    help: "How long the oldest unsent results are overdue, by window length; 0 if all are on time.",
     labels: { window: "text" },
   },
   quorate_aggregator_receiver_is_failing: {
     type: "gauge",
-    help: "1 if this receiver takes no results at present, otherwise 0. Only the leader sends any.",
+    help: "1 if requests to this receiver are failing, otherwise 0. Only the leader sends requests.",
     labels: { url: "text" },
   },
   quorate_aggregator_sent_samples_total: {
@@ -99,17 +99,17 @@ export const aggregatorCatalogue = {
   },
   quorate_aggregator_rejected_samples_total: {
     type: "counter",
-    help: "Results and originals that a receiver has rejected for good. They are lost there.",
+    help: "Results and pass-through samples that a receiver has rejected for good. They are lost there.",
     labels: { url: "text" },
   },
   quorate_aggregator_repeated_samples_total: {
     type: "counter",
-    help: "Results and originals that a new leader sent again, and that a receiver rejected because it has their series up to that time already.",
+    help: "Results and pass-through samples that a new leader resent, and that a receiver rejected as duplicates or out of order.",
     labels: { url: "text" },
   },
   quorate_aggregator_rules_silent_seconds: {
     type: "gauge",
-    help: "How long ago the store last showed that this instance would hear of changed rules.",
+    help: "Time since the store last confirmed that this instance's watch on the rules is working.",
   },
   quorate_aggregator_rules_are_lost: {
     type: "gauge",

@@ -10,7 +10,7 @@ export interface MetricSources extends StatusSources {
   readonly statsd: StatsdListener | undefined;
 }
 
-/** What metrics call them. */
+/** The value of the label `cause` for each reason why a parser skips a sample. */
 const skipCauses = {
   "invalid-labels": "invalid_labels",
   "native-histogram": "native_histogram",
@@ -20,7 +20,7 @@ const skipCauses = {
   event: "event",
 } as const satisfies Record<Exclude<SkipReason, "rejected">, string>;
 
-/** Sets the instruments to the present state. */
+/** Updates the aggregator's own metrics from its current state. */
 export function collectMetrics(
   i: Instruments<typeof aggregatorCatalogue>,
   sources: MetricSources,
@@ -29,7 +29,7 @@ export function collectMetrics(
   const { pipeline, shardSet, queue, shardSetNumber } = replica;
   const aggregation = pipeline?.aggregation;
   i.quorate_aggregator_is_ready.set(replica.isReady ? 1 : 0);
-  // Another one after a change of the placement, or none.
+  // Drop the old label value: a new placement may have changed or removed this instance's shard set.
   i.quorate_aggregator_is_leader.clear();
   if (shardSet !== undefined && shardSetNumber !== undefined) {
     const labels = { shard_set: String(shardSetNumber) };

@@ -8,7 +8,7 @@ import { commandLine } from "./options.ts";
 
 await runService(commandLine, process, (options, logger) => {
   const tracer = trace.getTracer("quorate-aggregator");
-  // Unless an SDK was loaded before this, spans would cost time and go nowhere.
+  // Pass the tracer only if an OpenTelemetry SDK is loaded. Otherwise spans cost time and go nowhere.
   const client = connectToStore(options, {
     logger,
     ...(!(tracer instanceof ProxyTracer) && { tracer }),

@@ -32,11 +32,10 @@ export interface ProgramOptions
   extends ReplicaOptions, StoreConnection, GuardSettings, SenderCredentialFiles, OtlpOptions {
   readonly listenPort: number;
   readonly listenTls?: ListenTls;
-  /** Where other instances reach this one; undefined: where it listens. */
+  /** The URL at which other instances reach this one; by default the URL that it listens on. */
   readonly advertiseUrl: string | undefined;
-  /** The receivers of the results. */
   readonly receivers: readonly Receiver[];
-  /** Samples per second that each sender may deliver; 0 for any number. */
+  /** The samples per second that each sender may write; 0 for no limit. */
   readonly maxSenderRate: number;
   readonly statsd: Address | undefined;
   readonly statsdMappingFile?: string | undefined;
@@ -50,10 +49,10 @@ export const commandLine: ServiceCommandLine<ProgramOptions> = defineService({
   summary: "aggregates samples by the rules in the store, and sends the results by remote write",
   details: `Instances with the same store are replicas: one sends, and another takes over when it is gone.
 Let Prometheus write to all of them.
-  /api/v1/write   takes samples; also OTLP at /v1/metrics
-  /status         what this instance leads and has, in JSON
+  /api/v1/write   accepts remote write; OTLP goes to /v1/metrics
+  /status         this instance's role, windows and receivers, in JSON
   /results        the last results, for scraping
-  /metrics        about the aggregator itself`,
+  /metrics        the aggregator's own metrics`,
   examples: [
     [
       `--id a1 --endpoints 10.0.0.1:2379 --listen-url http://0.0.0.0:7206 \\
@@ -68,35 +67,35 @@ Let Prometheus write to all of them.
     }),
     listenUrl: url({
       default: "http://127.0.0.1:7206",
-      help: "where samples are received; port 0 takes a free one",
+      help: "URL to listen on; port 0 picks a free port",
     }),
-    advertiseUrl: url({ help: "where other instances reach this one (default the listen URL)" }),
+    advertiseUrl: url({ help: "URL at which other instances reach this one (default the listen URL)" }),
     ...receiverSettings,
     originals: choice(["drop", "send"], {
       default: "drop",
-      help: "send: receivers also get the input, unless a mapping rule says otherwise",
+      help: "send: also pass input samples through to the receivers, except those that a rule drops",
     }),
     originalsDelayMillis: duration({
       flag: "originals-delay",
       range: ["1ms", "24h"],
-      help: "how long originals wait for requests that they have overtaken (default 500ms, or --lateness for vmagent and once one was late)",
+      help: "how long pass-through samples are held back to put late requests in order (default 500ms; --lateness for vmagent, or after a late request)",
     }),
     statsd: address({
       flag: "statsd-address",
-      help: "also receives StatsD there, by UDP and TCP, such as 127.0.0.1:8125",
+      help: "address for StatsD over UDP and TCP, such as 127.0.0.1:8125",
     }),
     statsdMappingFile: text({
       placeholder: "FILE",
-      help: "mappings of statsd_exporter for names, labels and buckets; read again when it changes",
+      help: "statsd_exporter mapping file for names, labels and buckets; reloaded when it changes",
     }),
     ...otlpSettings,
     dataDir: text({
       placeholder: "DIR",
-      help: "state that a restart resumes from (default NAME.aggregator)",
+      help: "directory for the state that a restart resumes from (default NAME.aggregator)",
     }),
     prefix: keyPrefix({
       default: "quorate-aggregator/",
-      help: "begins the keys in the store; instances with the same one are replicas",
+      help: "prefix of the keys in the store; instances with the same prefix are replicas",
     }),
     latenessMillis: duration({
       flag: "lateness",
@@ -106,29 +105,29 @@ Let Prometheus write to all of them.
     }),
     maxSeries: count({
       default: "2000000",
-      help: "series that rules may aggregate; samples of further ones are rejected",
+      help: "most input series that rules may aggregate; samples of further series are rejected",
     }),
     maxSenderRate: count({
       default: "0",
       min: 0,
-      help: "samples per second that each sender may deliver before it has to wait; 0: any number",
+      help: "samples per second that each sender may write before it is asked to retry; 0: no limit",
     }),
     seriesTtlMillis: duration({
       flag: "series-ttl",
       default: "1h",
       range: ["1s", "1y"],
-      help: "series without a sample for so long are forgotten",
+      help: "how long an input series is remembered after its last sample",
     }),
     settlingMillis: duration({
       flag: "settling",
       default: "5m",
       range: ["1ms", "1y"],
-      help: "after so long, the first value of a counter counts if it looks new",
+      help: "warm-up time during which the first value of a counter never counts as an increase",
     }),
     leaderTtl: duration({
       default: "10s",
       range: ["1s", "24h"],
-      help: "how long the others wait for a leader that is silent",
+      help: "how long the other replicas wait before they replace an unresponsive leader",
     }),
     ...storeSettings,
     ...listenTlsSettings,

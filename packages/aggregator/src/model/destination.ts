@@ -2,10 +2,10 @@ import type { Destination } from "@quorate/planner";
 
 export { convertedPolicy, type Destination } from "@quorate/planner";
 
-/** No tenant, for receivers that name no storage policies. */
+/** The destination of results without a tenant, which go to receivers that name no storage policy. */
 export const defaultDestination: Destination = { tenant: "", storagePolicies: [], isFinest: true };
 
-/** Compares the storage policies in their order. */
+/** Whether two destinations are equal. The order of their storage policies matters. */
 export function isSameDestination(a: Destination, b: Destination): boolean {
   if (a === b) return true;
   const { length } = a.storagePolicies;

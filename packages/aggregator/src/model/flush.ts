@@ -1,27 +1,29 @@
 import type { SeriesKey, NativeHistogram } from "@quorate/samples";
 import type { Destination } from "./destination.ts";
 
-/** The results of one window, as they are sent. */
+/** The results of one window, encoded for remote write and on their way to the receivers. */
 export interface Flush {
   readonly windowMillis: number;
-  /** End of the window, and the timestamp of its samples. */
+  /** The end of the window, which is also the timestamp of its results. */
   readonly endMillis: number;
   /**
-   * Bodies of remote-write requests (version 1, not compressed), each small enough for any receiver.
-   * No series is in two of them. Originals, and results with a destination, are in an envelope; see
-   * `queued-request.ts`.
+   * The bodies of remote-write 1.0 requests, each small enough for any receiver. No series is in two of
+   * them. Pass-through samples, and results with a destination other than the default, are wrapped in an
+   * envelope; see `queued-request.ts`.
    */
   readonly requests: readonly Uint8Array[];
-  /** Histograms, too. */
+  /** The number of samples in all requests, native histograms included. */
   readonly samples: number;
 }
 
-/** Which window it is. */
+/** The length and the end of a window, which identify its flush. */
 export type FlushWindow = Pick<Flush, "windowMillis" | "endMillis">;
 
 /** Collects the results of a window. */
 export interface FlushBuilder {
   /**
+   * Adds one result to the flush.
+   *
    * @param timestampMillis - Usually the end of the window.
    * @param value - May be a staleness marker.
    * @param destination - By default no tenant, and the finest window.
@@ -36,14 +38,15 @@ export interface FlushBuilder {
 }
 
 /**
- * The length of windows that samples are in which go on as they came. Their end says when they came.
+ * The `windowMillis` that marks a flush of pass-through samples. The `endMillis` of such a flush is the
+ * time at which its samples arrived.
  */
 export const passThroughWindow = 0;
 
-/** How far the samples are that are passed on. */
+/** How far this instance has got with queueing pass-through samples. */
 export interface PassThroughProgress {
-  /** Everything until then has come in, and is in the queue or was dropped from it. */
+  /** All pass-through samples up to this time have arrived, and are in the queue or have left it. */
   readonly untilMillis: number;
-  /** The end of the last flush with such samples. */
+  /** The `endMillis` of the last flush of pass-through samples. */
   readonly lastEndMillis: number;
 }

@@ -1,14 +1,14 @@
 import { isOwnedAt, type Instance, type Placement, type Shard, shardOf } from "@quorate/placement";
 import { type SeriesKey, withoutType } from "@quorate/samples";
 
-/** A shard set that has given shards away. */
+/** A shard set that has handed shards over to this one. */
 export interface FormerOwner {
   readonly shardSet: number;
-  /** The windows that begin then or later are not its own. */
+  /** Windows that begin at or after this time belong to the new owner. */
   readonly cutoverMillis: number;
 }
 
-/** When a shard set passes samples on as they came. */
+/** A period in which a shard set is the one that forwards pass-through samples. */
 interface PassThroughPeriod {
   readonly fromMillis: number;
   readonly untilMillis: number;
@@ -18,13 +18,14 @@ interface PassThroughPeriod {
 const always: readonly PassThroughPeriod[] = [{ fromMillis: -Infinity, untilMillis: Infinity }];
 
 /**
- * Which metrics an instance makes, as its placement says: those of its shard set, so that replicas
- * always agree, even before one takes the place of another. Without a placement, it makes all.
+ * Which output series an instance computes, according to the placement. An instance computes those of
+ * its whole shard set, so that replicas agree even while one is replacing another. Without a placement,
+ * it computes all of them.
  */
 export class Ownership {
   readonly #id: string;
   #shardCount = 0;
-  /** By id; an instance may give a shard away and get it back later. */
+  /** The shards of our set, by shard id. An id has several entries if it was given away and came back. */
   #shards: ReadonlyMap<number, readonly Shard[]> | undefined;
   #shardSet: number | undefined = 0;
   #formerOwners: readonly FormerOwner[] = [];
@@ -34,28 +35,28 @@ export class Ownership {
     this.#id = id;
   }
 
-  /** The set of replicas that it belongs to; undefined if the placement does not have it. */
+  /** The number of this instance's shard set; undefined if the instance is not in the placement. */
   get shardSet(): number | undefined {
     return this.#shardSet;
   }
 
-  /** Equal as long as {@link Ownership.has} says the same. */
+  /** A text that changes whenever {@link Ownership.has} may give different results. */
   get signature(): string {
     if (this.#shards === undefined) return "all";
     return `${[...this.#shards.keys()].sort((a, b) => a - b).join()} of ${this.#shardCount}`;
   }
 
-  /** Who made some of the metrics until lately. Their last windows have to arrive first. */
+  /** The shard sets that handed shards over to ours. Their last windows must reach the receivers first. */
   get formerOwners(): readonly FormerOwner[] {
     return this.#formerOwners;
   }
 
-  /** Who passed samples on before us. */
+  /** The shard sets that forwarded pass-through samples before ours took that over. */
   get formerPassThroughOwners(): readonly FormerOwner[] {
     return this.#periods.flatMap(({ former }) => former ?? []);
   }
 
-  /** @param placement - Undefined if there is none. */
+  /** Adopts a new placement; undefined if there is none. */
   update(placement: Placement | undefined): void {
     this.#shardCount = placement?.shardCount ?? 0;
     this.#formerOwners = [];
@@ -75,19 +76,19 @@ export class Ownership {
     this.#shards = byId;
   }
 
-  /** Whether it makes a metric at any time, so that samples for it count. */
+  /** Whether our set owns an output series at any time of the placement, and so must aggregate it. */
   has(key: SeriesKey): boolean {
     return this.#shards?.has(this.#shardOf(key)) ?? true;
   }
 
-  /** Whether it makes the metric for the window that begins then. */
+  /** Whether our set owns an output series for the window that begins at `startMillis`. */
   owns(key: SeriesKey, startMillis: number): boolean {
     if (this.#shards === undefined) return true;
     const shards = this.#shards.get(this.#shardOf(key)) ?? [];
     return shards.some((shard) => isOwnedAt(shard, startMillis));
   }
 
-  /** Whether samples of that time are passed on by us. */
+  /** Whether our set forwards the pass-through samples that have this timestamp. */
   passesThrough(atMillis: number): boolean {
     return this.#periods.some((each) => each.fromMillis <= atMillis && atMillis < each.untilMillis);
   }
@@ -112,8 +113,9 @@ function formerOwnersOf(
 }
 
 /**
- * One set does it at a time, because receivers refuse samples of a series that come out of order: the
- * one with the lowest number of those that own anything.
+ * The periods in which a shard set forwards pass-through samples. Only one set does so at a time,
+ * because receivers reject out-of-order samples: the set with the lowest number among those that own
+ * shards.
  */
 function passThroughPeriodsOf(
   shardSet: number | undefined,

@@ -1,12 +1,13 @@
 /**
- * A remote-write request as a flush holds it: with an envelope that is never sent.
+ * A remote-write request as it is stored in a flush: behind an envelope that is never sent.
  *
  * ```text
  * 7a <length> <envelope in JSON>   <request, plain or in Snappy>
  * ```
  *
- * 7a is field 15, which no request has. A request without an envelope is plain and has the default
- * destination. The queue, its files and the transfer between replicas see only bytes.
+ * 0x7a is the tag of protobuf field 15, which no request has. A request without an envelope is
+ * uncompressed and has the default destination. The queue, its files and the state transfer between
+ * replicas treat all of this as opaque bytes.
  */
 import { Reader } from "@quorate/api";
 import { assert, varintSize, writeVarint } from "@quorate/encoding";
@@ -14,27 +15,33 @@ import { compressSync, uncompressSync } from "snappy";
 import { defaultDestination, type Destination } from "./destination.ts";
 import { countSamples } from "./write-request.ts";
 
-/** What is known of a request without reading it. */
+/** Facts about a queued request that can be read without decoding its body. */
 export interface Envelope {
   readonly destination: Destination;
-  /** Histograms, too. Absent if they have to be counted. */
+  /** The number of samples, native histograms included. If absent, they must be counted in the body. */
   readonly samples?: number;
   readonly isCompressed?: boolean;
-  /** Of originals: consecutive requests of one round have no series in common. */
+  /**
+   * Only for pass-through requests. Consecutive requests with the same round number share no series, so
+   * they may be sent in parallel.
+   */
   readonly round?: number;
-  /** Of originals: it has a sample that is older than one that came before it. */
+  /** Whether this pass-through request has a sample older than one that its series had earlier. */
   readonly isLate?: boolean;
 }
 
-/** A request of a flush. */
+/** A decoded request of a flush: its envelope and its body. */
 export interface QueuedRequest extends Envelope {
   readonly body: Uint8Array;
 }
 
-/** What requests were decoded from. Most originals are sent on unchanged. */
+/** The bytes that each request was decoded from, so that an unchanged one need not be encoded again. */
 const sources = new WeakMap<QueuedRequest, Uint8Array>();
 
-/** The bytes for a flush. The body is copied, unless the request came from {@link decodeQueued}. */
+/**
+ * Encodes a request with its envelope. Copies the body, unless the request came from {@link
+ * decodeQueued}.
+ */
 export function encodeQueued(request: QueuedRequest): Uint8Array {
   const source = sources.get(request);
   if (source !== undefined) return source;
@@ -48,7 +55,7 @@ export function encodeQueued(request: QueuedRequest): Uint8Array {
   return bytes;
 }
 
-/** The opposite of {@link encodeQueued}. The body is a view. */
+/** Decodes the output of {@link encodeQueued}. The body shares its memory with `bytes`. */
 export function decodeQueued(bytes: Uint8Array): QueuedRequest {
   if (bytes[0] !== envelopeTag) return { destination: defaultDestination, body: bytes };
   const reader = new Reader(bytes, 1);
@@ -58,31 +65,31 @@ export function decodeQueued(bytes: Uint8Array): QueuedRequest {
   return request;
 }
 
-/** The request in remote write 1.0, not compressed. */
+/** The uncompressed body of a request, in remote write 1.0. */
 export function plainBody({ body, isCompressed }: QueuedRequest): Uint8Array {
   if (isCompressed !== true) return body;
   const plain = uncompressSync(bufferOf(body), { asBuffer: true });
   return typeof plain === "string" ? Buffer.from(plain) : plain;
 }
 
-/** The request as it is sent. */
+/** The body of a request compressed with Snappy, as it is sent. */
 export function compressedBody({ body, isCompressed }: QueuedRequest): Uint8Array {
   return isCompressed === true ? body : compressSync(bufferOf(body));
 }
 
-/** How many samples and histograms it has. */
+/** The number of samples in a request, native histograms included. */
 export function samplesOf(request: QueuedRequest): number {
   return request.samples ?? countSamples(plainBody(request));
 }
 
-/** The size of {@link plainBody}, which Snappy begins with. */
+/** The uncompressed size of the body. Snappy data begins with it, so nothing is decompressed. */
 export function plainSizeOf({ body, isCompressed }: QueuedRequest): number {
   return isCompressed === true ? new Reader(body).uint32() : body.length;
 }
 
 /**
- * Makes one request of several without decompressing them. Protobuf messages can be concatenated, and
- * so can Snappy's elements, which refer back by distance.
+ * Joins several requests into one without decompressing them. This works because protobuf messages can
+ * be concatenated, and so can Snappy's elements, whose back references are relative.
  */
 export function joinQueued(requests: readonly [QueuedRequest, ...QueuedRequest[]]): QueuedRequest {
   if (requests.length === 1) return requests[0];
@@ -98,7 +105,7 @@ export function joinQueued(requests: readonly [QueuedRequest, ...QueuedRequest[]
   return { ...requests[0], samples, isCompressed: true, body };
 }
 
-/** The checksums of the queue's files stand for the rest. */
+/** Parses an envelope. It is barely validated, because checksums protect the queue's files. */
 function toEnvelope(json: string): Envelope {
   const parsed: unknown = JSON.parse(json);
   assert(

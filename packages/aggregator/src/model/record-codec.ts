@@ -1,39 +1,37 @@
 /**
- * Describes how live objects become records of plain data, and back. A record has its own field
- * names and only the fields that are declared; reading checks the type of each.
+ * Codecs that convert objects in memory to stored records of plain data, and back. A record has field
+ * names of its own and only the declared fields. Reading checks the type of each field.
  */
 
-/** Converts one type in both directions. */
+/** Converts values of one type to their stored form and back. */
 export interface Codec<T> {
   readonly write: (value: T) => unknown;
   /** @throws TypeError if the stored value has another shape. */
   readonly read: (stored: unknown) => T;
 }
 
-/** For each field of a live object, its name in the record and its codec. */
+/** A table that gives each field of an object its stored name and its codec. */
 export type Fields<T> = { readonly [Key in keyof Required<T>]: readonly [string, Codec<T[Key]>] };
 
-/** Any double, NaN and the infinities included. */
+/** The codec of any double, NaN and the infinities included. */
 export const number: Codec<number> = plain("a number", (value) => typeof value === "number");
-/** A string. */
 export const text: Codec<string> = plain("a string", (value) => typeof value === "string");
-/** True or false. */
 export const boolean: Codec<boolean> = plain("a boolean", (value) => typeof value === "boolean");
-/** Bytes, which are not copied. */
+/** The codec of a byte array, which is not copied. */
 export const bytes: Codec<Uint8Array> = plain("bytes", (value) => value instanceof Uint8Array);
 
-/** A value that is stored as it is. */
+/** A codec that stores a value unchanged, and checks it with `fits` when reading. */
 export function plain<T>(expected: string, fits: (value: unknown) => value is T): Codec<T> {
   return { write: (value) => value, read: (stored) => (fits(stored) ? stored : fail(expected)) };
 }
 
-/** One of some strings. Using it for a type with more values does not compile. */
+/** A codec for a fixed set of strings. It does not compile for a type that has further values. */
 export function oneOf<const T extends string>(...names: readonly T[]): Codec<T> {
   const known = new Set<unknown>(names);
   return plain(`one of ${names.join(", ")}`, (value): value is T => known.has(value));
 }
 
-/** A value that may be undefined. */
+/** Extends a codec to allow `undefined`. */
 export function optional<T>({ write, read }: Codec<T>): Codec<T | undefined> {
   return {
     write: (value) => (value === undefined ? undefined : write(value)),
@@ -41,13 +39,13 @@ export function optional<T>({ write, read }: Codec<T>): Codec<T | undefined> {
   };
 }
 
-/** Reads as something that may be changed, and writes something that need not be. */
+/** A codec that writes a read-only collection and reads a mutable one. */
 export interface CollectionCodec<Written, Read extends Written> {
   readonly write: (value: Written) => unknown;
   readonly read: (stored: unknown) => Read;
 }
 
-/** An array without holes. */
+/** The codec of an array without holes. */
 export function list<T>({ write, read }: Codec<T>): CollectionCodec<readonly T[], T[]> {
   return {
     write: (values) => values.map((value) => write(value)),
@@ -55,7 +53,7 @@ export function list<T>({ write, read }: Codec<T>): CollectionCodec<readonly T[]
   };
 }
 
-/** An array with holes. Reading takes time for its elements, not for its length. */
+/** The codec of an array with holes. Reading visits only the elements that are present. */
 export function sparseList<T>(element: Codec<T>): Codec<T[]> {
   return {
     write: list(element).write,
@@ -69,7 +67,7 @@ export function sparseList<T>(element: Codec<T>): Codec<T[]> {
   };
 }
 
-/** An array of a fixed number of numbers. */
+/** The codec of a tuple of `length` numbers. */
 export function numbers<T extends readonly number[]>(length: T["length"]): Codec<T> {
   return plain(
     `${length} numbers`,
@@ -80,7 +78,7 @@ export function numbers<T extends readonly number[]>(length: T["length"]): Codec
   );
 }
 
-/** A map, in the order of its entries. */
+/** The codec of a map. It keeps the order of the entries. */
 export function map<K, V>(
   key: Codec<K>,
   value: Codec<V>,
@@ -94,7 +92,7 @@ export function map<K, V>(
   };
 }
 
-/** An object. Adding or renaming a field of `T` does not compile until `fields` has it. */
+/** The codec of an object. After a change to the fields of `T`, it compiles only once `fields` matches. */
 export function record<T extends object>(fields: NoInfer<Fields<T>>): Codec<T> {
   const all = toEntries<T>(fields);
   return {
@@ -111,7 +109,7 @@ export function record<T extends object>(fields: NoInfer<Fields<T>>): Codec<T> {
   };
 }
 
-/** One of several objects, which a field tells apart. It must be stored under the same name. */
+/** The codec of a discriminated union. The field `tag` must be stored under its own name. */
 export function union<Tag extends string, T extends Readonly<Record<Tag, string>>>(
   tag: Tag,
   kinds: { readonly [Kind in T[Tag]]: Codec<Extract<T, Readonly<Record<Tag, Kind>>>> },
@@ -125,8 +123,9 @@ export function union<Tag extends string, T extends Readonly<Record<Tag, string>
 }
 
 /**
- * For an object that many records have alike. Equal ones are written as the same object, which the
- * encoding stores once, and are read as the same. It must hold only what JSON can.
+ * Wraps the codec of an object that is equal in many records. Equal values are written as one object,
+ * which the serializer stores only once, and are read back as one object. The stored form must be JSON
+ * data.
  */
 export function shared<T extends object>({ write, read }: Codec<T>): Codec<T> {
   const written = new Map<string, unknown>();
@@ -148,23 +147,23 @@ export function shared<T extends object>({ write, read }: Codec<T>): Codec<T> {
   };
 }
 
-/** @throws TypeError unless it is an object. */
+/** Reads one field of a stored record. @throws TypeError if `stored` is not an object. */
 export function fieldOf(stored: unknown, name: string): unknown {
   if (typeof stored !== "object" || stored === null) return fail(`a record with "${name}"`);
   return Reflect.get(stored, name);
 }
 
-/** `Object.entries` forgets the type of the keys. */
+/** `Object.entries` with the type of the keys preserved. */
 function toEntries<T>(fields: Fields<T>): [keyof T, [string, Codec<T[keyof T]>]][] {
   return Object.entries(fields) as [keyof T, [string, Codec<T[keyof T]>]][];
 }
 
-/** For an object that got every field of its {@link Fields}, each checked by its codec. */
+/** Casts an object whose fields have all been read, and checked, by their codecs. */
 function toComplete<T>(value: Partial<T>): T {
   return value as T;
 }
 
-/** Each codec only gets values of its own kind. */
+/** Indexes a union's codecs by tag. The cast is safe because each gets only values with its own tag. */
 function toCodecs<T>(kinds: object): ReadonlyMap<unknown, Codec<T>> {
   return new Map(Object.entries(kinds)) as Map<unknown, Codec<T>>;
 }

@@ -1,28 +1,29 @@
 import type { NativeHistogram } from "@quorate/samples";
 
-/** A sample with what its request says of it. One object is used for one sample after the other. */
+/** The sample that is being ingested, with its metadata. One object is reused for all samples. */
 export class Sample {
   atMillis: number = -Infinity;
-  /** Of a histogram, its count. */
+  /** The sample's value, or the count of its native histogram. */
   value: number = Number.NaN;
   histogram: NativeHistogram | undefined = undefined;
-  /** Whether it ends its series. */
+  /** Whether the sample is a staleness marker. */
   isMarker = false;
-  /** False if its time is that of its arrival. Then no two samples are the same. */
+  /** Whether the sample could arrive twice. False if its timestamp is its arrival time, as in StatsD. */
   canRepeat = true;
-  /** Whether the next sample of its series has the same time. */
+  /** Whether the next sample of the same series has the same timestamp. */
   isSuperseded = false;
-  /** These three are as in the notes of a batch. */
+  /** Whether the value is a relative change of a gauge. This and the next two come from the batch's notes. */
   isChange = false;
   startMillis: number = Number.NaN;
   weight: number = Number.NaN;
 }
 
 /**
- * Why a sample was not aggregated. A repetition has been before; for all others the sender gets an error.
+ * The reasons for which a sample is not aggregated, as error messages word them. A repeated sample is
+ * skipped silently; for all other reasons the sender gets an error.
  */
 export const rejections = {
-  repeated: "it came before",
+  repeated: "it was already ingested",
   late: "its window is closed, expected it within --lateness or the lateness of its rule",
   future: "it is more than 10 minutes ahead, expected the sender's clock to agree with ours",
   duplicate: "its series has another value for that time, expected labels that tell senders apart",
@@ -34,5 +35,5 @@ export const rejections = {
     "a rule matches it, but rules can only sum native histograms with exponential buckets; narrow the filter, or send a classic histogram",
 } as const;
 
-/** A key of {@link rejections}. */
+/** The reason why a sample was not aggregated: a key of {@link rejections}. */
 export type Rejection = keyof typeof rejections;

@@ -1,5 +1,5 @@
 /**
- * Bodies of remote-write requests, version 1:
+ * Reads and writes the bodies of remote-write 1.0 requests:
  *
  * ```text
  * WriteRequest   0a <length> TimeSeries ...  1a <length> MetricMetadata ...
@@ -9,39 +9,39 @@
  * Histogram      78 <milliseconds: varint>  <other fields>
  * ```
  *
- * A part of a request that holds whole series is a request, too. Other senders leave out fields that
- * are 0, and put those after the labels in any order.
+ * Any slice of a request that consists of whole series is a valid request, too. Other senders omit
+ * fields that are 0, and put the fields after the labels in any order.
  */
 import { varintSize, writeVarint } from "@quorate/encoding";
 import { isStaleMarker, type SeriesKey, staleMarker } from "@quorate/samples";
 
-/** Tags of the fields of a request and of a series. */
+/** The protobuf tags of the fields of `WriteRequest` and `TimeSeries`. */
 export const seriesTag = 0x0a;
 export const labelsTag = 0x0a;
 export const samplesTag = 0x12;
 export const exemplarsTag = 0x1a;
 export const histogramsTag = 0x22;
 
-/** As many as Prometheus itself sends at once. */
+/** The most series in a request that we build; Prometheus' own batches have this size. */
 export const requestSeriesMax = 2000;
-/** A request is closed by the series that reaches it. Many receivers reject those of several MiB. */
+/** No series is added to a request that has reached this size. Many receivers reject several MiB. */
 export const requestBytesMax: number = 1024 * 1024;
 
-/** The samples of one series, in the order of their times. */
+/** The samples of one series, sorted by timestamp. */
 export class SeriesSamples {
   readonly timesMillis: number[] = [];
-  /** NaN where there is a histogram or a staleness marker. */
+  /** The value for each timestamp; NaN for a native histogram or a staleness marker. */
   readonly values: number[] = [];
-  /** Encoded, by their times. */
+  /** The encoded native histograms, by timestamp. */
   readonly histograms: Map<number, Uint8Array> = new Map();
-  /** The times of staleness markers, whose bits an array would lose. */
+  /** The timestamps of staleness markers. An array of numbers would not preserve their special NaN. */
   readonly markers: Set<number> = new Set();
 
   /**
-   * Adds a sample. Of two values for one time the greater one stays, so that replicas agree on it in
-   * whatever order they find them. Any value wins against a staleness marker.
+   * Adds a sample. If its timestamp has a value already, the greater value is kept, so that replicas
+   * agree whatever the order of the calls. Any value wins against a staleness marker.
    *
-   * @returns Whether the time is new.
+   * @returns Whether the timestamp is new.
    */
   add(timeMillis: number, value: number): boolean {
     const { timesMillis, values } = this;
@@ -65,7 +65,7 @@ export class SeriesSamples {
     return true;
   }
 
-  /** Does the same with a histogram, which counts for more than a number. */
+  /** Adds a native histogram, which wins against a float at the same timestamp. Returns as `add` does. */
   addHistogram(timeMillis: number, encoded: Uint8Array): boolean {
     const isNew = this.add(timeMillis, NaN);
     const present = this.histograms.get(timeMillis);
@@ -75,7 +75,7 @@ export class SeriesSamples {
     return isNew;
   }
 
-  /** @returns How many times are new. */
+  /** Adds all samples of another list. @returns How many of their timestamps are new. */
   addAll({ timesMillis, values, histograms, markers }: SeriesSamples): number {
     let added = 0;
     for (const [at, time] of timesMillis.entries()) {
@@ -97,7 +97,7 @@ export class SeriesSamples {
   }
 }
 
-/** Encodes series one after the other. */
+/** Builds remote-write requests by appending one series after the other. */
 export class SeriesWriter {
   #buffer = Buffer.allocUnsafeSlow(1024);
   #length = 0;
@@ -107,7 +107,7 @@ export class SeriesWriter {
     return this.#length;
   }
 
-  /** How many series were written since the last request was taken. */
+  /** The number of series written since the last call of `take`. */
   get series(): number {
     return this.#series;
   }
@@ -148,7 +148,7 @@ export class SeriesWriter {
     this.#series += 1;
   }
 
-  /** The request with what was written; the next one begins. */
+  /** Returns the series written so far as one request, and begins an empty one. */
   take(): Uint8Array {
     const request = new Uint8Array(this.#buffer.subarray(0, this.#length));
     this.#length = 0;
@@ -165,21 +165,21 @@ export class SeriesWriter {
   }
 }
 
-/** Walks through the series of a valid request of any sender, without making objects. */
+/** Iterates over the series of a valid request from any sender, without allocating objects. */
 export class SeriesCursor {
   readonly #bytes: Buffer;
-  /** Where the series begins in the request, and where it ends. */
+  /** The offsets in the request at which the current series begins and ends. */
   begin = 0;
   end: number;
   labelsBegin = 0;
   labelsEnd = 0;
-  /** The field that {@link SeriesCursor.nextField} has found; it begins with its tag. */
+  /** The tag and the offsets of the field that {@link SeriesCursor.nextField} found, tag included. */
   fieldTag = 0;
   fieldBegin = 0;
   fieldEnd = 0;
-  /** After the tag and the length of the field. */
+  /** The offset of the current field's content, after its tag and length. */
   #contentBegin = 0;
-  /** After the last number that was read. */
+  /** The offset just after the varint that was read last. */
   #at = 0;
 
   constructor(request: Uint8Array, offset: number = 0) {
@@ -191,21 +191,21 @@ export class SeriesCursor {
     return this.#bytes.toString("latin1", this.labelsBegin, this.labelsEnd);
   }
 
-  /** Whether the field is a sample or a histogram. */
+  /** Whether the current field is a sample or a native histogram. */
   get isSample(): boolean {
     return this.fieldTag === samplesTag || this.fieldTag === histogramsTag;
   }
 
-  /** The field without its tag and length. */
+  /** The bytes of the current field, without its tag and length. */
   get content(): Uint8Array {
     return this.#bytes.subarray(this.#contentBegin, this.fieldEnd);
   }
 
-  /** The timestamp of the sample or histogram. */
+  /** The timestamp of the current sample or native histogram. */
   get timeMillis(): number {
     const bytes = this.#bytes;
     const begin = this.#contentBegin;
-    // Hot: a value, and a time of six bytes, which is one from 1971 to 2109.
+    // Fast path for the usual sample: a value, then a timestamp of six bytes (years 1971 to 2109).
     if (this.fieldEnd - begin === 16 && bytes[begin] === valueTag && bytes[begin + 9] === timeTag) {
       const low =
         (bytes[begin + 10] ?? 0) |
@@ -227,7 +227,7 @@ export class SeriesCursor {
     return at === -1 ? 0 : int64At(bytes, at);
   }
 
-  /** Goes on to the next series. @returns False at the end of the request. */
+  /** Advances to the next series. @returns False at the end of the request. */
   next(): boolean {
     const bytes = this.#bytes;
     for (let at = this.end; at < bytes.length;) {
@@ -252,7 +252,7 @@ export class SeriesCursor {
     return false;
   }
 
-  /** Goes on to the next field after the labels. @returns False at the end of the series. */
+  /** Advances to the series' next field after its labels. @returns False at the end of the series. */
   nextField(): boolean {
     if (this.fieldEnd >= this.end) return false;
     this.fieldBegin = this.fieldEnd;
@@ -262,7 +262,7 @@ export class SeriesCursor {
     return true;
   }
 
-  /** Replaces what is in `samples` by the samples of the series. */
+  /** Replaces the contents of `samples` with the samples of the current series. */
   readSamples(samples: SeriesSamples): void {
     samples.clear();
     this.fieldEnd = this.labelsEnd;
@@ -275,7 +275,7 @@ export class SeriesCursor {
     }
   }
 
-  /** Where the value with this tag is in the field; -1 if it has none. The last one counts. */
+  /** The offset of the last value with this tag inside the current field; -1 if there is none. */
   #find(wanted: number): number {
     let found = -1;
     for (let at = this.#contentBegin; at < this.fieldEnd;) {
@@ -286,7 +286,7 @@ export class SeriesCursor {
     return found;
   }
 
-  /** The end of the field whose tag was just read. */
+  /** Returns the end offset of the field whose tag was just read. */
   #skip(tag: number): number {
     switch (tag & 7) {
       case 0:
@@ -303,7 +303,7 @@ export class SeriesCursor {
     }
   }
 
-  /** The low 28 bits of a varint, which is all of a tag or a length. Offsets stay small integers so. */
+  /** Reads the low 28 bits of a varint: enough for a tag or a length, and a small integer for V8. */
   #varint(begin: number): number {
     const bytes = this.#bytes;
     let at = begin;
@@ -318,7 +318,7 @@ export class SeriesCursor {
   }
 }
 
-/** How many samples and histograms a request holds. */
+/** The number of samples in a request, native histograms included. */
 export function countSamples(request: Uint8Array): number {
   const cursor = new SeriesCursor(request);
   let count = 0;
@@ -326,7 +326,7 @@ export function countSamples(request: Uint8Array): number {
   return count;
 }
 
-/** The request without the series whose keys are not wanted. Metadata stays. */
+/** Filters a request to the series for which `isWanted` is true. Metadata is kept. */
 export function withSeries(request: Uint8Array, isWanted: (key: SeriesKey) => boolean): Uint8Array {
   const cursor = new SeriesCursor(request);
   const parts: Uint8Array[] = [];
@@ -339,7 +339,7 @@ export function withSeries(request: Uint8Array, isWanted: (key: SeriesKey) => bo
   return begin === 0 ? request : Buffer.concat([...parts, request.subarray(begin)]);
 }
 
-/** The parts of a field whose content has a length. */
+/** Encodes a length-delimited protobuf field, as chunks to be concatenated. */
 export function fieldOf(tag: number, content: readonly Uint8Array[]): readonly Uint8Array[] {
   const length = content.reduce((sum, part) => sum + part.length, 0);
   const head = Buffer.allocUnsafe(1 + varintSize(length));
@@ -348,7 +348,7 @@ export function fieldOf(tag: number, content: readonly Uint8Array[]): readonly U
   return [head, ...content];
 }
 
-/** Three bytes of a varint as a number. */
+/** Decodes three bytes of a varint by joining the low seven bits of each. */
 function sevenBitsOf(bytes: number): number {
   return (bytes & 0x7f) | ((bytes >> 1) & 0x3f80) | ((bytes >> 2) & 0x1fc000);
 }
@@ -360,7 +360,7 @@ function int64At(bytes: Uint8Array, begin: number): number {
     value += (byte & 0x7f) * unit;
     if (byte < 0x80) return value;
   }
-  // Ten bytes: it is negative, and a number cannot hold its complement.
+  // A varint of ten bytes is negative. Its two's complement is too large for a double.
   let bits = 0n;
   for (let i = 9; i >= 0; i -= 1) bits = (bits << 7n) | BigInt((bytes[begin + i] ?? 0) & 0x7f);
   return Number(BigInt.asIntN(64, bits));
@@ -371,7 +371,7 @@ const timeTag = 0x10;
 const histogramTimeTag = 0x78;
 const markerBytes = Buffer.from("020000000000f07f", "hex");
 
-/** The tag and the length of a series. */
+/** The most bytes that the tag and the length of a series need. */
 const seriesHeadBytesMax = 9;
 
 function sampleBytes(timeMillis: number): number {

@@ -1,4 +1,4 @@
-/** Finds storage policies on which rules and receivers disagree. Neither is wrong by itself. */
+/** Warns of storage policies that only rules or only receivers name, which is valid but likely a mistake. */
 import {
   formatStoragePolicy,
   parseStoragePolicy,
@@ -12,17 +12,17 @@ import { type Receiver, shownName } from "./receiver.ts";
 /** The settings that decide which results go where. */
 export interface PolicyOptions {
   readonly receivers: readonly Receiver[];
-  /** Without it, mapping rules make no results. */
+  /** Whether `--originals` is `send`. Otherwise mapping rules produce no results. */
   readonly passesOriginals: boolean;
 }
 
-/** A sentence for each policy that only receivers have, or only rules in their newest versions. */
+/** One warning for each storage policy that a receiver names and no current rule produces, or the reverse. */
 export function policyWarnings(
   ruleSets: readonly RuleSet[],
   { receivers, passesOriginals }: PolicyOptions,
 ): readonly string[] {
   const named = new Set(receivers.flatMap(({ storagePolicies = [] }) => storagePolicies));
-  // Without receivers, the finest results are scraped.
+  // If there is no receiver, the finest results still count as used: they are served for scraping.
   const isFinestUsed =
     receivers.length === 0 || receivers.some((each) => each.storagePolicies === undefined);
   const offered = new Set<string>();
@@ -39,7 +39,8 @@ export function policyWarnings(
       unused.set(name, (unused.get(name) ?? new Set<string>()).add(rule));
     }
   }
-  // Aggregation rules have no retention, and go to all who name the length of their windows.
+  // Aggregation rules have no retention. Their results go to every policy whose window is their
+  // interval.
   const intervals = new Set(
     ruleSets.flatMap(({ aggregationRules = [] }) =>
       newest(aggregationRules).map(

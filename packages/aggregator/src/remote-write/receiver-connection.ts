@@ -7,7 +7,6 @@ import { type Clock, decodeSecret, type Timers, onAbort } from "@quorate/platfor
 import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
 import { type Receiver, tenantHeader, withoutSecrets } from "./receiver.ts";
 
-/** What a receiver responds with. */
 export interface ReceiverResponse {
   readonly status: number;
   readonly headers: http.IncomingHttpHeaders;
@@ -16,10 +15,10 @@ export interface ReceiverResponse {
 }
 
 /**
- * Posts to one receiver over connections that are kept.
+ * Posts requests to one receiver over keep-alive connections.
  *
- * It uses Node's own client rather than `fetch`, which takes a certificate, or a bound of the number
- * of connections, only from a further package.
+ * It uses Node's HTTP client, because `fetch` needs a further package for client certificates and for a
+ * limit on connections.
  */
 export class ReceiverConnection {
   readonly #receiver: Receiver;
@@ -42,8 +41,10 @@ export class ReceiverConnection {
   }
 
   /**
-   * @param tenant - Unless it is empty, it replaces the receiver's own header.
-   * @throws Error if a file cannot be read, or there was no response.
+   * Posts one request and returns the response, with credentials removed from its text.
+   *
+   * @param tenant - Sent as `X-Scope-OrgID` in place of a configured header, unless it is empty.
+   * @throws Error if a file with credentials cannot be read, or there was no response.
    */
   async post(
     body: Uint8Array,
@@ -88,7 +89,10 @@ export class ReceiverConnection {
     );
   }
 
-  /** Files are read again from time to time, since certificates and tokens are replaced. */
+  /**
+   * The HTTP agent and credentials. Their files are read again regularly, as certificates and tokens
+   * rotate.
+   */
   #currentAccess(): Promise<Access> {
     const now = this.#clock.monotonicMillis();
     if (this.#access === undefined || now >= this.#readAgainMillis) {
@@ -127,7 +131,7 @@ export class ReceiverConnection {
 
 interface Access {
   readonly agent: http.Agent;
-  /** Says whether the connections of the agent are still right. */
+  /** The agent's options as JSON. The agent and its connections are reused while these stay the same. */
   readonly identity: string;
   readonly authorization: string | undefined;
 }
@@ -189,7 +193,7 @@ async function readSecret(path: string, kind: "password" | "token"): Promise<str
   return secret;
 }
 
-/** Node would send the user of a URL in a header of its own. */
+/** Removes user and password from a URL. Node would turn them into an Authorization header of its own. */
 function withoutAuth(url: string): URL {
   const bare = new URL(url);
   bare.username = "";
@@ -198,7 +202,7 @@ function withoutAuth(url: string): URL {
 }
 
 const readAgainMillis = 10_000;
-/** Connections that nobody uses are closed after it, also those with a certificate of before. */
+/** Idle connections are closed after this time, including those opened with a replaced certificate. */
 const idleMillis = 5 * 60 * 1000;
-/** Prometheus may name each series of a request. */
+/** The most bytes read of a response. It is large because Prometheus may list every rejected series. */
 const responseBytesMax = 4 * 1024 * 1024;

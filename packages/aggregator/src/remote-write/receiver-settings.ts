@@ -1,4 +1,4 @@
-/** The receivers as flags and the configuration file give them. */
+/** Reads the receivers from flags and from the configuration file. */
 import { messageOf, redactUrl } from "@quorate/platform";
 import {
   count,
@@ -18,7 +18,7 @@ import { checkReceiver, type Receiver, receiverName } from "./receiver.ts";
 
 type Texts<Key extends string> = Readonly<Record<Key, string | undefined>>;
 
-/** What both flags and a section of the file can say of a receiver. */
+/** The settings of a receiver that exist both as flags and in the configuration file. */
 interface Shared extends Texts<
   | "bearerToken"
   | "bearerTokenFile"
@@ -33,7 +33,7 @@ interface Shared extends Texts<
   readonly headers: readonly string[];
 }
 
-/** One item of `remote-write`. */
+/** One item of the list `remote-write` in the configuration file. */
 interface Section extends Shared, Texts<"url" | "name" | "serverName"> {
   readonly skipVerify: boolean;
   readonly timeoutMillis: number | undefined;
@@ -49,10 +49,13 @@ interface ReceiverValues {
   readonly remoteWrite: readonly Section[];
 }
 
-/** Their keys differ from those of the connection to the store. */
+/**
+ * The values of the `--remote-write-*` flags. The prefix keeps their keys apart from the store's
+ * settings.
+ */
 type FlagValues = { readonly [Key in keyof Shared as `receiver.${Key}`]: Shared[Key] };
 
-/** Stands for samples without a tenant in `tenants`. No tenant can have this name. */
+/** The entry of `tenants` that selects samples without a tenant. It is not a valid tenant name. */
 const noTenant = "<none>";
 
 const file = (flag: string, help: string): Setting<string | undefined> =>
@@ -67,35 +70,35 @@ const shared: Settings<Shared> = {
     }),
     takesMap: true,
   },
-  bearerToken: text({ flag: "bearer-token", help: "token for the receivers" }),
-  bearerTokenFile: file("bearer-token-file", "file with that token"),
+  bearerToken: text({ flag: "bearer-token", help: "bearer token for the receivers" }),
+  bearerTokenFile: file("bearer-token-file", "file with the bearer token"),
   user: text({
     flag: "user",
     placeholder: "NAME",
     help: "user for basic authentication at the receivers",
   }),
-  password: text({ flag: "password", help: "password of that user" }),
-  passwordFile: file("password-file", "file with that password"),
+  password: text({ flag: "password", help: "password for basic authentication" }),
+  passwordFile: file("password-file", "file with the password for basic authentication"),
   caFile: file("cacert", "CA certificates that the receivers are verified with"),
   certFile: file("cert", "client certificate for the receivers"),
-  keyFile: file("key", "key of that certificate"),
+  keyFile: file("key", "key of the client certificate"),
   tenantLabel: text({
     flag: "tenant-label",
     placeholder: "LABEL",
-    help: "label that gets the tenant, for receivers that ignore X-Scope-OrgID",
+    help: "label in which to send the tenant, for receivers that ignore X-Scope-OrgID",
   }),
 };
 
 const section: Settings<Section> = {
-  url: { ...text({ help: "where samples are posted" }), isRequired: true },
-  name: text({ help: "tells it from other receivers with this URL" }),
+  url: { ...text({ help: "URL of the remote-write endpoint" }), isRequired: true },
+  name: text({ help: "name that distinguishes receivers with the same URL" }),
   ...shared,
-  serverName: text({ help: "the name in its certificate" }),
+  serverName: text({ help: "name expected in the receiver's certificate" }),
   skipVerify: toggle({ flag: "insecure-skip-verify", help: "accepts any certificate" }),
-  timeoutMillis: duration({ flag: "timeout", range: ["1ms", "1h"], help: "of a request" }),
-  parallelRequests: count({ help: "requests at a time" }),
+  timeoutMillis: duration({ flag: "timeout", range: ["1ms", "1h"], help: "timeout of each request" }),
+  parallelRequests: count({ help: "most concurrent requests" }),
   storagePolicies: {
-    ...list({ help: "it gets the results with one of these" }, (items) => {
+    ...list({ help: "send only the results with one of these storage policies" }, (items) => {
       try {
         for (const item of items) parseStoragePolicy(item);
         return undefined;
@@ -105,9 +108,9 @@ const section: Settings<Section> = {
     }),
     insteadOfEmpty: "at least one, such as 1m:40d; leave the key out for the finest results",
   },
-  originals: parsed(parseBoolean, "true or false", { help: "whether it gets originals" }),
+  originals: parsed(parseBoolean, "true or false", { help: "whether to send pass-through samples" }),
   tenants: {
-    ...list({ help: "it gets only these" }),
+    ...list({ help: "send only the samples of these tenants" }),
     insteadOfEmpty: `at least one tenant, or ${noTenant}; leave the key out for all tenants`,
   },
 };
@@ -117,7 +120,7 @@ const flagOf = <Value>(setting: Setting<Value>, name = setting.flag): Setting<Va
   flag: `remote-write-${name}`,
 });
 
-/** {@link withReceivers} combines their values. */
+/** All settings about receivers. {@link withReceivers} turns their values into {@link Receiver}s. */
 export const receiverSettings: Settings<ReceiverValues & FlagValues> = {
   remoteWriteUrl: list({
     help: "receivers of the results, separated by commas, or none; required without remote-write",
@@ -143,7 +146,7 @@ interface Receivers {
   readonly storagePolicies: readonly string[];
 }
 
-/** Replaces the values of {@link receiverSettings} by the receivers. */
+/** Replaces the values of {@link receiverSettings} with the receivers that they describe. */
 export function withReceivers<Values extends ReceiverValues & FlagValues>(
   values: Values,
   problems: string[],
@@ -208,7 +211,7 @@ export function withReceivers<Values extends ReceiverValues & FlagValues>(
   return { ...rest, receivers: [...receivers.values()], storagePolicies: [...new Set(policies)] };
 }
 
-/** @throws Error that shows no secret. */
+/** Builds and validates a receiver. @throws Error, whose message has no credentials. */
 function toReceiver(given: Shared & Partial<Section>): Receiver {
   const { url = "", user, password, passwordFile, storagePolicies = [], tenants = [] } = given;
   const fail = (problem: string): never => {
@@ -267,7 +270,7 @@ function toReceiver(given: Shared & Partial<Section>): Receiver {
 
 type Present<Values> = { readonly [Key in keyof Values]?: Exclude<Values[Key], undefined> };
 
-/** Leaves out what is undefined. */
+/** Copies an object without its undefined properties. */
 function toPresent<Values extends object>(values: Values): Present<Values> {
   return Object.fromEntries(
     Object.entries(values).filter(([, value]) => value !== undefined),

@@ -3,56 +3,59 @@ import { unescape } from "node:querystring";
 import { redactUrl } from "@quorate/platform";
 import { convertedPolicy, type Destination } from "../model/destination.ts";
 
-/** Who takes the results, by Prometheus' remote write, and how to reach it. */
+/** A remote-write endpoint that gets the results, and the settings for reaching it. */
 export interface Receiver {
   /**
-   * Such as `http://prometheus:9090/api/v1/write`. A user and a password in it are sent as basic
-   * authentication.
+   * The endpoint, such as `http://prometheus:9090/api/v1/write`. A user and a password in the URL are
+   * sent as basic authentication.
    */
   readonly url: string;
-  /** Tells it from other receivers with the same URL. */
+  /** A name that distinguishes receivers with the same URL. */
   readonly name?: string;
-  /** Sent with each request. An `X-Scope-OrgID` among them is that of samples without a tenant. */
+  /** Extra headers for each request. An `X-Scope-OrgID` here applies only to samples without a tenant. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly basicAuth?: { readonly user: string; readonly password: string };
   readonly basicAuthFile?: { readonly user: string; readonly passwordFile: string };
   readonly bearerToken?: string;
-  /** Read again every few seconds, as are all other files. */
+  /** A file with the bearer token. Like all files here, it is read again every few seconds. */
   readonly bearerTokenFile?: string;
   readonly tls?: ReceiverTls;
   /** How long a request may take. @default 30,000 */
   readonly timeoutMillis?: number;
-  /** How many requests, and connections, there are at a time. @default 4 */
+  /** The most concurrent requests, and so connections. @default 4 */
   readonly parallelRequests?: number;
-  /** It gets the results with one of these, as `formatStoragePolicy` prints them. @default the finest */
+  /**
+   * The receiver gets only results with one of these storage policies, written as by
+   * `formatStoragePolicy`. By default it gets the results of each rule's finest window.
+   */
   readonly storagePolicies?: readonly string[];
-  /** Whether it gets samples that are passed on. @default true unless it has storage policies */
+  /** Whether the receiver gets pass-through samples. @default true unless it has storage policies */
   readonly originals?: boolean;
-  /** It gets only these tenants; an empty text stands for none. @default all */
+  /** The tenants whose samples the receiver gets; "" stands for samples without a tenant. @default all */
   readonly tenants?: readonly string[];
-  /** A label that gets the tenant, instead of the header. */
+  /** If set, the tenant is sent in a label of this name instead of the header `X-Scope-OrgID`. */
   readonly tenantLabel?: string;
 }
 
-/** Names the tenant of a request, as for Mimir and Cortex. */
+/** The header that names the tenant of a request, as in Mimir and Cortex. */
 export const tenantHeader = "X-Scope-OrgID";
 
-/** Whether a receiver gets what has this destination. */
+/** Whether a receiver gets the samples with this destination, given its tenants and storage policies. */
 export function isMeantFor(
   receiver: Receiver,
   destination: Destination,
-  isOriginal: boolean,
+  isPassThrough: boolean,
 ): boolean {
   const { tenants, storagePolicies, originals = storagePolicies === undefined } = receiver;
   if (tenants?.includes(destination.tenant) === false) return false;
-  if (isOriginal || destination.storagePolicies.includes(convertedPolicy)) return originals;
+  if (isPassThrough || destination.storagePolicies.includes(convertedPolicy)) return originals;
   if (storagePolicies === undefined) return destination.isFinest;
   return destination.storagePolicies.some((policy) => storagePolicies.includes(policy));
 }
 
 /**
- * What its progress is recorded under: its URL without the password, since many services tell tenants
- * by the user or the query, and its name.
+ * The key under which a receiver's progress is recorded: its URL without the password, plus its name.
+ * The user and the query are kept, because many services identify tenants by them.
  */
 export function receiverName({ url, name }: Receiver): string {
   const parsed = new URL(url);
@@ -61,24 +64,24 @@ export function receiverName({ url, name }: Receiver): string {
   return parsed.href;
 }
 
-/** What the log, the status and metrics call it. */
+/** The receiver's name in logs, the status and metrics. It has no credentials. */
 export function shownName({ url, name }: Receiver): string {
   return name === undefined ? redactUrl(url) : `${redactUrl(url)} (${name})`;
 }
 
-/** Files are in PEM. */
+/** The TLS settings for a receiver. All files are in PEM format. */
 export interface ReceiverTls {
-  /** Who signs the receiver's certificate. @default those that Node trusts */
+  /** The CA certificates that verify the receiver. @default those that Node trusts */
   readonly caFile?: string;
   readonly certFile?: string;
   readonly keyFile?: string;
   /** The name in the receiver's certificate. @default the host of the URL */
   readonly serverName?: string;
-  /** Takes any certificate. @default false */
+  /** Whether to accept any certificate. @default false */
   readonly skipVerify?: boolean;
 }
 
-/** @throws Error that says what is wrong and what would be right. */
+/** Validates a receiver's settings. @throws Error that says what is wrong and what would be right. */
 export function checkReceiver(receiver: Receiver): void {
   const {
     url,
@@ -92,7 +95,8 @@ export function checkReceiver(receiver: Receiver): void {
   const { timeoutMillis = 1, parallelRequests = 1 } = receiver;
   const parsed = URL.canParse(url) ? new URL(url) : undefined;
   const fail = (problem: string): never => {
-    // A comma in a password cuts a list of URLs there.
+    // A comma in a password splits a list of URLs, so an invalid URL may end in half a password. Hide
+    // it.
     const shown =
       parsed === undefined ? redactUrl(url).replace(/:(?!\/\/).*/s, ":…") : redactUrl(url);
     throw new Error(`Cannot send to receiver "${shown}": ${problem}`);
@@ -138,7 +142,7 @@ export function checkReceiver(receiver: Receiver): void {
 
 const ownHeaders = /^(content-(encoding|length|type)|transfer-encoding)$/i;
 
-/** A text of the receiver, such as an error that repeats the request, without the credentials. */
+/** Masks the receiver's credentials in a text from it, such as an error that echoes the request. */
 export function withoutSecrets(text: string, receiver: Receiver, authorization = ""): string {
   const { password, search, searchParams } = new URL(receiver.url);
   const [scheme, token = ""] = authorization.split(" ");
@@ -148,7 +152,7 @@ export function withoutSecrets(text: string, receiver: Receiver, authorization =
     ...[search.slice(1), password, unescape(password), ...searchParams.values()],
     ...Object.values(receiver.headers ?? {}),
   ];
-  // Shorter values are no secrets, and would be found in every word.
+  // Values under six characters are hardly secrets, and masking them would garble ordinary words.
   return secrets
     .filter((secret) => secret.length >= 6)
     .reduce((shown, secret) => shown.replaceAll(secret, "xxxxx"), text);

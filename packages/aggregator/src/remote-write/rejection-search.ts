@@ -1,53 +1,56 @@
 /**
- * Saves the other samples of a request that a receiver has rejected as a whole.
+ * Delivers the good samples of a request that a receiver has rejected as a whole.
  *
- * The samples are sorted by time and sent in eight parts; a part that is rejected is split again. One
- * rejected sample among 2,000 takes four splits, or 29 requests. Splitting goes on for as long
- * as it saves samples, and stops after a few splits in a row without a part that was accepted.
+ * The samples are sorted by timestamp and sent in eight parts, and a rejected part is split again. One
+ * bad sample among 2,000 takes four splits, or 29 requests. Splitting stops after a few splits in a row
+ * in which no part was accepted.
  *
- * A part that may not be split gets a last chance: one of its samples is sent alone, and if that is
- * accepted, splitting goes on. Each sample that was saved pays for one such request. Where the cause is
- * unknown, each eighth of the request gets one anyway. So a run of bad series does not cost the good
- * ones elsewhere, and a receiver that rejects everything gets about 32 requests.
+ * A part that may not be split further gets a last chance: one of its samples is sent alone, and if that
+ * is accepted, splitting resumes. The search may make one such attempt for each sample that it has
+ * delivered. If the cause of the rejection is unknown, each eighth of the request gets one attempt in
+ * any case. So a run of bad series does not lose the good ones elsewhere, and a receiver that rejects
+ * everything gets about 32 requests.
  *
- * After a change of the leader, the receiver has the older samples already and rejects those. The
- * caller then allows many more splits. Beyond them, a part is given up only if its newest sample is
- * rejected: the receiver has even the one after that.
+ * After a change of leader, the receiver already has the older samples and rejects them. The caller then
+ * allows many more splits. When those are used up, a part is given up only if even its newest sample is
+ * rejected.
  */
 import { type Group, groupsOf, isSample, type Point } from "./request-points.ts";
 import type { Rejected } from "./response.ts";
 
-/** What a search works with. */
 export interface SearchDependencies {
-  /** Sends points until they are accepted or rejected. */
+  /** Sends points as one request. @returns The rejection, or undefined if they were accepted. */
   send(points: readonly Point[]): Promise<Rejected | undefined>;
-  /** Whether a part may be split. @param failures - Splits since a part was last accepted. */
+  /** Whether a rejected part may be split. `failures` counts the splits since a part was last accepted. */
   maySplit(rejected: Rejected, failures: number): boolean;
-  /** Whether another leader may have sent some of them. */
+  /** Whether a previous leader may already have sent some of the samples. */
   readonly isRepeated: boolean;
-  /** Called once for each sample. */
+  /** Reports samples as accepted or finally rejected. Each sample is reported exactly once. */
   count(samples: number, rejected: Rejected | undefined): void;
 }
 
-/** Splits that lead to one sample among 4,096. */
+/** The number of eight-way splits that isolate one sample among 4,096. */
 export const splitsPerSearch = 4;
 
 const partsPerSplit = 8;
 
-/** See the head of the file. @returns How many samples were accepted. */
+/** Resends a rejected request in ever smaller parts. @returns How many samples were accepted. */
 export async function searchRejected(
   points: readonly Point[],
   rejection: Rejected,
   { send, maySplit, isRepeated, count }: SearchDependencies,
 ): Promise<number> {
   const all = groupsOf(points).sort(([a], [b]) => a.timeMillis - b.timeMillis || 0);
-  // A part must not overtake an older one with the same series. Otherwise the newest parts are the
-  // most promising, and are split first.
+  // If a series has several samples, parts must be finished oldest first. Otherwise the newest parts are
+  // split first, because they are the most likely to be accepted.
   const isOrdered = hasSeriesTwice(all);
   const postponed: (readonly [readonly Group[], Rejected])[] = [];
   const tried = new Set<readonly Group[]>();
   let [failures, saved] = [0, 0];
-  /** Prometheus rejects every sample up to this time, whatever its series. */
+  /**
+   * The newest timestamp rejected as out of bounds. Prometheus rejects all samples up to it, in any
+   * series.
+   */
   let outOfBoundsMillis = -Infinity;
 
   const sendPart = async (part: readonly Group[]): Promise<Rejected | undefined> => {
@@ -59,19 +62,22 @@ export async function searchRejected(
     return undefined;
   };
 
-  /** The last chance. @returns The other samples, if one was accepted. */
+  /** Sends one sample of a part alone. @returns The rest of the part if that sample was accepted. */
   const tryOne = async (groups: readonly Group[], { cause }: Rejected) => {
     const isFree = cause === "other" && groups.length > all.length / (2 * partsPerSplit);
     if (tried.has(groups) || (!isFree && tried.size >= saved)) return undefined;
     tried.add(groups);
-    // The oldest of its series, so that it overtakes none.
+    // Pick the oldest sample of the middle series, so that no older sample becomes out of order.
     const middle = groups[groups.length >> 1]?.[0].key;
     const index = groups.findIndex(([{ key }]) => key === middle);
     const outcome = await sendPart(groups.slice(index, index + 1));
     return outcome === undefined ? groups.toSpliced(index, 1) : undefined;
   };
 
-  /** @returns Whether its samples have been counted. */
+  /**
+   * Splits a rejected part and sends the pieces. @returns False if it gave up; the caller then counts
+   * the part.
+   */
   const split = async (groups: readonly Group[], rejected: Rejected): Promise<boolean> => {
     const lastMillis = groups.at(-1)?.[0].timeMillis ?? -Infinity;
     if (rejected.cause === "out-of-bounds") {

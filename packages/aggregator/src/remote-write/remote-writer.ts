@@ -23,45 +23,46 @@ import { withTenantLabel } from "./tenant-label.ts";
 import { histogramsTag } from "../model/write-request.ts";
 import { toVersion2 } from "./write-request-2.ts";
 
-/** What a {@link RemoteWriter} needs from outside. */
 export type RemoteWriterDependencies = RequestSenderDependencies;
 
-/** What has become of samples. */
+/** The numbers of samples that a receiver accepted and rejected. */
 export interface SendResult {
-  /** Samples that the receiver has accepted. */
   readonly accepted: number;
-  /** Samples that a new leader sent again, and for which it has that time or a later one already. */
+  /**
+   * Samples that a new leader resent, and that were rejected as duplicates or out of order. They are no
+   * loss.
+   */
   readonly repeated: number;
-  /** The other samples that it has rejected for good. */
+  /** All other samples that the receiver rejected for good, by cause. */
   readonly refused: Readonly<Record<RefusalCause, number>>;
 }
 
-/** What a {@link RemoteWriter} has done since it began. */
+/** The totals of a {@link RemoteWriter} since its start, and the health of its receiver. */
 export interface RemoteWriterStatus extends SendResult, ReceiverHealth {
-  /** Without user and password. */
+  /** The receiver's URL without credentials, followed by its name if it has one. */
   readonly url: string;
 }
 
-/** One call of {@link RemoteWriter.send}. */
+/** The state of one call of {@link RemoteWriter.send}. */
 interface Sending {
   readonly signal: AbortSignal;
   readonly isPassThrough: boolean;
   readonly isRepeated: boolean;
   readonly tally: Tally;
-  /** Whether version 2 is worth a try. */
-  knowsVersion2: boolean;
-  /** Small requests that were called too large, since one was accepted. */
+  /** False once an attempt with remote write 2.0 has failed; it is not tried again for this flush. */
+  mayTryVersion2: boolean;
+  /** The number of tiny requests rejected as too large since a request was last accepted. */
   smallRejections: number;
 }
 
 /**
- * Sends flushes to one receiver: the requests whose destination it has.
+ * Sends flushes to one receiver, skipping the requests that are meant for other receivers.
  *
- * Prometheus stores nothing of a request if it rejects one sample. After another leader has taken
- * over, that happens to samples that its predecessor had already sent. So a request that is rejected
- * is sent again in version 2 of the protocol, by which the receiver stores the others. If it does not
- * know that version, the rejected samples are searched for; see `rejection-search.ts`. A request that
- * is too large is split until it fits; see `request-size.ts`.
+ * Prometheus stores nothing of a request if it rejects one sample. After a change of leader, it rejects
+ * the samples that the previous leader had sent. So a rejected request is resent as remote write 2.0, of
+ * which the receiver stores the valid samples. If the receiver does not support 2.0, the request is
+ * resent in parts; see `rejection-search.ts`. A request that is too large is split until it fits; see
+ * `request-size.ts`.
  */
 export class RemoteWriter {
   readonly #receiver: Receiver;
@@ -70,14 +71,18 @@ export class RemoteWriter {
   readonly #total = new Tally();
   readonly #sizeLimit: SizeLimit;
   /**
-   * Causes that are unknown, such as a limit of series, may last. After a search that saved nothing,
-   * single samples are tried until one is accepted, or until this time of the monotonic clock.
+   * Until this monotonic time, requests rejected for an unknown cause are not split; only single samples
+   * are tried. Such a cause, like a series limit, may last. A search that delivered nothing begins the
+   * pause, and any accepted sample ends it.
    */
   #searchAgainMillis = -Infinity;
-  /** Splits for originals that another leader may have sent: enough for 17,000 rejected samples. */
+  /**
+   * The budget of splits for pass-through samples that a new leader resends: enough for 17,000
+   * rejections.
+   */
   readonly #repeatSplits = new Allowance(2_500, 600_000);
   readonly #warnings = new Allowance(1, 60_000);
-  /** The first tenant that was sent; null once there was a second one. */
+  /** The only tenant sent so far; undefined before the first request, and null once there were two. */
   #onlyTenant: string | null | undefined;
 
   /** @throws Error if the settings cannot be right. */
@@ -86,7 +91,7 @@ export class RemoteWriter {
     this.#receiver = receiver;
     this.#dependencies = dependencies;
     this.#sizeLimit = new SizeLimit(dependencies.clock);
-    // Only those can be held up by another one.
+    // Only tenants that this receiver gets in the header can be blocked by another tenant's failures.
     const tenants = (): readonly string[] =>
       [...(dependencies.tenants?.() ?? [])].filter(
         (tenant) =>
@@ -95,7 +100,7 @@ export class RemoteWriter {
     this.#sender = new RequestSender(receiver, { ...dependencies, tenants });
   }
 
-  /** See {@link receiverName}. Not for showing. */
+  /** The key under which this receiver's progress is recorded. It may hold secrets, so do not log it. */
   get name(): string {
     return receiverName(this.#receiver);
   }
@@ -105,11 +110,10 @@ export class RemoteWriter {
   }
 
   /**
-   * Sends a flush, and tries again until the receiver has taken it.
+   * Sends a flush, and retries until every sample was either accepted or rejected for good.
    *
-   * @param options - `isRepeated`: the receiver may have a part of it from another leader.
-   * @returns When every sample was either accepted or rejected for good.
-   * @throws The reason of the signal when it aborts. Any part may have arrived then.
+   * @param options - `isRepeated`: a previous leader may have sent part of the flush already.
+   * @throws The signal's reason when it aborts. Any part of the flush may have arrived by then.
    */
   async send(
     flush: Flush,
@@ -131,7 +135,7 @@ export class RemoteWriter {
       isPassThrough,
       isRepeated,
       tally,
-      knowsVersion2: true,
+      mayTryVersion2: true,
       smallRejections: 0,
     };
     const work = async (): Promise<void> => {
@@ -150,12 +154,15 @@ export class RemoteWriter {
     return tally.result();
   }
 
-  /** Ends the connections. */
+  /** Closes the connections to the receiver. */
   close(): void {
     this.#sender.close();
   }
 
-  /** Moves the tenant into a label, if the receiver has one for it. */
+  /**
+   * Moves the request's tenant into a label if the receiver has a tenant label. Otherwise, warns of
+   * mixing.
+   */
   #addressed(request: QueuedRequest): QueuedRequest {
     const { destination } = request;
     const { tenantLabel, url } = this.#receiver;
@@ -203,7 +210,7 @@ export class RemoteWriter {
       await this.#deliver({ destination, body: encodePoints(others) }, sending);
   }
 
-  /** @returns False if it cannot be split; nothing was sent then. */
+  /** Splits a request and sends the parts. @returns False, with nothing sent, if it cannot be split. */
   async #deliverInParts(request: QueuedRequest, count: number, sending: Sending): Promise<boolean> {
     const { destination } = request;
     const parts = splitRequest(plainBody(request), count);
@@ -212,7 +219,7 @@ export class RemoteWriter {
     return true;
   }
 
-  /** Sends a request that was too large in halves. */
+  /** Resends in halves a request that the receiver rejected as too large. */
   async #shrink(request: QueuedRequest, rejected: Rejected, sending: Sending): Promise<void> {
     const sizeBytes = plainSizeOf(request);
     if (sending.smallRejections < smallRejectionsMax) {
@@ -224,7 +231,7 @@ export class RemoteWriter {
     this.#count(sending, samplesOf(request), rejected);
   }
 
-  /** Has the receiver store what it does not reject. */
+  /** Delivers the valid samples of a rejected request: by remote write 2.0, or else by splitting it. */
   async #rescue(
     { destination }: QueuedRequest,
     points: readonly Point[],
@@ -234,7 +241,7 @@ export class RemoteWriter {
     const { signal } = sending;
     const { clock } = this.#dependencies;
     const samples = points.filter(isSample).length;
-    if (samples > 1 && sending.knowsVersion2) {
+    if (samples > 1 && sending.mayTryVersion2) {
       const body = toVersion2(encodePoints(points));
       const causes = await this.#sender.sendVersion2(
         outgoing({ destination, body }, sending),
@@ -246,7 +253,7 @@ export class RemoteWriter {
         if (causes.size > 0) this.#warn(rejection, sending);
         return;
       }
-      sending.knowsVersion2 = false;
+      sending.mayTryVersion2 = false;
     }
     const isPaused = (): boolean => clock.monotonicMillis() < this.#searchAgainMillis;
     const saved = await searchRejected(points, rejection, {
@@ -260,7 +267,7 @@ export class RemoteWriter {
       count: (count, rejected) => this.#count(sending, count, rejected),
       maySplit: ({ cause }, failures) => {
         const nowMillis = clock.monotonicMillis();
-        // Single samples are tried in place of the last split.
+        // For an unknown cause, allow one split less: the search tries single samples instead.
         if (cause === "other") return !isPaused() && failures < splitsPerSearch - 1;
         if (failures < splitsPerSearch) return true;
         return sending.isRepeated && (!sending.isPassThrough || this.#repeatSplits.take(nowMillis));
@@ -286,7 +293,7 @@ export class RemoteWriter {
 
   #warn({ cause, reason }: Rejected, { isRepeated }: Sending): void {
     const { clock, logger } = this.#dependencies;
-    // Expected after a change of the leader, and no loss.
+    // Out-of-order rejections are expected after a change of leader, and lose nothing.
     if (isRepeated && cause === "out-of-order") return;
     if (!this.#warnings.take(clock.monotonicMillis())) return;
     logger.warn("The receiver rejects samples, which are dropped", {
@@ -304,15 +311,15 @@ function isHistogram({ tag }: Point): boolean {
   return tag === histogramsTag;
 }
 
-/** A sample that a receiver finds too new is worth waiting for if it is less ahead than this. */
+/** A pass-through sample rejected as too new is retried, unless it is this far ahead of our own clock. */
 const aheadMillis = 60_000;
 
 const searchPauseMillis = 60_000;
-/** A receiver that calls so many single samples of this size too large accepts no size. */
+/** After this many tiny requests were rejected as too large, splitting stops: no size would be accepted. */
 const smallRejectionsMax = 8;
 const smallBytes = 1024;
 
-/** Allows something so often in each period. */
+/** A rate limit that allows `count` events in each period. */
 class Allowance {
   readonly #count: number;
   readonly #periodMillis: number;
@@ -334,7 +341,7 @@ class Allowance {
   }
 }
 
-/** Counts samples by what became of them. */
+/** Counts samples as accepted, repeated or rejected. */
 class Tally {
   #accepted = 0;
   #repeated = 0;

@@ -8,15 +8,14 @@ import { SeriesCursor, SeriesSamples } from "../model/write-request.ts";
 export const latestContentType = "text/plain; version=0.0.4; charset=utf-8";
 
 /**
- * Writes the last value of each series with its time, for those who scrape results instead of
- * receiving them. Other work goes on between the slices.
+ * Renders the last result of each output series in Prometheus' text format, with its timestamp, for
+ * scraping. It yields to the event loop between chunks.
  *
- * This format knows only ASCII letters, digits and underscores in names: other characters become
- * underscores, as Prometheus does it. It has no native histograms, so those are left out.
+ * The format allows only ASCII letters, digits and underscores in names, so other characters become
+ * underscores, as in Prometheus. Native histograms and stale series are left out.
  *
- * @param flushes - The last one of each window length. Of a series in several, the newest value
- *   counts.
- * @param tenant - Whose results are written: those of the finest windows, unless they have ended.
+ * @param flushes - The last flush of each window length. If a series is in several, the newest counts.
+ * @param tenant - The tenant whose results are rendered. Only those of the finest windows are.
  * @example
  * ```ts
  * response.writeHead(200, { "content-type": latestContentType });
@@ -35,7 +34,7 @@ export async function* renderLatest(
     .flatMap((flush) => flush.requests.map(decodeQueued))
     .filter(({ destination }) => destination.isFinest && destination.tenant === tenant)
     .map(plainBody);
-  // All series of a metric have to follow each other.
+  // The text format requires all series of a metric to be adjacent.
   const metrics = new Map<string, Place[]>();
   const seen = new Set<SeriesKey>();
   for (const request of requests) {

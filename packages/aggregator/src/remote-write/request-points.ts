@@ -1,7 +1,7 @@
 /**
- * Takes requests apart into their samples, histograms and exemplars, and puts those together in
- * another order. Each keeps its bytes. This makes objects, so it is for requests that came out of
- * order or were rejected.
+ * Splits requests into points (samples, histograms and exemplars), and builds new requests from points,
+ * whose bytes stay unchanged. It allocates an object for each point, so it is used only for requests
+ * that arrived out of order or were rejected.
  */
 import { varintSize, writeVarint } from "@quorate/encoding";
 import type { SeriesKey } from "@quorate/samples";
@@ -15,22 +15,22 @@ import {
   withSeries,
 } from "../model/write-request.ts";
 
-/** A field of a series other than a label. */
+/** One encoded sample, native histogram or exemplar of a series. */
 export interface Point {
   readonly key: SeriesKey;
   readonly tag: number;
-  /** An exemplar has the time of the sample before it, so that it never overtakes that. */
+  /** The timestamp. An exemplar gets that of the preceding sample, so that sorting keeps it behind it. */
   readonly timeMillis: number;
-  /** With the tag and the length. */
+  /** The protobuf field, including its tag and length. */
   readonly bytes: Uint8Array;
 }
 
-/** Whether it is a sample or a histogram. */
+/** Whether a point is a sample or a native histogram, and not an exemplar. */
 export function isSample({ tag }: Point): boolean {
   return tag === samplesTag || tag === histogramsTag;
 }
 
-/** The points of a request, in its order. They are views of it. */
+/** The points of a request, in order. They share its memory. */
 export function pointsOf(request: Uint8Array): Point[] {
   const points: Point[] = [];
   const lastMillis = new Map<SeriesKey, number>();
@@ -57,7 +57,7 @@ export function pointsOf(request: Uint8Array): Point[] {
 /** A sample with the exemplars that follow it. */
 export type Group = [Point, ...Point[]];
 
-/** The points in groups, in their order. */
+/** Groups each sample with its exemplars, keeping the order of the samples. */
 export function groupsOf(points: readonly Point[]): Group[] {
   const groups: Group[] = [];
   const last = new Map<string, Group>();
@@ -73,17 +73,17 @@ export function groupsOf(points: readonly Point[]): Group[] {
   return groups;
 }
 
-/** What a request has besides series, as a request; usually empty. */
+/** A request with only the metadata of the given one; usually empty. */
 export function metadataOf(request: Uint8Array): Uint8Array {
   return withSeries(request, () => false);
 }
 
-/** One request with these points. Those of a series stay in their order. */
+/** Encodes points as one request. The points of each series keep their order. */
 export function encodePoints(points: readonly Point[]): Uint8Array {
   return encode([...bySeries(points).values()].flatMap(messagesOf));
 }
 
-/** Requests of the usual size, with no series in two of them. */
+/** Encodes series as requests within the usual size limits. No series is split between two requests. */
 export function encodeRequests(series: Iterable<readonly Point[]>): readonly Uint8Array[] {
   const requests: Uint8Array[] = [];
   let messages: Message[] = [];
@@ -111,15 +111,18 @@ function bySeries(points: readonly Point[]): Map<SeriesKey, Point[]> {
   return series;
 }
 
-/** A `TimeSeries`. */
+/** A protobuf `TimeSeries` message that is being built. */
 interface Message {
   readonly key: SeriesKey;
   readonly fields: Uint8Array[];
-  /** Of its content. */
+  /** The size of the message in bytes, without its own tag and length. */
   length: number;
 }
 
-/** Receivers store the samples of a message before its histograms, so one after those begins another. */
+/**
+ * Puts the points of one series into messages. Receivers store a message's floats before its histograms,
+ * so a float that follows a histogram begins a new message.
+ */
 function messagesOf(points: readonly Point[]): readonly Message[] {
   const messages: Message[] = [];
   let message: Message | undefined;

@@ -19,45 +19,50 @@ import {
   type Rejected,
 } from "./response.ts";
 
-/** What a {@link RequestSender} needs from outside. */
 export interface RequestSenderDependencies {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
-  /** Tenants that have sent samples lately. A tenant is given up only if another one is accepted. */
+  /**
+   * The tenants that wrote lately. A failing tenant's samples are dropped only if one of these is
+   * accepted.
+   */
   readonly tenants?: () => Iterable<string>;
 }
 
-/** How a receiver is doing. */
+/** The recent successes and failures of requests to a receiver. */
 export interface ReceiverHealth {
-  /** Requests that were sent again. */
+  /** The number of retries so far. */
   readonly retries: number;
-  /** Whether the receiver accepts nothing at present, or nothing of one tenant. */
+  /** Whether requests to the receiver are currently failing, for at least one tenant. */
   readonly isFailing: boolean;
-  /** Wall time at which a request was accepted. */
+  /** The wall time at which a request was last accepted. */
   readonly lastSuccessMillis: number | undefined;
   readonly lastError: { readonly atMillis: number; readonly reason: string } | undefined;
 }
 
-/** A request as it goes out. */
+/** A request that is ready to be posted. */
 export interface Outgoing {
-  /** For the header; empty for none. */
+  /** The value of `X-Scope-OrgID`; empty for no tenant. */
   readonly tenant: string;
-  /** In Snappy. */
+  /** The body, compressed with Snappy. */
   readonly body: Uint8Array;
-  /** Whether another leader may have sent its samples. Then it is no error that the receiver has them. */
+  /** Whether a previous leader may have sent these samples. Rejections as duplicates are then no error. */
   readonly isRepeated?: boolean;
-  /** Whether samples are too far ahead of our own clock, too. Waiting for those would stop all others. */
+  /**
+   * Whether the request has samples far ahead of our own clock. If the receiver finds those too new,
+   * they are given up, because retrying them would block all other samples.
+   */
   readonly isInFuture?: () => boolean;
 }
 
-/** Posts single requests to one receiver, and repeats them after failures. */
+/** Posts single requests to one receiver, and retries them with backoff. */
 export class RequestSender {
   readonly #url: string;
   readonly #dependencies: RequestSenderDependencies;
   readonly #connection: ReceiverConnection;
-  /** By tenant: when its requests began to fail, and last did, by the monotonic clock. */
+  /** The tenants whose requests are failing, with the monotonic times of the first and the last failure. */
   readonly #failing = new Map<
     string,
     { readonly sinceMillis: number; readonly lastMillis: number }
@@ -84,11 +89,11 @@ export class RequestSender {
   }
 
   /**
-   * Posts a request of version 1 until it is accepted or rejected.
+   * Posts a remote-write 1.0 request, and retries until it is accepted or rejected for good.
    *
    * @param hasSucceeded - Whether the receiver is known to accept requests of this tenant.
-   * @returns Undefined if it was accepted.
-   * @throws The reason of the signal.
+   * @returns The rejection, or undefined if the request was accepted.
+   * @throws The signal's reason when it aborts.
    */
   async send(
     request: Outgoing,
@@ -100,7 +105,7 @@ export class RequestSender {
     for (let attempt = 0; ; attempt += 1) {
       let outcome = await this.#attempt(request, attempt, signal);
       if (outcome.kind === "rejected" && outcome.cause === "other" && !hasSucceeded) {
-        // A request without samples tells whether the receiver rejects these ones or any.
+        // An empty request shows whether the receiver rejects these samples or every request.
         const empty = await this.#probe(tenant, signal);
         if (empty.kind === "rejected") outcome = { ...outcome, kind: "misconfigured" };
         else if (empty.kind !== "accepted") outcome = empty;
@@ -125,7 +130,10 @@ export class RequestSender {
     }
   }
 
-  /** Posts a request of version 2, once. See {@link countRejected}. */
+  /**
+   * Posts a remote-write 2.0 request without retrying. Returns what {@link countRejected} makes of the
+   * response.
+   */
   async sendVersion2(
     { tenant, body, isRepeated = false }: Outgoing,
     samples: number,
@@ -134,7 +142,8 @@ export class RequestSender {
     try {
       const response = await this.#connection.post(body, headersOfVersion2, tenant, signal);
       const rejected = countRejected(response, samples);
-      // The response to version 1 named only the first cause, which may have been a repetition.
+      // Record real losses: the response to the 1.0 request named only its first cause, maybe a harmless
+      // repeat.
       const lost = [...(rejected?.keys() ?? [])].filter((cause) => !isRepetition(cause));
       if (isRepeated && lost.length > 0)
         this.#noteError(tenant, `it rejects samples, by cause: ${lost.join(", ")}`);
@@ -149,7 +158,10 @@ export class RequestSender {
     this.#connection.close();
   }
 
-  /** Whether the receiver has long failed this tenant in particular. Its requests block all others. */
+  /**
+   * Whether the receiver has been failing this tenant for long while it accepts another one. The
+   * tenant's request is then given up, because it blocks those of all other tenants.
+   */
   async #isTenantRejected(
     tenant: string,
     status: number | undefined,
@@ -158,17 +170,17 @@ export class RequestSender {
     const { clock, tenants } = this.#dependencies;
     const failingMillis =
       clock.monotonicMillis() - (this.#failing.get(tenant)?.sinceMillis ?? Infinity);
-    // Rate limits are those of a tenant, and let empty requests pass.
+    // A 429 is taken to be the tenant's own rate limit, which an empty request would not trigger.
     const isLimited = status === 429;
     if (status === undefined || failingMillis < (isLimited ? limitedMillis : patienceMillis))
       return false;
     const known = new Set([this.#acceptedTenant ?? tenant, ...(tenants?.() ?? [])]);
     const others = [...known].filter((each) => !this.#failing.has(each));
     if (others.length === 0) return false;
-    // One after the other, since several may be rejected.
+    // Probe a different tenant at each retry, since several of them may be rejected.
     const other = others[this.#retries % others.length] ?? tenant;
     if ((await this.#probe(other, signal)).kind !== "accepted") return false;
-    // Asked last: the receiver may just have come back.
+    // Probe the failing tenant last, in case the receiver has only just recovered for everybody.
     return isLimited || (await this.#probe(tenant, signal)).kind !== "accepted";
   }
 
@@ -209,7 +221,7 @@ export class RequestSender {
       this.#noteError(tenant, outcome.reason);
     }
     if (outcome.kind === "accepted" || outcome.kind === "rejected") {
-      if (this.#failing.delete(tenant)) logger.info("The receiver takes results again", fields);
+      if (this.#failing.delete(tenant)) logger.info("The receiver accepts results again", fields);
       return;
     }
     this.#forgetSilentTenants();
@@ -238,7 +250,7 @@ export class RequestSender {
 
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  // A host with several addresses has an error for each, and none in words.
+  // If a host has several addresses, Node throws an `AggregateError` that has a code but no message.
   const code = "code" in error ? String(error.code) : error.name;
   return error.message || systemReason(code);
 }
@@ -256,14 +268,14 @@ const headersOfVersion2 = {
   "x-prometheus-remote-write-version": "2.0.0",
 };
 
-/** No bytes, in Snappy. */
+/** An empty request, compressed with Snappy. */
 const emptyBody = Uint8Array.of(0);
-/** Milliseconds between attempts. */
+/** The range of the backoff between retries. */
 const delays = { firstMillis: 100, lastMillis: 10_000 };
-/** Where somebody must change settings first. */
+/** The backoff for a misconfigured receiver, which fails until somebody changes a setting. */
 const slowDelays = { firstMillis: 5_000, lastMillis: 60_000 };
-/** How long one tenant may hold up the others; and how long by its rate limit. */
+/** How long a failing tenant may block the others: after errors, and (`limitedMillis`) after 429s. */
 const patienceMillis = 60_000;
 const limitedMillis = 300_000;
-/** Longer than any pause between attempts. */
+/** A tenant no longer counts as failing after this long without an attempt. It exceeds every backoff. */
 const silentMillis = 900_000;

@@ -1,9 +1,9 @@
-/** Keeps requests within the size that a receiver accepts, which it tells only by rejecting others. */
+/** Keeps requests within a receiver's size limit, which can only be learnt from its rejections. */
 import { Reader } from "@quorate/api";
 import type { Clock } from "@quorate/platform";
 import { encodePoints, groupsOf, metadataOf, pointsOf } from "./request-points.ts";
 
-/** What is known of a receiver's limit. Sizes are those before compression. */
+/** The current estimate of a receiver's size limit, in uncompressed bytes. */
 export class SizeLimit {
   readonly #clock: Clock;
   #bytes = Infinity;
@@ -13,20 +13,20 @@ export class SizeLimit {
     this.#clock = clock;
   }
 
-  /** Into how many parts to split a request; 1 if it is worth a try as it is. */
+  /** The number of parts to split a request into; 1 if it can be sent whole. */
   partsFor(sizeBytes: number): number {
-    // The receiver's settings may have changed.
+    // Double the limit from time to time, in case the receiver's limit was raised.
     if (this.#clock.monotonicMillis() - this.#changedMillis >= raiseMillis)
       this.#set(2 * this.#bytes);
     return Math.min(Math.ceil(sizeBytes / this.#bytes), partsMax);
   }
 
-  /** A request was too large. Its halves stay below the new limit, even if they are not quite equal. */
+  /** Lowers the limit after a request was too large: to a bit over half its size, as halves are uneven. */
   lower(sizeBytes: number): void {
     this.#set(Math.min(this.#bytes, 0.6 * sizeBytes));
   }
 
-  /** One sample was too large, so the requests that had it say nothing about others. */
+  /** Resets the limit. Used when a single sample was too large, which says nothing about other requests. */
   forget(): void {
     this.#set(Infinity);
   }
@@ -38,9 +38,9 @@ export class SizeLimit {
 }
 
 /**
- * Splits a request into about so many, to be sent one after the other. Metadata goes apart.
+ * Splits a request into about `count` parts, to be sent in order. Metadata gets a part of its own.
  *
- * @returns Fewer than two if it has only one sample, or the metadata of one metric.
+ * @returns Fewer than two parts if the request has only one sample, or only the metadata of one metric.
  */
 export function splitRequest(request: Uint8Array, count: number): readonly Uint8Array[] {
   const groups = groupsOf(pointsOf(request));
@@ -58,7 +58,7 @@ function cut<Item>(items: readonly Item[], count: number): readonly Item[][] {
   return parts;
 }
 
-/** All fields of a request have a length. */
+/** Splits a request into its top-level protobuf fields, which are all length-delimited. */
 function fieldsOf(request: Uint8Array): readonly Uint8Array[] {
   const fields: Uint8Array[] = [];
   for (let rest = request; rest.length > 0;) {
@@ -72,5 +72,5 @@ function fieldsOf(request: Uint8Array): readonly Uint8Array[] {
 }
 
 const raiseMillis = 600_000;
-/** Parts that are still too large are split again, by the limit as it is then. */
+/** The most parts of one split. A part that is still too large is split again. */
 const partsMax = 8;

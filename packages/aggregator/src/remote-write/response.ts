@@ -2,52 +2,52 @@ import { redactUrl } from "@quorate/platform";
 import type { ReceiverResponse } from "./receiver-connection.ts";
 
 /**
- * Why a receiver does not take a sample:
+ * Why a receiver rejects a sample:
  *
- * - `duplicate`: it has another value for that time.
+ * - `duplicate`: it has another value for that timestamp.
  * - `out-of-order`: it has a later sample of the series.
- * - `out-of-bounds`: it takes no samples of that time any more.
- * - `too-old`: it has a later sample of the series, and takes older ones only for a while.
- * - `other`: the status of the writer has the reason.
+ * - `out-of-bounds`: it no longer accepts that timestamp for any series.
+ * - `too-old`: the sample is older than its out-of-order window.
+ * - `other`: any other reason, which the writer's status shows.
  */
 export type RefusalCause = "duplicate" | "out-of-order" | "out-of-bounds" | "too-old" | "other";
 
-/** Whether a cause is to be expected for samples that another leader has sent already. */
+/** Whether a rejection is expected for samples that a previous leader has already sent. */
 export function isRepetition(cause: RefusalCause): boolean {
   return cause === "out-of-order" || cause === "duplicate";
 }
 
-/** Some samples of a request are rejected for good. Prometheus has then stored none of it. */
+/** A response that rejects some samples for good. Prometheus has then stored nothing of the request. */
 export interface Rejected extends Problem {
   readonly kind: "rejected";
   readonly cause: RefusalCause;
   /**
-   * Set if it is known which: its histograms, those from the future, or all of this tenant. With
-   * `size`, the request is too large and its samples may be fine.
+   * Which samples are rejected, if that is known: the native histograms, those from the future, or all
+   * of this tenant. `size` means that the request is too large, and its samples may be fine.
    */
   readonly scope?: "histograms" | "future" | "tenant" | "size";
 }
 
-/** What a response means. */
+/** The meaning of a receiver's response. */
 export type Outcome =
   | { readonly kind: "accepted" }
   | Rejected
-  /** The same request can be accepted later. */
+  /** A temporary failure: the same request may be accepted later. */
   | (Problem & {
       readonly kind: "failed";
       readonly waitMillis: number;
       readonly isInFuture: boolean;
     })
-  /** No request is accepted until somebody changes settings. */
+  /** The receiver will accept no request until somebody changes a setting. */
   | (Problem & { readonly kind: "misconfigured" });
 
 interface Problem {
-  /** Undefined if there was no response. */
+  /** The HTTP status; undefined if there was no response. */
   readonly status: number | undefined;
   readonly reason: string;
 }
 
-/** @param wallMillis - The time now, for a `Retry-After` that is a date. */
+/** Classifies a response by its status and text. `wallMillis` is needed if `Retry-After` is a date. */
 export function classifyResponse(
   { status, headers, text }: ReceiverResponse,
   wallMillis: number,
@@ -83,11 +83,11 @@ export function classifyResponse(
 }
 
 /**
- * Reads the response to a request of version 2.
+ * Counts the rejected samples in the response to a remote-write 2.0 request.
  *
- * @param samples - How many were sent.
- * @returns How many were rejected, by cause. Undefined if the receiver does not know this version, or
- *   some of the samples can be accepted later.
+ * @param samples - The number of samples that were sent.
+ * @returns The counts by cause. Undefined if the receiver does not support 2.0, or if some of the
+ *   samples may be accepted later.
  */
 export function countRejected(
   { status, headers, text }: ReceiverResponse,
@@ -100,7 +100,7 @@ export function countRejected(
   const rejected = new Map<RefusalCause, number>();
   let left = samples - Number(written) - Number(histograms);
   if (!Number.isInteger(left) || left > samples) return undefined;
-  // One line for each sample, and a few for the receiver's own words.
+  // The response has one line for each rejected sample, and perhaps a few other lines.
   for (const line of text.split("\n", samples + 100)) {
     const cause = causeIn(line);
     if (cause === undefined || left <= 0) continue;
@@ -118,17 +118,17 @@ function causeIn(text: string): RefusalCause | undefined {
   return causes.find(([, pattern]) => pattern.test(text))?.[0];
 }
 
-/** As Prometheus, Thanos and Mimir word them. */
+/** Patterns for the error messages of Prometheus, Thanos and Mimir, with the cause that each indicates. */
 const causes: readonly (readonly [RefusalCause, RegExp])[] = [
   ["duplicate", /duplicate sample|sample-duplicate|duplicate.timestamp/i],
   ["out-of-order", /out.of.order/i],
   ["out-of-bounds", /out of bounds/i],
   ["too-old", /too.old/i],
-  // To a histogram that it will never take, Prometheus 2 responds with 500, too.
+  // Prometheus 2 responds with 500 even to a histogram that it will never accept, so match the text.
   ["other", /native histograms are disabled|histogram's observation count|histogram has a /i],
 ];
 
-/** As nginx and Thanos, gRPC behind a receiver (with 5xx), Mimir and VictoriaMetrics word it. */
+/** Matches "request too large" as worded by nginx, Thanos, Mimir, VictoriaMetrics and gRPC backends (5xx). */
 const tooLarge =
   /(request|message|body|entity|payload) (is )?too (large|big)|message larger than max|max-write-(message|request-data-item)-size|too big (un)?packed request|maxInsertRequestSize/i;
 
@@ -138,5 +138,5 @@ function retryAfterMillis(header: string | undefined, wallMillis: number): numbe
   return Math.min(Math.max(0, millis || 0), retryAfterMillisMax);
 }
 
-/** A receiver that is back sooner is not kept waiting for long. */
+/** The cap on `Retry-After`, so that sending resumes soon if the receiver recovers earlier than it said. */
 const retryAfterMillisMax = 10 * 60 * 1000;

@@ -4,8 +4,9 @@ import { decodeLabels, encodeLabels } from "@quorate/samples";
 import { fieldOf, SeriesCursor, seriesTag } from "../model/write-request.ts";
 
 /**
- * Gives each series of a request a label with its tenant, unless that is empty. A label of that name
- * that a series has gets the prefix `exported_`, as in Prometheus, so that no two series become one.
+ * Adds the label `name` with the tenant to each series of a request, unless the tenant is empty. An
+ * existing label of that name gets the prefix `exported_`, as in Prometheus, so that no two series
+ * merge.
  */
 export function withTenantLabel(request: Uint8Array, name: string, tenant: string): Uint8Array {
   const added = tenant === "" ? [] : [{ name, value: tenant }];
@@ -48,7 +49,7 @@ export function withTenantLabel(request: Uint8Array, name: string, tenant: strin
   return Buffer.concat([target.subarray(0, at), source.subarray(copied)]);
 }
 
-/** Where a label belongs among those of a series; undefined if the series has one of that name. */
+/** The offset at which a label sorts into the current series; undefined if the series already has it. */
 function placeOf(name: Uint8Array, reader: Reader, cursor: SeriesCursor): number | undefined {
   for (reader.offset = cursor.labelsBegin; reader.offset < cursor.labelsEnd;) {
     const begin = reader.offset;

@@ -1,6 +1,6 @@
 /**
- * Bodies of remote-write requests, version 2. A receiver of them stores what it can, while for
- * version 1 Prometheus stores all or nothing.
+ * Writes the bodies of remote-write 2.0 requests. Prometheus stores the valid samples of such a request,
+ * while it stores all or nothing of a 1.0 request.
  *
  * ```text
  * Request      22 <length> symbol ...  2a <length> TimeSeries ...
@@ -8,8 +8,8 @@
  *              1a <length> Histogram ...  22 <length> Exemplar ...
  * ```
  *
- * Samples and histograms are as in version 1. Exemplars have their labels as indices, too. The first
- * symbol is empty.
+ * Samples and histograms are encoded as in 1.0. The labels of exemplars are indices, too. The first
+ * symbol is the empty string.
  */
 import { Reader } from "@quorate/api";
 import { varintSize, writeVarint } from "@quorate/encoding";
@@ -22,7 +22,7 @@ import {
   SeriesCursor,
 } from "../model/write-request.ts";
 
-/** Encodes the series of a request of version 1 in version 2. Its metadata is left out. */
+/** Converts a remote-write 1.0 request to 2.0. Metadata is left out. */
 export function toVersion2(request: Uint8Array): Uint8Array {
   const symbols = new Symbols();
   const series: Uint8Array[] = [];
@@ -41,12 +41,12 @@ export function toVersion2(request: Uint8Array): Uint8Array {
   return Buffer.concat([...symbols.encode(), ...series]);
 }
 
-/** The names and values of labels, each once. */
+/** The symbol table of a request: each label name and value once. */
 class Symbols {
-  /** By their bytes in Latin-1. */
+  /** The index of each symbol, keyed by its bytes read as Latin-1. */
   readonly #indices = new Map([["", 0]]);
 
-  /** A message whose labels, field 1, are replaced by their indices. */
+  /** Re-encodes a message with its labels (field 1) replaced by indices into the symbol table. */
   withIndices(message: Uint8Array): Uint8Array {
     const indices: number[] = [];
     const others: Uint8Array[] = [];

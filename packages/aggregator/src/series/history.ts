@@ -1,20 +1,22 @@
 import { absent } from "./interner.ts";
 import { SeriesState, StateArray } from "./series-state.ts";
 
-/** 32 MiB: at a million series, one earlier state of each. */
+/** The largest size of the ring: 32 MiB, or one earlier state for each of a million series. */
 const maxEntries = 2 ** 20;
-/** In place of an entry: the state of a series without a sample. It is stored. */
+/** A value of `previous` that says the series had no sample before. Checkpoints store it. */
 const blank = -2;
 
 /**
- * The states that series were in before their recent samples, so that a sample that comes out of order
- * can be told from a repetition and put in its place. All series share one ring, in which each state
- * points to the one before it. The ring grows while it is too short for the time that it is to cover.
+ * The states that series had before their recent samples. With them, an out-of-order sample can be told
+ * from a repeated one, and be inserted in its place.
+ *
+ * All series share one ring buffer, in which each state points to the previous state of its series. The
+ * ring grows as long as it is too short for the time that it must cover.
  */
 export class History {
   readonly #entries: StateArray;
   #next: number;
-  /** When the present round through the ring began, by the time of a sample. */
+  /** The sample timestamp at which writing last began at the start of the ring. */
   #roundMillis: number;
 
   constructor(image?: { readonly entries: Uint8Array; readonly next: number }) {
@@ -24,10 +26,10 @@ export class History {
   }
 
   /**
-   * Keeps a state, which then points to its copy.
+   * Saves a copy of a state in the ring, and makes `state.previous` point to the copy.
    *
-   * @param atMillis - Time of the sample that follows it.
-   * @param neededMillis - What is from that time or later should not be overwritten yet.
+   * @param atMillis - The timestamp of the sample that is about to change the state.
+   * @param neededMillis - States saved at or after this time should not be overwritten yet.
    */
   // Hot: test/bench/aggregator.
   push(row: number, state: SeriesState, atMillis: number, neededMillis: number): void {
@@ -42,7 +44,7 @@ export class History {
     state.previous = this.#next++;
   }
 
-  /** The state before another one; undefined if it is no longer known. */
+  /** The state that a series had before the given one; undefined if it has been overwritten. */
   before(row: number, { previous, lastMillis }: SeriesState): SeriesState | undefined {
     if (previous === absent) return undefined;
     if (previous === blank) return new SeriesState();
@@ -51,8 +53,9 @@ export class History {
   }
 
   /**
-   * Not copied. What is pushed while it is read replaces the oldest states, and fails the check of
-   * {@link History.before} until the journal pushes it again.
+   * The ring's bytes for a checkpoint, not copied. States pushed while they are being saved overwrite
+   * the oldest ones. After a restore, {@link History.before} ignores those until the journal's replay
+   * pushes them again.
    */
   image(): { readonly entries: Uint8Array; readonly next: number } {
     return { entries: this.#entries.bytes(this.#entries.capacity), next: this.#next };

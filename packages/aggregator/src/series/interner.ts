@@ -1,6 +1,6 @@
 /**
- * Gives each string of bytes a number, outside the heap. Bytes are hashed where they lie, and compared
- * in full before they count as equal, so a collision costs time and nothing else.
+ * Gives each distinct byte string a numeric id, and stores the strings outside the JavaScript heap.
+ * Strings are hashed in place and compared in full, so a hash collision only costs time.
  *
  * ```text
  * slots    . 2 . . 0 1 .                  open addressing by hash, at most half full
@@ -8,45 +8,46 @@
  * arena    | bytes of 0 | bytes of 1 | …
  * ```
  *
- * All strings have four bytes or more, because they are read four at a time.
+ * Every string must have at least four bytes, because they are read four at a time.
  */
 import { randomInt } from "node:crypto";
 import { shortLived } from "./short-lived.ts";
 
-/** All strings of an {@link Interner}. */
+/** A snapshot of all strings of an {@link Interner}, as a checkpoint saves them. */
 export interface InternerImage {
   readonly arena: Uint8Array;
-  /** Offset and length for each number; the length is 0 if it is free. */
+  /** The offset in the arena and the length for each id; the length is 0 if the id is unused. */
   readonly places: Int32Array;
 }
 
-/** The number of no string. */
+/** The id that a lookup returns when it finds nothing. */
 export const absent = -1;
 
-/** Secret, so that no sender can choose strings that collide. No result depends on them. */
+/** The hash is seeded at random, so that no sender can craft collisions. Results do not depend on it. */
 const seed = randomInt(2 ** 32) | 0;
 const multiplier = randomInt(2 ** 32) | 0x4000_0001;
 
-/** See the head of the file. */
+/** A hash table from byte strings to small numeric ids, kept in typed arrays. */
 // Hot: test/bench/aggregator.
 export class Interner {
-  /** Of the bytes that {@link Interner.find} was given last. */
+  /** The hash of the bytes last passed to {@link Interner.find}, which `add` can reuse. */
   searchedHash = 0;
   #arena: DataView = new DataView(new ArrayBuffer(256));
-  /** Its length, which V8 is slow to read from a view. */
+  /** The arena's length, cached because V8 is slow to read it from a `DataView`. */
   #arenaBytes = 256;
   #usedBytes = 0;
   #garbageBytes = 0;
   #spans: Int32Array = new Int32Array(3 * 8);
   /**
-   * A number plus one; 0 if empty. The bits that no number needs are those of its hash, so that a search
-   * passes other strings without a look at their spans, which are far apart in memory.
+   * The hash table. A slot holds an id plus one, or 0 if it is empty. Its unused high bits hold part of
+   * the hash, so that a lookup can skip other strings without reading their spans, which would miss the
+   * cache.
    */
   #slots = new Int32Array(16);
   #end = 0;
   readonly #free: number[] = [];
 
-  /** @param image - Its arena is kept. */
+  /** Begins empty, or from a snapshot whose arena it takes over without copying. */
   constructor(image?: InternerImage) {
     if (image === undefined) return;
     const { arena, places } = image;
@@ -68,7 +69,7 @@ export class Interner {
     return this.#end - this.#free.length;
   }
 
-  /** All numbers are below it. */
+  /** An exclusive upper bound of the ids in use. */
   get end(): number {
     return this.#end;
   }
@@ -77,7 +78,7 @@ export class Interner {
     return this.#usedBytes;
   }
 
-  /** Holds the strings. Another one may do so after each change. */
+  /** The memory that holds the strings. Adding or removing a string may replace it. */
   get arena(): DataView {
     return this.#arena;
   }
@@ -86,24 +87,24 @@ export class Interner {
     return this.#spans[3 * id] ?? 0;
   }
 
-  /** 0 if the number is free. */
+  /** The length of the string with this id; 0 if the id is unused. */
   lengthOf(id: number): number {
     return this.#spans[3 * id + 1] ?? 0;
   }
 
-  /** Whether a number stands for these bytes. */
+  /** Whether the string with this id equals the bytes from `begin` to `end`. */
   equals(id: number, bytes: DataView, begin: number, end: number): boolean {
     const spans = this.#spans;
     if (spans[3 * id + 1] !== end - begin) return false;
     const arena = this.#arena;
     const shift = (spans[3 * id] ?? 0) - begin;
-    // Similar labels differ at their ends.
+    // Compare from the end, where similar labels differ.
     for (let at = end - 4; at > begin; at -= 4)
       if (bytes.getInt32(at, true) !== arena.getInt32(at + shift, true)) return false;
     return bytes.getInt32(begin, true) === arena.getInt32(begin + shift, true);
   }
 
-  /** @returns The number of the bytes, or {@link absent}. */
+  /** Looks a string up. @returns Its id, or {@link absent}. */
   find(bytes: DataView, begin: number, end: number): number {
     const hash = (this.searchedHash = hashOf(bytes, begin, end));
     const slots = this.#slots;
@@ -116,7 +117,7 @@ export class Interner {
     }
   }
 
-  /** Gives a number to bytes that have none. */
+  /** Stores a string that is not in the table yet. @returns Its id. */
   add(
     bytes: DataView,
     begin: number,
@@ -126,7 +127,7 @@ export class Interner {
     const length = end - begin;
     if (this.#usedBytes + length > this.#arenaBytes) this.#grow(roomFor(this.#usedBytes + length));
     const id = this.#free.pop() ?? this.#end++;
-    // Callers may guess one number too far.
+    // Keep one spare span: callers that guess the next id may read one past the last.
     this.#spans = withRoom(this.#spans, 3 * (this.#end + 1));
     this.#setSpan(id, this.#usedBytes, length, hash);
     this.#usedBytes = copyBytes(bytes, begin, end, this.#arena, this.#usedBytes);
@@ -135,7 +136,7 @@ export class Interner {
     return id;
   }
 
-  /** Frees a number for other bytes. */
+  /** Removes a string. Its id will be reused. */
   remove(id: number): void {
     const slots = this.#slots;
     const mask = slots.length - 1;
@@ -156,7 +157,7 @@ export class Interner {
     if (2 * this.#garbageBytes > this.#usedBytes + 4096) this.#compact();
   }
 
-  /** The present strings. Later changes do not show in it, as bytes are never overwritten. */
+  /** A snapshot of the strings. It shares the arena, which is safe because bytes are never overwritten. */
   image(): InternerImage {
     const places = new Int32Array(shortLived(8 * this.#end), 0, 2 * this.#end);
     for (let id = 0; id < this.#end; id++) {
@@ -214,7 +215,7 @@ export class Interner {
   }
 }
 
-/** Copies four bytes or more, without the object that a subarray takes. @returns The end of the copy. */
+/** Copies at least four bytes without allocating a subarray. @returns The end offset of the copy. */
 export function copyBytes(
   from: DataView,
   begin: number,
@@ -230,14 +231,14 @@ export function copyBytes(
 }
 
 /**
- * The next length of an array that has become too short. Its pages take no memory until they are written,
- * and copying into fresh pages is most of what growing costs.
+ * The new length for an array that has become too short. It is generous, because unwritten pages use no
+ * memory, and copying is most of the cost of growing.
  */
 export function roomFor(length: number): number {
   return length + Math.min(3 * length, 2 ** 28);
 }
 
-/** The array itself if it has that length, or else a longer copy. */
+/** Returns the array if it has at least `length` elements, and otherwise a longer copy. */
 export function withRoom(numbers: Int32Array, length: number): Int32Array {
   if (length <= numbers.length) return numbers;
   const larger = new Int32Array(roomFor(length));
@@ -245,7 +246,6 @@ export function withRoom(numbers: Int32Array, length: number): Int32Array {
   return larger;
 }
 
-/** A view of the same bytes. */
 export function viewOf({ buffer, byteOffset, byteLength }: ArrayBufferView): DataView {
   return new DataView(buffer, byteOffset, byteLength);
 }

@@ -1,49 +1,49 @@
 /**
- * Gives each series a row. A label is stored once, however many series have it, and a series is the
- * numbers of its labels:
+ * Maps each input series to a row number. Each label is stored once, however many series have it, and a
+ * series is stored as the ids of its labels:
  *
  * ```text
  * labels    0 __name__="up"   1 job="a"   2 pod="1"   3 pod="2"
  * rows      0: 0 1 2          1: 0 1 3
  * ```
  *
- * Its stream and its tenant count as further labels.
+ * The stream and the tenant of a series are stored as if they were further labels.
  */
 import { absent, copyBytes, Interner, type InternerImage, viewOf, withRoom } from "./interner.ts";
 import { fieldEnd, labelTag, SeriesRef, textOf } from "./series-ref.ts";
 
-/** All series of a {@link SeriesIndex}. */
+/** A snapshot of all series of a {@link SeriesIndex}, as a checkpoint saves them. */
 export interface IndexImage {
   readonly labels: InternerImage;
   readonly rows: InternerImage;
 }
 
-/** Most bytes of labels that a series may have: far more than any query could be about. */
+/** The largest total size of the labels of one series; far more than real series need. */
 export const maxLabelBytes: number = 64 * 1024;
 
-/** Offsets in an arena have 31 bits. */
+/** The size limit of an interner's arena, whose offsets must fit in 31 bits. */
 const maxArenaBytes = 2 ** 30 - 2 * maxLabelBytes;
-/** Begins a tenant; no field has this tag. */
+/** The prefix that marks a tenant among the interned labels. No protobuf field begins with 0. */
 const tenantMark = "\0\0\0\0";
 
-/** See the head of the file. */
+/** Finds the row number of an input series by its labels, and the labels by the row number. */
 export class SeriesIndex {
-  /** Grows whenever the number of a label becomes free. */
+  /** Counts the labels that were removed. When it changes, label ids cached elsewhere may be out of date. */
   removedLabels = 0;
-  /** How many rows were found out of their order, which takes about twice as long. */
+  /** Counts the rows that needed a hash lookup, which takes twice as long as guessing the next row. */
   searchedRows = 0;
   readonly #labels: Interner;
   readonly #rows: Interner;
-  /** For each label, how many series have it. */
+  /** The number of series that use each label, by label id. */
   #uses: Int32Array;
-  /** The labels of the series that was looked up last. The next one mostly has the same. */
+  /** The label ids of the series that was looked up last. The next series usually shares most of them. */
   readonly #ids = new Int32Array(maxLabelBytes / 8 + 2);
-  /** How many they are, if all were known. */
+  /** The number of valid ids in `#ids`; `absent` if one of the labels was unknown. */
   #idCount = absent;
   #labelCount = 0;
   readonly #idBytes = viewOf(this.#ids);
   #tenant = { name: "", bytes: viewOf(new Uint8Array()) };
-  /** Senders repeat the order in which series got their rows. While they do, the next row is tried first. */
+  /** The row found last. Senders tend to repeat their order of series, so the row after it is tried first. */
   #lastRow = absent;
   #guesses = false;
   readonly #read = new SeriesRef();
@@ -59,7 +59,7 @@ export class SeriesIndex {
     return this.#rows.size;
   }
 
-  /** All rows are below it. */
+  /** An exclusive upper bound of the row numbers in use. */
   get end(): number {
     return this.#rows.end;
   }
@@ -78,7 +78,7 @@ export class SeriesIndex {
     return this.#labels.find(bytes, begin, end) !== absent;
   }
 
-  /** @returns The row of a series of up to {@link maxLabelBytes}, or {@link absent}. */
+  /** Looks up a series with at most {@link maxLabelBytes} of labels. @returns Its row, or {@link absent}. */
   find(series: SeriesRef): number {
     if (this.#guesses && this.#isIn(this.#lastRow + 1, series)) return ++this.#lastRow;
     const count = (this.#idCount = this.#readIds(series, false));
@@ -91,19 +91,19 @@ export class SeriesIndex {
   }
 
   /**
-   * The numbers of the labels of the series that {@link SeriesIndex.find} has just not found, by their
-   * places; undefined unless other series have all of them.
+   * The label ids, in order, of the series that {@link SeriesIndex.find} has just failed to find.
+   * Undefined if the series has a label that no other series has.
    */
   get missedLabels(): Int32Array | undefined {
     return this.#idCount === absent ? undefined : this.#ids;
   }
 
-  /** How many of {@link SeriesIndex.missedLabels} there are, without stream and tenant. */
+  /** The number of labels in {@link SeriesIndex.missedLabels}, not counting stream and tenant. */
   get missedLabelCount(): number {
     return this.#labelCount;
   }
 
-  /** Gives a row to the series that {@link SeriesIndex.find} has just not found. */
+  /** Adds the series that {@link SeriesIndex.find} has just failed to find. @returns Its row. */
   add(series: SeriesRef): number {
     const rows = this.#rows;
     const row =
@@ -122,10 +122,11 @@ export class SeriesIndex {
   }
 
   /**
-   * Writes the numbers of some labels of a row, and of its tenant if it has one.
+   * Writes the ids of selected labels of a row to `into`, followed by the id of its tenant if it has
+   * one.
    *
-   * @param keeps - By the places of the labels.
-   * @returns The end of what was written.
+   * @param keeps - Says for each label of the series, by position, whether it is selected.
+   * @returns The index after the last id written.
    */
   project(
     row: number,
@@ -143,7 +144,7 @@ export class SeriesIndex {
     return end;
   }
 
-  /** Copies the label at a place of a row. @returns The end of the copy. */
+  /** Copies the bytes of a row's label at position `place`. @returns The end offset of the copy. */
   copyLabel(row: number, place: number, to: DataView, offset: number): number {
     const labels = this.#labels;
     const id = this.#rows.arena.getInt32(this.#rows.offsetOf(row) + 4 * place, true);
@@ -151,7 +152,7 @@ export class SeriesIndex {
     return copyBytes(labels.arena, begin, begin + labels.lengthOf(id), to, offset);
   }
 
-  /** The series in a row, until the next call. */
+  /** The labels, stream and tenant of a row. The next call overwrites the returned object. */
   read(row: number): SeriesRef {
     const labels = this.#labels;
     const series = this.#read;
@@ -175,12 +176,12 @@ export class SeriesIndex {
     return series;
   }
 
-  /** The present series; later changes do not show in it. */
+  /** A snapshot of the series, which later changes do not affect. */
   image(): IndexImage {
     return { labels: this.#labels.image(), rows: this.#rows.image() };
   }
 
-  /** Whether a row has these labels and this stream. It needs no hash, and reads memory in order. */
+  /** Whether a row holds exactly this series. Faster than a lookup: no hash, and sequential reads. */
   // Hot: test/bench/aggregator.
   #isIn(row: number, { bytes, begin, end, streamBegin, streamEnd, tenant }: SeriesRef): boolean {
     const labels = this.#labels;
@@ -189,7 +190,7 @@ export class SeriesIndex {
     const lastPlace = place + this.#rows.lengthOf(row);
     for (let at = begin; at < end; place += 4) {
       if (place === lastPlace) return false;
-      // A label begins with its length, so equal bytes are a whole label.
+      // An encoded label includes its length, so bytes that match are a whole label and not a prefix.
       const id = arena.getInt32(place, true);
       const next = at + labels.lengthOf(id);
       if (next > end || !labels.equals(id, bytes, at, next)) return false;
@@ -206,7 +207,7 @@ export class SeriesIndex {
     return isLast && labels.equals(arena.getInt32(place, true), marked, 0, marked.byteLength);
   }
 
-  /** A tenant as the bytes that stand for it among the labels. */
+  /** Encodes a tenant as the bytes under which it is interned among the labels. */
   #marked(tenant: string): DataView {
     if (tenant !== this.#tenant.name) {
       this.#tenant = { name: tenant, bytes: viewOf(Buffer.from(tenantMark + tenant, "latin1")) };
@@ -214,7 +215,11 @@ export class SeriesIndex {
     return this.#tenant.bytes;
   }
 
-  /** @returns How many there are in `#ids`; {@link absent} if a label is unknown and not added. */
+  /**
+   * Puts the label ids of a series into `#ids`. Unknown labels are interned if `adds` is true.
+   *
+   * @returns The number of ids; {@link absent} if a label is unknown and was not added.
+   */
   // Hot: test/bench/aggregator.
   #readIds(series: SeriesRef, adds: boolean): number {
     const { bytes, end, streamBegin, streamEnd, tenant } = series;

@@ -5,21 +5,21 @@ import { viewOf } from "./interner.ts";
 export const labelTag = 0x0a;
 
 /**
- * Says where the identity of a series lies, in a request or elsewhere. One object is used for one
- * series after the other.
+ * Points to the bytes that identify a series, usually inside a request, so that they need not be copied.
+ * One object is reused for all series.
  */
 export class SeriesRef {
   bytes: DataView = new DataView(new ArrayBuffer(0));
-  /** Of its labels, which are as a {@link SeriesKey} has them. */
+  /** The offsets of the labels in `bytes`. They are encoded as in a {@link SeriesKey}. */
   begin = 0;
   end = 0;
-  /** Of the field that tells it from others with the same labels; equal if there is none. */
+  /** The offsets of the stream id, which tells apart series with the same labels; equal if there is none. */
   streamBegin = 0;
   streamEnd = 0;
-  /** Empty for none. */
+  /** The series' tenant; empty if it has none. */
   tenant = "";
 
-  /** Refers to a series without a stream. */
+  /** Makes a reference from a series key. The series has no stream id. */
   static of(key: SeriesKey, tenant = ""): SeriesRef {
     const series = new SeriesRef();
     series.bytes = viewOf(Buffer.from(key, "latin1"));
@@ -28,7 +28,7 @@ export class SeriesRef {
     return series;
   }
 
-  /** Its labels as a string. Not for every sample: this is what the table avoids. */
+  /** The labels as a series key. This allocates a string, so avoid calling it for every sample. */
   key(): SeriesKey {
     return textOf(this.bytes, this.begin, this.end);
   }
@@ -38,7 +38,7 @@ export class SeriesRef {
   }
 }
 
-/** The end of the protobuf field that begins there, with a tag of one byte and then its length. */
+/** The end offset of the length-delimited protobuf field at `begin`, whose tag must be one byte. */
 export function fieldEnd(bytes: DataView, begin: number): number {
   let byte = bytes.getUint8(begin + 1);
   if (byte < 0x80) return begin + 2 + byte;
@@ -51,21 +51,21 @@ export function fieldEnd(bytes: DataView, begin: number): number {
   return at + length;
 }
 
-/** Bytes as a string with a character for each. */
+/** Decodes a range of bytes as Latin-1: one character for each byte. */
 export function textOf({ buffer, byteOffset }: DataView, begin: number, end: number): string {
   return Buffer.from(buffer, byteOffset + begin, end - begin).toString("latin1");
 }
 
-/** Names with their tag and length. */
+/** The label names `__name__` and `name`, encoded with their protobuf tag and length. */
 const metricName = viewOf(Buffer.from("\x0a\x08__name__"));
 const plainName = viewOf(Buffer.from("\x0a\x04name"));
 
-/** Whether the label that begins there is `__name__`. */
+/** Whether the label at offset `label` is named `__name__`. */
 export function isMetricName(bytes: DataView, label: number): boolean {
   return hasName(bytes, label, metricName);
 }
 
-/** Whether it is `name`. */
+/** Whether the label at offset `label` is named `name`. */
 export function isPlainName(bytes: DataView, label: number): boolean {
   return hasName(bytes, label, plainName);
 }
@@ -73,13 +73,13 @@ export function isPlainName(bytes: DataView, label: number): boolean {
 function hasName(bytes: DataView, label: number, name: DataView): boolean {
   const begin = contentOf(bytes, label);
   if (bytes.getInt32(begin, true) !== name.getInt32(0, true)) return false;
-  // The lengths are equal. Both names have an even one.
+  // The lengths are equal. Both names have an even length, so compare two bytes at a time.
   for (let at = name.getUint8(1); at > 2; at -= 2)
     if (bytes.getUint16(begin + at, true) !== name.getUint16(at, true)) return false;
   return true;
 }
 
-/** Behind the tag and the length of a field. */
+/** The offset of the content of the protobuf field at `begin`, after its tag and length. */
 export function contentOf(bytes: DataView, begin: number): number {
   let at = begin + 1;
   while (bytes.getUint8(at) >= 0x80) at++;

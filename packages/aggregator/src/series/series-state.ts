@@ -1,42 +1,42 @@
 import { absent } from "./interner.ts";
 
-/** Bits of {@link SeriesState.flags}. They are stored. */
+/** The bits of {@link SeriesState.flags}. Checkpoints store them, so their values must not change. */
 export const seriesFlags = {
-  /** Its last sample was a staleness marker. */
+  /** The series' last sample was a staleness marker. */
   hasEnded: 1,
-  /** Its baseline is its first value, which counts if the next one shows that it began at 0. */
+  /** The baseline is the counter's first value, which counts if the next sample shows the counter is new. */
   mayBeNew: 2,
-  /** Its baseline is the 0 that the start time of the next sample stands for. */
+  /** The baseline was set to 0 because the next sample's start time shows a counter reset. */
   hasRestarted: 4,
-  /** It is from format 1, which does not say whether a series has ended. */
+  /** The state was migrated from format 1, which does not record whether a series is stale. */
   mayHaveEnded: 8,
 } as const;
 
-/** What is known of a series after one of its samples. */
+/** The state of an input series after one of its samples. */
 export class SeriesState {
-  /** -Infinity before the first sample. */
+  /** The timestamp of the last sample; -Infinity before the first one. */
   lastMillis: number = -Infinity;
   lastValue: number = Number.NaN;
-  /** What a counter grows from: its last finite value; NaN if there is none. */
+  /** The last finite value, from which a counter's next increase is measured; NaN if there is none. */
   baseline: number = Number.NaN;
-  /** See {@link seriesFlags}. */
+  /** A combination of {@link seriesFlags}. */
   flags = 0;
-  /** In the table, the number of its route. In the history, its row. */
+  /** The id of the series' binding while the state is in the table; the series' row while in the history. */
   owner: number = absent;
-  /** Where the history has the state before this one. */
+  /** The index in the history of the series' previous state. */
   previous: number = absent;
 }
 
 const stateBytes = 32;
 
-/** States by number, in one block of memory. */
+/** An array of {@link SeriesState}s, packed into one block of memory at 32 bytes each. */
 // Hot: test/bench/aggregator.
 export class StateArray {
-  /** Three numbers of a state, and in the place of the fourth its two integers. */
+  /** Two views of the same memory. A state is three doubles followed by two 32-bit integers. */
   #numbers: Float64Array;
   #integers: Int32Array;
 
-  /** @param image - Kept; it must begin at a multiple of 8 in its buffer. */
+  /** Takes over the bytes of a snapshot without copying. Their offset must be a multiple of 8. */
   constructor(image: Uint8Array = new Uint8Array()) {
     const { buffer, byteOffset, length } = image;
     this.#numbers = new Float64Array(buffer, byteOffset, length >>> 3);
@@ -83,7 +83,7 @@ export class StateArray {
     this.#integers[8 * at + 7] = state.previous;
   }
 
-  /** The first ones, not copied. */
+  /** The bytes of the first `count` states, not copied. */
   bytes(count: number): Uint8Array {
     const { buffer, byteOffset } = this.#numbers;
     return new Uint8Array(buffer, byteOffset, count * stateBytes);

@@ -6,22 +6,22 @@ import type { SeriesRef } from "./series-ref.ts";
 import { SeriesState, StateArray } from "./series-state.ts";
 import { shortLived } from "./short-lived.ts";
 
-/** A {@link SeriesTable} as it was at one instant. */
+/** A snapshot of a {@link SeriesTable}, as a checkpoint saves it. */
 export interface TableImage extends IndexImage {
   readonly states: Uint8Array;
   readonly history: ReturnType<History["image"]>;
   readonly histograms: ReadonlyMap<number, NativeHistogram>;
 }
 
-/** The series that rules aggregate, by their rows. Only native histograms are on the heap. */
+/** The input series that rules aggregate, with their state, by row. Only native histograms use the heap. */
 export class SeriesTable {
   readonly index: SeriesIndex;
   readonly states: StateArray;
   readonly history: History;
-  /** The last one of each row that has them. */
+  /** The last native histogram of each series that has any, by row. */
   readonly histograms: Map<number, NativeHistogram>;
 
-  /** @param image - Its arrays are kept. */
+  /** Begins empty, or from a snapshot whose arrays it takes over without copying. */
   constructor(image?: TableImage) {
     this.index = new SeriesIndex(image);
     this.states = new StateArray(image?.states);
@@ -29,7 +29,7 @@ export class SeriesTable {
     this.histograms = new Map(image?.histograms);
   }
 
-  /** Adds the series that the index has just not found. @returns Its row. */
+  /** Adds the series that the index has just failed to find. @returns Its row. */
   add(series: SeriesRef, state: SeriesState = noSample): number {
     const row = this.index.add(series);
     if (row >= this.states.capacity) this.states.grow(roomFor(row + 4));
@@ -43,7 +43,7 @@ export class SeriesTable {
     this.histograms.delete(row);
   }
 
-  /** Copies 40 bytes for each series. */
+  /** Takes a snapshot, which copies 40 bytes for each series. */
   image(): TableImage {
     const present = this.states.bytes(this.index.end);
     const states = new Uint8Array(shortLived(present.length), 0, present.length);

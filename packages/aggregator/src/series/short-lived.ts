@@ -1,16 +1,16 @@
 /**
- * Memory that is given back at once, and not when V8 next collects all garbage.
+ * Buffers whose memory can be released at once, without waiting for V8's next full garbage collection.
  *
- * It shrinks. Detaching would free any buffer, but from the first time on V8 checks for that at each access
- * to any typed array, and compiles all code anew.
+ * They are released by resizing them to 0. Detaching would release any buffer, but after the first
+ * detach V8 recompiles all code with a check at every access to a typed array.
  */
 
-/** For a large copy that {@link free} is called for. */
+/** Allocates a buffer for a large temporary copy. Release it with {@link free}. */
 export function shortLived(sizeBytes: number): ArrayBuffer {
   return new ArrayBuffer(sizeBytes, { maxByteLength: sizeBytes });
 }
 
-/** Does nothing unless the buffer is from {@link shortLived}. All its views are empty afterwards. */
+/** Releases a buffer from {@link shortLived}, which empties its views. Other buffers are left alone. */
 export function free(buffer: ArrayBufferLike): void {
   if (buffer instanceof ArrayBuffer && buffer.resizable) buffer.resize(0);
 }

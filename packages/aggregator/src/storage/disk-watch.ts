@@ -1,9 +1,9 @@
 import { type FileSystem, type Logger, messageOf } from "@quorate/platform";
 
-/** Room for a few requests. */
+/** The size of the test file: as much as a few requests need. */
 const probeBytes = 1024 * 1024;
 
-/** Remembers that the data directory took no input, until it takes a file again. */
+/** Tracks whether the data directory is writable: from a failed write until a test file succeeds. */
 export class DiskWatch {
   readonly #path: string;
   readonly #files: FileSystem;
@@ -16,21 +16,21 @@ export class DiskWatch {
     this.#logger = logger;
   }
 
-  /** Undefined while it can be written. */
+  /** The last write error; undefined while the directory is writable. */
   get problem(): string | undefined {
     return this.#problem;
   }
 
-  /** @returns Whether that is news. */
+  /** Records a failed write. @returns Whether the directory counted as writable until now. */
   fail(error: unknown): boolean {
-    const isNews = this.#problem === undefined;
+    const isFirstFailure = this.#problem === undefined;
     this.#problem = messageOf(error);
-    if (isNews)
+    if (isFirstFailure)
       this.#logger.error("Samples and windows wait for the disk", { reason: this.#problem });
-    return isNews;
+    return isFirstFailure;
   }
 
-  /** Tries whether the problem is over. Never rejects. */
+  /** Writes a test file, and clears the problem if that succeeds. Never rejects. */
   async probe(): Promise<void> {
     try {
       const handle = await this.#files.open(this.#path, "create-or-truncate");

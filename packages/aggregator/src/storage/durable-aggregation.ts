@@ -13,34 +13,35 @@ import type { SavedState } from "./saved-state.ts";
 import { snapshotOf } from "./snapshot.ts";
 import { type JournalEntry, StateFormatError, uncompress } from "./state-format.ts";
 
-/** What a {@link DurableAggregation} works with. */
 export interface DurableDependencies {
   readonly files: FileSystem;
   readonly timers: Timers;
   readonly logger: Logger;
-  /** Takes the results of a window; after a restart perhaps for the second time. */
+  /** Queues the results of a closed window. After a restart, the same window may be pushed again. */
   push(flush: Flush): Promise<unknown>;
 }
 
 /**
- * A checkpoint is due when the journal has so many samples, or one and a half for each series, or so many bytes. A
- * sample whose row had to be searched counts twice, as a restart takes that much longer for it.
+ * A checkpoint is due when the journal has more than `minJournalSamples` and more than 1.5 samples per
+ * series, or more than `maxJournalBytes`. A sample whose row needed a hash lookup counts twice, because
+ * it takes twice as long to replay.
  */
 const minJournalSamples = 1_500_000;
 const maxJournalBytes = 256 * 1024 * 1024;
 
 /**
- * An aggregation that survives its process: each change is in the journal, in the order in which it was
- * made. Samples are taken at any time. Closing windows, forgetting and reading the state take turns.
+ * An aggregation that survives a crash of its process: every change is appended to the journal, in
+ * order. Samples can be ingested at any time. Closing windows, forgetting series and reading the state
+ * exclude each other by a lock.
  */
 export class DurableAggregation {
-  /** The shard set whose state this is. It is saved with the next checkpoint. */
+  /** The shard set that this state belongs to. It is saved with the next checkpoint. */
   shardSet: number | undefined;
-  /** When it last took samples, also before a restart. */
+  /** When samples were last ingested, by this process or by the one before a restart. */
   receivedMillis: number | undefined;
-  /** Whether it was read from files in format 1. */
+  /** Whether the state was read from files in format 1. */
   isMigrated = false;
-  /** How many samples it has read from the journal. */
+  /** The number of samples replayed from the journal at the start. */
   replayedSamples = 0;
   readonly #options: AggregationOptions;
   readonly #dependencies: DurableDependencies;
@@ -57,22 +58,22 @@ export class DurableAggregation {
     this.#ingester = new Ingester(this.#aggregation);
   }
 
-  /** Another one after {@link DurableAggregation.replace}. */
+  /** The current aggregation. {@link DurableAggregation.replace} swaps it for another object. */
   get aggregation(): Aggregation {
     return this.#aggregation;
   }
 
-  /** Whether a restart would take too long, or the journal too much room. */
+  /** Whether the journal has become too slow to replay, or too large. */
   get needsCheckpoint(): boolean {
     const maxSamples = Math.max(minJournalSamples, 1.5 * this.#aggregation.seriesCount);
     return this.#journalSamples > maxSamples || (this.#journal?.sizeBytes ?? 0) > maxJournalBytes;
   }
 
   /**
-   * Restores what an earlier process knew. If that is damaged, it begins with nothing and belongs to no
-   * shard set, so that it takes the state of a replica.
+   * Restores the state from the data directory. If that is damaged, the aggregation begins empty and
+   * without a shard set, which makes the instance fetch the state of a replica.
    *
-   * @throws StateFormatError if a later release has written it.
+   * @throws StateFormatError if a later release wrote the state.
    */
   async open(directory: string): Promise<void> {
     const { files, logger } = this.#dependencies;
@@ -81,19 +82,19 @@ export class DurableAggregation {
       await this.#replay(journal);
     } catch (error) {
       if (!(error instanceof StateFormatError) || error.isLater) throw error;
-      const outcome = "it takes the state of a replica; without one, open windows are lost";
+      const outcome = "it fetches the state of a replica; without one, open windows are lost";
       logger.error("The state of this instance is damaged", { reason: messageOf(error), outcome });
       this.#use(new Aggregation(this.#options));
       this.shardSet = undefined;
     }
     this.#journal = journal;
     if (this.shardSet === undefined) return await this.checkpoint();
-    // Samples need not wait until what was read is saved again.
+    // Accept samples right away, and only mark a checkpoint as due.
     await journal.resume();
     this.#journalSamples = Infinity;
   }
 
-  /** When it returns, the batch survives this process. */
+  /** Aggregates a batch and appends it to the journal. On return, it survives a crash of the process. */
   ingest(batch: SeriesBatch, arrival: Arrival): IngestResult {
     const { index } = this.#aggregation.table;
     const searchedBefore = index.searchedRows;
@@ -106,13 +107,13 @@ export class DurableAggregation {
     return ingested;
   }
 
-  /** Closes all windows of a length up to an end; each one that has results becomes a flush. */
+  /** Closes all windows of one length that end by `lastEndMillis`, and pushes their results as flushes. */
   async closeWindows(windowMillis: number, lastEndMillis: number): Promise<void> {
     using _ = await this.#lock.acquire();
     const aggregation = this.#aggregation;
     for (let next; (next = aggregation.nextEnd(windowMillis, lastEndMillis)) !== undefined;) {
       await this.#inSlices(aggregation.prepareClose(windowMillis, next));
-      // Samples for an earlier window may have come meanwhile.
+      // Samples for an earlier window may have arrived during the preparation.
       const endMillis = Math.min(next, aggregation.nextEnd(windowMillis, lastEndMillis) ?? next);
       const builder = new RemoteWriteFlushBuilder({ windowMillis, endMillis });
       this.#journal?.append({ kind: "close", windowMillis, endMillis });
@@ -122,14 +123,14 @@ export class DurableAggregation {
     }
   }
 
-  /** As {@link Aggregation.forget}. */
+  /** Runs {@link Aggregation.forget}, and records that in the journal. */
   async forget(closedMillis: number): Promise<void> {
     using _ = await this.#lock.acquire();
     this.#journal?.append({ kind: "forget", closedMillis });
     await this.#inSlices(this.#aggregation.forget(closedMillis));
   }
 
-  /** As {@link findCollisions}. */
+  /** Runs {@link findCollisions} in slices, so that input goes on meanwhile. */
   async collisions(atMillis: number): Promise<readonly string[]> {
     using _ = await this.#lock.acquire();
     return await this.#inSlices(findCollisions(this.#aggregation, atMillis));
@@ -145,13 +146,13 @@ export class DurableAggregation {
     await this.#journal?.checkpoint(snapshot, () => nextTurn(this.#dependencies.timers));
   }
 
-  /** The state as it is when the first part is asked for. */
+  /** Yields a snapshot of the state in parts. It is taken when the first part is requested. */
   async *parts(): AsyncGenerator<SavedState> {
     using _ = await this.#lock.acquire();
     yield* snapshotOf(this.#aggregation, this);
   }
 
-  /** Goes on from another state, of no shard set so far. Nothing may be taken meanwhile. */
+  /** Replaces the state with the given one, and unsets the shard set. Do not ingest samples meanwhile. */
   async replace(parts: AsyncIterable<SavedState> | readonly SavedState[]): Promise<void> {
     const restorer = new Restorer(this.#options);
     for await (const part of parts) restorer.add(part);
@@ -215,7 +216,7 @@ export class DurableAggregation {
     }
   }
 
-  /** The first step runs at once. */
+  /** Runs a generator to its end, yielding to the event loop between steps. The first step runs at once. */
   async #inSlices<Result>(steps: Iterator<undefined, Result>): Promise<Result> {
     for (;;) {
       const step = steps.next();

@@ -5,9 +5,9 @@ import { compressedBody, decodeQueued, encodeQueued, plainBody } from "../model/
 import { countSamples, withSeries } from "../model/write-request.ts";
 
 /**
- * The series of a flush that are wanted, each with its destination.
+ * Filters a flush to the series for which `isWanted` is true.
  *
- * @returns The same object if all are wanted.
+ * @returns The same object if no series was removed.
  */
 export function filterFlush(
   flush: Flush,

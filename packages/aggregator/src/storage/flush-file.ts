@@ -1,36 +1,36 @@
 /**
- * A flush in a file of its own, named after its window: `60000-1800000000000.flush`.
+ * Stores a flush in a file of its own, named after its window's length and end:
+ * `60000-1800000000000.flush`.
  *
  * ```text
  * 0       4     8         16      20
  * | "QFL1" | crc | samples | count | length and crc of each request | requests
  * ```
  *
- * Little-endian. The first checksum is that of the rest of the head, up to the requests. So a
- * damaged request takes no other with it.
+ * Numbers are little-endian. The first checksum covers the rest of the header. Each request has its own
+ * checksum, so damage to one request loses no other.
  */
 import { dirname } from "node:path";
 import { crc32c, FixedWidthWriter, joinChunks } from "@quorate/encoding";
 import type { FileHandle, FileSystem } from "@quorate/platform";
 import type { Flush, FlushWindow } from "../model/flush.ts";
 
-/** What the head of a file says. */
+/** The header of a flush file. */
 export interface FlushHead {
   readonly samples: number;
-  /** Of all requests. */
+  /** The total size of the requests. */
   readonly sizeBytes: number;
   readonly requests: readonly { readonly length: number; readonly crc: number }[];
 }
 
-/** A file that is not complete has this at the end of its name. */
+/** The suffix of a file that is still being written. */
 export const partSuffix = ".part";
 
-/** See the top of this file. */
 export function flushFileName({ windowMillis, endMillis }: FlushWindow): string {
   return `${windowMillis}-${endMillis}.flush`;
 }
 
-/** The opposite of {@link flushFileName}; undefined for other names. */
+/** Parses a name made by {@link flushFileName}; undefined for any other name. */
 export function parseFlushFileName(name: string): FlushWindow | undefined {
   const match = /^(\d{1,15})-(\d{1,15})\.flush$/.exec(name);
   return match === null
@@ -38,10 +38,7 @@ export function parseFlushFileName(name: string): FlushWindow | undefined {
     : { windowMillis: Number(match[1]), endMillis: Number(match[2]) };
 }
 
-/**
- * Writes a flush, which is then there whole or not at all. Once this has resolved, it survives a
- * power cut.
- */
+/** Writes a flush file atomically. Once the promise resolves, the file survives a power cut. */
 export async function writeFlush(files: FileSystem, path: string, flush: Flush): Promise<void> {
   const handle = await files.open(`${path}${partSuffix}`, "create-or-truncate");
   try {
@@ -70,12 +67,12 @@ export async function writeFlush(files: FileSystem, path: string, flush: Flush):
   await files.syncDirectory(dirname(path));
 }
 
-/** Reads what a file holds, without the requests; undefined if the head is damaged. */
+/** Reads only the header of a flush file; undefined if it is damaged. */
 export function readFlushHead(files: FileSystem, path: string): Promise<FlushHead | undefined> {
   return withFile(files, path, readHead);
 }
 
-/** Reads the requests of a flush that are intact; undefined if the head is damaged. */
+/** Reads the intact requests of a flush file and counts the others; undefined if the header is damaged. */
 export function readFlushRequests(
   files: FileSystem,
   path: string,
@@ -165,7 +162,7 @@ function viewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** "QFL1". */
+/** The bytes "QFL1", with which a flush file begins. */
 const magic = 0x314c4651;
-/** Waiting for the disk in between lets other work go on. */
+/** A large flush is synced after every so many bytes, which lets other work run while it is written. */
 const syncStepBytes = 8 * 1024 * 1024;

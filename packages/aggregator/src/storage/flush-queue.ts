@@ -14,17 +14,16 @@ import { type LogPlace, PassThroughLog } from "./pass-through-log.ts";
 /** Where and how much a {@link FlushQueue} keeps. */
 export interface FlushQueueOptions {
   /**
-   * A directory for this queue alone, made if it is missing. One process uses it at a time. Without
-   * it, what is in the queue ends with the process.
+   * A directory for this queue alone, created if it is missing. Only one process may use it at a time.
+   * Without a directory, the queue is lost when the process ends.
    */
   readonly directory?: string;
-  /** What is kept in memory; without a directory, also the bound of the queue. @default 256 MiB */
+  /** The most bytes kept in memory. Without a directory, the queue is full at this size. @default 256 MiB */
   readonly memoryBytesMax?: number;
-  /** Bound of what is in the directory. @default 4 GiB */
+  /** The queue is full when its files hold this many bytes. @default 4 GiB */
   readonly diskBytesMax?: number;
 }
 
-/** What a {@link FlushQueue} needs from outside. */
 export interface FlushQueueDependencies {
   readonly files: FileSystem;
   readonly clock: Clock;
@@ -32,13 +31,13 @@ export interface FlushQueueDependencies {
 }
 
 /**
- * Results that no receiver has accepted yet, for each window length in the order of their ends.
+ * The flushes that are waiting for receivers, sorted by their end for each window length.
  *
- * The queue takes everything, even beyond its bounds: a window that is closed cannot wait elsewhere.
- * Whoever feeds the windows must look at {@link FlushQueue.isFull} and refuse input meanwhile.
+ * The queue accepts every flush, even when it is full, because a closed window has nowhere else to go.
+ * The caller must check {@link FlushQueue.isFull}, and ask senders to retry while it is true.
  *
- * With a directory, each flush is written at once: results to a file of their own, and originals to a
- * log. The oldest results stay in memory, too, and the newest originals.
+ * With a directory, each flush is written at once: results to a file of their own, and pass-through
+ * samples to a log. The oldest results and the newest pass-through samples also stay in memory.
  *
  * @example
  * ```ts
@@ -56,21 +55,21 @@ export class FlushQueue {
   readonly #diskBytesMax: number;
   readonly #dependencies: FlushQueueDependencies;
   readonly #log: PassThroughLog;
-  /** By window length; each list in the order of the ends. */
+  /** The queued flushes by window length, each list sorted by the windows' ends. */
   readonly #items = new Map<number, Item[]>();
-  /** The last end that was dropped, by window length. */
+  /** The end of the newest window that was dropped, by window length. */
   readonly #dropped = new Map<number, number>();
-  /** Those that are not on disk, in the order in which they came. */
+  /** The flushes that are not on disk yet, in the order of their arrival. */
   readonly #unsaved = new Set<Item>();
-  /** Originals that are on disk and in memory, the oldest first. */
+  /** The pass-through flushes that are on disk and also cached in memory, oldest first. */
   readonly #recentPassThrough = new Set<Item>();
   #recentBytes = 0;
-  /** Bytes in memory; those of flushes that are not on disk; those of flushes that are. */
+  /** The total sizes of the flushes that are in memory, that are not on disk, and that are on disk. */
   #memoryBytes = 0;
   #unsavedBytes = 0;
   #savedBytes = 0;
   #samples = 0;
-  /** What changes files, one after the other. Never rejects. */
+  /** The promise chain that runs file operations one after the other. Never rejects. */
   #changes: Promise<unknown> = Promise.resolve();
 
   private constructor(options: FlushQueueOptions, dependencies: FlushQueueDependencies) {
@@ -81,7 +80,7 @@ export class FlushQueue {
     this.#log = new PassThroughLog(dependencies.files, options.directory ?? "");
   }
 
-  /** Opens the queue with what is in its directory. @throws FileSystemError */
+  /** Opens the queue, and recovers the flushes in its directory. @throws FileSystemError */
   static async open(
     options: FlushQueueOptions,
     dependencies: FlushQueueDependencies,
@@ -91,57 +90,57 @@ export class FlushQueue {
     return queue;
   }
 
-  /** Bytes of all flushes. */
+  /** The total size of the queued flushes. */
   get sizeBytes(): number {
     return this.#unsavedBytes + this.#savedBytes;
   }
 
-  /** Samples of all flushes. */
+  /** The number of samples in the queued flushes. */
   get samples(): number {
     return this.#samples;
   }
 
-  /** The end of the oldest window of a length; undefined if there is none. */
+  /** The end of the oldest queued window of this length; undefined if there is none. */
   oldestEndMillis(windowMillis: number): number | undefined {
     return this.#first(windowMillis)?.endMillis;
   }
 
-  /** The end of the newest window of a length that is there or was dropped; else -Infinity. */
+  /** The end of the newest window of this length, queued or already dropped; -Infinity if there is none. */
   lastEndMillis(windowMillis: number): number {
     const last = this.#items.get(windowMillis)?.at(-1)?.endMillis ?? -Infinity;
     const dropped = this.#dropped.get(windowMillis) ?? -Infinity;
-    // Infinity while the queue is being cleared.
+    // `clear` sets `dropped` to Infinity while it runs.
     return dropped === Infinity ? last : Math.max(last, dropped);
   }
 
-  /** Whether it has a window of a length that ends after a time. */
+  /** Whether a window of this length that ends after `afterMillis` is queued. */
   has(windowMillis: number, afterMillis: number): boolean {
     return this.#first(windowMillis, afterMillis) !== undefined;
   }
 
-  /** Whether it has a directory. */
+  /** Whether the queue has a directory, and so survives a restart. */
   get isDurable(): boolean {
     return this.#directory !== undefined;
   }
 
-  /** How long ago the oldest window ended; 0 if the queue is empty. */
+  /** How long ago the oldest queued window ended; 0 if the queue is empty. */
   get ageMillis(): number {
     const oldest = this.#first();
     if (oldest === undefined) return 0;
     return Math.max(0, this.#dependencies.clock.wallMillis() - oldest.endMillis);
   }
 
-  /** Whether input must be refused until flushes were dropped. */
+  /** Whether the queue has reached a size limit. Senders must then be asked to retry until it shrinks. */
   get isFull(): boolean {
     return this.#unsavedBytes >= this.#memoryBytesMax || this.#savedBytes >= this.#diskBytesMax;
   }
 
   /**
-   * Adds a flush, which {@link FlushQueue.next} can return at once. Does nothing if that window is
-   * there or was dropped, as after a restart that closes it again.
+   * Adds a flush, which {@link FlushQueue.next} can return at once. A window that is already queued or
+   * was dropped is ignored; that happens when a restart closes it again.
    *
-   * @returns Whether a restart cannot lose it any more. False without a directory, and if it could
-   *   not be written. Then it stays in memory and is written with the next change of the queue.
+   * @returns Whether the flush survives a restart. False without a directory, or if the write failed.
+   *   The flush then stays in memory, and the write is retried with the next change of the queue.
    */
   async push(flush: Flush): Promise<boolean> {
     const { windowMillis, endMillis } = flush;
@@ -157,10 +156,10 @@ export class FlushQueue {
   }
 
   /**
-   * The flush to send next: the oldest of a window length, or of all.
+   * The flush to send next: the oldest of one window length, or of all lengths if none is given.
    *
-   * @param afterMillis - Those that end by then are left out.
-   * @returns The same one until it is dropped; undefined if there is none.
+   * @param afterMillis - Windows that end at or before this time are skipped.
+   * @returns The same flush until it is dropped; undefined if there is none.
    * @throws FileSystemError if its file cannot be read now.
    */
   async next(windowMillis?: number, afterMillis: number = -Infinity): Promise<Flush | undefined> {
@@ -172,7 +171,7 @@ export class FlushQueue {
     }
   }
 
-  /** Everything that nobody drops meanwhile. @throws FileSystemError */
+  /** Yields every queued flush, except those dropped during the iteration. @throws FileSystemError */
   async *all(): AsyncGenerator<Flush> {
     for (const item of [...this.#items.values()].flat()) {
       const flush = await this.#load(item);
@@ -180,7 +179,7 @@ export class FlushQueue {
     }
   }
 
-  /** Removes the flushes of a window length up to an end, now and when they come later. */
+  /** Removes the flushes of one window length that end by `endMillis`. Later pushes of them are ignored. */
   async drop(windowMillis: number, endMillis: number): Promise<void> {
     const last = Math.max(endMillis, this.#dropped.get(windowMillis) ?? -Infinity);
     this.#dropped.set(windowMillis, last);
@@ -189,20 +188,19 @@ export class FlushQueue {
     const saved = dropped.filter(({ state }) => state === "saved");
     for (const item of dropped) this.#forget(item);
     const removeAll = () => Promise.all(saved.map((item) => this.#removeSaved(item)));
-    // The log takes one change at a time.
+    // The pass-through log allows only one operation at a time.
     const isLogged = saved.some(({ place }) => place !== undefined);
     const removed = isLogged ? this.#change(removeAll) : removeAll();
-    // What could not be written may have room now. The caller does not wait for that.
+    // There may now be room for flushes whose write failed. Retry them in the background.
     void this.#change(() => removed.then(() => this.#save()));
     await removed;
   }
 
-  /** Puts a flush in the place of the one with the same window, if that is there. */
+  /** Replaces the queued flush of the same window. Does nothing if there is none. */
   async replace(flush: Flush): Promise<void> {
     const { windowMillis, endMillis } = flush;
     const list = this.#items.get(windowMillis) ?? [];
     const at = list.findIndex((item) => item.endMillis === endMillis);
-    // It may have been dropped meanwhile.
     if (at === -1) return;
     const [before] = list.splice(at, 1);
     const wasSaved = before?.state === "saved";
@@ -211,18 +209,18 @@ export class FlushQueue {
     this.#add(item);
     await this.#change(async () => {
       await this.#save();
-      // Results have replaced their own file.
+      // A new file of results overwrote the old one, but an old record in the log must be released.
       if (wasSaved && item.place !== undefined) await this.#removeSaved(before);
     });
   }
 
-  /** Removes everything. What comes later is taken, whenever it ends. */
+  /** Removes all flushes and forgets what was dropped, so that any window can be pushed again. */
   async clear(): Promise<void> {
     for (const windowMillis of this.#items.keys()) await this.drop(windowMillis, Infinity);
     this.#dropped.clear();
   }
 
-  /** Waits until the files are as they should be. */
+  /** Waits for pending file operations, and closes the pass-through log. */
   async close(): Promise<void> {
     await this.#change(() => this.#log.close().catch(() => undefined));
   }
@@ -252,7 +250,7 @@ export class FlushQueue {
       await this.#addSaved(unsavedItemOf(flush), place);
   }
 
-  /** Adds one that is only on disk, in the place of any with the same window. */
+  /** Adds a flush that was found on disk. It replaces an earlier flush of the same window. */
   async #addSaved(
     { windowMillis, endMillis, samples, sizeBytes }: Omit<Item, "flush" | "state" | "place">,
     place: LogPlace | undefined,
@@ -268,7 +266,7 @@ export class FlushQueue {
     this.#savedBytes += sizeBytes;
   }
 
-  /** Adds one that is only in memory. */
+  /** Adds a flush that is not on disk yet. */
   #add(item: Item): void {
     this.#insert(item);
     this.#unsaved.add(item);
@@ -276,7 +274,7 @@ export class FlushQueue {
     this.#memoryBytes += item.sizeBytes;
   }
 
-  /** Counts it no longer; its file stays. */
+  /** Marks a flush as dropped and subtracts it from the totals. Its file is not removed. */
   #forget(item: Item): void {
     if (item.state === "saved") this.#savedBytes -= item.sizeBytes;
     else this.#unsavedBytes -= item.sizeBytes;
@@ -305,7 +303,7 @@ export class FlushQueue {
     return first;
   }
 
-  /** Undefined if it was dropped. */
+  /** Returns a flush from memory or from disk; undefined if it has been dropped. */
   async #load(item: Item): Promise<Flush | undefined> {
     if (isDropped(item)) return undefined;
     if (item.flush !== undefined) return item.flush;
@@ -313,7 +311,7 @@ export class FlushQueue {
       const flush = await this.#read(item);
       return isDropped(item) ? undefined : flush;
     } catch (error) {
-      // Dropped while it was read.
+      // The read may have failed because the flush was dropped, and its file removed, meanwhile.
       if (isDropped(item)) return undefined;
       throw error;
     }
@@ -361,7 +359,10 @@ export class FlushQueue {
     }
   }
 
-  /** Originals stay in the queue long after they were sent, for the next leader. */
+  /**
+   * Caches only the newest pass-through flushes. Sent ones stay queued for long, in case the leader
+   * changes.
+   */
   #keepRecent(item: Item): void {
     this.#recentPassThrough.add(item);
     this.#recentBytes += item.sizeBytes;
@@ -377,7 +378,7 @@ export class FlushQueue {
     return this.#tryRemoving(place ? this.#log.release(place) : files.remove(this.#pathOf(item)));
   }
 
-  /** What stays is dropped again after the next start. */
+  /** Only logs a failed removal. A file that is left over is dropped again after the next start. */
   async #tryRemoving(removal: Promise<void>): Promise<void> {
     try {
       await removal;
@@ -386,7 +387,7 @@ export class FlushQueue {
     }
   }
 
-  /** Forgets what is in memory. */
+  /** Frees the in-memory copy of a flush. */
   #release(item: Item): void {
     if (item.flush === undefined) return;
     item.flush = undefined;
@@ -394,7 +395,7 @@ export class FlushQueue {
     this.#memoryBytes -= item.sizeBytes;
   }
 
-  /** Changes files when all earlier changes are done. */
+  /** Runs a file operation after all earlier ones. Without a directory, it is skipped. */
   #change(change: () => Promise<unknown>): Promise<unknown> {
     if (this.#directory !== undefined) this.#changes = this.#changes.then(change);
     return this.#changes;
@@ -407,7 +408,7 @@ export class FlushQueue {
 
 const recentBytesMax = 16 * 1024 * 1024;
 
-/** The index of the first item that ends after a time. A backlog of originals has many. */
+/** The index of the first item that ends after `millis`. A binary search, as a backlog can be long. */
 function indexAfter(list: readonly Item[], millis: number): number {
   let begin = 0;
   for (let end = list.length; begin < end;) {
@@ -421,10 +422,13 @@ function indexAfter(list: readonly Item[], millis: number): number {
 interface Item extends FlushWindow {
   readonly samples: number;
   readonly sizeBytes: number;
-  /** Undefined if it is only on disk. */
+  /** The flush's content; undefined if it is only on disk. */
   flush: Flush | undefined;
   state: "unsaved" | "saved" | "dropped";
-  /** Undefined unless it is in the log. Earlier releases gave originals files of their own, too. */
+  /**
+   * The flush's position in the pass-through log. Undefined if it has a file of its own, as results do,
+   * and as pass-through samples did in earlier releases.
+   */
   place: LogPlace | undefined;
 }
 
@@ -434,7 +438,7 @@ function unsavedItemOf(flush: Flush): Item {
   return { windowMillis, endMillis, samples, sizeBytes, flush, state: "unsaved", place: undefined };
 }
 
-/** Asked where the state may have changed during a wait. */
+/** A function, so that TypeScript does not assume the state to be unchanged after an `await`. */
 function isDropped(item: Item): boolean {
   return item.state === "dropped";
 }

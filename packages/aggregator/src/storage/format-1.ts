@@ -1,4 +1,4 @@
-/** The outputs and series of format 1, as far as they are needed to migrate them. Only read. */
+/** Reads the outputs and series of state format 1, as far as their migration needs. It is never written. */
 import type { AggregationType, AppliedOp } from "@quorate/rules";
 import type { NativeHistogram, SeriesKey, SeriesKind } from "@quorate/samples";
 import type { Statistics } from "../aggregate/statistics.ts";
@@ -24,36 +24,38 @@ import {
   stepsCodec,
 } from "../aggregate/value-codecs.ts";
 
-/** Outputs come before series. */
+/** One record of a state in format 1. All outputs come before the series. */
 export type OldPart = OldOutputs | OldSeries;
 
-/** Some of the outputs of one level. */
+/** A batch of outputs that are on the same level of a rollup pipeline. */
 export interface OldOutputs {
   readonly part: "outputs";
   readonly level: number;
   readonly outputs: readonly OldOutput[];
 }
 
-/** One output made all aggregations of a rule. */
+/** An output in format 1, where a single output computed all aggregations of a rule. */
 export interface OldOutput {
   readonly plan: {
     readonly key: SeriesKey;
     readonly windowMillis: number;
     /**
-     * What a series has in {@link OldWindow.values}. `increases`: its growth, for all aggregations.
-     * `counter`: its growth, for a sum that is a running total. `gauge`: its last value, for the sum.
+     * What {@link OldWindow.values} holds for each input series:
+     * - `increases`: its increase, used by all aggregations.
+     * - `counter`: its increase, used by a sum that is a running total.
+     * - `gauge`: its last value, used by the sum.
      */
     readonly mode: "increases" | "counter" | "gauge" | "samples";
     readonly aggregations: readonly AggregationType[];
     readonly steps: readonly AppliedOp[];
   };
   readonly windows: readonly OldWindow[];
-  /** By aggregation: one for each step, and then one for the total of counters. */
+  /** The state of the steps. Each aggregation has one entry per step, then one for the running total. */
   readonly memories: StepMemory[];
   readonly histogramTotal: NativeHistogram | undefined;
 }
 
-/** An open window. */
+/** A window that was open when the state was saved. */
 export interface OldWindow {
   readonly endMillis: number;
   readonly values: readonly number[];
@@ -61,19 +63,22 @@ export interface OldWindow {
   readonly histograms: ReadonlyMap<SeriesKey, NativeHistogram> | undefined;
 }
 
-/** The number of an output in the order of the state, the end of a window, and a place in its values. */
+/**
+ * Where a series' last value went: the output's index in the state, the window, and the index in its
+ * values.
+ */
 export type OldShare = readonly [output: number, endMillis: number, slot: number];
 
-/** Lists of equal length, one element for each series. */
+/** A batch of input series, as parallel arrays with one element for each series. */
 export interface OldSeries {
   readonly part: "series";
   readonly keys: readonly SeriesKey[];
   readonly kinds: readonly SeriesKind[];
-  /** Also of staleness markers. */
+  /** The timestamp of each series' last sample, which may be a staleness marker. */
   readonly lastMillis: readonly number[];
   readonly lastValues: readonly number[];
   readonly lastHistograms: ReadonlyMap<SeriesKey, NativeHistogram> | undefined;
-  /** Where its last value has gone. */
+  /** The windows to which each series' last value contributed. */
   readonly shares: readonly (readonly OldShare[])[];
 }
 
@@ -101,7 +106,7 @@ const output = record<OldOutput>({
   histogramTotal: ["histogramTotal", optional(histogramCodec)],
 });
 
-/** The records `outputs` and `series` of format 1. */
+/** The codec of the records `outputs` and `series` of format 1. */
 export const oldPartCodec: Codec<OldPart> = union<"part", OldPart>("part", {
   outputs: record({
     part: ["part", oneOf("outputs")],

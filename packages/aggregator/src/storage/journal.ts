@@ -1,16 +1,16 @@
 /**
- * What an instance needs to go on after its process died: a saved state, and all inputs since then.
+ * The files from which an instance recovers after a crash: a checkpoint, and all input since then.
  *
  * ```text
- * state-3      everything, as of when journal-3 was begun
- * journal-3    inputs, and windows that were closed, in order
+ * state-3      the whole state at the moment when journal-3 was begun
+ * journal-3    the batches ingested and the windows closed since, in order
  * ```
  *
- * When the journal has grown, the next pair is begun and the old one removed. A state counts only
- * once it is complete; until then, the one before it and both journals do.
+ * When the journal has grown large, the next pair is begun and the old pair removed. A new state counts
+ * only once it is complete; until then, recovery uses the previous state and both journals.
  *
- * Inputs are written before they are confirmed to their sender, but not synced: they survive the
- * process, not the machine. For that there are replicas.
+ * Input is written before it is acknowledged, but not synced. So it survives a crash of the process, but
+ * not of the machine; replicas protect against that.
  */
 import type { FileLock, FileSystem, Logger } from "@quorate/platform";
 import type { SavedState } from "./saved-state.ts";
@@ -24,10 +24,10 @@ import {
   type JournalEntry,
 } from "./state-format.ts";
 
-/** What happened before, in order. */
+/** An item that recovery reads: first the parts of the checkpoint, then the journal's entries. */
 export type JournalPart = { readonly kind: "state"; readonly state: SavedState } | JournalEntry;
 
-/** See the head of the file. */
+/** Reads and writes the checkpoints and journal files of one data directory, which it locks. */
 export class Journal {
   readonly #files: FileSystem;
   readonly #directory: string;
@@ -50,7 +50,7 @@ export class Journal {
     this.#number = number;
   }
 
-  /** @throws Error if another process uses the directory. */
+  /** Locks the directory and removes unfinished checkpoints. @throws Error if another process uses it. */
   static async open(files: FileSystem, directory: string, logger: Logger): Promise<Journal> {
     await files.makeDirectory(directory);
     const lock = await files.lock(`${directory}/lock`);
@@ -68,7 +68,7 @@ export class Journal {
   }
 
   /**
-   * Everything since the last saved state; nothing in a new directory.
+   * Yields the last checkpoint and every entry after it; nothing in a new directory.
    *
    * @throws {@link StateFormatError} for damage, or records of a later version.
    */
@@ -78,7 +78,7 @@ export class Journal {
     };
     const statePath = this.#path("state", this.#number);
     if ((await this.#files.stat(statePath)) !== undefined) {
-      // It was synced before it got its name, so no crash explains an incomplete record.
+      // A checkpoint is synced before it is renamed, so an incomplete record is damage and not a crash.
       const onRest = (rest: Rest): never => damaged(statePath, rest);
       for await (const record of readRecords(this.#files, statePath, onRest)) {
         const state = decodeState(record);
@@ -96,7 +96,7 @@ export class Journal {
     }
   }
 
-  /** Bytes since the last saved state. */
+  /** The size of the journal file that is being written. */
   get sizeBytes(): number {
     return this.#writer?.sizeBytes ?? 0;
   }
@@ -105,16 +105,16 @@ export class Journal {
     this.#writer?.append(encodeEntry(entry));
   }
 
-  /** Goes on in another file. This or a checkpoint must come before anything is appended. */
+  /** Begins a new journal file without a checkpoint. Call this or `checkpoint` before the first `append`. */
   async resume(): Promise<void> {
     this.#writer = (await this.#createNext()).writer;
   }
 
   /**
-   * Begins the next journal, and saves the state that it goes on from.
+   * Begins the next journal file, and saves the state from which it continues.
    *
-   * @param snapshot - Called in the turn in which entries begin to go there.
-   * @param pause - Runs between two parts of the state. Entries may be appended meanwhile.
+   * @param snapshot - Called synchronously at the moment when entries switch to the new file.
+   * @param pause - Awaited between parts of the state. Entries may be appended meanwhile.
    */
   async checkpoint(
     snapshot: () => Iterable<SavedState>,
@@ -155,7 +155,8 @@ export class Journal {
       let blocks = 0;
       for (const part of state) {
         writer.append([encodeState(part)]);
-        // Blocks are quick, and what comes in at each pause has to be read again after a crash.
+        // Pause less often between blocks: they are quick to write, and input that arrives during a
+        // pause must be replayed after a crash.
         if (part.part !== "block" || ++blocks % 12 === 0) await pause();
       }
       await writer.datasync();
@@ -177,7 +178,7 @@ export class Journal {
   }
 }
 
-/** Ends the name of a state that is being written. */
+/** The suffix of a checkpoint that is still being written. */
 const partSuffix = ".part";
 
 function numbersOf(names: readonly string[], kind: string): readonly number[] {

@@ -1,10 +1,10 @@
 import { deferred } from "@quorate/platform";
 
-/** Lets one task at a time run, in the order in which they ask. */
+/** An asynchronous mutex. Tasks get it in the order in which they ask. */
 export class Lock {
   #last: Promise<void> = Promise.resolve();
 
-  /** Waits for the tasks before. Disposing of the result lets the next one run. */
+  /** Waits for the lock. Disposing of the result releases it. */
   async acquire(): Promise<Disposable> {
     const before = this.#last;
     const { promise, resolve } = deferred();

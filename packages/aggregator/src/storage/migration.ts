@@ -1,4 +1,4 @@
-/** Makes an aggregation of a state in format 1, so that open windows and running totals go on. */
+/** Converts a state in format 1 to the current one, so that open windows and running totals continue. */
 import { addStep, nameOfKey, type Plan, planOf } from "@quorate/planner";
 import type { AggregationType } from "@quorate/rules";
 import { Aggregation, type AggregationOptions } from "../aggregate/aggregation.ts";
@@ -14,20 +14,26 @@ import { seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { OldOutput, OldPart, OldSeries } from "./format-1.ts";
 import { statisticsCodec } from "../aggregate/value-codecs.ts";
 
-/** An old output, and by window and slot the rows of the series whose last values it has. */
+/**
+ * An output of format 1 that awaits conversion. `rows` maps a window's end and a slot in its values to
+ * the row of the series whose last value is in that slot.
+ */
 interface Pending {
   readonly old: OldOutput;
   readonly level: number;
   readonly rows: Map<string, number>;
-  /** Whether its series have native histograms. */
+  /** Whether the output's input series are native histograms. */
   hasHistograms: boolean;
 }
 
-/** See the head of the file. */
+/** Collects the records of a state in format 1, and builds an {@link Aggregation} from them. */
 export class Migration {
   readonly #aggregation: Aggregation;
   readonly #pending: Pending[] = [];
-  /** They hold for no rules, so that each series is matched when that is needed. */
+  /**
+   * Placeholder bindings. Their empty signature fits no rules, so each series is matched anew when
+   * needed.
+   */
   readonly #bindings = new Map<string, Binding>();
 
   constructor(options: AggregationOptions, outputs: OutputSet) {
@@ -66,7 +72,8 @@ export class Migration {
     state.lastValue = histogram?.count ?? part.lastValues[at] ?? Number.NaN;
     if (Number.isFinite(state.lastValue)) state.baseline = state.lastValue;
     const shares = part.shares[at] ?? [];
-    // A sample that has gone into no window was a staleness marker.
+    // Format 1 has no flag for staleness. The last sample was a staleness marker if it is NaN, or if it
+    // is newer than a window that has the series' last value.
     const hasEnded =
       Number.isNaN(state.lastValue) || shares.some(([, end]) => end <= state.lastMillis);
     state.flags = seriesFlags.mayHaveEnded | (hasEnded ? seriesFlags.hasEnded : 0);
@@ -127,7 +134,7 @@ export class Migration {
       for (const [key, histogram] of histograms) window.accumulator.addHistogram?.(histogram, key);
       for (const [slot, value] of values.entries()) {
         const row = rows.get(`${endMillis} ${slot}`);
-        // The last value of a series is added when the window closes, unless another one comes.
+        // Skip a series' last value: closing the window adds it, unless a newer sample arrives first.
         if (output.consumes === "latest" && row !== undefined) continue;
         if (output.consumes === "latest") window.liveSeries += 1;
         window.accumulator.add(value, 1, row ?? -1 - slot, endMillis);
@@ -136,7 +143,7 @@ export class Migration {
   }
 }
 
-/** Sums now have outputs of their own. */
+/** The plans that replace an output of format 1. A sum now has an output apart from other aggregations. */
 function plansOf({ old, hasHistograms }: Pending): readonly Plan[] {
   const { key, windowMillis, mode, aggregations: all, steps } = old.plan;
   const plan = (kind: Plan["kind"], aggregations: readonly AggregationType[]): readonly Plan[] => {
@@ -179,7 +186,7 @@ function memoriesOf(
   const stride = old.steps.length + 1;
   for (const [index, type] of aggregations.entries()) {
     for (const place of steps.keys()) {
-      // The total of counters was behind the steps, and is now the first of them.
+      // Format 1 kept the running total after the steps; now it is the first step.
       const oldPlace = steps.length === stride ? (place + stride - 1) % stride : place;
       const memory =
         memories[old.aggregations.findIndex((each) => each === type) * stride + oldPlace];

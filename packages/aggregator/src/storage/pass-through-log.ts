@@ -1,20 +1,20 @@
 /**
- * The flushes of originals on disk. There are up to forty a second, so they are appended to files,
- * `originals-1`, `originals-2` and so on, each as one record of `record-file.ts`:
+ * Stores the flushes of pass-through samples. There are up to forty a second, so they are appended to
+ * shared files (`originals-1`, `originals-2`, …), each as one record of `record-file.ts`:
  *
  * ```text
  * 0          4          8           16        24
  * | "QOR1" | requests | endMillis | samples | length of each request | requests
  * ```
  *
- * Little-endian; the end and the samples are doubles. Of two records with one end the later one counts.
- * A file is removed when none of its flushes is needed any more.
+ * Numbers are little-endian; `endMillis` and `samples` are doubles. If two records have the same end,
+ * the later one counts. A file is removed when none of its flushes is needed any more.
  */
 import type { FileSystem, Logger } from "@quorate/platform";
 import { readRecord, readRecords, recordBytesOf, RecordWriter, type Rest } from "./record-file.ts";
 import { type Flush, passThroughWindow } from "../model/flush.ts";
 
-/** Where a flush is. */
+/** The position of a flush in the log. */
 export interface LogPlace {
   readonly file: LogFile;
   readonly offset: number;
@@ -23,18 +23,18 @@ export interface LogPlace {
 
 interface LogFile {
   readonly path: string;
-  /** How many of its flushes are needed. */
+  /** A reference count: how many of the file's flushes are still needed. */
   uses: number;
 }
 
-/** A file ends at this size, or this long after its first flush. Damage costs the rest of one file. */
+/** A new file is begun after this size or this time. That bounds the loss if a file is damaged. */
 const fileBytesMax = 8 * 1024 * 1024;
 const fileMillisMax = 10_000;
-/** "QOR1". */
+/** The bytes "QOR1", with which each record begins. */
 const magic = 0x31524f51;
 const headBytes = 24;
 
-/** See the head of the file. Only reads may overlap other calls. */
+/** The append-only log of pass-through flushes. Except for `read`, calls must not run concurrently. */
 export class PassThroughLog {
   readonly #files: FileSystem;
   readonly #directory: string;
@@ -46,18 +46,22 @@ export class PassThroughLog {
     this.#directory = directory;
   }
 
-  /** What earlier processes have written, in order. @param names - Of all files in the directory. */
+  /**
+   * Yields the flushes that earlier processes wrote, in order.
+   *
+   * @param names - The names of all files in the directory.
+   */
   async *recover(
     names: readonly string[],
     logger: Logger,
   ): AsyncGenerator<readonly [Flush, LogPlace]> {
     const numbers = names.flatMap((name) => /^originals-(\d{1,15})$/.exec(name)?.[1] ?? []);
     const sorted = numbers.map(Number).sort((a, b) => a - b);
-    /** When the last flush before a loss came. */
+    /** The arrival time of the last intact flush, which an error reports to show where the gap begins. */
     let after = "the start";
     for (const number of sorted) {
       this.#number = number;
-      // It is in use while it is read.
+      // Hold one reference, so that the file is not removed while it is read.
       const file = { path: this.#path(), uses: 1 };
       const { path } = file;
       let offset = 0;
@@ -75,7 +79,7 @@ export class PassThroughLog {
         }
       }
       if (rest !== undefined || offset === 0) {
-        // Only the last file can have been in the middle of a write, which was not confirmed.
+        // Only the last file may end in an interrupted write, which was never acknowledged.
         if (number !== sorted.at(-1) || rest?.kind === "damaged")
           logger.error(lost, { path, offset, after });
         else await this.#cut(path, offset);
@@ -84,7 +88,7 @@ export class PassThroughLog {
     }
   }
 
-  /** Once this has resolved, the flush survives a power cut. @throws FileSystemError */
+  /** Appends a flush. Once the promise resolves, it survives a power cut. @throws FileSystemError */
   async append(flush: Flush): Promise<LogPlace> {
     const { endMillis, requests } = flush;
     const isOver =
@@ -101,7 +105,7 @@ export class PassThroughLog {
       await writer.datasync();
       if (isFirst) await this.#files.syncDirectory(this.#directory);
     } catch (error) {
-      // Nothing may follow a part of a record.
+      // No record may follow a partial one, so close this file and cut the partial record off.
       await this.close().catch(() => undefined);
       await this.#cut(file.path, offset).catch(() => undefined);
       await this.release({ file }).catch(() => undefined);
@@ -110,27 +114,27 @@ export class PassThroughLog {
     return { file, offset, sizeBytes: writer.sizeBytes - offset };
   }
 
-  /** Undefined if it is damaged. @throws FileSystemError */
+  /** Reads a flush back; undefined if its record is damaged. @throws FileSystemError */
   async read({ file, offset, sizeBytes }: LogPlace): Promise<Flush | undefined> {
     const record = await readRecord(this.#files, file.path, offset, sizeBytes);
     return record && decode(record);
   }
 
-  /** Notes that a flush is not needed any more. @throws FileSystemError if its file stays. */
+  /** Releases a flush, and removes its file if it was the last one needed there. @throws FileSystemError */
   async release({ file }: Pick<LogPlace, "file">): Promise<void> {
     if (--file.uses > 0) return;
     if (this.#open?.file === file) await this.close();
     await this.#files.remove(file.path);
   }
 
-  /** Ends the present file. */
+  /** Closes the current file. The next `append` begins a new one. */
   async close(): Promise<void> {
     const writer = this.#open?.writer;
     this.#open = undefined;
     await writer?.close();
   }
 
-  /** Takes a part of a record away, which would look like damage once another file follows. */
+  /** Truncates a partial record, which would look like damage once a later file exists. */
   async #cut(path: string, sizeBytes: number): Promise<void> {
     const handle = await this.#files.open(path, "write");
     try {
@@ -152,7 +156,7 @@ export class PassThroughLog {
   }
 }
 
-const lost = "Originals of up to ten seconds are lost: the file is damaged or cut";
+const lost = "Up to ten seconds of pass-through samples are lost: the file is damaged or truncated";
 
 function encodeHead({ endMillis, samples, requests }: Flush): Uint8Array {
   const head = Buffer.allocUnsafe(headBytes + 4 * requests.length);
@@ -164,7 +168,7 @@ function encodeHead({ endMillis, samples, requests }: Flush): Uint8Array {
   return head;
 }
 
-/** Undefined for another version. The checksum of the record stands for the rest. */
+/** Decodes a record whose checksum has been verified; undefined if it has another format version. */
 function decode(record: Uint8Array): Flush | undefined {
   const head = Buffer.from(record.buffer, record.byteOffset, record.length);
   if (head.length < headBytes || head.readUInt32LE(0) !== magic) return undefined;

@@ -1,4 +1,4 @@
-/** The record of a plan. The strings in this file are the format. */
+/** How a plan is stored in a checkpoint. The strings in this file are the stored format: keep them. */
 import {
   type Feed,
   type Hold,
@@ -75,7 +75,7 @@ const shape = shared(
   }),
 );
 
-/** Plans that differ only in their labels share the rest. */
+/** The codec of a plan. Plans that differ only in labels and stream store all other fields once. */
 export const planCodec: Codec<Plan> = {
   write: (value) => [value.key, value.stream, shape.write(value)],
   read: (stored) => {

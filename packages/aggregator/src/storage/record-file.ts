@@ -13,7 +13,7 @@ import type { FileHandle, FileSystem } from "@quorate/platform";
 const headBytes = 8;
 const readBytes = 4 * 1024 * 1024;
 
-/** Appends records. What it has written survives the process, and after `datasync` a power cut. */
+/** Appends records to a file. They survive a crash of the process, and after `datasync` a power cut. */
 export class RecordWriter {
   readonly #handle: FileHandle;
   #position = 0;
@@ -22,7 +22,7 @@ export class RecordWriter {
     this.#handle = handle;
   }
 
-  /** Begins a file, in place of one that may be there. */
+  /** Creates a file, or truncates the existing one. */
   static async create(files: FileSystem, path: string): Promise<RecordWriter> {
     return new RecordWriter(await files.open(path, "create-or-truncate"));
   }
@@ -31,7 +31,7 @@ export class RecordWriter {
     return this.#position;
   }
 
-  /** Appends one record, which may come in parts. */
+  /** Appends one record, which is the concatenation of `parts`. */
   append(parts: readonly Uint8Array[]): void {
     const length = parts.reduce((sum, part) => sum + part.length, 0);
     const head = Buffer.allocUnsafe(headBytes);
@@ -53,18 +53,19 @@ export class RecordWriter {
   }
 }
 
-/** What a file has behind its last whole record. */
+/** The bytes of a file that follow its last intact record. */
 export interface Rest {
   readonly offset: number;
   /**
-   * - `zeros`: a file may end with them after a power cut.
-   * - `cut`: the begin of a record.
-   * - `damaged`: a record with a wrong checksum, or anything that whole records follow.
+   * What those bytes look like:
+   * - `zeros`: only zeros, as a power cut can leave them.
+   * - `cut`: the beginning of a record whose write was interrupted.
+   * - `damaged`: a record with a wrong checksum, or bad bytes that intact records follow.
    */
   readonly kind: "zeros" | "cut" | "damaged";
 }
 
-/** Reads all records that are whole, up to the first that is not. */
+/** Yields the records of a file up to the first that is not intact. `onRest` is told of any bytes left. */
 export async function* readRecords(
   files: FileSystem,
   path: string,
@@ -100,12 +101,12 @@ export async function* readRecords(
   }
 }
 
-/** What a record takes in its file. */
+/** The size of a record in its file, header included. */
 export function recordBytesOf(record: Uint8Array): number {
   return headBytes + record.length;
 }
 
-/** Reads the one record that takes so many bytes at a place; undefined unless it is whole. */
+/** Reads the record at a known offset and of a known size; undefined unless it is intact. */
 export async function readRecord(
   files: FileSystem,
   path: string,
@@ -124,10 +125,10 @@ export async function readRecord(
   }
 }
 
-/** Undefined unless it is whole. */
+/** The content of the record at offset `at`; undefined if it is incomplete or its checksum is wrong. */
 function recordAt(bytes: Buffer, at: number): Buffer | undefined {
   const length = at + headBytes > bytes.length ? 0 : bytes.readUInt32LE(at);
-  // No record is empty: the checksum of zeros would fit.
+  // A length of 0 is invalid. Otherwise a run of zeros would pass as empty records with checksum 0.
   if (length === 0 || at + headBytes + length > bytes.length) return undefined;
   const record = bytes.subarray(at + headBytes, at + headBytes + length);
   return crc32c(record) === bytes.readUInt32LE(at + 4) ? record : undefined;
@@ -137,7 +138,8 @@ function kindOf(rest: Buffer): Rest["kind"] {
   if (rest.every((byte) => byte === 0)) return "zeros";
   if (rest.length < headBytes) return "cut";
   if (headBytes + rest.readUInt32LE(0) <= rest.length) return "damaged";
-  // A wrong bit in a length looks like a cut. Entries of the journal begin with these two bytes.
+  // A corrupt length looks like an interrupted write, so search for an intact record further on. All
+  // journal entries begin with the same two bytes, which shows where to look.
   const mark = rest.subarray(headBytes, headBytes + 2);
   let at = mark.length < 2 ? -1 : rest.indexOf(mark, 2 * headBytes);
   for (let tries = 0; at >= 0 && tries < 100; tries++, at = rest.indexOf(mark, at + 1))

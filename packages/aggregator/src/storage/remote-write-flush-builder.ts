@@ -26,7 +26,7 @@ import {
  */
 export class RemoteWriteFlushBuilder implements FlushBuilder {
   readonly #window: FlushWindow;
-  /** By tenant. */
+  /** The builders by tenant, one for each of the tenant's destinations. */
   readonly #builders = new Map<string, RequestsBuilder[]>();
   #last: RequestsBuilder | undefined;
 
@@ -44,7 +44,7 @@ export class RemoteWriteFlushBuilder implements FlushBuilder {
     this.#builderOf(destination).add(key, timestampMillis, value);
   }
 
-  /** Adds all samples of a series that a flush has. */
+  /** Adds all samples of one series, with the default destination. */
   addSeries(key: SeriesKey, samples: SeriesSamples): void {
     this.#builderOf(defaultDestination).addSeries(key, samples);
   }
@@ -70,16 +70,16 @@ export class RemoteWriteFlushBuilder implements FlushBuilder {
   }
 }
 
-/** The requests of one destination. */
+/** Builds the requests of a flush that go to one destination. */
 class RequestsBuilder {
   readonly destination: Destination;
   readonly #writer = new SeriesWriter();
   readonly #requests: Uint8Array[] = [];
-  /** The request that each series is in. */
+  /** The index of the request that each series was written to. */
   readonly #places = new Map<SeriesKey, number>();
-  /** Samples of series that were already written. */
+  /** Samples that were added after their series had been written. `finish` merges them in. */
   readonly #late = new Map<SeriesKey, SeriesSamples>();
-  /** The series that is written when the next one begins. */
+  /** The series whose samples are being collected. It is written when another series begins. */
   #key: SeriesKey | undefined;
   readonly #current = new SeriesSamples();
   samples = 0;
@@ -135,7 +135,7 @@ class RequestsBuilder {
     }
   }
 
-  /** Encodes the requests again in which samples are missing. */
+  /** Merges the samples of `#late` in, by encoding the requests with their series again. */
   #addLate(): void {
     const places = new Set([...this.#late.keys()].map((key) => this.#places.get(key) ?? 0));
     const samples = this.#current;
@@ -153,7 +153,7 @@ class RequestsBuilder {
   }
 }
 
-/** @returns Whether the time is new. */
+/** Adds a float or a native histogram. @returns Whether the timestamp is new. */
 function addValue(to: SeriesSamples, timeMillis: number, value: number | NativeHistogram): boolean {
   return typeof value === "number"
     ? to.add(timeMillis, value)

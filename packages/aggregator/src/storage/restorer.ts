@@ -13,7 +13,7 @@ import { StateFormatError } from "./state-format.ts";
 
 type Part<Name> = Extract<SavedState, { readonly part: Name }>;
 
-/** Makes an aggregation of the parts of a state. No series is matched with rules for that. */
+/** Rebuilds an aggregation from the parts of a saved state, without matching any series against rules. */
 export class Restorer {
   readonly #options: AggregationOptions;
   readonly #outputSet = new OutputSet();
@@ -38,12 +38,12 @@ export class Restorer {
     return this.#migration !== undefined;
   }
 
-  /** @throws {@link StateFormatError} */
+  /** Adds the next part of the state. @throws {@link StateFormatError} */
   add(part: SavedState): void {
     checked(() => this.#add(part));
   }
 
-  /** Without any part, the aggregation is empty. @throws {@link StateFormatError} */
+  /** Returns the aggregation, which is empty if no part was added. @throws {@link StateFormatError} */
   finish(): Aggregation {
     const aggregation = checked(() => this.#migration?.finish() ?? this.#finish());
     aggregation.tracker.beganMillis = this.#head?.beganMillis ?? Infinity;
@@ -116,7 +116,7 @@ export class Restorer {
     const state = new SeriesState();
     for (let row = 0; row < table.index.end; row++) {
       if (!table.index.has(row)) continue;
-      const binding = this.#bindings.get(table.states.read(row, state).owner) ?? missing("a route");
+      const binding = this.#bindings.get(table.states.read(row, state).owner) ?? missing("a binding");
       table.states.write(row, state, aggregation.bindings.move(absent, binding));
     }
     return aggregation;

@@ -5,21 +5,24 @@ import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import type { TypeException } from "../aggregate/matching/series-type.ts";
 import type { OldPart } from "./format-1.ts";
 
-/** What an aggregation consists of, in parts of plain data. Outputs come before routes. */
+/**
+ * One part of a saved aggregation, as plain data. Outputs come before the bindings (`routes`) that use
+ * them.
+ */
 export type SavedState =
   | {
       readonly part: "head";
       readonly beganMillis: number;
-      /** Length of windows, and up to where those are closed. */
+      /** Each window length, with the time up to which its windows are closed. */
       readonly closed: readonly (readonly [windowMillis: number, closedMillis: number])[];
-      /** Whose results it goes on with; undefined for those of none. */
+      /** The shard set that the state belongs to; undefined if it belongs to none. */
       readonly shardSet?: number | undefined;
-      /** When it last took samples. */
+      /** When the instance last ingested samples. */
       readonly receivedMillis?: number | undefined;
     }
   | { readonly part: "outputs"; readonly level: number; readonly outputs: readonly SavedOutput[] }
   | { readonly part: "routes"; readonly bindings: readonly SavedBinding[] }
-  /** The next bytes of one of the table's arrays, whose numbers are little-endian. */
+  /** The next chunk of one of the series table's arrays. Their numbers are little-endian. */
   | {
       readonly part: "block";
       readonly name: (typeof blockNames)[number];
@@ -32,27 +35,30 @@ export type SavedState =
       readonly historyNext: number;
       readonly typeExceptions: readonly TypeException[];
     }
-  /** In place of all but the head. */
+  /** A record of format 1. In such a state, these replace all parts except the head. */
   | { readonly part: "format-1"; readonly old: OldPart };
 
-/** What another instance needs to take the place of this one. */
+/** One part of a state transfer to a replica: the saved state, and the results that are still queued. */
 export type TransferredState =
   | SavedState
-  /** One request of a closed window that no receiver has accepted yet; it may have more. */
+  /** One request of a queued flush. `hasMore` says that further requests of the same flush follow. */
   | { readonly part: "results"; readonly results: Flush; readonly hasMore: boolean }
-  /** Nothing yet. Whoever waits for the state knows by it that the connection is sound. */
+  /** A keep-alive, sent while the state is not ready, so that the replica does not time out. */
   | { readonly part: "waiting" };
 
-/** A route as plain data. */
+/** A binding (the outputs that an input series goes into) as plain data. */
 export interface SavedBinding {
   readonly definition: BindingDefinition;
-  /** What rows call it. */
+  /** The id by which rows of the series table refer to this binding. */
   readonly id: number;
-  /** By their places in the state. */
+  /** The binding's outputs, as indexes into all saved outputs in their order. */
   readonly outputs: readonly number[];
 }
 
-/** The arrays of a table of series. Those that a snapshot has to copy come first, and are freed soonest. */
+/**
+ * The arrays of the series table, in saved order. Those that a snapshot copies come first, to free them
+ * early.
+ */
 export const blockNames = [
   "states",
   "row-places",

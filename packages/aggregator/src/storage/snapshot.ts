@@ -6,13 +6,15 @@ import { free } from "../series/short-lived.ts";
 import { blockNames, type SavedState } from "./saved-state.ts";
 
 const blockBytes = 1024 * 1024;
-/** Objects in one part. */
+/** The most outputs, bindings or histograms in one part of a snapshot. */
 const partLength = 2_000;
 
 /**
- * An aggregation as it is now, while samples go on: the arrays of the table are copied at once, and an
- * output when it is read or about to change. No window may be closed, and nothing be forgotten, until
- * the parts have been read. Each part must be encoded before the next one is asked for.
+ * Takes a consistent snapshot of an aggregation while ingestion goes on. The table's arrays are copied
+ * at once; an output is copied when it is read, or just before it changes.
+ *
+ * Until all parts have been read, the caller must not close windows or forget series. It must encode
+ * each part before it asks for the next.
  */
 export function snapshotOf(
   aggregation: Aggregation,
@@ -92,7 +94,7 @@ function* tableParts({
   for (const part of partsOf(histograms)) yield { part: "histograms", byRow: new Map(part) };
 }
 
-/** In parts that can be encoded without holding up others. */
+/** Splits items into parts small enough to encode without blocking the event loop for long. */
 function* partsOf<T>(items: Iterable<T>): Generator<readonly T[]> {
   let part: T[] = [];
   for (const item of items) {

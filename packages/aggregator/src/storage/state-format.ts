@@ -1,13 +1,13 @@
 /**
- * The records of an instance's state and journal, on disk and between replicas.
+ * The format of checkpoints and journal entries, on disk and in transfers between replicas.
  *
- * The strings in this file are the format. A live field may be renamed; its stored name may not.
- * Readers ignore fields that they do not know, so an optional one can be added. Any other change
- * needs a new version. Version 2 is written. A record without `version` has version 1, which is read.
+ * The strings in this file are the stored format: a field may be renamed in the code, but its stored
+ * name may not. Readers ignore unknown fields, so an optional field can be added. Any other change needs
+ * a new version. Version 2 is written. Version 1, whose records have no `version`, is still read.
  *
  * Records hold only objects, arrays, maps, numbers, strings, booleans and bytes, in the encoding of
- * `node:v8`, which all supported versions of Node share. States are compressed with Snappy; of an
- * entry of the journal, only the samples are.
+ * `node:v8`, which all supported versions of Node share. The parts of a state are compressed with
+ * Snappy; in a journal entry, only the samples are.
  */
 import { deserialize, serialize } from "node:v8";
 import { messageOf } from "@quorate/platform";
@@ -40,7 +40,7 @@ import {
 import { blockNames, type TransferredState, type SavedBinding } from "./saved-state.ts";
 import { histogramCodec, levelCodec, memoriesCodec } from "../aggregate/value-codecs.ts";
 
-/** One step in the life of an instance. */
+/** One journaled change of the state: a batch ingested, a window closed, or old series forgotten. */
 export type JournalEntry =
   | ({
       readonly kind: "batch";
@@ -48,7 +48,7 @@ export type JournalEntry =
     } & Arrival)
   | { readonly kind: "close"; readonly windowMillis: number; readonly endMillis: number }
   | { readonly kind: "forget"; readonly closedMillis: number }
-  /** Only in format 1. */
+  /** A request as it was received. Only journals of format 1 have these. */
   | { readonly kind: "input"; readonly input: OldInput };
 
 type EntryRecord =
@@ -61,7 +61,7 @@ type OldInput = Pick<Input, "format" | "source" | "receivedMillis" | "bytes">;
 export class StateFormatError extends Error {
   override readonly name = "StateFormatError";
   readonly code = "state-format";
-  /** Whether a later release can read it. */
+  /** Whether the cause is a later version of the format, and not damage. */
   readonly isLater: boolean;
 
   constructor(message: string, options: ErrorOptions & { readonly isLater?: boolean } = {}) {
@@ -77,7 +77,7 @@ export function encodeState(state: TransferredState): Uint8Array {
   return compressSync(encode(statePart, state));
 }
 
-/** The opposite of {@link encodeState}. @throws {@link StateFormatError} */
+/** Decodes the output of {@link encodeState}. @throws {@link StateFormatError} */
 export function decodeState(encoded: Uint8Array): TransferredState {
   return decode(
     () => uncompress(encoded),
@@ -89,23 +89,23 @@ export function decodeState(encoded: Uint8Array): TransferredState {
   );
 }
 
-/** Encodes one entry of the journal, in parts. The samples of a batch follow its record, not copied. */
+/** Encodes a journal entry as chunks. The samples of a batch are a second chunk, so they are not copied. */
 export function encodeEntry(entry: JournalEntry): readonly Uint8Array[] {
   if (entry.kind !== "batch") return [encode(journalEntry, entry)];
   const { compressed, ...arrival } = entry;
   return [encode(journalEntry, { ...arrival, sizeBytes: compressed.length }), compressed];
 }
 
-/** The opposite of {@link encodeEntry}. @throws {@link StateFormatError} */
+/** Decodes the joined chunks of {@link encodeEntry}. @throws {@link StateFormatError} */
 export function decodeEntry(encoded: Uint8Array): JournalEntry {
   const entry = decode(() => encoded, journalEntry.read);
   if (entry.kind !== "batch") return entry;
   return { ...entry, compressed: encoded.subarray(encoded.length - entry.sizeBytes) };
 }
 
-/** Undoes Snappy, without a limit but that of the format. */
+/** Decompresses Snappy data, with no size limit except what the format makes possible. */
 export function uncompress(compressed: Uint8Array, scratch?: Scratch): Uint8Array {
-  // Snappy shrinks nothing below 3 bytes for 64, so a longer result is a lie.
+  // Snappy needs at least 3 bytes for every 64, so data that claims to be longer is corrupt.
   return unpack(compressed, "snappy", 22 * compressed.length, scratch);
 }
 
@@ -130,7 +130,7 @@ function decode<T>(encoded: () => Uint8Array, read: (stored: unknown, version: n
   );
 }
 
-/** Whoever takes it checks it. */
+/** A codec for opaque values, which the accumulator or feeder that restores them validates. */
 const checkedLater = plain("a value", (value): value is unknown => value !== undefined);
 
 const window = record<SavedWindow>({

@@ -1,11 +1,11 @@
 /**
- * Passes the state of an instance to another one, over HTTP:
+ * Transfers the state of an instance to a replica, over HTTP:
  *
  * ```text
  * | length, 4 bytes | part | length | part | … | 0
  * ```
  *
- * The 0 at the end tells a whole state from one that was cut.
+ * The final 0 tells a complete state from a truncated one.
  */
 import http from "node:http";
 import https from "node:https";
@@ -13,10 +13,10 @@ import type { ConnectionOptions } from "node:tls";
 import type { TransferredState } from "./saved-state.ts";
 import { decodeState, encodeState } from "./state-format.ts";
 
-/** Where an instance serves its state. */
+/** The HTTP path at which an instance serves its state. */
 export const statePath = "/api/v1/state";
 
-/** A transfer in which nothing moves for so long has failed. */
+/** A transfer fails if no bytes move for this long. */
 export const transferSilenceMillis = 30_000;
 
 /** Encodes a state for another instance. */
@@ -33,9 +33,9 @@ export async function* encodeTransfer(
 /**
  * Fetches the state of another instance.
  *
- * @param url - Where it listens.
- * @param authorization - Proves that this one is a replica.
- * @throws Error if it does not answer, or not with all of it.
+ * @param url - The other instance's base URL.
+ * @param authorization - The header that proves that the caller is a replica.
+ * @throws Error if the instance does not respond, or the response is incomplete.
  */
 export async function* fetchState(
   url: string,
@@ -49,7 +49,7 @@ export async function* fetchState(
 }
 
 /**
- * The opposite of {@link encodeTransfer}.
+ * Decodes the output of {@link encodeTransfer}.
  *
  * @returns Whether the state was complete.
  * @throws StateFormatError for a part that cannot be read.
@@ -62,7 +62,7 @@ export async function* decodeTransfer(
   for await (const chunk of chunks) {
     pending.push(chunk);
     missingBytes -= chunk.length;
-    // Joining the chunks of a part only once keeps the time linear.
+    // Concatenate only once a part is complete; doing so for every chunk would take quadratic time.
     if (missingBytes > 0) continue;
     let buffered = Buffer.concat(pending);
     for (;;) {

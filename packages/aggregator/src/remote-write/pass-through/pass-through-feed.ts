@@ -1,13 +1,13 @@
 /**
- * Decides when the originals in the queue go to one receiver, and in which requests.
+ * Decides when the queued pass-through samples go to one receiver, and in which requests.
  *
- * Prometheus rejects a sample that is older than the last one of its series. So originals are sent in
- * rounds, one after the other; the requests of a round share no series and go out in parallel.
+ * Prometheus rejects a sample that is older than the last one of its series. So the samples are sent in
+ * rounds, one after the other. The requests of a round share no series and go out in parallel.
  *
- * - Usually the rounds are those found when the requests came in, and no request is decompressed.
- * - Each flush waits for a short delay. If a late request comes meanwhile, everything up to it is
- *   sorted. From then on the delay is the lateness, until no request has been late for ten minutes.
- * - A backlog of small rounds is merged into one, since each round takes a trip to the receiver.
+ * - Usually the rounds are those assigned on arrival, and no request is decompressed.
+ * - Each flush waits for a short delay. If an out-of-order request arrives meanwhile, everything up to
+ *   it is sorted. The delay then becomes the lateness, until no request has been late for ten minutes.
+ * - A backlog of small rounds is merged into one, since each round costs a round trip to the receiver.
  */
 import type { Clock } from "@quorate/platform";
 import { type Flush, passThroughWindow } from "../../model/flush.ts";
@@ -23,50 +23,52 @@ import {
 import { ReorderBuffer } from "./reorder-buffer.ts";
 import { requestSeriesMax } from "../../model/write-request.ts";
 
-/** How long originals wait for requests that they may have overtaken. */
+/** How long pass-through samples are held back, in case older samples of their series still arrive. */
 export interface PassThroughDelays {
-  /** While no request is late. @default 500, or the lateness if disorder is expected */
+  /** The delay while requests arrive in order. @default 500, or the lateness if disorder is expected */
   readonly originalsDelayMillis?: number | undefined;
-  /** Once one was. */
+  /** The delay after a request has arrived out of order. */
   readonly latenessMillis: number;
 }
 
-/** What an {@link PassThroughFeed} works with. */
 export interface PassThroughFeedDependencies {
   readonly queue: FlushQueue;
   readonly clock: Clock;
-  /** Whether a sender is of a kind that reorders requests. */
+  /** Whether some sender is known to send requests out of order, as vmagent does. */
   readonly expectsDisorder?: (() => boolean) | undefined;
-  /** Lets inputs have a turn during a long sort. */
+  /** Yields to the event loop, so that a long sort does not block input. */
   readonly nextTurn: () => Promise<void>;
 }
 
-/** A flush that was read and not sent. */
+/** A flush that was read from the queue and has not been sent yet. */
 interface Waiting {
   readonly endMillis: number;
-  /** By the monotonic clock. */
+  /** The monotonic time at which the flush was read. */
   readonly readMillis: number;
   readonly samples: number;
   readonly sizeBytes: number;
-  /** Undefined once they are in the reorder buffer. */
+  /** The flush's requests; undefined once they have moved to the reorder buffer. */
   requests: readonly QueuedRequest[] | undefined;
 }
 
 const disorderMillis = 600_000;
-/** With more than this waiting, the oldest flushes are sent before their delay is over. */
+/** When this many samples or bytes are waiting, the oldest flushes are sent before their delay is over. */
 const waitingSamplesMax = 1_000_000;
 const waitingBytesMax = 64 * 1024 * 1024;
-/** Samples of a batch. */
+/** One call of `next` stops taking flushes once it has this many samples. */
 const batchSamplesMax = 50_000;
-/** Flushes that are overdue by so much are a backlog. */
+/** A flush that is overdue by this much indicates a backlog. */
 const backlogMillis = 1_000;
-/** Rounds of fewer samples leave connections idle. */
+/** A round with fewer samples than this leaves some of the parallel connections idle. */
 const smallRoundSamples = 4 * requestSeriesMax;
-/** Each request costs both sides time, so small ones are joined up to this size. vmagent sends as many samples. */
+/**
+ * Small requests are joined up to this size (vmagent's batch size), as each request costs both sides
+ * time.
+ */
 const joinedSamplesMax = 10_000;
 const joinedBytesMax = 4 * 1024 * 1024;
 
-/** See the head of the file. */
+/** Reads pass-through flushes from the queue, and returns them as ordered rounds for one receiver. */
 export class PassThroughFeed {
   readonly #delays: PassThroughDelays;
   readonly #queue: FlushQueue;
@@ -78,10 +80,10 @@ export class PassThroughFeed {
   #waitingSamples = 0;
   #waitingBytes = 0;
   #readEndMillis: number;
-  /** The end of the last flush with a late request, and when that was read. */
+  /** The `endMillis` of the last flush with an out-of-order request, and when that flush was read. */
   #late = { endMillis: -Infinity, readMillis: -Infinity };
 
-  /** @param afterMillis - Flushes that end by then are left out. */
+  /** @param afterMillis - Flushes that end at or before this time are skipped. */
   constructor(
     delays: PassThroughDelays,
     afterMillis: number,
@@ -95,7 +97,7 @@ export class PassThroughFeed {
     this.#nextTurn = nextTurn;
   }
 
-  /** Whether all flushes up to an end have been returned. */
+  /** Whether `next` has returned all flushes that end by `endMillis`. */
   hasReturned(endMillis: number): boolean {
     const [first] = this.#waiting;
     if (first !== undefined) return first.endMillis > endMillis;
@@ -105,9 +107,9 @@ export class PassThroughFeed {
   }
 
   /**
-   * Takes what is due, as rounds to be sent one after the other; undefined if nothing is.
+   * Returns the samples whose delay is over, as rounds to be sent in order; undefined if there are none.
    *
-   * @throws FileSystemError; nothing is lost then.
+   * @throws FileSystemError if the queue cannot be read. No samples are lost then.
    */
   async next(): Promise<readonly Flush[] | undefined> {
     await this.#read();
@@ -139,7 +141,7 @@ export class PassThroughFeed {
       }));
   }
 
-  /** Reads ahead as far as a batch and its delay reach. */
+  /** Reads one batch of flushes from the queue, and those that arrived within the delay after it. */
   async #read(): Promise<void> {
     let batchEndMillis = Infinity;
     let batchSamples = 0;
@@ -183,7 +185,7 @@ export class PassThroughFeed {
     return this.#waiting.splice(0, count);
   }
 
-  /** No step of the wall clock makes it shorter. */
+  /** How long a flush has waited. A backward step of the wall clock does not shorten it. */
   #ageOf({ endMillis, readMillis }: Waiting): number {
     return Math.max(this.#clock.monotonicMillis() - readMillis, this.#readEndMillis - endMillis);
   }
@@ -207,7 +209,7 @@ function roundsOf(flushes: readonly Waiting[]): readonly (readonly QueuedRequest
   let last: number | undefined;
   for (const { requests = [], endMillis } of flushes) {
     for (const request of requests) {
-      // Without an envelope, each flush is a round.
+      // A request without a round number shares a round only with the other requests of its flush.
       const { round = -endMillis } = request;
       if (round !== last) rounds.push([]);
       last = round;
@@ -217,7 +219,7 @@ function roundsOf(flushes: readonly Waiting[]): readonly (readonly QueuedRequest
   return rounds;
 }
 
-/** Joins the requests of each tenant, up to the usual size. */
+/** Joins a round's requests of the same tenant, up to `joinedSamplesMax` and `joinedBytesMax`. */
 function joinSmall(round: readonly QueuedRequest[]): readonly QueuedRequest[] {
   const groups: { requests: [QueuedRequest, ...QueuedRequest[]]; samples: number; size: number }[] =
     [];

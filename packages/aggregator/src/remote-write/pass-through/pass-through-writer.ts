@@ -6,16 +6,15 @@ import type { FlushQueue } from "../../storage/flush-queue.ts";
 import { compressedBody, encodeQueued } from "../../model/queued-request.ts";
 import { SeriesOrder } from "./series-order.ts";
 
-/** What {@link PassThroughWriter} works with. */
 export interface PassThroughWriterDependencies {
   readonly queue: FlushQueue;
   readonly clock: Pick<Clock, "wallMillis">;
   readonly timers: Timers;
-  /** How late a request may come that a later one has overtaken. */
+  /** How long after a newer request an out-of-order request may still arrive. */
   readonly latenessMillis: number;
 }
 
-/** Parts that become one flush, and so share one write to the disk. */
+/** The requests that are collected into one flush, so that they share one disk write. */
 interface Group {
   readonly endMillis: number;
   readonly requests: Uint8Array[];
@@ -23,19 +22,19 @@ interface Group {
   readonly saved: Promise<void>;
 }
 
-/** How long a group stays open. Senders wait for it. */
+/** How long a group collects requests. Senders wait this long for their acknowledgement. */
 const groupMillis = 25;
-/** Series are remembered for the lateness, but at least so long. */
+/** The shortest time for which series are remembered. A longer lateness extends it. */
 const memoryMillisMin = 60_000;
 
-/** Puts samples that are passed on as they came into the queue, compressed. */
+/** Compresses incoming pass-through samples and puts them into the flush queue. */
 export class PassThroughWriter {
   readonly #dependencies: PassThroughWriterDependencies;
   readonly #order: SeriesOrder;
   #group: Group | undefined;
   #endMillis = -Infinity;
   #round = 0;
-  /** Never rejects. */
+  /** Resolves when the newest group is queued or has failed. Never rejects. */
   #settled: Promise<unknown> = Promise.resolve();
 
   constructor(dependencies: PassThroughWriterDependencies) {
@@ -43,17 +42,20 @@ export class PassThroughWriter {
     this.#order = new SeriesOrder(Math.max(dependencies.latenessMillis, memoryMillisMin));
   }
 
-  /** The end of the last flush with originals, also if it is not in the queue yet; else -Infinity. */
+  /**
+   * The `endMillis` of the newest pass-through flush, even one not queued yet; -Infinity if there is
+   * none.
+   */
   get lastEndMillis(): number {
     return Math.max(this.#endMillis, this.#dependencies.queue.lastEndMillis(passThroughWindow));
   }
 
   /**
-   * Adds what is passed on of one input. Resolves when it is on disk.
+   * Queues the pass-through samples of one request. Resolves when they are on disk.
    *
-   * @param tenant - Empty for none.
-   * @param part - Without notes. Its memory may be reused at once.
-   * @throws Error if it could not be written. It may be sent all the same.
+   * @param tenant - Empty for no tenant.
+   * @param part - A batch without notes. The caller may reuse its memory at once.
+   * @throws Error if the samples could not be written. They may still be sent.
    */
   add(tenant: string, part: SeriesBatch): Promise<void> {
     const { bytes, compressed, sampleCount: samples } = part;
@@ -64,7 +66,7 @@ export class PassThroughWriter {
       part,
       this.#dependencies.clock.wallMillis(),
     );
-    // Unlike the rounds of an earlier process, which may still be in the queue.
+    // Derive round numbers from the time, so that they differ from those that an earlier process queued.
     if (beginsRound) this.#round = Math.max(this.#round + 1, group.endMillis * 1_000);
     const destination = { ...defaultDestination, tenant };
     const body = compressed ?? compressedBody({ destination, body: bytes });
@@ -76,7 +78,7 @@ export class PassThroughWriter {
     return group.saved;
   }
 
-  /** Waits until all parts that were added are in the queue. Never rejects. */
+  /** Waits until everything added so far is in the queue. Never rejects. */
   async settled(): Promise<void> {
     await this.#settled;
   }
@@ -103,7 +105,7 @@ export class PassThroughWriter {
       samples,
     });
     if (!isSaved && queue.isDurable) {
-      throw new Error("Cannot pass samples on: they could not be written to the data directory");
+      throw new Error("Cannot queue pass-through samples: they could not be written to the data directory");
     }
   }
 }

@@ -4,22 +4,22 @@ import { plainBody, type QueuedRequest } from "../../model/queued-request.ts";
 import { encodeRequests, isSample, metadataOf, type Point, pointsOf } from "../request-points.ts";
 
 interface HeldPoint extends Point {
-  /** The end of the flush that it came in. */
+  /** The `endMillis` of the flush in which the point arrived. */
   readonly endMillis: number;
   readonly isLate: boolean;
 }
 
-/** What is held of one tenant. */
+/** The buffered points and metadata of one tenant. */
 interface Held {
   readonly series: Map<SeriesKey, HeldPoint[]>;
   readonly metadata: Uint8Array[];
 }
 
-/** Puts the samples of each series in the order of their times, and drops exact repetitions. */
+/** Buffers pass-through samples to sort each series by timestamp, and drops exact duplicates. */
 export class ReorderBuffer {
   readonly #tenants = new Map<string, Held>();
 
-  /** @param endMillis - The end of the flush that the request is in. */
+  /** Buffers the points of a request. `endMillis` identifies the flush that the request belongs to. */
   add(request: QueuedRequest, endMillis: number): void {
     const { tenant } = request.destination;
     const held: Held = this.#tenants.get(tenant) ?? { series: new Map(), metadata: [] };
@@ -31,9 +31,9 @@ export class ReorderBuffer {
     for (const { key, tag, timeMillis, bytes } of pointsOf(body)) {
       const points = held.series.get(key);
       const last = points?.at(-1);
-      // An exemplar whose sample came in an earlier request follows that.
+      // An exemplar whose sample was in an earlier request gets that sample's timestamp.
       const time = timeMillis === -Infinity ? (last?.timeMillis ?? timeMillis) : timeMillis;
-      // Copied, or one point would keep a whole request in memory.
+      // Copy the bytes, or a single point would keep its whole request in memory.
       const point = {
         key: last?.key ?? key,
         tag,
@@ -48,10 +48,11 @@ export class ReorderBuffer {
   }
 
   /**
-   * Takes out what came in flushes up to an end, with all older samples of the same series.
+   * Removes and returns the samples of the flushes up to `endMillis`, and all older samples of the same
+   * series.
    *
-   * @returns Two rounds. The first has late samples that may be older than what the receiver has, so
-   *   that it does not reject the others with them.
+   * @returns Two rounds of requests. The first has the late samples, which the receiver may reject as
+   *   out of order. They are sent apart so that their rejection does not affect the others.
    */
   release(endMillis: number): readonly (readonly QueuedRequest[])[] {
     const doubtful: QueuedRequest[] = [];
@@ -83,7 +84,7 @@ export class ReorderBuffer {
   }
 }
 
-/** Drops repetitions, too. Another value for the same time is none: the receiver decides on it. */
+/** Sorts points and drops exact duplicates. Different values for one timestamp are left to the receiver. */
 function inOrder(points: HeldPoint[]): HeldPoint[] {
   if (points.every((point, at) => at === 0 || point.timeMillis > (points[at - 1]?.timeMillis ?? 0)))
     return points;

@@ -1,60 +1,67 @@
 /**
- * Finds out, without a string or an object for each series, which requests of originals may be sent
- * in parallel and which came out of order.
+ * Finds out which pass-through requests may be sent in parallel, and which arrived out of order. It
+ * allocates no string or object for a series.
  *
- * A table holds a 64-bit hash of each recent series with the time of its newest sample and the number
- * of the last request that had it. A request with a series of the current round begins the next round:
+ * A table holds a 64-bit hash of each recent series, the timestamp of its newest sample, and the number
+ * of the last request that had it. Requests are grouped into rounds that share no series: a request with
+ * a series of the current round begins the next round.
  *
  * ```text
  * requests   a b   c d   e  |  a b   c d  |  c
  * round      1     1     1  |  2     2    |  3
  * ```
  *
- * Entries lie in the order in which their series first came. Senders repeat that order, so the next
- * entry is tried before the slots, which are seldom in the processor's cache.
+ * Entries are stored in the order in which their series first arrived. Senders repeat that order, so the
+ * next entry is tried before the hash table, which is seldom in the processor's cache.
  *
- * Two series with the same hash cost an extra round or a needless sort, never a sample.
+ * A hash collision costs an extra round or a needless sort, but never loses a sample.
  */
 import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
 
-/** Where a request stands among those before it. */
+/** How a request relates to the requests that arrived before it. */
 export interface Position {
-  /** Whether it has to wait for the requests before it. */
+  /** Whether the request may share a series with the current round, and so must wait until that is sent. */
   readonly beginsRound: boolean;
-  /** Whether it has a sample that is older than one of the same series before it. */
+  /** Whether the request has a sample older than one that its series had earlier. */
   readonly isLate: boolean;
 }
 
-/** An entry is 24 bytes: two halves of the hash, request, second of last use, newest time. */
+/** The 32-bit words of an entry: the hash (2), last request, second of last use, newest timestamp (2). */
 const entryWords = 6;
 const entriesMin = 1 << 12;
-/** 104 MiB with the slots. If more than two thirds of them are recent, all are forgotten. */
+/**
+ * The most entries, 104 MiB with the slots. If over two thirds are recent when it fills, all are
+ * forgotten.
+ */
 const entriesMax = 3 << 20;
 
-/** Series that are scanned before they are looked up. */
+/** The number of series that are hashed in one go before they are looked up. */
 const scanSeriesMax = 512;
 
-/** See the head of the file. */
+/** Remembers recent pass-through series, to assign each request to a round and to detect late ones. */
 export class SeriesOrder {
   readonly #memorySeconds: number;
   #words = new Int32Array(entriesMin * entryWords);
   #times = new Float64Array(this.#words.buffer);
-  /** Open addressing, at most half full: the number of an entry plus one, or 0. */
+  /** An open-addressing hash table, at most half full. A slot holds an entry's index plus one, or 0. */
   #slots = new Int32Array(2 * entriesMin);
   #count = 0;
-  /** The numbers of the last request, and of the first one of the current round. */
+  /** The sequence numbers of the last request and of the first request of the current round. */
   #request = 0;
   #roundBegin = 0;
-  /** Series of requests up to this one may be unknown, as are those of an earlier process. */
+  /**
+   * Series of requests up to this number may be missing from the table, so their round cannot be
+   * extended.
+   */
   #forgottenUntil = 0;
   readonly #scanned = new ScannedSeries();
 
-  /** @param memoryMillis - How long a series is remembered. */
+  /** @param memoryMillis - How long a series is remembered after its last sample. */
   constructor(memoryMillis: number) {
     this.#memorySeconds = Math.ceil(memoryMillis / 1_000);
   }
 
-  /** Notes the series of a request. */
+  /** Records the series of a request, and returns how it relates to earlier requests. */
   add(tenant: string, request: SeriesBatch, nowMillis: number): Position {
     const second = Math.floor(nowMillis / 1_000) | 0;
     if (this.#request === 0x7fff_ffff) this.#startAgain();
@@ -75,7 +82,8 @@ export class SeriesOrder {
     return found;
   }
 
-  // Hot: once for each series. In a loop as short as this one, the misses of the cache overlap.
+  // Hot: once for each series. The loop is kept short so that the processor can overlap its cache
+  // misses.
   #note(second: number, found: { beginsRound: boolean; isLate: boolean }): void {
     const { count, hashes, oldest, newest } = this.#scanned;
     const words = this.#words;
@@ -96,7 +104,7 @@ export class SeriesOrder {
       if (seenIn !== 0 && seenIn >= this.#roundBegin && seenIn < request) found.beginsRound = true;
       words[at + 2] = request;
       const timeAt = (at >> 1) + 2;
-      // A sample from the future does not make its series late for ever.
+      // Timestamps expire, so that one sample from the future does not make its series late for ever.
       const isKnown = seenIn !== 0 && this.#isRecent(words[at + 3] ?? 0, second);
       const before = isKnown ? (times[timeAt] ?? 0) : -Infinity;
       if ((oldest[i] ?? 0) < before) found.isLate = true;
@@ -116,7 +124,7 @@ export class SeriesOrder {
     return Math.abs((second - usedSecond) | 0) <= this.#memorySeconds;
   }
 
-  /** The number of the entry that has the hash. A new one has the request 0. */
+  /** Finds or adds the entry with this hash, and returns its index. A new entry has request number 0. */
   #obtain(low: number, high: number): number {
     const words = this.#words;
     const slots = this.#slots;
@@ -131,7 +139,7 @@ export class SeriesOrder {
     return entry;
   }
 
-  /** Makes room by forgetting old series, and by growing. */
+  /** Makes room in the table by dropping old series and by growing it. */
   #rebuild(second: number): void {
     const old = this.#words;
     const oldEnd = this.#count * entryWords;
@@ -153,18 +161,18 @@ export class SeriesOrder {
   }
 }
 
-/** The hashes and times of some series of a request. */
+/** The hashes, and the oldest and newest timestamps, of a run of series in a request. */
 class ScannedSeries {
   count = 0;
-  /** Whether one of them has its samples out of order. */
+  /** Whether any of the series has out-of-order samples within the request. */
   isUnsorted = false;
-  /** Two words for each. */
+  /** The 64-bit hash of each series, as two words. */
   readonly hashes = new Int32Array(2 * scanSeriesMax);
   readonly oldest = new Float64Array(scanSeriesMax);
   readonly newest = new Float64Array(scanSeriesMax);
 
-  /** Reads series from the one with a number on. */
-  // Hot: once for each series that is passed on.
+  /** Scans up to `scanSeriesMax` series of a batch, beginning at index `first`. */
+  // Hot: once for each pass-through series.
   scan(
     { numbers, seriesCount }: SeriesBatch,
     layout: Int32Array,
