@@ -41,26 +41,28 @@ import {
 } from "./storage/state-transfer.ts";
 import { Status } from "./status.ts";
 
-/** What an {@link AggregatorProcess} works with. */
 export interface ProcessDependencies {
-  /** The process does not close it. */
+  /** The connection to the store. The caller must close it. */
   readonly client: Client;
   readonly files: FileSystem;
   readonly logger: Logger;
-  /** Whether it has its code compiled before it is ready, which takes half a second. @default false */
+  /**
+   * Whether to run a warm-up of half a second before becoming ready, so that V8 compiles the hot code.
+   * @default false
+   */
   readonly warmsUp?: boolean;
 }
 
-/** For those who scrape the last results: nothing is kept for them. */
+/** The stand-in receiver when results are only scraped. It accepts every flush, so that none stays queued. */
 const nobody: ResultReceiver = { name: "nobody", send: () => Promise.resolve() };
 
 const notFound =
   "There is nothing here, expected /status, /results, /metrics, /livez, /readyz, POST /resign, " +
   "samples at /api/v1/write, or rules at /r2/v1/namespaces";
 
-/** One instance with its HTTP server, as `quorate-aggregator` runs it. */
+/** One aggregator instance with its HTTP server, as `quorate-aggregator` runs it. */
 export class AggregatorProcess {
-  /** All that it serves. */
+  /** All HTTP routes that the process serves. */
   readonly routes: readonly Route[];
   readonly #options: ProgramOptions;
   readonly #dependencies: ProcessDependencies;
@@ -91,7 +93,7 @@ export class AggregatorProcess {
           clock,
           timers,
           logger,
-          take: async (input) => {
+          ingest: async (input) => {
             await this.#replica.write(input);
           },
         },
@@ -157,24 +159,24 @@ export class AggregatorProcess {
   }
 
   /**
-   * Takes samples as soon as the earlier state is there, and rules if the store has any. Until then,
-   * senders are asked to wait.
+   * Starts listening. Samples are accepted once the state is restored and the store's rules are read;
+   * until then, senders are asked to retry.
    *
-   * @returns Where it listens.
+   * @returns The URL at which the instance can be reached.
    */
   async start(): Promise<string> {
     const { listenHost, listenPort, advertiseUrl, endpoints } = this.#options;
     const address = await this.#listener.listen(listenHost, listenPort);
     const url = advertiseUrl ?? urlOf(this.#listener.scheme, address);
     await this.#otlpGrpc?.start();
-    // It may take long if the store is away.
+    // Log this first: the next step waits for as long as the store is unreachable.
     this.#dependencies.logger.info("Reading the rules in the store", { endpoints });
     await this.#replica.start(url);
     await this.#statsd?.start();
     return url;
   }
 
-  /** Gives up the leadership, and keeps the state for the next start. */
+  /** Resigns as leader, stops listening, and keeps the state for the next start. */
   async close(): Promise<void> {
     this.#taps.close();
     await this.#statsd?.close();
@@ -263,7 +265,7 @@ export class AggregatorProcess {
   async #serveState(response: ServerResponse): Promise<void> {
     const { pipeline } = this.#replica;
     if (pipeline?.isReady !== true) throw new HttpError(503, "this instance is starting");
-    // Inputs wait for whoever reads it.
+    // Input is held up during the transfer, so a reader that stalls is disconnected.
     response.setTimeout(transferSilenceMillis, () => response.destroy());
     response.writeHead(200, { "content-type": "application/octet-stream" });
     await pipe(encodeTransfer(pipeline.state()), response);

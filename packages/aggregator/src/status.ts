@@ -13,7 +13,7 @@ export interface StatusSources {
   readonly writers: readonly RemoteWriter[];
 }
 
-/** What an instance reports about itself. */
+/** Builds an instance's report about itself, for `/status` and the metrics. */
 export class Status {
   readonly #options: ReplicaOptions;
   readonly #sources: StatusSources;
@@ -68,7 +68,7 @@ export class Status {
     };
   }
 
-  /** Receivers whose URLs differ only in their secrets are numbered. */
+  /** The status of each receiver. Receivers whose redacted URLs are equal get a number to tell them apart. */
   receivers(): readonly RemoteWriterStatus[] {
     const all = this.#sources.writers.map(({ status }) => status);
     return all.map((status, index) => {
@@ -85,9 +85,9 @@ export class Status {
     return shardSet?.isLeading === true ? "leader" : "follower";
   }
 
-  /** How much too late the oldest results are that have not been sent. */
+  /** How long the oldest unsent results of a window length are overdue, beyond the lateness. */
   lagMillis(windowMillis: number, closedMillis: number): number {
-    // Nothing is closed in the first seconds.
+    // No window has been closed yet, as in the first seconds after a start.
     if (!Number.isFinite(closedMillis)) return 0;
     const endMillis =
       this.#sources.replica.queue?.oldestEndMillis(windowMillis) ?? closedMillis + windowMillis;
@@ -96,7 +96,7 @@ export class Status {
   }
 }
 
-/** Such as `1m`. */
+/** Formats milliseconds as a duration such as `1m`. */
 export function durationOf(millis: number): string {
   return formatDuration(BigInt(millis) * 1_000_000n);
 }

@@ -7,38 +7,41 @@ import { spreadShards } from "./spread-shards.ts";
 
 /** Options of {@link createPlacement}. */
 export interface PlacementOptions {
-  /** Number of shards, for ever. Some hundred for each shard set spread the load evenly. @default 1024 */
+  /**
+   * The number of shards, which can never change. A few hundred per shard set spread load evenly.
+   * @default 1024
+   */
   readonly shards?: number;
-  /** Number of instances that do the same work. @default 2 */
+  /** The number of replicas in each shard set. @default 2 */
   readonly replicas?: number;
   /** The largest window of the rules. @default 60000 */
   readonly windowMillis?: number;
 }
 
-/** When a change takes effect. */
+/** The inputs that decide the switch: the time at which a change takes effect. */
 export interface SwitchOptions {
   readonly nowMillis: number;
-  /** The largest window of the rules: a switch never lies within one. @default as before */
+  /** The longest window of the rules. A switch is at a multiple of it. @default the placement's */
   readonly windowMillis?: number;
-  /** How long readers may take to learn of the change. @default 10000 */
+  /** The least time until the switch, in which instances must learn of the change. @default 10000 */
   readonly leadMillis?: number;
 }
 
 type Member = Omit<Instance, "shards">;
 
-/** What a change is made to. */
+/** A change in progress: the placement before it, the time of its switch, and the members being edited. */
 interface Draft {
   readonly placement: Placement;
   readonly atMillis: number;
   /** All instances, also those that are leaving. */
   readonly instances: Member[];
-  /** What is planned so far for the time after the switch. */
+  /** The layout that results from the changes planned before this one. */
   readonly planned: Layout;
   readonly members: Map<number, readonly string[]>;
 }
 
 /**
- * Spreads all shards over new instances. They own them at once.
+ * Creates a placement that spreads all shards over the instances, with immediate effect.
  *
  * @throws {@link InvalidPlacementError}
  */
@@ -100,8 +103,8 @@ export function removeInstances(
 }
 
 /**
- * Puts new instances in the place of others, one for one: they get the same shards at the next switch.
- * An instance that was replaced and still has shards can come back.
+ * Replaces instances one for one: each new instance gets the shards of an old one at the next switch. An
+ * instance that was replaced and still has shards can come back.
  *
  * @throws {@link InvalidPlacementError}; {@link InstanceNotPlacedError}
  */
@@ -145,7 +148,7 @@ function start(given: Placement, options: SwitchOptions): Draft {
   const hasMoves = settled.instances.some(({ shards }) =>
     shards.some(({ cutoverMillis, cutoffMillis }) => cutoverMillis + (cutoffMillis ?? 0) > 0),
   );
-  // A larger window that some instance may still have to send must not be forgotten early.
+  // Do not shorten the window while shards are moving: a former owner may still have to send a long one.
   const leastMillis = hasMoves ? given.windowMillis : 0;
   const windowMillis = Math.max(leastMillis, options.windowMillis ?? given.windowMillis);
   const placement = { ...settled, windowMillis };
@@ -205,13 +208,13 @@ function addTo(draft: Draft, added: readonly NewInstance[], doing: string): Plac
   return spread({ ...draft, placement: { ...placement, lastShardSet } }, doing);
 }
 
-/** The shard set that an instance is going to be in. */
+/** The shard set that an instance belongs to in the draft. */
 function shardSetOf({ members }: Draft, id: string): number {
   for (const [set, ids] of members) if (ids.includes(id)) return set;
   throw new InstanceNotPlacedError(id, [...members.values()].flat());
 }
 
-/** Gives every set its share. */
+/** Spreads the shards over the draft's sets by their weights, and returns the new placement. */
 function spread(draft: Draft, doing: string): Placement {
   const { placement, atMillis, instances, planned, members } = draft;
   if (members.size > placement.shardCount) {

@@ -2,18 +2,18 @@ import { redactUrl } from "@quorate/platform";
 import { formatRanges } from "./id-ranges.ts";
 import { isOwnedAt, type Instance, type Placement } from "./placement.ts";
 
-/** So that a placement fits into one request to the store. */
+/** The most shards with which a placement still fits into one request to the store. */
 const maxShards = 16_384;
 const maxReplicas = 9;
 const maxWeight = 1_000_000;
 
 type Settings = Pick<Placement, "shardCount" | "replicas" | "windowMillis">;
 
-/** What is wrong with a placement, in sentences without a full stop; empty if it is valid. */
+/** Validates a placement. @returns Its problems, as sentences without a full stop; empty if it is valid. */
 export function placementProblems(placement: Placement): readonly string[] {
   const problems = [...settingProblems(placement), ...instanceProblems(placement)];
   if (problems.length > 0) return problems;
-  // Ownership changes at these instants only.
+  // Ownership changes only at cut-overs and cut-offs, so checking those times is enough.
   const instants = new Set([0]);
   for (const { shards } of placement.instances) {
     for (const { cutoverMillis, cutoffMillis = 0 } of shards) {
@@ -27,7 +27,7 @@ export function placementProblems(placement: Placement): readonly string[] {
   return [];
 }
 
-/** What is wrong with the numbers that a placement is created with. */
+/** Validates the number of shards, the number of replicas and the window length. */
 export function settingProblems({ shardCount, replicas, windowMillis }: Settings): string[] {
   return [
     ...countProblem("number of shards", shardCount, maxShards),
@@ -36,7 +36,7 @@ export function settingProblems({ shardCount, replicas, windowMillis }: Settings
   ];
 }
 
-/** What is wrong with the weight of an instance. */
+/** Validates the weight of an instance. */
 export function weightProblems(id: string, weight: number): string[] {
   return countProblem(`weight of "${id.slice(0, 200)}"`, weight, maxWeight);
 }
@@ -78,7 +78,7 @@ function instanceProblems({ instances, shardCount, lastShardSet }: Placement): s
   return problems;
 }
 
-/** Whether each shard is on one complete shard set at an instant. */
+/** Checks that, at a given time, each shard is owned by exactly one complete shard set. */
 function problemsAt({ instances, shardCount, replicas }: Placement, atMillis: number): string[] {
   const owners = Array.from({ length: shardCount }, (): Instance[] => []);
   const members = new Map<number, Set<Instance>>();

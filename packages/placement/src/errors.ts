@@ -12,7 +12,7 @@ export class InvalidPlacementError extends PlacementError {
   override readonly code = "invalid-placement";
   readonly problems: readonly string[];
 
-  /** @param doing - Such as `add instances`. */
+  /** @param doing - The action that failed, such as `add instances`. */
   constructor(doing: string, problems: readonly string[]) {
     const more = problems.length > shownMax ? `; and ${problems.length - shownMax} more` : "";
     const shown = problems
@@ -74,7 +74,7 @@ export class PlacementExistsError extends PlacementError {
 export class PlacementConflictError extends PlacementError {
   override readonly name = "PlacementConflictError";
   override readonly code = "conflict";
-  /** The present version; 0 if there is none. */
+  /** The placement's current version; 0 if there is no placement. */
   readonly version: number;
 
   constructor(version: number, problem: string) {
@@ -105,5 +105,5 @@ export class UnreadablePlacementError extends PlacementError {
   }
 }
 
-/** Problems that a message lists. */
+/** The most problems that an error message lists. */
 const shownMax = 20;

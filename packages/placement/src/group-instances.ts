@@ -3,12 +3,13 @@ import type { Instance } from "./placement.ts";
 /**
  * Forms shard sets of instances with the same weight and different isolation groups.
  *
- * Neighbours in the list go together if they can. Otherwise the instances are sorted by isolation
- * group and dealt out in turn: then no two of a group meet, unless it has more than there are sets:
+ * Neighbours in the list are put together if that is valid. Otherwise the instances are sorted by
+ * isolation group and dealt out in turn. Then no set gets two of one group, unless that group has more
+ * instances than there are sets:
  *
  *   rack 1: a, b    rack 2: c, d    becomes a + c, b + d
  *
- * @returns The sets, or why there are none.
+ * @returns The sets, and any problems that make them invalid.
  */
 export function groupInstances<Member extends Pick<Instance, "id" | "isolationGroup" | "weight">>(
   instances: readonly Member[],

@@ -1,14 +1,14 @@
 import { formatRanges } from "./id-ranges.ts";
 import type { Shard } from "./placement.ts";
 
-/** Shards that are alike but for their ids. */
+/** Shards that differ only in their ids. */
 export interface ShardGroup extends Omit<Shard, "id"> {
-  /** Such as `0-7,12`. */
+  /** The shard ids as ranges, such as `0-7,12`. */
   readonly ids: string;
   readonly count: number;
 }
 
-/** Lists shards briefly. */
+/** Groups shards with the same state, times and source, for a compact listing. */
 export function groupShards(shards: readonly Shard[]): readonly ShardGroup[] {
   const groups = new Map<string, { readonly alike: Omit<Shard, "id">; readonly ids: number[] }>();
   for (const { id, ...alike } of shards) {

@@ -1,4 +1,4 @@
-/** Writes ascending numbers briefly: `0-7,12`. */
+/** Formats ascending numbers as ranges, such as `0-7,12`. */
 export function formatRanges(ids: readonly number[]): string {
   const ranges: [first: number, last: number][] = [];
   for (const id of ids) {
@@ -9,7 +9,7 @@ export function formatRanges(ids: readonly number[]): string {
   return ranges.map(([first, last]) => (first === last ? `${first}` : `${first}-${last}`)).join();
 }
 
-/** The opposite of {@link formatRanges}; undefined for any other text, and for ids over a limit. */
+/** Parses the output of {@link formatRanges}; undefined for any other text, or an id of `limit` or more. */
 export function parseRanges(text: string, limit: number): readonly number[] | undefined {
   const ids: number[] = [];
   for (const range of text.split(",")) {

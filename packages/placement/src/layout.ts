@@ -1,25 +1,25 @@
 /**
- * A placement as of one instant, and how another one takes its place.
+ * Converts between a placement and its layout at one point in time.
  *
- * A placement lists times for each shard of each instance. A change is easier to make on what holds
- * at one instant: who is in which shard set, and which set owns which shard. So it reads the layout
- * that is in force just before the switch, makes the wanted one, and writes the difference back as
- * times. Whatever was to happen at the switch or later is replaced; what happens before stays:
+ * A placement lists times for each shard of each instance. A change is easier to make on a layout, which
+ * only says who is in which shard set and which set owns which shard. So a change reads the layout in
+ * force just before its switch, computes the wanted one, and writes the difference back as times. Moves
+ * planned for the switch or later are replaced; earlier ones stay:
  *
  *   switch 12:05, planned at 12:03    shard 7 from set 1 to set 2
  *   switch 12:05, planned at 12:04    shard 7 stays on set 1    the first plan is void
  */
 import { isOwnedAt, type Instance, type Placement, type Shard } from "./placement.ts";
 
-/** Who owns what at one instant. */
+/** The members of the shard sets and the owners of the shards, at one point in time. */
 export interface Layout {
-  /** Instances by shard set. Each set has the same number of them. */
+  /** The instance ids of each shard set. All sets have the same size. */
   readonly members: ReadonlyMap<number, readonly string[]>;
-  /** Shard sets by shard. */
+  /** The shard set that owns each shard, by shard id. */
   readonly owners: readonly number[];
 }
 
-/** What holds at an instant; at `Infinity`, after all planned changes. */
+/** The layout in force at a time. `Infinity` gives the layout after all planned changes. */
 export function layoutAt({ shardCount, instances }: Placement, atMillis: number): Layout {
   const members = new Map<number, string[]>();
   const owners = Array.from({ length: shardCount }, () => 0);
@@ -34,10 +34,10 @@ export function layoutAt({ shardCount, instances }: Placement, atMillis: number)
 }
 
 /**
- * Makes a layout take effect at an instant.
+ * Returns a placement in which the layout `next` takes effect at `atMillis`.
  *
- * @param instances - All that have or had shards, in the order in which they are to be listed.
- * @returns States are not up to date: see `settle`.
+ * @param instances - All instances that have or had shards, in the order in which to list them.
+ * @returns A placement whose shard states must still be updated by `settle`.
  */
 export function switchTo(
   placement: Placement,
@@ -59,7 +59,7 @@ export function switchTo(
       return wanted.delete(shard.id) ? open : { ...open, cutoffMillis: atMillis };
     });
     for (const id of wanted) {
-      // Each replica has one replica of the former set to ask for what that knows.
+      // The source is the replica at the same position in the shard's former set.
       const source = before.members.get(before.owners[id] ?? 0)?.[place];
       shards.push({
         id,

@@ -27,64 +27,64 @@ import { decodePlacement, encodePlacement } from "./stored-form.ts";
 
 /** Options of {@link PlacementStore}. */
 export interface PlacementStoreOptions extends Omit<SwitchOptions, "nowMillis" | "windowMillis"> {
-  /** The longest window of the rules. @default that of the rules in the same store */
+  /** The longest window of the rules. By default it is read from the rules in the same store. */
   readonly windowMillis?: number;
-  /** Begins all keys of the aggregator. @default "quorate-aggregator/" */
+  /** The prefix of all the aggregator's keys. @default "quorate-aggregator/" */
   readonly prefix?: string;
-  /** Says which moves of shards are to come, and which are long past. @default the client's */
+  /** The clock that decides which shard moves are pending and which are over. @default the client's */
   readonly clock?: Clock;
 }
 
-/** A placement as it is stored. States are those of the moment when it was read. */
+/** A placement with its version. The states of its shards are as of the moment when it was read. */
 export interface StoredPlacement {
   readonly placement: Placement;
-  /** Number of changes since it was created, which is the first. */
+  /** The placement's version: 1 when it is created, and one more after each change. */
   readonly version: number;
-  /** Revision of the store at which it was last changed. */
+  /** The store's revision at which the placement was last changed. */
   readonly revision: number;
 }
 
 /** Options of a change. */
 export interface PlacementChangeOptions extends CallOptions {
-  /** The version that the change was made for; any other is a conflict. @default any */
+  /** If set, the change fails with a conflict unless the placement has this version. */
   readonly version?: number;
-  /** Only returns what the change would do. @default false */
+  /** Whether to return the resulting placement without storing it. @default false */
   readonly isDryRun?: boolean;
 }
 
-/** Makes one placement from another, as `addInstances` does. May be called more than once. */
+/** Computes a new placement from the current one, as `addInstances` does. May be called more than once. */
 export type PlacementEdit = (placement: Placement, times: SwitchOptions) => Placement;
 
-/** What the key holds after an attempt to write it. */
+/** The outcome of a conditional write. If it failed, `present` is the key's current value. */
 interface WriteResult {
   readonly isWritten: boolean;
   readonly revision: number;
   readonly present: KeyValue | undefined;
 }
 
-/** Of rules that name none. */
+/** The window length to assume when no rule has a longer one. */
 const defaultWindowMillis = 60_000;
-/** How often a change is made again because somebody else's came first, and the longest pause. */
+/** The most attempts of a change that loses races with others, and the backoff that each attempt adds. */
 const maxAttempts = 20;
 const retryMillis = 10;
-/** How often a transaction is sent again while its outcome is unknown, and the pause in between. */
+/** How often a transaction is resent while its outcome is unknown, and the pause in between. */
 const maxResends = 8;
 const resendMillis = 250;
 
 /**
- * Where the keys of a shard set belong, such as its election. They are deleted with the set.
+ * The prefix of a shard set's keys, such as those of its election. They are deleted with the set.
  *
- * @param shardSet - 0 for the one that all instances form without a placement.
+ * @param shardSet - 0 for the set that all instances form when there is no placement.
  */
 export function shardSetPrefix(prefix: string, shardSet: number): string {
   return `${prefix}shard-sets/${shardSet}/`;
 }
 
-/** Begins the keys of a shard set that say what it has sent. */
+/** The prefix, below a shard set's own, of the keys that record which windows it has sent. */
 export const sentPart = "sent/";
 
 /**
- * The placement in Quorate or etcd.
+ * Reads, changes and watches the placement in Quorate or etcd.
  *
  * @example
  * ```ts
@@ -118,7 +118,7 @@ export class PlacementStore {
     this.#clock = clock;
   }
 
-  /** The same placement through another client, such as one of another user. */
+  /** A store for the same placement that uses another client, such as that of another user. */
   withClient(client: Client): PlacementStore {
     return new PlacementStore(client, { ...this.#times, prefix: this.prefix, clock: this.#clock });
   }
@@ -177,11 +177,10 @@ export class PlacementStore {
   }
 
   /**
-   * Changes the placement. If others change it at the same time, the edit is made again on what they
-   * have left.
+   * Changes the placement. After a concurrent change, the edit is applied again to the new placement.
    *
-   * @throws {@link PlacementNotFoundError}; {@link PlacementConflictError}; what the edit throws;
-   *   {@link PlacementChangeUnknownError}; errors of the client.
+   * @throws {@link PlacementNotFoundError}; {@link PlacementConflictError}; what the edit throws; {@link
+   *   PlacementChangeUnknownError}; errors of the client.
    */
   async change(
     edit: PlacementEdit,
@@ -197,8 +196,8 @@ export class PlacementStore {
   /**
    * Creates or replaces the placement.
    *
-   * @param make - Returns the new one. May be called more than once.
-   * @throws As {@link PlacementStore.change}.
+   * @param make - Returns the new placement. May be called more than once.
+   * @throws The same errors as {@link PlacementStore.change}.
    */
   async put(
     make: (present: StoredPlacement | undefined) => Placement,
@@ -220,10 +219,10 @@ export class PlacementStore {
   }
 
   /**
-   * Deletes the placement, with what was stored for its shard sets.
+   * Deletes the placement and the keys of its shard sets.
    *
-   * @throws {@link PlacementNotFoundError}; {@link PlacementConflictError};
-   *   {@link PlacementChangeUnknownError}; errors of the client.
+   * @throws {@link PlacementNotFoundError}; {@link PlacementConflictError}; {@link
+   *   PlacementChangeUnknownError}; errors of the client.
    */
   async delete(options: Omit<PlacementChangeOptions, "isDryRun"> = {}): Promise<void> {
     const callOptions = callOptionsOf(options);
@@ -239,11 +238,11 @@ export class PlacementStore {
   }
 
   /**
-   * The placement as it is, and then each new one; undefined while there is none. It goes on after
-   * any outage, compaction or restore of the store. A value that cannot be read is logged and left
-   * out. Leaving the loop ends it, and so does the signal.
+   * Yields the current placement and then every new one; undefined while there is none. The watch
+   * survives outages, compactions and restores of the store. An unreadable value is logged and skipped.
+   * Leaving the loop or aborting the signal ends it.
    *
-   * @throws Errors of the client that will not go away, such as a missing permission.
+   * @throws Permanent errors of the client, such as a missing permission.
    */
   async *watch(
     options: { readonly signal?: AbortSignal; readonly age?: WatchAge } = {},
@@ -267,7 +266,7 @@ export class PlacementStore {
     }
   }
 
-  /** To be told how old the placement of {@link watch} may be. @internal */
+  /** Creates the `age` option of {@link watch}, which measures how stale the watch may be. @internal */
   watchAge(): WatchAge {
     return new WatchAge(this.client, this.#key);
   }
@@ -311,17 +310,17 @@ export class PlacementStore {
   }
 
   /**
-   * Writes or deletes the placement if it is still as it was.
+   * Writes or deletes the placement, provided that it still equals `base`.
    *
-   * After an unknown outcome the same is sent again. It cannot take effect twice, and if it fails, the
-   * key shows whether it took effect the first time.
+   * If the outcome is unknown, the transaction is resent. It cannot take effect twice, and if its
+   * comparison then fails, the key's value shows whether the first attempt took effect.
    */
   async #write(
     base: KeyValue | undefined,
     placement: Placement | undefined,
     options: CallOptions,
   ): Promise<WriteResult> {
-    if (base === undefined && placement !== undefined) await this.#passProgress(placement, options);
+    if (base === undefined && placement !== undefined) await this.#copyProgress(placement, options);
     const value = placement && encodePlacement(placement);
     const next = (base?.version ?? 0) + 1;
     const transaction = this.client
@@ -361,10 +360,11 @@ export class PlacementStore {
   }
 
   /**
-   * Until now all instances formed one shard set. Those that take its place go on from what it has
-   * sent, and a new instance sees by it that others know more.
+   * Copies the record of sent windows from shard set 0, which all instances formed before the first
+   * placement, to each new set. The new sets continue from there, and it shows a new instance that
+   * others have state.
    */
-  async #passProgress({ instances }: Placement, options: CallOptions): Promise<void> {
+  async #copyProgress({ instances }: Placement, options: CallOptions): Promise<void> {
     const from = `${shardSetPrefix(this.prefix, 0)}${sentPart}`;
     const { kvs } = await this.client.range({ prefix: from }, options);
     for (const shardSet of new Set(instances.map((instance) => instance.shardSet))) {
@@ -378,7 +378,7 @@ export class PlacementStore {
     }
   }
 
-  /** Where shard sets have keys that are no longer there afterwards. */
+  /** The key prefixes of the shard sets that a change removes. */
   #formerPrefixes(base: KeyValue | undefined, placement: Placement | undefined): readonly string[] {
     if (placement === undefined) return [`${this.prefix}shard-sets/`];
     const setsOf = ({ instances }: Placement): Set<number> =>

@@ -1,54 +1,55 @@
 /**
- * Which instance works on which shards, and from when until when.
+ * A placement says which instance owns which shards, from when and until when.
  *
- * Instances with equal shards are replicas of each other and form a shard set. A change of the
- * placement never takes effect at once, but at a switch some time ahead, when a window begins:
+ * Instances with the same shards are replicas of each other and form a shard set. A change never takes
+ * effect at once, but at a switch: a time in the near future at which a window begins.
  *
  *   shard 7 on "a", of set 1    until 12:05
  *   shard 7 on "c", of set 2    from 12:05
  *
- * So nobody has to act at the switch, and every reader knows what holds at any instant. The states
- * only say the same in M3's words, as of the moment when the placement was read or written.
+ * So nobody has to act at the switch, and every reader can tell who owns a shard at any time. The states
+ * of shards repeat this in M3's terms, as of the moment when the placement was read or written.
  */
 
-/** All instances, and what they own. Never changed, only replaced. */
+/** All instances and the shards that they own. A placement is immutable. */
 export interface Placement {
   /** Number of shards. It stays as it was when the placement was created. */
   readonly shardCount: number;
   /** Number of instances in each shard set. */
   readonly replicas: number;
-  /** Shards change hands at a multiple of this: the largest window of the rules. */
+  /** The longest window of the rules. Shards change owners only at multiples of it. */
   readonly windowMillis: number;
-  /** The highest number that a shard set has had. No number is used again. */
+  /** The highest shard set number used so far. Numbers are never reused. */
   readonly lastShardSet: number;
-  /** Also those that are leaving or have just left. */
+  /** All instances, including those that are leaving or have just left. */
   readonly instances: readonly Instance[];
 }
 
-/** What is known of an instance before it has shards. */
+/** An instance that is to be added to a placement, and has no shards yet. */
 export interface NewInstance {
-  /** The name under which its process was started. */
+  /** The `--id` with which the instance's process was started. */
   readonly id: string;
-  /** Where others reach it, such as `http://10.0.0.7:7206`. */
+  /** The URL at which other instances reach it, such as `http://10.0.0.7:7206`. */
   readonly url: string;
-  /** What fails together, such as a host or a zone. No two replicas share it. */
+  /** The instance's failure domain, such as a host or a zone. Replicas must be in different ones. */
   readonly isolationGroup: string;
-  /** Share of the shards, compared with other instances. @default 1 */
+  /** The instance's share of the shards, relative to other instances. @default 1 */
   readonly weight?: number;
 }
 
 /** An instance with its shards. */
 export interface Instance extends Required<NewInstance> {
-  /** Number of its shard set, from 1. */
+  /** The number of the instance's shard set, counted from 1. */
   readonly shardSet: number;
-  /** By id, then by time: an instance may give a shard away and get it back later. */
+  /** The shards, sorted by id and then by time. An id repeats if the shard was given away and came back. */
   readonly shards: readonly Shard[];
 }
 
 /**
- * - `initializing`: owned from an instant that is still ahead
- * - `available`: owned
- * - `leaving`: owned until an instant that may have passed a short time ago
+ * The state of a shard on an instance:
+ * - `initializing`: the instance will own it from a time in the future.
+ * - `available`: the instance owns it.
+ * - `leaving`: the instance owns it until a set time, which may have just passed.
  */
 export type ShardState = "initializing" | "available" | "leaving";
 
@@ -56,15 +57,15 @@ export type ShardState = "initializing" | "available" | "leaving";
 export interface Shard {
   readonly id: number;
   readonly state: ShardState;
-  /** Owned from then on: the first window that begins there or later. 0: always. */
+  /** The instance owns the shard for windows that begin at or after this time; 0 if it always has. */
   readonly cutoverMillis: number;
-  /** No longer owned from then on. Absent: owned for ever. */
+  /** The time at which the instance stops owning the shard; absent if no end is planned. */
   readonly cutoffMillis?: number;
-  /** The instance that owned it before, while `cutoverMillis` is not 0. */
+  /** The id of the shard's previous owner. It is set only while `cutoverMillis` is not 0. */
   readonly source?: string;
 }
 
-/** Whether a shard is owned at an instant: for a window, when it begins. */
+/** Whether an instance owns a shard at a time. To ask about a window, pass the window's start. */
 export function isOwnedAt(
   { cutoverMillis, cutoffMillis = Infinity }: Pick<Shard, "cutoverMillis" | "cutoffMillis">,
   atMillis: number,
@@ -73,9 +74,9 @@ export function isOwnedAt(
 }
 
 /**
- * The shards for whose windows an instance is responsible, if they begin at that instant.
+ * The ids of the shards that an instance owns for windows that begin at `atMillis`.
  *
- * @returns Undefined if the placement does not have the instance.
+ * @returns Undefined if the instance is not in the placement.
  */
 export function shardsAt(
   { instances }: Placement,
@@ -89,12 +90,12 @@ export function shardsAt(
   );
 }
 
-/** How long after its end a window may still be sent: it waits ten minutes for a late sender. */
+/** How long after its end a window may still be sent. It can wait ten minutes for a late sender. */
 const lateMillis = 15 * 60_000;
 
 /**
- * Brings the states up to date. Forgets a move some time after it: until then, the instance that gave
- * the shard away may still have to send the last window of it.
+ * Updates the states of the shards for the current time, and removes old moves. A move is kept for a
+ * while, because the former owner may still have to send its last window.
  */
 export function settle(placement: Placement, nowMillis: number): Placement {
   const forgottenMillis = nowMillis - placement.windowMillis - lateMillis;

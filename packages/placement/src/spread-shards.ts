@@ -1,17 +1,17 @@
-/** What shards are spread over. */
+/** The input of {@link spreadShards}. */
 export interface Spread {
-  /** Weights by shard set. At most as many sets as there are shards. */
+  /** The weight of each shard set. There must not be more sets than shards. */
   readonly weights: ReadonlyMap<number, number>;
-  /** The set that owns each shard; one without a weight must give all of its shards away. */
+  /** The current owner of each shard, by shard id. A set that has no weight loses all its shards. */
   readonly present: readonly number[];
-  /** The sets to prefer for shards that move. */
+  /** The owner that earlier changes planned for each shard. It is preferred if the shard has to move. */
   readonly planned: readonly number[];
 }
 
 /**
- * Gives each shard set its share by weight, and moves as few shards as possible.
+ * Gives each shard set a share of the shards by its weight, and moves as few shards as possible.
  *
- * Every set gets at least one shard, and otherwise less than one more or less than its exact share.
+ * Every set gets at least one shard. Apart from that, it gets its exact share rounded up or down.
  *
  * @returns The new owner of each shard.
  */
@@ -24,7 +24,7 @@ export function spreadShards({ weights, present, planned }: Spread): readonly nu
     owners[shard] = set;
     room.set(set, left - 1);
   };
-  // Where a set has too many shards, those stay that were not going to move anyway.
+  // A set with too many shards first keeps those that were not planned to move anyway.
   present.forEach((set, shard) => planned[shard] === set && place(shard, set));
   present.forEach((set, shard) => place(shard, set));
   planned.forEach((set, shard) => place(shard, set));
@@ -38,7 +38,7 @@ export function spreadShards({ weights, present, planned }: Spread): readonly nu
   return owners;
 }
 
-/** How many shards each set is to have: as many as now if that is fair, else as near as possible. */
+/** The number of shards that each set should get: its current number if that is fair, else the nearest. */
 function sharesOf(
   weights: ReadonlyMap<number, number>,
   present: readonly number[],
@@ -56,7 +56,8 @@ function sharesOf(
   while (rest !== 0) {
     const step = Math.sign(rest);
     const able = sets.filter(({ share }) => share + step >= 1);
-    // Whoever is furthest from its exact share in the direction that helps.
+    // Adjust the set that is furthest below its exact share when adding, or furthest above when
+    // removing.
     const next = able.reduce((best, each) => {
       return (each.exact - each.share) * step > (best.exact - best.share) * step ? each : best;
     });

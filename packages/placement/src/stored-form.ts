@@ -15,7 +15,7 @@ import { groupShards } from "./group-shards.ts";
 import { parseRanges } from "./id-ranges.ts";
 import type { Placement, Shard } from "./placement.ts";
 
-/** Writes a placement as text. */
+/** Encodes a placement as the JSON that is stored. */
 export function encodePlacement(placement: Placement): string {
   const instances = placement.instances.map((instance) => {
     const shards = groupShards(instance.shards).map(
@@ -28,7 +28,7 @@ export function encodePlacement(placement: Placement): string {
   return JSON.stringify({ ...placement, instances });
 }
 
-/** What is absent is left to the checks of a placement, which name it better. */
+/** A missing number becomes NaN, for which the placement's validation has a better message than zod. */
 const number = z.number().default(Number.NaN);
 const text = z.string().default("");
 const shardGroup = z.object({
@@ -53,7 +53,7 @@ const stored = z.object({
   instances: z.array(instance).default([]),
 });
 
-/** Reads what {@link encodePlacement} wrote. @throws `SyntaxError` with all that is wrong. */
+/** Parses and validates a stored placement. @throws `SyntaxError` that lists all problems. */
 export function decodePlacement(json: string): Placement {
   const { data, error } = stored.safeParse(JSON.parse(json));
   if (error !== undefined) throw new SyntaxError(z.prettifyError(error));

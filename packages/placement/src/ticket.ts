@@ -1,6 +1,6 @@
 /**
- * Proves to an instance that the caller may write the keys of its shard set, without handing it a
- * password. It works for every way in which the store knows a user, also by certificate.
+ * Tickets prove to an instance that the caller may write the keys of its shard set, without handing it a
+ * password. They work however the store authenticates the caller, also by certificate.
  *
  * ```text
  * caller ──► store      put <shard set>/tickets/<SHA-256 of a secret>, for a minute
@@ -8,7 +8,7 @@
  *            instance ──► store   delete that key; admitted if it was there
  * ```
  *
- * A ticket is good once, and those who can read the key learn nothing that they could send.
+ * A ticket can be used once. The key holds only a hash, so reading it does not reveal the secret.
  */
 import { createHash, randomBytes } from "node:crypto";
 import type { CallOptions, Client } from "@quorate/client";
@@ -17,9 +17,9 @@ import { type Access, HttpError, storeUser } from "@quorate/http";
 const ttlSeconds = 60;
 
 /**
- * Makes a ticket for one request.
+ * Creates a ticket for one request.
  *
- * @param prefix - Begins the keys of the instance's shard set.
+ * @param prefix - The key prefix of the instance's shard set.
  * @returns The value of the `Authorization` header.
  * @throws The store's error, such as `permission-denied`.
  */
@@ -35,13 +35,13 @@ export async function createTicket(
 }
 
 /**
- * Admits those who may write the keys of the shard set, as its replicas do. They show a ticket or
- * their credentials.
+ * An access check that admits callers who may write the shard set's keys, as its replicas may. They
+ * present a ticket or their credentials for the store.
  *
- * @param prefix - Returns the beginning of those keys, which changes with the placement.
+ * @param prefix - Returns the shard set's key prefix, which changes with the placement.
  */
 export function shardSetWriter(client: Client, prefix: () => string): Access<unknown> {
-  // The store checks the permission to delete a key that does not exist, too.
+  // Test the write permission by deleting a key that does not exist: the store checks it all the same.
   const user = storeUser(client, (caller) => caller.delete(keyOf(prefix(), "")));
   return {
     name: "shard set writer",

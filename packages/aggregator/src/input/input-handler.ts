@@ -18,23 +18,21 @@ import { MixedResources } from "./mixed-resources.ts";
 import type { SenderCredentials } from "./sender-credentials.ts";
 import { SenderLimit } from "./sender-limit.ts";
 
-/** Options of {@link InputHandler}. */
 export interface InputHandlerOptions {
-  /** Samples per second that each sender may deliver; 0 for any number. */
+  /** The samples per second that each sender may write; 0 for no limit. */
   readonly maxSenderRate: number;
   readonly otlpPromoteResourceAttributes: readonly string[];
   readonly passesOriginals: boolean;
 }
 
-/** What an {@link InputHandler} works with. */
 export interface InputHandlerDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly tracer: Tracer | undefined;
   readonly credentials: SenderCredentials;
-  /** Resolves when the input is safe. */
+  /** Ingests a request. Resolves when it may be acknowledged. */
   write(input: PackedInput): Promise<InputCounts>;
-  /** Called for each request that is rejected because its sender is too fast. */
+  /** Called for each request that must be retried because its sender exceeds the rate limit. */
   onDelayed(source: string): void;
 }
 
@@ -42,7 +40,7 @@ const commonHeaders = securityHeaders.flat();
 const tenantsMax = 100;
 const vmagentMillis = 600_000;
 
-/** Accepts samples from senders, within their rate limit. */
+/** Serves the write endpoints, and applies the rate limit of each sender. */
 export class InputHandler {
   readonly #options: InputHandlerOptions;
   readonly #dependencies: InputHandlerDependencies;
@@ -58,19 +56,19 @@ export class InputHandler {
     this.#mixed = new MixedResources(dependencies.clock, dependencies.logger);
   }
 
-  /** The last tenants that have sent samples; an empty text stands for none. */
+  /** The tenants that wrote most recently; "" stands for samples without a tenant. */
   get tenants(): ReadonlySet<string> {
     return this.#tenants;
   }
 
-  /** Whether vmagent has sent lately, whose queues overtake each other when one has to retry. */
+  /** Whether vmagent has written lately. Its parallel queues reorder requests when one of them retries. */
   get expectsDisorder(): boolean {
     return this.#dependencies.clock.monotonicMillis() - this.#vmagentMillis < vmagentMillis;
   }
 
   /** The HTTP paths that accept samples. */
   routes(): readonly Route[] {
-    // The protocols report a wrong method in their own ways.
+    // Accept every method here, because each protocol has its own error response for a wrong one.
     return inputPaths.map((path) =>
       route({
         methods: "any",
@@ -83,9 +81,9 @@ export class InputHandler {
   }
 
   /**
-   * Accepts an input of any transport, which has checked the credentials.
+   * Ingests a request from any transport. The transport must have checked the credentials.
    *
-   * @throws NotReadyError if the sender should try again later; InputError if the input is invalid.
+   * @throws NotReadyError if the sender should retry later; InputError if the request is invalid.
    */
   async accept(received: PackedInput): Promise<InputCounts> {
     const { otlpPromoteResourceAttributes: promotedAttributes, passesOriginals } = this.#options;
@@ -95,7 +93,7 @@ export class InputHandler {
     if (this.#limit.isExceeded(source)) {
       this.#dependencies.onDelayed(source);
       const rate = this.#options.maxSenderRate;
-      throw new NotReadyError(`Cannot take samples: ${source} sends more than ${rate} a second`);
+      throw new NotReadyError(`Cannot accept samples: ${source} sends more than ${rate} a second`);
     }
     const counts = await this.#dependencies.write(input);
     this.#limit.add(source, counts.samples + counts.histograms);

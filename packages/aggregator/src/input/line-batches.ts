@@ -1,24 +1,26 @@
 import type { Clock, Timer, Timers } from "@quorate/platform";
 import type { Input } from "@quorate/samples";
 
-/** What batches need of others. */
 export interface LineBatchesDependencies {
   readonly clock: Pick<Clock, "wallMillis">;
   readonly timers: Pick<Timers, "setTimer">;
-  /** Takes lines; settles when there is room for others. What it rejects counts as dropped. */
-  readonly take: (input: Input) => Promise<void>;
+  /** Ingests a batch of lines. If the promise rejects, the lines count as dropped. */
+  readonly ingest: (input: Input) => Promise<void>;
 }
 
-/** A batch is passed on when it has this many bytes, */
+/** A batch is handed on when it reaches this size. */
 const batchBytes = 256 * 1024;
-/** or when its first line has waited for so long. */
+/** A batch is handed on at the latest this long after its first line. */
 const batchMillis = 100;
-/** Bytes of batches that were passed on and are not taken yet. More lines are dropped. */
+/** The most bytes that may be waiting for ingestion. Beyond that, new lines are dropped. */
 const waitingBytesMax = 16 * 1024 * 1024;
-/** A clock that steps back by more is followed: samples so far ahead of it would be rejected. */
+/**
+ * Batch timestamps never go back, unless the clock steps back by more than this. They would then be
+ * rejected as too far in the future.
+ */
 const aheadMillisMax = 10 * 60_000;
 
-/** Collects lines, and passes them on when there are many or when they have waited. */
+/** Collects StatsD lines into batches, and hands each on when it is large or old enough. */
 export class LineBatches {
   droppedLines = 0;
   readonly #dependencies: LineBatchesDependencies;
@@ -33,7 +35,7 @@ export class LineBatches {
     this.#dependencies = dependencies;
   }
 
-  /** @param lines - One or more, whole; kept. */
+  /** Adds one or more complete lines. The bytes are not copied, so the caller must not change them. */
   add(lines: Uint8Array): void {
     if (this.#waitingBytes >= waitingBytesMax) {
       this.droppedLines += countLines(lines);
@@ -45,12 +47,12 @@ export class LineBatches {
     this.#timer ??= this.#dependencies.timers.setTimer(batchMillis, () => this.#flush());
   }
 
-  /** Settles when lines would not be dropped. */
+  /** Resolves when there is room, so that `add` would not drop lines. */
   async room(): Promise<void> {
     while (this.#waitingBytes >= waitingBytesMax) await Promise.race(this.#waiting);
   }
 
-  /** Passes on what is left, and settles when all of it is taken. */
+  /** Hands on the last batch, and waits until all batches have been ingested. */
   async close(): Promise<void> {
     this.#flush();
     await Promise.all(this.#waiting);
@@ -74,19 +76,19 @@ export class LineBatches {
   async #pass(bytes: Uint8Array): Promise<void> {
     const input: Input = {
       format: "statsd",
-      // The lines of a batch come from many.
+      // A batch mixes the lines of many senders, so it has no single address.
       source: "statsd",
       receivedMillis: this.#nextMillis(),
       bytes,
     };
     try {
-      await this.#dependencies.take(input);
+      await this.#dependencies.ingest(input);
     } catch {
       this.droppedLines += countLines(bytes);
     }
   }
 
-  /** Lines get the time of their batch, and their order must show in it. */
+  /** The timestamp for the next batch's lines. It increases strictly, so that it preserves their order. */
   #nextMillis(): number {
     const nowMillis = this.#dependencies.clock.wallMillis();
     const isHeld = nowMillis <= this.#lastMillis && this.#lastMillis - nowMillis < aheadMillisMax;
@@ -96,7 +98,7 @@ export class LineBatches {
 
 const lineEnd = Uint8Array.of(0x0a);
 
-/** Lines that are not empty. */
+/** Counts the lines that are not empty. */
 function countLines(bytes: Uint8Array): number {
   let count = 0;
   let before = 0x0a;

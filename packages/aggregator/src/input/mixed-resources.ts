@@ -2,24 +2,24 @@ import { hash } from "node:crypto";
 import type { Clock, Logger } from "@quorate/platform";
 import { decodeLabels, type Input, listOtlpResources } from "@quorate/samples";
 
-/** A resource that was not seen for so long has ended, as its series have in PromQL. */
+/** A resource that was not seen for this long counts as gone, as its series would be stale in PromQL. */
 const endedMillis = 300_000;
 const quietMillis = 600_000;
-/** With more different labels, it begins anew. */
+/** The most label sets to remember. At this size, all are forgotten. */
 const rememberedMax = 100_000;
 
 /**
- * Warns of OTLP resources that give their series the same labels, such as two pods without
- * `service.instance.id`. Rules tell them apart, but a receiver of the originals cannot: it sees one
- * counter that jumps between two values.
+ * Warns of different OTLP resources that give their series the same labels, such as two pods without
+ * `service.instance.id`. Rules tell them apart, but a receiver of pass-through samples cannot: it sees
+ * one counter that jumps between two values.
  *
- * A resource that follows another one, as after a restart, is harmless. So the warning comes when a
- * resource is seen again after another one with its labels: A, B, A.
+ * One resource replacing another, as after a restart, is harmless. So the warning comes only when a
+ * resource is seen again after another one with the same labels: A, B, A.
  */
 export class MixedResources {
   readonly #clock: Pick<Clock, "monotonicMillis">;
   readonly #logger: Logger;
-  /** One resource for each tenant and labels, by a hash of these. */
+  /** The resource that was seen with each label set, keyed by a hash of the tenant and the labels. */
   readonly #known = new Map<string, { digest: string; seenMillis: number; hasOther: boolean }>();
   #warnedMillis = -Infinity;
 
@@ -28,7 +28,7 @@ export class MixedResources {
     this.#logger = logger;
   }
 
-  /** @param input - Of any format; it has been accepted. */
+  /** Checks the resources of an accepted request. Formats other than OTLP have none. */
   check(input: Input): void {
     const nowMillis = this.#clock.monotonicMillis();
     if (nowMillis - this.#warnedMillis < quietMillis) return;
@@ -54,7 +54,7 @@ export class MixedResources {
     this.#known.clear();
     const pairs = decodeLabels(labels).map(({ name, value }) => `${name}=${JSON.stringify(value)}`);
     this.#logger.warn(
-      "Several OTLP resources have the same labels: receivers mix their originals",
+      "Several OTLP resources have the same labels: receivers mix their pass-through samples",
       {
         labels: `{${pairs.join(",").slice(0, 1_000)}}`,
         source,

@@ -14,20 +14,25 @@ import {
 } from "@quorate/samples";
 import type { SenderCredentials } from "./sender-credentials.ts";
 
-/** What an {@link OtlpGrpcListener} works with. */
 export interface OtlpGrpcDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly tracer: Tracer | undefined;
   readonly credentials: Pick<SenderCredentials, "problemOf">;
-  /** Resolves when the input is safe. @throws InputError if sending it again does not help. */
+  /**
+   * Ingests a request, and resolves when it may be acknowledged. @throws InputError if a retry cannot
+   * help.
+   */
   accept(input: Input): Promise<InputCounts>;
 }
 
 const method = "opentelemetry.proto.collector.metrics.v1.MetricsService/Export";
-/** Of one connection; further calls wait in their sender. A collector makes 10 at a time. */
+/**
+ * The most concurrent calls on one connection; the sender queues the rest. A collector makes 10 at a
+ * time.
+ */
 const maxCalls = 64;
-/** How long calls that are under way may take when it closes. */
+/** How long `close` waits for calls in progress. */
 const closeMillis = 2_000;
 
 /** Receives OTLP over gRPC, on a port of its own. */
@@ -37,7 +42,7 @@ export class OtlpGrpcListener {
   readonly #rpc: Http2RpcServer;
   readonly #port: PortServer;
 
-  /** @throws CertificateError for files that cannot be used. */
+  /** @throws CertificateError if the TLS files cannot be used. */
   constructor(address: Address, tls: ListenTls | undefined, dependencies: OtlpGrpcDependencies) {
     const { clock, logger } = dependencies;
     this.#dependencies = dependencies;
@@ -48,7 +53,8 @@ export class OtlpGrpcListener {
           logger.error("A call of OTLP failed", { error: messageOf(error) }),
       },
     );
-    // The same as a unary call on the wire, but a stranger is rejected before its message is read.
+    // Export is unary, but serving it as a stream lets us check the credentials before reading the
+    // message.
     this.#rpc.addMethod({
       kind: "bidi-stream",
       path: `/${method}`,
@@ -74,7 +80,7 @@ export class OtlpGrpcListener {
     this.#certificates?.onChange((changed) => this.#port.setSecureContext(changed));
   }
 
-  /** @returns The port, also if it was free to choose. @throws ListenError */
+  /** Starts listening. @returns The port, which the system picks if it was 0. @throws ListenError */
   async start(): Promise<number> {
     const address = await this.#port.listen();
     const port = address.kind === "tcp" ? address.port : 0;
@@ -117,7 +123,7 @@ export class OtlpGrpcListener {
       call.write([Buffer.from(responseToTaken("otlp", counts).body)]);
       call.end();
     } catch (error) {
-      // Senders repeat a request after UNAVAILABLE.
+      // OTLP senders retry a request after UNAVAILABLE, but not after INVALID_ARGUMENT.
       const code =
         error instanceof InputError ? StatusCode.INVALID_ARGUMENT : StatusCode.UNAVAILABLE;
       call.fail({ code, message: messageOf(error) });

@@ -6,11 +6,11 @@ import { type Clock, type Logger, messageOf } from "@quorate/platform";
 import { Reloadable } from "@quorate/platform/internal";
 import { type Settings, text } from "@quorate/program";
 
-/** Where the credentials of senders are. Without any file, everybody may send. */
+/** The files with the credentials that senders must present. Without either file, anybody may send. */
 export interface SenderCredentialFiles {
-  /** A bearer token on each line. */
+  /** A file with one bearer token on each line. */
   readonly senderTokenFile?: string | undefined;
-  /** `user:password` on each line. */
+  /** A file with one `user:password` on each line. */
   readonly senderPasswordFile?: string | undefined;
 }
 
@@ -18,25 +18,25 @@ export interface SenderCredentialFiles {
 export const senderSettings: Settings<Required<SenderCredentialFiles>> = {
   senderTokenFile: text({
     placeholder: "FILE",
-    help: "senders need one of the bearer tokens in it, one on each line",
+    help: "file with one bearer token per line; senders must present one of them",
   }),
   senderPasswordFile: text({
     placeholder: "FILE",
-    help: "senders need one of the lines USER:PASSWORD in it, as basic authentication",
+    help: "file with one USER:PASSWORD per line; senders must present one as basic authentication",
   }),
 };
 
-/** Senders drop samples after a 401, so a new token must be known soon. */
+/** How often the files are read again. Senders drop samples after a 401, so new tokens must apply soon. */
 const readAgainMillis = 1_000;
 
-/** Admits senders with a token or a password from files that may change. */
+/** Authenticates senders by a token or a password, against files that may change at run time. */
 export class SenderCredentials implements Access<undefined> {
   readonly name = "senders";
   readonly #clock: Clock;
   readonly #files: readonly CredentialFile[];
   #readMillis: number;
 
-  /** @throws Error if a file cannot be used. */
+  /** Reads the files. @throws Error if one is unreadable or invalid. */
   constructor(
     files: SenderCredentialFiles,
     { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
@@ -57,9 +57,9 @@ export class SenderCredentials implements Access<undefined> {
   }
 
   /**
-   * Checks the header `Authorization`, of HTTP or gRPC.
+   * Checks the `Authorization` header of an HTTP or gRPC request.
    *
-   * @returns Why the sender is not admitted; undefined if it is.
+   * @returns Why the sender is rejected; undefined if it is admitted.
    */
   problemOf(authorization: string | undefined): string | undefined {
     if (this.#files.length === 0) return undefined;
@@ -76,7 +76,10 @@ export class SenderCredentials implements Access<undefined> {
       : "The credentials are not those of a sender";
   }
 
-  /** @throws {@link HttpError} 401 before the body is read. */
+  /**
+   * Serves a request if its credentials are valid. @throws {@link HttpError} 401, before the body is
+   * read.
+   */
   admit(
     request: IncomingMessage,
     serve: (caller: undefined) => Promise<void> | void,
@@ -98,7 +101,7 @@ type Scheme = "bearer" | "basic";
 
 interface CredentialFile {
   readonly scheme: Scheme;
-  /** Comparing hashes takes a time that says nothing about the secrets. */
+  /** The hashes of the valid secrets. Comparing hashes keeps the timing from revealing a secret. */
   readonly hashes: Reloadable<ReadonlySet<string>>;
 }
 
@@ -125,7 +128,7 @@ function readHashes(scheme: Scheme, path: string): ReadonlySet<string> {
     if (!pattern.test(line)) fail(`line ${index + 1} is invalid, expected ${expected}`);
     hashes.add(hashOf(Buffer.from(line)));
   }
-  // As it is for a moment while it is written.
+  // A file is empty for a moment while it is rewritten, which must not lock all senders out.
   if (content === "") fail(`it is empty, expected ${expected} on each line`);
   return hashes;
 }

@@ -1,29 +1,29 @@
 import type { Clock } from "@quorate/platform";
 
-/** A sender may be ahead of its rate by so much: one scrape comes at once. */
+/** The burst allowance: a sender may be this far ahead of its rate, as a whole scrape arrives at once. */
 const aheadMillis = 30_000;
-/** Senders are looked through when there are so many. */
+/** When this many senders are tracked, the idle ones are removed. */
 const sendersMax = 10_000;
 
-/** Has senders wait that deliver more samples than they may, so that one does not take it all. */
+/** Limits the samples per second of each sender, so that one sender cannot starve the others. */
 export class SenderLimit {
   readonly #perSecond: number;
   readonly #clock: Pick<Clock, "monotonicMillis">;
-  /** Until when each sender has used its rate. */
+  /** The monotonic time up to which each sender has used up its rate. */
   readonly #usedMillis = new Map<string, number>();
 
-  /** @param perSecond - Samples; 0 for any number. */
+  /** @param perSecond - The samples per second allowed for each sender; 0 for no limit. */
   constructor(perSecond: number, clock: Pick<Clock, "monotonicMillis">) {
     this.#perSecond = perSecond;
     this.#clock = clock;
   }
 
-  /** Whether a sender has to wait. */
+  /** Whether a sender is over its limit, and must be asked to retry later. */
   isExceeded(sender: string): boolean {
     return (this.#usedMillis.get(sender) ?? 0) - this.#clock.monotonicMillis() > aheadMillis;
   }
 
-  /** Notes what was taken. */
+  /** Charges ingested samples to a sender's limit. */
   add(sender: string, samples: number): void {
     if (this.#perSecond === 0) return;
     const nowMillis = this.#clock.monotonicMillis();

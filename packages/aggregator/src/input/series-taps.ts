@@ -1,12 +1,12 @@
 /**
- * Lists the series that arrive during some seconds, each once, for `quoratectl rules suggest`. The
- * response is a page of `/metrics` without values:
+ * Serves `/arrivals`, which lists each series that arrives within a period once, for `quoratectl rules
+ * suggest`. The response looks like a `/metrics` page without values:
  *
  * ```text
- * # TYPE queue_count gauge      the sender's metadata, whenever that comes
- * # STATED orders delta         the type of the series of this name that follow
+ * # TYPE queue_count gauge      the sender's metadata, whenever it arrives
+ * # STATED orders delta         the type of the following series of this name
  * orders{shop="a"}
- * # EOF                         or "# CUT", and why series are missing
+ * # EOF                         or "# CUT" with the reason why series are missing
  * ```
  */
 import type { ServerResponse } from "node:http";
@@ -24,13 +24,13 @@ import {
 } from "@quorate/samples";
 import type { MetricTypes } from "../aggregate/matching/series-type.ts";
 
-/** Bounds of {@link SeriesTaps}. */
+/** The limits on concurrent callers of `/arrivals`, and on each call. */
 export interface TapLimits {
   readonly callers: number;
   readonly seconds: number;
-  /** For one caller. Each takes up to 64 bytes. */
+  /** The most series listed for one caller. Remembering one takes up to 64 bytes. */
   readonly series: number;
-  /** While more than this waits for a caller, new series wait for their next sample. */
+  /** While this many bytes are unsent to a caller, new series are skipped until their next sample. */
   readonly unsentBytes: number;
 }
 
@@ -41,12 +41,12 @@ const defaultLimits: TapLimits = {
   unsentBytes: 16 * 1024 * 1024,
 };
 
-/** So that proxies do not end a response in which nothing is new. */
+/** An empty line is sent this often, so that proxies do not close an idle response. */
 const keepAliveMillis = 5_000;
-/** How long a caller may take to read the rest. */
+/** How long a caller may take to read the rest of the response after its period has ended. */
 const drainMillis = 30_000;
 
-/** See the head of the file. */
+/** Streams the names and labels of arriving series to the callers of `/arrivals`. */
 export class SeriesTaps {
   readonly #timers: Timers;
   readonly #limits: TapLimits;
@@ -62,9 +62,9 @@ export class SeriesTaps {
     return route({ methods: ["GET"], path: "/arrivals", access, handle });
   }
 
-  /** Must get each input. It does nothing while nobody asks. */
+  /** Shows a batch to the current callers. Call it for every batch; it costs nothing if there are none. */
   offer(tenant: string, batch: SeriesBatch, types: MetricTypes): void {
-    for (const tap of this.#taps) if (tap.tenant === tenant) tap.take(batch, types);
+    for (const tap of this.#taps) if (tap.tenant === tenant) tap.list(batch, types);
   }
 
   close(): void {
@@ -112,7 +112,7 @@ class Tap {
   readonly #seen = new FingerprintSet();
   readonly #sent = new FingerprintSet();
   readonly #families = new FingerprintSet();
-  /** The name and type of the last line `# STATED`. */
+  /** The metric name and type in the last `# STATED` line. */
   #stated = "";
 
   constructor(tenant: string, response: ServerResponse, limits: TapLimits) {
@@ -121,7 +121,7 @@ class Tap {
     this.#limits = limits;
   }
 
-  take(batch: SeriesBatch, types: MetricTypes): void {
+  list(batch: SeriesBatch, types: MetricTypes): void {
     if (this.#response.writableEnded) return;
     const { series: seriesMax, unsentBytes } = this.#limits;
     const room = unsentBytes - this.#response.writableLength;

@@ -5,30 +5,28 @@ import { type Logger, noopLogger, type Timers } from "@quorate/platform";
 import { LineBatches, type LineBatchesDependencies } from "./line-batches.ts";
 import { StatsdMappingFile } from "./statsd-mapping-file.ts";
 
-/** Where to listen. */
 export interface StatsdListenerOptions {
-  /** Such as `127.0.0.1`; `::` is every interface. */
+  /** The address to listen on, such as `127.0.0.1`; `::` is every interface. */
   readonly host: string;
-  /** For both UDP and TCP, usually 8125; 0 takes a free one for each. */
+  /** The port for both UDP and TCP, usually 8125; 0 picks a free port for each. */
   readonly port: number;
   /** The path of a mapping file of statsd_exporter. @default names and units stay as they are sent */
   readonly mappingFile?: string | undefined;
 }
 
-/** What a listener needs of others. */
 export interface StatsdListenerDependencies extends LineBatchesDependencies {
   readonly timers: Timers;
-  /** @default nothing is logged */
+  /** The logger for changes and errors of the mapping file. @default nothing is logged */
   readonly logger?: Logger;
 }
 
-/** The kernel drops datagrams that find this full. It may allow less: `net.core.rmem_max`. */
+/** The UDP receive buffer; the kernel drops datagrams when it is full. `net.core.rmem_max` may cap it. */
 const receiveBufferBytes = 8 * 1024 * 1024;
-/** Longest line that comes by TCP. */
+/** The longest line accepted over TCP. */
 const lineBytesMax = 64 * 1024;
 const connectionsMax = 4_096;
 
-/** Receives lines of StatsD by UDP and TCP, and passes them on in batches. */
+/** Receives StatsD lines over UDP and TCP, and hands them to the aggregator in batches. */
 export class StatsdListener {
   readonly #options: StatsdListenerOptions;
   readonly #batches: LineBatches;
@@ -42,7 +40,7 @@ export class StatsdListener {
   #longLines = 0;
 
   constructor(options: StatsdListenerOptions, dependencies: StatsdListenerDependencies) {
-    const { clock, timers, take, logger = noopLogger } = dependencies;
+    const { clock, timers, ingest, logger = noopLogger } = dependencies;
     this.#options = options;
     this.#timers = timers;
     if (options.mappingFile !== undefined)
@@ -50,7 +48,7 @@ export class StatsdListener {
     this.#batches = new LineBatches({
       clock,
       timers,
-      take: (input) => take({ ...input, statsd: this.#mappingFile?.mappings }),
+      ingest: (input) => ingest({ ...input, statsd: this.#mappingFile?.mappings }),
     });
     const type = isIPv6(options.host) ? "udp6" : "udp4";
     this.#udp = createSocket({ type, recvBufferSize: receiveBufferBytes });
@@ -64,12 +62,12 @@ export class StatsdListener {
     this.#tcp.maxConnections = connectionsMax;
   }
 
-  /** Lines that were left out since they were too many, too long for TCP, or not taken. */
+  /** The number of lines dropped because they came too fast, were too long for TCP, or failed to ingest. */
   get droppedLines(): number {
     return this.#batches.droppedLines + this.#longLines;
   }
 
-  /** @throws Error of Node if a port is in use, among others; Error for a bad mapping file. */
+  /** Starts listening. @throws Error if a port is in use, for example, or the mapping file is invalid. */
   async start(): Promise<{ readonly udpPort: number; readonly tcpPort: number }> {
     const { host, port } = this.#options;
     await this.#mappingFile?.load();
@@ -85,7 +83,7 @@ export class StatsdListener {
     return { udpPort: this.#udp.address().port, tcpPort };
   }
 
-  /** Stops listening, and waits until everything that came in has been taken. */
+  /** Stops listening, and waits until all received lines have been ingested. */
   async close(): Promise<void> {
     this.#closing.abort();
     this.#udp.close();
@@ -95,7 +93,7 @@ export class StatsdListener {
     await this.#following;
   }
 
-  /** Reads a connection, no faster than its lines are taken. */
+  /** Reads the lines of a TCP connection, with back pressure when ingestion falls behind. */
   async #receive(socket: Socket): Promise<void> {
     let rest: Buffer = Buffer.alloc(0);
     let isFirstLine = true;
@@ -109,7 +107,7 @@ export class StatsdListener {
         isInLongLine = false;
       }
       const end = bytes.lastIndexOf("\n");
-      // Any web page can post lines to this port.
+      // Reject HTTP, or any web page could make a browser post lines to this port.
       if (isFirstLine && /^(POST|GET) \//.test(bytes.toString("latin1", 0, 6))) {
         throw new Error("The client speaks HTTP");
       }

@@ -5,14 +5,14 @@ import { parseStatsdMappings, StatsdMappingError, type StatsdMappings } from "@q
 
 const pollMillis = 1_000;
 
-/** A mapping file of statsd_exporter, which may change while the process runs. */
+/** A statsd_exporter mapping file that is reloaded when it changes. */
 export class StatsdMappingFile {
-  /** Those of the last valid content; undefined until {@link load}. */
+  /** The mappings of the last valid version of the file; undefined until {@link load}. */
   mappings: StatsdMappings | undefined;
   readonly #path: string;
   readonly #logger: Logger;
   readonly #failures: FailureLog;
-  /** What the last check found, and what was last applied or rejected. */
+  /** The file's content at the last check, and the content that was last applied or rejected. */
   #seen: Buffer | undefined;
   #handled: Buffer | undefined;
 
@@ -24,7 +24,7 @@ export class StatsdMappingFile {
     );
   }
 
-  /** @throws Error if the file cannot be read or is invalid. */
+  /** Reads the file for the first time. @throws Error if it cannot be read or is invalid. */
   async load(): Promise<void> {
     try {
       this.#apply(await readFile(this.#path));
@@ -40,8 +40,8 @@ export class StatsdMappingFile {
   }
 
   /**
-   * Applies a change once two checks in a row have found it: a file that is half written may be
-   * valid, and would give other series. Logs each problem once.
+   * Applies a change once two checks in a row have read the same content. A half-written file could be
+   * valid and would produce wrong series. Each problem is logged once.
    */
   async check(): Promise<void> {
     try {

@@ -44,7 +44,7 @@ import { histogramCodec, levelCodec, memoriesCodec } from "../aggregate/value-co
 export type JournalEntry =
   | ({
       readonly kind: "batch";
-      /** The normal form, in Snappy. */ readonly compressed: Uint8Array;
+      /** The batch in the normal form of `@quorate/samples`, compressed with Snappy. */ readonly compressed: Uint8Array;
     } & Arrival)
   | { readonly kind: "close"; readonly windowMillis: number; readonly endMillis: number }
   | { readonly kind: "forget"; readonly closedMillis: number }

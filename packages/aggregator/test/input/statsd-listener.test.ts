@@ -15,8 +15,8 @@ const lines = (inputs: readonly Input[]): readonly string[] =>
 describe("StatsdListener", () => {
   test("passes on what comes by UDP and TCP, in whole lines, but for a long one", async () => {
     const inputs: Input[] = [];
-    const take = async (input: Input): Promise<void> => void inputs.push(input);
-    const dependencies = { clock: new NodeClock(), timers: new NodeTimers(), take };
+    const ingest = async (input: Input): Promise<void> => void inputs.push(input);
+    const dependencies = { clock: new NodeClock(), timers: new NodeTimers(), ingest };
     const listener = new StatsdListener({ host: "127.0.0.1", port: 0 }, dependencies);
     const { udpPort, tcpPort } = await listener.start();
     const udp = createSocket("udp4");
@@ -43,8 +43,8 @@ describe("StatsdListener", () => {
 
   test("takes no lines from a request of a web page", async () => {
     const inputs: Input[] = [];
-    const take = async (input: Input): Promise<void> => void inputs.push(input);
-    const dependencies = { clock: new NodeClock(), timers: new NodeTimers(), take };
+    const ingest = async (input: Input): Promise<void> => void inputs.push(input);
+    const dependencies = { clock: new NodeClock(), timers: new NodeTimers(), ingest };
     const listener = new StatsdListener({ host: "127.0.0.1", port: 0 }, dependencies);
     const tcp = connect((await listener.start()).tcpPort, "127.0.0.1");
     await once(tcp.resume().end("POST / HTTP/1.1\r\n\r\na:1|c\n"), "close");
@@ -53,8 +53,8 @@ describe("StatsdListener", () => {
   });
 
   test("rejects if the port is in use", async () => {
-    const take = async (): Promise<void> => {};
-    const dependencies = { clock: new NodeClock(), timers: new NodeTimers(), take };
+    const ingest = async (): Promise<void> => {};
+    const dependencies = { clock: new NodeClock(), timers: new NodeTimers(), ingest };
     const first = new StatsdListener({ host: "127.0.0.1", port: 0 }, dependencies);
     const { udpPort } = await first.start();
     const second = new StatsdListener({ host: "127.0.0.1", port: udpPort }, dependencies);
@@ -67,7 +67,7 @@ describe("StatsdListener", () => {
 describe("LineBatches", () => {
   /** Time passes only when the test says so. */
   function create(
-    take: (input: Input) => Promise<void>,
+    ingest: (input: Input) => Promise<void>,
     wallMillis = () => 5,
   ): {
     readonly batches: LineBatches;
@@ -78,7 +78,7 @@ describe("LineBatches", () => {
       fire = callback;
       return { cancel: () => (fire = (): void => {}) };
     };
-    const dependencies = { clock: { wallMillis }, timers: { setTimer }, take };
+    const dependencies = { clock: { wallMillis }, timers: { setTimer }, ingest };
     return { batches: new LineBatches(dependencies), fire: () => fire() };
   }
 
@@ -101,8 +101,8 @@ describe("LineBatches", () => {
   test("gives each batch a later time, unless the clock was far ahead", () => {
     const clock = [1_000, 1_000, 400, 1_100, 9e6, 1_200];
     const times: number[] = [];
-    const take = async (input: Input): Promise<void> => void times.push(input.receivedMillis);
-    const { batches, fire } = create(take, () => clock.shift() ?? assert.fail());
+    const ingest = async (input: Input): Promise<void> => void times.push(input.receivedMillis);
+    const { batches, fire } = create(ingest, () => clock.shift() ?? assert.fail());
     while (clock.length > 0) {
       batches.add(Buffer.from("a:1|c"));
       fire();

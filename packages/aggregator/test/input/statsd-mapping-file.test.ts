@@ -47,7 +47,7 @@ describe("StatsdMappingFile", () => {
       {
         clock: new NodeClock(),
         timers: new NodeTimers(),
-        take: async ({ statsd }) => void (count = statsd?.count),
+        ingest: async ({ statsd }) => void (count = statsd?.count),
       },
     );
     await writeFile(mappingFile, "mappings: 5");

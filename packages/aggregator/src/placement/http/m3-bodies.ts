@@ -1,16 +1,16 @@
 /**
- * The bodies of M3's placement API, in protobuf's JSON: a field may be named `num_shards` or
- * `numShards`, null is absent, and numbers may be strings. An absent number becomes NaN, so that
- * the checks of the placement name it together with all else that is wrong.
+ * The request bodies of M3's placement API, in protobuf's JSON: a field may be named `num_shards` or
+ * `numShards`, null means absent, and numbers may be strings. An absent number becomes NaN, so that the
+ * placement's validation reports it together with all other problems.
  */
 import { HttpError } from "@quorate/http";
 import { z } from "zod";
 import type { Instance, NewInstance, Placement, Shard } from "@quorate/placement";
 
-/** Of one list in a request. */
+/** The most instances in one list of a request. */
 const maxInstances = 1_024;
-/** The owners of all shards are checked for each of them. */
-const maxInstants = 100;
+/** The most distinct cut-over and cut-off times. Validation checks every shard's owner at each of them. */
+const maxSwitchTimes = 100;
 
 function message<Shape extends z.ZodRawShape>(shape: Shape) {
   const toCamelCase = (name: string) =>
@@ -22,7 +22,7 @@ function message<Shape extends z.ZodRawShape>(shape: Shape) {
   }, z.object(shape));
 }
 
-/** A list, or the values of an object. It is counted before its elements are looked at. */
+/** The schema of an array, or of an object's values. The length is checked before any element is parsed. */
 function list<Element extends z.ZodType>(element: Element, maxLength = maxInstances) {
   return z.preprocess((value = []) => {
     const values = typeof value === "object" && value !== null ? Object.values(value) : value;
@@ -44,7 +44,7 @@ const instanceFields = {
   weight: number.optional(),
 };
 
-/** M3 writes endpoints without a scheme, too. */
+/** Converts an instance from M3's form, in which an endpoint may lack the scheme. */
 function toInstance(fields: z.output<z.ZodObject<typeof instanceFields>>): NewInstance {
   const { id, isolationGroup, weight } = fields;
   const endpoint = fields.endpoint || `${fields.hostname}:${fields.port}`;
@@ -52,12 +52,12 @@ function toInstance(fields: z.output<z.ZodObject<typeof instanceFields>>): NewIn
   return { id, url, isolationGroup, ...(weight !== undefined && { weight }) };
 }
 
-/** Instants in nanoseconds are not exact as numbers, but milliseconds are. The largest is "never". */
+/** A timestamp in nanoseconds, rounded to milliseconds. M3's largest value means "never", and becomes 0. */
 const instant = number
   .default(0)
   .transform((nanos) => (nanos >= 2 ** 63 ? 0 : Math.round(nanos / 1e6)));
 
-/** The state follows from the times; a shard that leaves without one is not owned any more. */
+/** A shard in M3's form. Its state is derived from its times; LEAVING without a cut-off means it has left. */
 const shard = message({
   id: number.default(0),
   state: z.unknown().optional(),
@@ -91,7 +91,7 @@ const placed = message({
   shards: shards.sort((one, other) => one.id - other.id || one.cutoverMillis - other.cutoverMillis),
 }));
 
-/** It may be invalid. M3 has no largest window in it. */
+/** A placement in M3's form, not validated yet. It lacks `windowMillis`, which M3 does not have. */
 const placement = message({
   instances: list(placed),
   numShards: required,
@@ -101,10 +101,10 @@ const placement = message({
   const instants = instances.flatMap(({ shards }) =>
     shards.flatMap(({ cutoverMillis, cutoffMillis = 0 }) => [cutoverMillis, cutoffMillis]),
   );
-  if (new Set(instants).size > maxInstants)
+  if (new Set(instants).size > maxSwitchTimes)
     throw new HttpError(
       413,
-      `The shards have more than ${maxInstants} different cutover and cutoff times`,
+      `The shards have more than ${maxSwitchTimes} different cutover and cutoff times`,
     );
   const lastShardSet = Math.max(fields.maxShardSetId, ...instances.map(({ shardSet }) => shardSet));
   return { shardCount: fields.numShards, replicas: fields.replicaFactor, lastShardSet, instances };
@@ -121,7 +121,7 @@ interface Bodies {
   set: { version: number; confirm: boolean; placement: Omit<Placement, "windowMillis"> };
 }
 
-/** The schemas, by the last word of their paths. */
+/** The schemas of the request bodies, by operation. */
 export const bodies: { readonly [Name in keyof Bodies]: z.ZodType<Bodies[Name]> } = {
   init: message({ instances, numShards: required, replicationFactor: required }),
   add: message({ instances }),

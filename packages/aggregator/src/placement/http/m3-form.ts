@@ -1,4 +1,4 @@
-/** Placements and instances as M3's coordinator has them in JSON. */
+/** Converts placements and instances to the JSON of M3's coordinator. */
 import type { Instance, Placement, ShardState } from "@quorate/placement";
 
 const states: Readonly<Record<ShardState, string>> = {
@@ -7,7 +7,7 @@ const states: Readonly<Record<ShardState, string>> = {
   leaving: "LEAVING",
 };
 
-/** @param zone - M3's name for where instances are; they are all in one. */
+/** Converts a placement to M3's JSON. All instances are reported to be in `zone`. */
 export function toM3Placement(placement: Placement, zone: string): object {
   const { instances, replicas, shardCount, lastShardSet } = placement;
   return {

@@ -35,9 +35,9 @@ import { bodies } from "./m3-bodies.ts";
 
 /** Options of {@link placementApi}. */
 export interface PlacementApiOptions {
-  /** Path of the placement. @default "/api/v1/services/m3aggregator/placement" */
+  /** The HTTP path of the placement. @default "/api/v1/services/m3aggregator/placement" */
   readonly root?: string;
-  /** M3's environment that the store has the placement of; others are refused. @default "default_env" */
+  /** The name of the M3 environment that is served. Requests for any other get 404. @default "default_env" */
   readonly environment?: string;
   /** Largest body that is accepted. @default 8388608 */
   readonly maxBodyBytes?: number;
@@ -45,30 +45,30 @@ export interface PlacementApiOptions {
   readonly guard?: GuardOptions;
 }
 
-/** A request to be answered. */
+/** A parsed request to the placement API. */
 interface ApiCall {
   readonly store: PlacementStore;
   readonly zone: string;
   readonly isDryRun: boolean;
   readonly query: URLSearchParams;
-  /** The last part of the path, where that names an instance. */
+  /** The instance id at the end of the path; empty if the path has none. */
   readonly id: string;
   readonly body: <Value>(schema: Schema<Value>) => Promise<Value>;
 }
 
-type Answer = (call: ApiCall) => Promise<object>;
+type Handler = (call: ApiCall) => Promise<object>;
 
-const routes: readonly (readonly [Method, string, Answer])[] = [
+const routes: readonly (readonly [Method, string, Handler])[] = [
   [
     "GET",
     "",
     async ({ store, query, zone }) => {
       const version = query.get("version");
-      if (version === null) return toAnswer((await store.get()) ?? notFound(), zone);
+      if (version === null) return toResponse((await store.get()) ?? notFound(), zone);
       if (!/^\d{1,15}$/.test(version)) {
         throw new HttpError(400, `The version is "${version}", expected a whole number`);
       }
-      return toAnswer(await store.getVersion(Number(version)), zone);
+      return toResponse(await store.getVersion(Number(version)), zone);
     },
   ],
   [
@@ -77,7 +77,7 @@ const routes: readonly (readonly [Method, string, Answer])[] = [
     async ({ store, isDryRun, zone, body }) => {
       const { instances, numShards: shards, replicationFactor: replicas } = await body(bodies.init);
       const created = await store.create(instances, { shards, replicas, isDryRun });
-      return toAnswer(created, zone);
+      return toResponse(created, zone);
     },
   ],
   [
@@ -85,7 +85,7 @@ const routes: readonly (readonly [Method, string, Answer])[] = [
     "",
     async ({ store, isDryRun, zone, body }) => {
       const { instances } = await body(bodies.add);
-      return toAnswer(
+      return toResponse(
         await store.change((present, times) => addInstances(present, instances, times), {
           isDryRun,
         }),
@@ -103,7 +103,7 @@ const routes: readonly (readonly [Method, string, Answer])[] = [
         (present, times) => replaceInstances(present, leaving, candidates, times),
         { isDryRun },
       );
-      return toAnswer(replaced, zone);
+      return toResponse(replaced, zone);
     },
   ],
   ["POST", "/set", set],
@@ -119,13 +119,13 @@ const routes: readonly (readonly [Method, string, Answer])[] = [
 ];
 
 /**
- * The HTTP API of M3's coordinator for placements of aggregators, for tools that are made for it.
+ * The HTTP API of M3's coordinator for aggregator placements, so that tools made for M3 work.
  *
  * A request acts with the credentials in its `Authorization` header, not with those of the store's
  * client.
  *
- * Nobody has to wait until all shards are available, so `force` has no effect. What M3 would do in
- * silence is refused: instances that no shard set can take, and placements that are invalid.
+ * A change never has to wait until all shards are available, so `force` has no effect. Two things that
+ * M3 silently allows are rejected: instances that fit into no shard set, and invalid placements.
  *
  * @returns A handler for `node:http` or Express. In Express, do not parse bodies before it.
  * @example
@@ -164,13 +164,13 @@ export function placementRoutes(
   );
   return {
     root,
-    routes: routes.map(([method, path, answer]) =>
+    routes: routes.map(([method, path, respond]) =>
       route({
         methods: [method],
         path,
         access,
         handle: async (call, client) => {
-          const body = await answer(toApiCall(store.withClient(client), call, options));
+          const body = await respond(toApiCall(store.withClient(client), call, options));
           respondWithJson(call.response, 200, body);
         },
       }),
@@ -181,7 +181,7 @@ export function placementRoutes(
   };
 }
 
-/** 8 MiB of shards as M3 writes them have some 400,000 values. */
+/** Limits on a JSON body. A body of the largest size, 8 MiB of M3's shards, has about 400,000 values. */
 const jsonLimits = { maxDepth: 64, maxValues: 500_000, maxMembers: 10_000 };
 
 function toApiCall(
@@ -206,13 +206,13 @@ function toApiCall(
 }
 
 async function remove({ store, isDryRun, zone }: ApiCall, ids: readonly string[]): Promise<object> {
-  return toAnswer(
+  return toResponse(
     await store.change((present, times) => removeInstances(present, ids, times), { isDryRun }),
     zone,
   );
 }
 
-/** Replaces the whole placement, if the request confirms it. */
+/** Replaces the whole placement. Without `confirm` in the request, it is a dry run. */
 async function set({ store, isDryRun, zone, body }: ApiCall): Promise<object> {
   const { version, confirm, placement: given } = await body(bodies.set);
   const dryRun = isDryRun || !confirm;
@@ -226,10 +226,10 @@ async function set({ store, isDryRun, zone, body }: ApiCall): Promise<object> {
     },
     { isDryRun: dryRun, ...(version > 0 && { version }) },
   );
-  return { ...toAnswer(stored, zone), dryRun };
+  return { ...toResponse(stored, zone), dryRun };
 }
 
-function toAnswer({ placement, version }: StoredPlacement, zone: string): object {
+function toResponse({ placement, version }: StoredPlacement, zone: string): object {
   return { placement: toM3Placement(placement, zone), version };
 }
 
