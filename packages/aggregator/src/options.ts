@@ -69,7 +69,9 @@ Let Prometheus write to all of them.
       default: "http://127.0.0.1:7206",
       help: "URL to listen on; port 0 picks a free port",
     }),
-    advertiseUrl: url({ help: "URL at which other instances reach this one (default the listen URL)" }),
+    advertiseUrl: url({
+      help: "URL at which other instances reach this one (default the listen URL)",
+    }),
     ...receiverSettings,
     originals: choice(["drop", "send"], {
       default: "drop",

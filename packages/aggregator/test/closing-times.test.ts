@@ -5,7 +5,7 @@ import { SteadyClock } from "../src/pipeline/steady-clock.ts";
 
 const start = 1_800_000_000;
 
-/** Times are in seconds; the lateness is 10. */
+/** A `ClosingTimes` with a lateness of 10 s, whose wall clock is off by `wrongBy` seconds. */
 function createTimes(wrongBy = 0) {
   const clock = { now: 0, wrongBy };
   const steady = new SteadyClock({
@@ -14,9 +14,11 @@ function createTimes(wrongBy = 0) {
   });
   const times = new ClosingTimes(10_000, steady);
   /**
-   * Lets time pass while senders deliver samples that are so many seconds ahead.
+   * Advances time, while each sender writes a sample a second that is ahead by what its function
+   * returns.
    *
-   * @returns How far behind the true time windows were closed, at least and at last.
+   * @returns How many seconds window closing lagged behind the true time: the minimum and the last
+   *   value.
    */
   const run = (seconds: number, senders: Record<string, (second: number) => number>) => {
     const lags = Array.from({ length: seconds }, (_, second) => {
@@ -39,13 +41,13 @@ test("after an interruption, windows wait until senders have caught up", () => {
   const { clock, run } = createTimes();
   assert.deepEqual(run(20, sound), [10, 10]);
   clock.now += 300;
-  // Some pause for a minute between two attempts.
+  // Windows stay open for over a minute, because some senders back off that long between retries.
   assert.deepEqual(run(65, sound), [Infinity, Infinity]);
   assert.deepEqual(run(100, { ...sound, b: (second) => -300 + 2 * second }), [112, 112]);
   assert.deepEqual(run(1, { ...sound, b: () => 0 }), [10, 10]);
 });
 
-test("a sender whose clock is wrong holds nobody back, and closes nothing early", () => {
+test("a sender with a wrong clock neither delays windows nor closes them early", () => {
   const { run } = createTimes();
   run(20, sound);
   const senders = { ...sound, behind: (second: number) => -300 - (second % 5), ahead: () => 500 };
@@ -58,7 +60,7 @@ test("a step of our clock is not followed while senders disagree", () => {
   for (clock.wrongBy of [3_660, -3_660, 0]) assert.deepEqual(run(1_000, sound), [10, 10]);
 });
 
-test("a clock that was wrong from the start closes nothing early, and its correction is followed", () => {
+test("a clock that is wrong from the start closes no window early, and its correction is followed", () => {
   for (const [wrongBy, lag] of [
     [3_600, 10],
     [-200, 210],
@@ -70,8 +72,8 @@ test("a clock that was wrong from the start closes nothing early, and its correc
   }
 });
 
-test("a clock that runs fast closes nothing early", () => {
+test("a clock that runs fast closes no window early", () => {
   const { run } = createTimes();
-  // To us, the sender loses a second in twenty.
+  // Seen from our fast clock, the sender falls behind by one second in twenty.
   assert.deepEqual(run(1_001, { a: (second) => -second / 20 }).at(-1), 60);
 });

@@ -27,7 +27,7 @@ test("the aggregator's settings become its options", () => {
   assert.deepEqual(parsed.options, { ...parsed.options, ...expected });
 });
 
-test("settings that do not fit together are refused", () => {
+test("contradictory settings are rejected", () => {
   const cases = {
     "--id a": /--remote-write-url is missing/,
     "--remote-write-url none,http://a": /has "none" and receivers/,
@@ -92,7 +92,7 @@ test("receivers come from the flags and from the configuration file", () => {
   assert.deepEqual(parsed.options.storagePolicies, ["1m:40d", "10s:2d"]);
 });
 
-test("mistakes in the list of receivers are refused", () => {
+test("mistakes in the list of receivers are rejected", () => {
   const cases = {
     "[http://a]": /a.yaml:1: remote-write has a value of the wrong type, expected a list of maps/,
     "\n- url: http://a\n- user: a": /a.yaml:3: entry 2 of remote-write has no "url"/,

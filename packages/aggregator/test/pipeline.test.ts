@@ -27,7 +27,7 @@ rollupRules:
         storagePolicies: [10s:2d]
 `);
 
-/** Instances whose time is the scheduler's, with the names of all spans. */
+/** A test bed that creates pipelines on a simulated clock, and records their spans and errors. */
 function createSetting(passesOriginals: boolean, files = new SimFileSystem()) {
   const scheduler = new SimScheduler();
   const clock = new SimClock(scheduler, { wallMillis: 1_000_000 });
@@ -73,7 +73,7 @@ function createSetting(passesOriginals: boolean, files = new SimFileSystem()) {
   return { scheduler, client, files, errors, spans, create, write };
 }
 
-test("a new replica takes over results that nobody has accepted yet", async () => {
+test("a new replica receives the results that are still queued", async () => {
   const { scheduler, client, spans, create, write } = createSetting(false);
   await using _ = client;
   const leader = await create();
@@ -88,13 +88,13 @@ test("a new replica takes over results that nobody has accepted yet", async () =
   assert.deepEqual(spans, new Set(["close windows"]));
   const replica = await create();
   const joined = replica.pipeline.join(0, () => Promise.resolve(leader.pipeline.state()));
-  // The leader first waits for what the other one may have had.
+  // Before it transfers its state, the leader waits for samples that the replica may have acknowledged.
   await scheduler.advanceAndDrain(5_000);
   await joined;
   assert.deepEqual(await replica.queue.next(), waiting);
 });
 
-test("samples that came just before the first placement are left to those who pass them on", async () => {
+test("a set discards pass-through samples that the first placement assigns to another set", async () => {
   const { scheduler, client, create, write } = createSetting(true);
   await using _ = client;
   const { pipeline, queue, ownership } = await create();
@@ -138,7 +138,7 @@ test("no window is closed while a full disk makes senders keep their samples", a
   await write(pipeline, 2);
 });
 
-test("a state or a journal with one wrong bit is reported, and a replica is asked", async () => {
+test("a flipped bit in a checkpoint or journal is logged, and the state is fetched from a replica", async () => {
   for (const [name, offset] of [
     ["none", 0],
     ["journal", 20],

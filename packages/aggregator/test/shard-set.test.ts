@@ -6,7 +6,7 @@ import { SimulatedStore } from "../../rule-store/test/simulated-store.ts";
 import { FlushQueue } from "../src/storage/flush-queue.ts";
 import { ShardSet } from "../src/replica/shard-set.ts";
 
-test("a failure of the election that lasts is logged once a minute", async (t) => {
+test("a lasting failure of the election is logged once a minute", async (t) => {
   const world = new SimulatedStore();
   const client = world.connect();
   const logger = new RecordingLogger();
@@ -22,7 +22,7 @@ test("a failure of the election that lasts is logged once a minute", async (t) =
       receivers: [],
       windows: () => [],
       formerOwners: () => [],
-      passThroughProgress: () => assert.fail("Only a leader passes samples on"),
+      passThroughProgress: () => assert.fail("Only a leader forwards pass-through samples"),
     },
   );
   t.mock.method(shardSet.election, "campaign", () => Promise.reject(new Error("refused")));
@@ -32,7 +32,7 @@ test("a failure of the election that lasts is logged once a minute", async (t) =
   await world.settle(shardSet.close());
 });
 
-test("another instance with the same id is noticed, but not the key that a crash has left", async () => {
+test("another instance with the same id is reported, but a key left by a crash is not", async () => {
   const world = new SimulatedStore();
   const start = async (id: string, url: string) => {
     const client = world.connect();

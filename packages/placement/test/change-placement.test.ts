@@ -17,7 +17,7 @@ import {
 import { fc } from "../../../test/support/property.ts";
 import { layoutAt, type Layout } from "../src/layout.ts";
 
-/** Instances such as `a1` and `b1`: the letter is the isolation group. */
+/** Makes instances from ids such as `a1` and `b1`, whose letter is the isolation group. */
 function instances(...ids: readonly string[]): readonly NewInstance[] {
   return ids.map((id) => ({ id, url: `http://${id}:7203`, isolationGroup: id.slice(0, 1) }));
 }
@@ -27,7 +27,7 @@ const switchMillis = Date.parse("2026-01-31T12:04:00Z");
 const options: SwitchOptions = { nowMillis };
 const two = createPlacement(instances("a1", "b1", "a2", "b2"), { shards: 8 });
 
-/** Shards by instance, such as `4, 5 leaving`. */
+/** Each instance's shards as text, such as `4, 5 leaving`. */
 function show({ instances: all }: Placement): Readonly<Record<string, string>> {
   const text = all.map(({ id, shards }) => [
     id,
@@ -37,14 +37,14 @@ function show({ instances: all }: Placement): Readonly<Record<string, string>> {
 }
 
 describe("placement", () => {
-  test("replicas have the same shards, and not the same isolation group", () => {
+  test("replicas have the same shards and different isolation groups", () => {
     assert.deepEqual(show(two), {
       ...{ a1: "0, 1, 2, 3", b1: "0, 1, 2, 3" },
       ...{ a2: "4, 5, 6, 7", b2: "4, 5, 6, 7" },
     });
   });
 
-  test("neighbours in the list are replicas, unless they would fail together", () => {
+  test("neighbours in the list become replicas, unless they share an isolation group", () => {
     const setsOf = (...ids: readonly string[]): readonly number[] =>
       createPlacement(instances(...ids)).instances.map(({ shardSet }) => shardSet);
     assert.deepEqual(setsOf("a1", "b1", "c1", "d1"), [1, 1, 2, 2]);
@@ -54,7 +54,7 @@ describe("placement", () => {
     );
   });
 
-  test("new instances take over shards when a window begins, and none is without an owner", () => {
+  test("new instances take over shards at the start of a window, and every shard always has an owner", () => {
     const added = addInstances(two, instances("a3", "b3"), options);
     assert.deepEqual(show(added), {
       a1: "0, 1, 2, 3 leaving",
@@ -72,7 +72,7 @@ describe("placement", () => {
     assert.equal(shardsAt(added, "a4", switchMillis), undefined);
   });
 
-  test("a move is forgotten when the former owner must have sent its last window", () => {
+  test("a move is forgotten once the former owner has had time to send its last window", () => {
     const removed = removeInstances(two, ["a1", "b1"], options);
     const minutes = (count: number): Placement => settle(removed, switchMillis + count * 60_000);
     assert.equal(show(minutes(0))["a1"], "0 leaving, 1 leaving, 2 leaving, 3 leaving");
@@ -93,7 +93,7 @@ describe("placement", () => {
     assert.deepEqual(replaceInstances(replaced, ["c1"], instances("a1"), options), two);
   });
 
-  test("what is wrong with a change is said in full", () => {
+  test("an invalid change fails with a message that names every problem", () => {
     const change = (act: () => Placement, message: RegExp): void => assert.throws(act, { message });
     change(
       () => createPlacement(instances("a1", "b1", "a2"), { shards: 8 }),
@@ -144,7 +144,7 @@ describe("placement", () => {
   });
 });
 
-/** One change of many; `pick` chooses among the sets that there are. */
+/** A random change of the placement. `pick` selects the shard set that it applies to. */
 const step = fc.record({
   kind: fc.constantFrom("add", "add", "remove", "replace", "return"),
   pick: fc.nat(100),
@@ -154,7 +154,7 @@ const step = fc.record({
   windowMillis: fc.constantFrom(undefined, undefined, 10_000, 60_000, 300_000),
 });
 
-test("any changes in a row leave each shard on one shard set, fairly, with the fewest moves", () => {
+test("any sequence of changes leaves each shard on one shard set, fairly, with the fewest moves", () => {
   fc.assert(
     fc.property(
       fc.record({
@@ -208,7 +208,7 @@ test("any changes in a row leave each shard on one shard set, fairly, with the f
           }
           if (next === placement) continue;
           checkChange(placement, next, times);
-          // A replacement takes over what was planned, which may have been for a later switch.
+          // A replacement keeps the moves planned earlier, so its number of moves need not be minimal.
           if (kind !== "replace") checkMoves(placement, next, times);
           placement = next;
         }
@@ -218,7 +218,7 @@ test("any changes in a row leave each shard on one shard set, fairly, with the f
   );
 });
 
-/** When a change takes effect. */
+/** The time at which a change is expected to take effect. */
 function switchOf(
   { windowMillis }: Placement,
   { nowMillis, leadMillis = 0 }: SwitchOptions,
@@ -231,7 +231,7 @@ function checkChange(before: Placement, after: Placement, times: SwitchOptions):
   const { nowMillis: now, leadMillis = 0 } = times;
   const at = switchOf(after, times);
   assert.ok(at > now + leadMillis);
-  // What holds until the switch is as it was; at the switch, all is done.
+  // The layout before the switch must be unchanged, and the change complete at the switch.
   const instants = before.instances.flatMap(({ shards }) =>
     shards.flatMap(({ cutoverMillis, cutoffMillis = 0 }) => [cutoverMillis, cutoffMillis]),
   );
@@ -259,7 +259,7 @@ function checkMoves(before: Placement, after: Placement, times: SwitchOptions): 
   assert.ok(moves <= fewestMoves(after.shardCount, shares), `${moves} moves`);
 }
 
-/** By trying all ways to round the shares. */
+/** The fewest moves that give every set a fair share, found by trying all ways to round the shares. */
 function fewestMoves(
   shards: number,
   [first, ...others]: readonly { readonly had: number; readonly exact: number }[],

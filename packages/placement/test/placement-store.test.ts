@@ -24,7 +24,7 @@ async function start() {
   return { world, store, created };
 }
 
-test("changes made at the same time are all made", async () => {
+test("concurrent changes all take effect", async () => {
   const { world, store, created } = await start();
   assert.deepEqual(created.placement, createPlacement([a], options));
   const other = new PlacementStore(world.connect());
@@ -57,7 +57,7 @@ for (const loss of ["request", "response"] as const) {
   });
 }
 
-test("what belongs to a shard set goes with it, and all of it with the placement", async () => {
+test("a shard set's keys are deleted with the set, and all keys with the placement", async () => {
   const { world, store } = await start();
   const { client, prefix } = store;
   await world.settle(store.change((present, times) => addInstances(present, [b, c], times)));
@@ -72,7 +72,7 @@ test("what belongs to a shard set goes with it, and all of it with the placement
   assert.equal(await world.settle(store.get()), undefined);
 });
 
-test("a watch gives each placement through outages, and of a replaced store", async () => {
+test("a watch yields each placement across outages and a restore of the store", async () => {
   const { world, store } = await start();
   const watch = new PlacementStore(world.connect()).watch();
   const next = async (): Promise<number | undefined> => {
@@ -100,7 +100,7 @@ test("a watch gives each placement through outages, and of a replaced store", as
   await watch.return();
 });
 
-test("a stored value that is no placement is an error that says why", async () => {
+test("an invalid stored placement causes an error that says why", async () => {
   const { world, store } = await start();
   for (const [value, message] of [
     ["{", /^Cannot read the placement in "quorate-aggregator\/placement": .*JSON/],

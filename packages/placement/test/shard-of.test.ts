@@ -3,7 +3,7 @@ import { test } from "node:test";
 
 import { shardOf } from "@quorate/placement";
 
-test("a series has the same shard as in M3, by its bytes or as a string", () => {
+test("a series has the same shard as in M3, whether given as bytes or as a string", () => {
   const hashes: readonly (readonly [string, number])[] = [
     ["", 0],
     ["a", 0x3c2569b2],
@@ -12,7 +12,7 @@ test("a series has the same shard as in M3, by its bytes or as a string", () => 
     ["The quick brown fox jumps over the lazy dog", 0x2e4ff723],
   ];
   for (const [id, hash] of hashes) assert.equal(shardOf(id, 2 ** 32), hash, id);
-  // Values of M3's own test.
+  // These values are from M3's own test.
   const shards = { foo: 32, bar: 397, baz: 234, foobar: 189, barbaz: 350, foobarbaz: 950 };
   for (const [id, shard] of Object.entries(shards)) assert.equal(shardOf(id, 1024), shard, id);
   const bytes = Uint8Array.from({ length: 255 }, (_, at) => 255 - at);

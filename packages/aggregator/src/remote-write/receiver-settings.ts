@@ -95,7 +95,11 @@ const section: Settings<Section> = {
   ...shared,
   serverName: text({ help: "name expected in the receiver's certificate" }),
   skipVerify: toggle({ flag: "insecure-skip-verify", help: "accepts any certificate" }),
-  timeoutMillis: duration({ flag: "timeout", range: ["1ms", "1h"], help: "timeout of each request" }),
+  timeoutMillis: duration({
+    flag: "timeout",
+    range: ["1ms", "1h"],
+    help: "timeout of each request",
+  }),
   parallelRequests: count({ help: "most concurrent requests" }),
   storagePolicies: {
     ...list({ help: "send only the results with one of these storage policies" }, (items) => {
@@ -108,7 +112,9 @@ const section: Settings<Section> = {
     }),
     insteadOfEmpty: "at least one, such as 1m:40d; leave the key out for the finest results",
   },
-  originals: parsed(parseBoolean, "true or false", { help: "whether to send pass-through samples" }),
+  originals: parsed(parseBoolean, "true or false", {
+    help: "whether to send pass-through samples",
+  }),
   tenants: {
     ...list({ help: "send only the samples of these tenants" }),
     insteadOfEmpty: `at least one tenant, or ${noTenant}; leave the key out for all tenants`,

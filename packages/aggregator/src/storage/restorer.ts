@@ -116,7 +116,8 @@ export class Restorer {
     const state = new SeriesState();
     for (let row = 0; row < table.index.end; row++) {
       if (!table.index.has(row)) continue;
-      const binding = this.#bindings.get(table.states.read(row, state).owner) ?? missing("a binding");
+      const binding =
+        this.#bindings.get(table.states.read(row, state).owner) ?? missing("a binding");
       table.states.write(row, state, aggregation.bindings.move(absent, binding));
     }
     return aggregation;

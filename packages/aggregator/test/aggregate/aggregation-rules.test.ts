@@ -6,13 +6,13 @@ import { rulesOf } from "./rules-of.ts";
 
 const rules = (rule: string) => `rules: [{ match: '{__name__=~"x.*"}', ${rule} }]`;
 const of = (rule: string, options = {}) => new Harness(rules(rule), options);
-/** Samples of one series, by their seconds. */
+/** The samples of one series, from a table of seconds and values. */
 const series = (name: string, values: Record<number, number | "stale">): Given[] =>
   Object.entries(values).map(([seconds, value]) => [name, Number(seconds), value]);
 const valuesOf = (results: object) => Object.values(results).map(round);
 const round = (value: unknown) => (typeof value === "number" ? Number(value.toFixed(6)) : value);
 
-test("a rule replaces its inputs by their sum, and takes an absent label for an empty one", () => {
+test("a rule replaces its inputs with their sum, and treats an absent label as empty", () => {
   const it = new Harness(`rules: [{ match: 'x{env!="dev"}', by: [cluster, job] }]`, {
     passesOriginals: true,
   });
@@ -26,7 +26,7 @@ test("a rule replaces its inputs by their sum, and takes an absent label for an 
   assert.deepEqual(it.passed, { "x{env=dev,job=a,pod=3} @402": 4 });
 });
 
-test("rules of default apply beside those of a series' own namespace", () => {
+test("rules of the default namespace apply in addition to those of a series' own namespace", () => {
   const namespaces = new Map([
     ["default", rulesOf(rules("by: [], record: all"))],
     ["shop", rulesOf(rules("by: [], record: shop, labels: { team: a }"))],
@@ -42,7 +42,7 @@ test("an input is not dropped if its rule cannot aggregate it", () => {
   assert.deepEqual(Object.keys(it.passed), ["x @400"]);
 });
 
-test("operators take each series' value at the end of the window, or every sample that is a number", () => {
+test("operators use each series' value at the window's end, or with over: samples every sample but NaN", () => {
   const resultsOf = (over: string) => {
     const it = of(`by: [], over: ${over}, outputs: [sum, min, max, avg, count, stddev, stdvar]`);
     it.add([
@@ -58,7 +58,7 @@ test("operators take each series' value at the end of the window, or every sampl
   assert.equal(Object.keys(resultsOf("values"))[1], "x:1m_min @120");
 });
 
-test("the first value of a counter counts as its output says", () => {
+test("whether a counter's first value counts depends on the output", () => {
   const it = of("by: [], record: '${output}', outputs: [sum, total, total_prometheus, increase]");
   it.add([
     ...series('x_total{pod="1"}', { 10: 500, 310: 510 }),
@@ -73,7 +73,7 @@ test("the first value of a counter counts as its output says", () => {
   });
 });
 
-test("outputs of vmagent that count, rank and time samples", () => {
+test("vmagent's count_series, unique_samples, last, rate and quantiles outputs are correct", () => {
   const outputs = "count_series, unique_samples, last, rate_sum, rate_avg, quantiles(0, 0.5, 1)";
   const it = of(`by: [], record: '\${output}', outputs: [${outputs}]`);
   it.add([
@@ -92,20 +92,20 @@ test("outputs of vmagent that count, rank and time samples", () => {
   });
 });
 
-test("an increase has no result for a window without samples, while a total goes on", () => {
+test("an increase has no result for a window without samples, while a total continues", () => {
   const it = of("record: '${output}', outputs: [increase, total]");
   it.add(series("x", { 10: 1, 20: 3 }));
   it.close(60);
   assert.deepEqual(it.close(120), { "total @120": 2 });
 });
 
-test("what is not finite adds no time to a rate", () => {
+test("NaN and infinite samples do not lengthen the period of a rate", () => {
   const it = of("outputs: [rate_sum]");
   it.add(series("x", { 10: 0, 20: 10, 30: Number.NaN, 40: Infinity }));
   assert.deepEqual(valuesOf(it.close(60)), [1]);
 });
 
-test("of each dedupInterval the last number counts, whatever lies between or after", () => {
+test("deduplication keeps the last number of each dedupInterval, ignoring markers and NaN", () => {
   const it = of("outputs: [sum_samples], dedupInterval: 30s");
   it.add(series("x", { 5: 1, 10: "stale", 15: 2, 35: 4, 40: Number.NaN }));
   assert.deepEqual(valuesOf(it.close(60)), [6]);
@@ -117,7 +117,7 @@ test("sum_samples_total adds up samples from window to window", () => {
   assert.deepEqual(valuesOf(it.close(180)), [0, 3, 3, 7]);
 });
 
-test("buckets are totals, which go on while their series is live", () => {
+test("histogram_bucket outputs are totals that continue until their input is stale", () => {
   const it = of("outputs: [histogram_bucket], record: h");
   it.add(series("x", { 10: 1, 20: 1, 70: 0, 80: -1, 130: "stale" }));
   it.close(60);
@@ -132,7 +132,7 @@ test("buckets are totals, which go on while their series is live", () => {
   });
 });
 
-test("a function of a range has results once the rule has seen all of it, and as long as it has samples", () => {
+test("a range function has results once the rule has seen a whole range, until no samples are in it", () => {
   const it = of("by: [], record: r, over: increase(2m)");
   it.add(series("x", { 15: 100, 45: 130, 75: 160, 105: 30, 135: 60, 165: 90, 170: "stale" }));
   assert.deepEqual(it.close(120), {});
@@ -140,7 +140,7 @@ test("a function of a range has results once the rule has seen all of it, and as
   assert.deepEqual(valuesOf(it.close(400)), [120, 60, "stale"]);
 });
 
-test("what a rule has kept of series counts no longer than the rule holds", () => {
+test("samples kept for a rule stop counting when the rule is no longer in force", () => {
   const before = rulesOf(rules("by: [], record: r, over: last_over_time(1m), replicaLabel: a"));
   const changed = rulesOf(rules("by: [], record: r, replicaLabel: b"), before, 120);
   const it = new Harness(rulesOf("rules: []", changed, 180));
@@ -148,10 +148,10 @@ test("what a rule has kept of series counts no longer than the rule holds", () =
   assert.deepEqual(it.close(400), { "r @120": 2, "r @180": 3, "r @240": "stale" });
 });
 
-suite("two replicas", () => {
+suite("deduplication of two HA scrapers", () => {
   const [a, b] = ['x_total{replica="a"}', 'x_total{replica="b"}'];
 
-  test("count once, in any order, also when one of them dies", () => {
+  test("counts a counter once, in any order, even when one scraper dies", () => {
     const samples = [
       ...series(a, { 10: 1_010, 30: 1_030, 50: 1_050, 70: 1_070 }),
       ...series(b, { 15: 1_015, 35: 1_035, 55: 1_055, 75: 1_075, 95: 1_095, 115: 1_115, 135: 20 }),
@@ -165,13 +165,13 @@ suite("two replicas", () => {
     }
   });
 
-  test("end a gauge only when both have", () => {
+  test("marks a gauge stale only when both scrapers have", () => {
     const it = of("replicaLabel: replica, type: gauge");
     it.add([...series(a, { 10: 1, 50: "stale" }), ...series(b, { 15: 2, 65: 3, 125: "stale" })]);
     assert.deepEqual(valuesOf(it.close(180)), [1, 3, "stale"]);
   });
 
-  test("end a gauge that one has ended just after the other has died", () => {
+  test("marks a gauge stale if one scraper does so just after the other has died", () => {
     const it = of("replicaLabel: replica, type: gauge");
     it.add([...series(a, { 30: 1, 50: 2 }), ...series(b, { 15: 3, 35: 4, 55: "stale" })]);
     assert.deepEqual(valuesOf(it.close(60)), [4]);
@@ -179,13 +179,13 @@ suite("two replicas", () => {
     assert.deepEqual(valuesOf(it.close(180)), ["stale"]);
   });
 
-  test("count a counter from 0 that has ended with one and is back with the other", () => {
+  test("counts a counter from 0 that went stale in one scraper and returns in the other", () => {
     const it = of("replicaLabel: replica, outputs: [increase]");
     it.add([...series(a, { 5: 10, 15: 12, 25: "stale" }), ...series(b, { 45: 3 })]);
     assert.deepEqual(valuesOf(it.close(60)), [5]);
   });
 
-  test("make no restart of a counter that one has read earlier and stamped later", () => {
+  test("sees no counter reset when one scraper reads a value earlier but timestamps it later", () => {
     const it = of("replicaLabel: replica, dedupInterval: 10s, outputs: [increase, count_samples]");
     it.add([
       ...series(a, { 5: 1_000, 19: 1_020, 35: 1_040 }),
@@ -195,7 +195,7 @@ suite("two replicas", () => {
   });
 });
 
-test("beyond its cap a rule adds to an overflow series, with all buckets of a histogram", () => {
+test("beyond maxSeries a rule adds to an overflow series, keeping a histogram's buckets together", () => {
   const it = of("without: [pod], maxSeries: 1");
   const buckets = (user: string, values: Record<number, number | "stale">) =>
     ["1", "+Inf"].flatMap((le) => series(`x_bucket{le="${le}",user="${user}"}`, values));

@@ -12,14 +12,14 @@ import { type Given, Harness, rollup } from "./harness.ts";
 const pod = (name: string | number, metric = "requests") => `${metric}{route="/a",pod="${name}"}`;
 const [a, b, c] = [pod(1), pod(2), pod(3)];
 const [countA, countB] = [pod(1, "requests_total"), pod(2, "requests_total")];
-/** Results of the one route, by their seconds. */
+/** The expected results of one output series, from a table of seconds and values. */
 const at = (values: Record<number, unknown>, series = "by_route{route=/a}") =>
   Object.fromEntries(
     Object.entries(values).map(([seconds, value]) => [`${series} @${seconds}`, value]),
   );
 
 suite("sums of counters", () => {
-  test("grow by what each series has grown, through restarts, markers, NaN and Inf", () => {
+  test("add up each series' increase across resets, staleness markers, NaN and Inf", () => {
     const it = new Harness(rollup());
     it.add([
       [countA, 5, 100],
@@ -27,7 +27,8 @@ suite("sums of counters", () => {
       [countA, 20, 110],
       [countB, 21, 1_001],
     ]);
-    // Prometheus counts what a series has grown by from its first sample on.
+    // The total begins with a 0, because Prometheus counts an increase only from a series' first sample
+    // on.
     assert.deepEqual(it.close(60), at({ 30: 0, 60: 11 }));
     it.add([
       [countA, 65, 4],
@@ -42,7 +43,7 @@ suite("sums of counters", () => {
     assert.deepEqual(it.close(120), at({ 120: 19 }));
   });
 
-  test("go on while a series is live, then end, and resume from the same total", () => {
+  test("continue until all inputs are stale, and later resume from the same total", () => {
     const it = new Harness(rollup());
     it.add([
       [countA, 5, 1],
@@ -55,7 +56,7 @@ suite("sums of counters", () => {
     assert.deepEqual(it.close(2_000), at(totals));
   });
 
-  test("count a first value only if the counter is seen to have just begun", () => {
+  test("count a first value only with evidence that the counter has just begun", () => {
     const increaseOf = (...samples: Given[]) => {
       const it = new Harness(rollup());
       it.add(samples);
@@ -63,9 +64,9 @@ suite("sums of counters", () => {
     };
     assert.equal(increaseOf([countA, 500, 30], [countA, 515, 55]), 55);
     assert.equal(increaseOf([countA, 500, 81_000], [countA, 515, 81_025]), 25);
-    // Too soon after the first sample ever.
+    // The first value does not count, because `--settling` has not passed yet.
     assert.equal(increaseOf([countA, 200, 30], [countA, 215, 55]), 25);
-    // A start time that comes as a sample.
+    // Prometheus sends a start time as a sample of 0. It counts only if it is recent.
     assert.equal(increaseOf([countA, 515, 55], [countA, 500, 50], [countA, 400, 0]), 55);
     assert.equal(increaseOf([countA, 515, 55], [countA, 500, 50], [countA, 100, 0]), 5);
     const since = (seconds: number) => ({ kind: "counter", startMillis: seconds * 1_000 }) as const;
@@ -74,7 +75,7 @@ suite("sums of counters", () => {
     assert.equal(increaseOf([countA, 500, 5, since(1)], [countA, 515, 8, since(510)]), 8);
   });
 
-  test("keep streams with equal labels apart, and tenants' results too", () => {
+  test("keep streams with equal labels apart, and the results of different tenants", () => {
     const it = new Harness(rollup());
     const [one, other] = [1, 2].map((byte) => ({ stream: new Uint8Array(16).fill(byte) }));
     it.add([
@@ -94,7 +95,7 @@ suite("sums of counters", () => {
     assert.deepEqual(it.close(60), { ...at({ 30: 0, 60: 3 }), ...shop });
   });
 
-  test("take late growth into the next window", () => {
+  test("add a late increase to the next window", () => {
     const it = new Harness(rollup());
     it.add([
       [countA, 5, 3],
@@ -122,7 +123,7 @@ suite("sums of counters", () => {
     assert.deepEqual(it.close(60), at({ 30: 0, 60: 4 }));
   });
 
-  test("of sums do not fall when a part ends", () => {
+  test("do not fall in a second rollup when one of its inputs goes stale", () => {
     const after = ", { rollup: { newName: in_all, tags: [], aggregation: [Sum] } }";
     const it = new Harness(rollup({ after }));
     const other = 'requests_total{route="/b"}';
@@ -138,7 +139,7 @@ suite("sums of counters", () => {
 });
 
 suite("gauges", () => {
-  test("count in a sum as in PromQL: with their last value, until they end", () => {
+  test("are summed as in PromQL: by their last value, until they are stale", () => {
     const it = new Harness(rollup());
     it.add([
       [a, 5, 1],
@@ -157,7 +158,7 @@ suite("gauges", () => {
     assert.deepEqual(it.close(900), at(sums));
   });
 
-  test("count with each sample in all other aggregations", () => {
+  test("contribute every sample to aggregations other than Sum", () => {
     const it = new Harness(rollup({ aggregation: "[Sum, Max, Mean, Count, P50]" }));
     it.add([
       [a, 5, 1],
@@ -174,7 +175,7 @@ suite("gauges", () => {
     });
   });
 
-  test("are told from counters by the rule, else by metadata, else by name", () => {
+  test("are distinguished from counters by the rule, else by metadata, else by name", () => {
     const metadata = (type: number, name: string) =>
       Buffer.concat([Buffer.of(8, type, 0x12, name.length), Buffer.from(name)]);
     const sumOf = (name: string, type?: number, more = "", ...others: Given[]) => {
@@ -187,17 +188,17 @@ suite("gauges", () => {
     assert.deepEqual([sumOf("requests_count"), sumOf("requests_count", 2)], [7, 57]);
     assert.deepEqual([sumOf("requests"), sumOf("requests", 1)], [57, 7]);
     assert.equal(sumOf("requests_count", 2, "type: counter"), 7);
-    // The family of the counter requests_total.
+    // This metadata describes the counter `requests_total`, so `requests` itself stays a gauge.
     assert.equal(sumOf("requests", 1, "", ["requests_total", 1, 1]), 57);
   });
 
-  test("are told by the label __type__, too", () => {
+  test("are also recognized by the label __type__", () => {
     const it = new Harness(rollup());
     it.add([['requests_count{__type__="gauge",route="/a"}', 5, 50]]);
     assert.deepEqual(it.close(60), at({ 60: 50 }));
   });
 
-  test("are late for a closed window, unless their rule waits longer", () => {
+  test("are rejected as late for a closed window, unless their rule has a longer lateness", () => {
     for (const [more, rejected, results] of [
       ["", { late: 1 }, at({ 180: 7 })],
       ["lateness: 2m", {}, at({ 60: 7 })],
@@ -232,7 +233,7 @@ suite("steps", () => {
     assert.deepEqual(resultsOf({ after: `, ${perSecond}` }), [40 / 60]);
   });
 
-  test("of rollups of rollups close and end with the window that they are made of", () => {
+  test("that roll up a rollup close and go stale in the same window as their input", () => {
     const after = ", { rollup: { newName: in_all, tags: [], aggregation: [Max] } }";
     const it = new Harness(rollup({ after }));
     const other = 'requests{route="/b"}';
@@ -246,8 +247,8 @@ suite("steps", () => {
   });
 });
 
-suite("what Prometheus has no type for", () => {
-  test("goes on as statsd_exporter would show it", () => {
+suite("StatsD's deltas, timers, sets and gauge changes", () => {
+  test("are converted to the series that statsd_exporter would expose", () => {
     const it = new Harness(rollup(), { passesOriginals: true });
     const [delta, timer] = [{ kind: "delta" }, { kind: "timer", weight: 2.5 }] as const;
     const [set, change] = [{ kind: "set" }, { kind: "gauge", isChange: true }] as const;
@@ -276,14 +277,14 @@ suite("what Prometheus has no type for", () => {
     });
   });
 
-  test("counts in its total also if it is the very first sample", () => {
+  test("count in a total even as the very first sample", () => {
     const it = new Harness(rollup());
     it.aggregation.tracker.beganMillis = Infinity;
     it.add([[a, 5, 10, { kind: "delta" }]]);
     assert.deepEqual(it.close(120), at({ 90: 0, 120: 10 }));
   });
 
-  test("is summed to a counter, unless the rule makes its own", () => {
+  test("are summed to one running total, with or without an Add step in the rule", () => {
     const samples: Given[] = [5, 65].map((seconds) => [a, seconds, 10, { kind: "delta" }]);
     for (const after of ["", ", { transformation: Add }"]) {
       const it = new Harness(rollup({ after }));
@@ -295,7 +296,7 @@ suite("what Prometheus has no type for", () => {
 });
 
 suite("native histograms", () => {
-  test("are summed to one of all values since the first, through restarts and saves", () => {
+  test("are summed to a running total across resets and restarts", () => {
     const it = new Harness(rollup({ aggregation: "[Sum, Max]" }));
     const [fine, coarse] = [{ schema: 3, zeroThreshold: 0.125 }, { zeroThreshold: 0.125 }];
     it.add([
@@ -308,7 +309,7 @@ suite("native histograms", () => {
     const key = "by_route{agg=Sum,route=/a}";
     const first = { 30: observe([], coarse), 60: observe([3, 0.0625, -3], coarse) };
     assert.deepEqual(it.close(60), at(first, key));
-    // Pod 1 starts again and ends, pod 2 is late with a value and observes one that has no size.
+    // Pod 1 resets and goes stale. Pod 2 sends a late sample, and later observes a NaN.
     it.add([
       [a, 65, observe([2], fine)],
       [a, 70, "stale"],
@@ -324,7 +325,7 @@ suite("native histograms", () => {
     assert.deepEqual(it.close(240), at({ 180: { ...all, count: 6 }, 240: "stale" }, key));
   });
 
-  test("of gauges count with their last one, those of others as their rules say", () => {
+  test("are summed by last value for gauges, and by the rule's steps for other kinds", () => {
     const resultsOf = (rules: Parameters<typeof rollup>[0], kind: NativeHistogram["kind"]) => {
       const it = new Harness(rollup(rules));
       const { notSummed = 0 } = it.add([
@@ -343,7 +344,7 @@ suite("native histograms", () => {
     assert.deepEqual(resultsOf({ after: ", { transformation: PerSecond }" }, "counter"), [3]);
   });
 
-  test("with custom buckets are passed on, unless a rule drops them", () => {
+  test("with custom buckets pass through, unless a rule drops them", () => {
     const passedOf = (rule: string) => {
       const rules = `mappingRules: [{ name: r, filter: "name:requests*", ${rule} }]`;
       const it = new Harness(rules, { passesOriginals: true });

@@ -45,7 +45,7 @@ const values = fc.tuple(fc.constantFrom("requests", "requests_total"), ...names.
 const options = { atMillis: 10_000, passesOriginals: false, latenessMillis: 15_000 };
 
 fuzz(
-  "a series gets the outputs that it would get if it were the first, and that are predicted",
+  "a series gets the same outputs with warm caches as with cold ones, and as the planner predicts",
   {
     inputs: fc.tuple(
       fc.array(rule, { maxLength: 2 }),
@@ -79,7 +79,7 @@ fuzz(
         keysOf(results.map(({ plans }) => plans[0])),
         keysOf(plansOf(shared, id, tenant)),
       );
-      // The numbers of labels are given out again.
+      // Forget all series, so that the ids of their labels are reused.
       if (at === 20) for (const _ of shared.aggregation.forget(Infinity));
     }
   },

@@ -12,7 +12,7 @@ function warningsOf({ aggregation }: Harness, seconds: number): string {
   }
 }
 
-test("findCollisions names results with the same labels, for as long as both have samples", () => {
+test("findCollisions reports outputs with the same labels while both have samples", () => {
   const a = "{ name: a, match: x, record: r, by: [job] }";
   const b = (keys: string) => `${a}, { name: b, match: y, record: r, by: [job], ${keys} }`;
   const both = /^Results named "r" of rule "a" and rule "b" .* merged or one is lost[^\n]*$/;
@@ -39,7 +39,7 @@ test("findCollisions names results with the same labels, for as long as both hav
   }
 });
 
-test("findCollisions takes a change of a rule for no collision", () => {
+test("findCollisions does not report two versions of one rule as a collision", () => {
   const rule = (output: string) => `rules: [{ name: a, match: x, by: [], outputs: [${output}] }]`;
   const it = new Harness(rule("min"));
   it.add([['x{pod="1"}', 50, 1]]);

@@ -19,10 +19,10 @@ import { decodeState, encodeState } from "../../src/storage/state-format.ts";
 import { rulesOf } from "./rules-of.ts";
 
 export type Value = number | NativeHistogram | "stale";
-/** `[series, seconds, value, notes]` */
+/** An input sample: `[series, seconds, value, notes]`. */
 export type Given = readonly [string, number, Value, (SeriesNotes | undefined)?];
 
-/** A rollup of `requests` by route, with these aggregations and steps around it. */
+/** The YAML of a rule that rolls `requests` up by route, with optional steps before and after the rollup. */
 export function rollup({ before = "", aggregation = "[Sum]", after = "", more = "" } = {}): string {
   return `
 rollupRules:
@@ -35,11 +35,11 @@ rollupRules:
 `;
 }
 
-/** An aggregation that takes and gives series as text, with times in seconds. */
+/** An aggregation for tests. Series are written as text, and times in seconds. */
 export class Harness {
   rules: CompiledRules;
   aggregation: Aggregation;
-  /** What was passed on, as the results are. */
+  /** The pass-through samples so far, in the same form as the results of `close`. */
   readonly passed: Record<string, Value> = {};
   #ingester: Ingester;
 
@@ -56,11 +56,12 @@ export class Harness {
       ...options,
     });
     this.#ingester = new Ingester(this.aggregation);
-    // Of the window in which the first sample came, nothing would be emitted.
+    // Pretend that ingestion began at time 0. Otherwise the window of the first sample would have no
+    // results.
     this.aggregation.tracker.beganMillis = 0;
   }
 
-  /** @returns How many samples were rejected, by cause. */
+  /** Ingests samples as one request. @returns How many were rejected, by cause. */
   add(samples: readonly Given[], arrival: Partial<Arrival> = {}, metadata?: Uint8Array) {
     const writer = new BatchWriter(new InputBudget("samples", false));
     for (const [series, seconds, value, notes] of samples) {
@@ -86,7 +87,7 @@ export class Harness {
     return Object.fromEntries([...rejected].map(([cause, { samples: count }]) => [cause, count]));
   }
 
-  /** Closes all windows up to then. */
+  /** Closes all windows that end by `seconds`, and returns their results. */
   close(seconds: number): Record<string, Value> {
     const results: Record<string, Value> = {};
     for (let due; (due = this.aggregation.nextDue(seconds * 1_000));) {
@@ -103,7 +104,7 @@ export class Harness {
     return results;
   }
 
-  /** Goes on from a saved state. @param meanwhile - Runs while the state is not read yet. */
+  /** Saves and restores the state. `meanwhile` runs after the snapshot is taken and before it is read. */
   restart(meanwhile = (): void => undefined): void {
     const parts = snapshotOf(this.aggregation, {});
     meanwhile();

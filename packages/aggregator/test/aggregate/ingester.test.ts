@@ -7,7 +7,7 @@ import { rulesOf } from "./rules-of.ts";
 
 const pod = (name: string | number) => `requests{route="/a",pod="${name}"}`;
 
-test("what is beyond a limit is rejected; known series and those without a rule go on", () => {
+test("samples over a limit are rejected, while known series and unmatched series are accepted", () => {
   const it = new Harness(rollup(), { maxSeries: 2, passesOriginals: true });
   const samples: Given[] = [
     ["up", 1, 1],
@@ -29,7 +29,7 @@ test("what is beyond a limit is rejected; known series and those without a rule 
   assert.deepEqual(it.close(60), { "by_route{route=/a} @60": 6 });
 });
 
-test("a run of series whose name no rule concerns ends where anything else could decide", () => {
+test("the shortcut for consecutive series of an unmatched metric still checks limits and names", () => {
   const rules = "rules: [{ match: up2, without: [pod], interval: 1m }]";
   const it = new Harness(rules, { passesOriginals: true });
   const up = (name: string | number) => `up{pod="${name}"}`;
@@ -52,7 +52,7 @@ test("a run of series whose name no rule concerns ends where anything else could
   assert.deepEqual(Object.values(it.close(60)).toSorted(), [10, 8]);
 });
 
-test("a forgotten series makes room, and counts from its next sample when it comes back", () => {
+test("a forgotten series frees its place, and its first value does not count when it returns", () => {
   const it = new Harness(rollup(), { maxSeries: 1, seriesTtlMillis: 100_000 });
   const counter = (name: number) => `requests_total{route="/${name}"}`;
   for (const [round, name] of [1, 2, 1].entries()) {
@@ -70,7 +70,7 @@ test("a forgotten series makes room, and counts from its next sample when it com
   }
 });
 
-test("originals go on as they came, or the last one of each window if a rule says so", () => {
+test("samples pass through unchanged, or as the last of each window under a mapping rule", () => {
   const mapping = `mappingRules: [{ name: slow, filter: "name:slow*", storagePolicies: [1m:40d] }]`;
   const it = new Harness(mapping, { passesOriginals: true });
   const [first, second] = [observe([1]), observe([1, 2])];
@@ -85,7 +85,7 @@ test("originals go on as they came, or the last one of each window if a rule say
   assert.deepEqual(it.close(60), { "slow @60": second, "slow_total @60": 4 });
 });
 
-test("originals that a new rule drops get one staleness marker", () => {
+test("a pass-through series that a new rule drops gets one staleness marker", () => {
   const it = new Harness(rollup(), { passesOriginals: true });
   const drop = `mappingRules: [{ name: drop, filter: "name:up env:dev", dropPolicy: drop_must }]`;
   it.rules = rulesOf(drop, it.rules, 60);
@@ -93,7 +93,7 @@ test("originals that a new rule drops get one staleness marker", () => {
   assert.deepEqual(it.passed, { "up{env=dev} @50": 1, "up{env=dev} @65": "stale" });
 });
 
-test("originals get another staleness marker when a rule that was rolled back drops them again", () => {
+test("a pass-through series gets another staleness marker when a rule drops it a second time", () => {
   const drop = "rules: [{ match: up, outputs: [] }]";
   const rolledBack = rulesOf("rules: []", rulesOf(drop, rulesOf("rules: []"), 60), 120);
   const it = new Harness(rulesOf(drop, rolledBack, 180), { passesOriginals: true });
@@ -101,7 +101,7 @@ test("originals get another staleness marker when a rule that was rolled back dr
   assert.deepEqual(it.passed, { "up @50": 1, "up @65": "stale", "up @125": 1, "up @185": "stale" });
 });
 
-test("drop_if_only_match drops the inputs of a pipeline, which goes on as in M3's coordinator", () => {
+test("drop_if_only_match drops a pipeline's inputs but keeps its output, as M3's coordinator does", () => {
   const drop = `mappingRules: [{ name: drop, filter: "name:requests*", dropPolicy: drop_if_only_match }]`;
   const rules = rollup({ before: "{ transformation: Increase }, " }) + drop;
   const it = new Harness(rules, { passesOriginals: true });
@@ -113,7 +113,7 @@ test("drop_if_only_match drops the inputs of a pipeline, which goes on as in M3'
   assert.deepEqual(Object.values(it.passed), ["stale"]);
 });
 
-test("a changed rule holds from its cut-over, also for series without a sample since", () => {
+test("a changed rule takes effect at its cut-over, even for series without a sample since", () => {
   const it = new Harness(rollup());
   it.add([
     [pod(1), 5, 3],
@@ -131,7 +131,7 @@ test("a changed rule holds from its cut-over, also for series without a sample s
   });
 });
 
-test("a result ends with a marker also where a changed rule could have gone on with it", () => {
+test("an output series gets its staleness marker even if a changed rule produces the same series", () => {
   const it = new Harness(rollup());
   it.add([[pod(1), 5, 3]]);
   it.rules = rulesOf(rollup({ aggregation: "[Max]" }), it.rules, 60);
@@ -147,7 +147,7 @@ test("a result ends with a marker also where a changed rule could have gone on w
   });
 });
 
-test("the new owner of a shard ends a result that only the former one has sent", () => {
+test("the new owner of a shard marks a series stale that only the former owner has sent", () => {
   const owns = (_: string, startMillis: number): boolean => startMillis >= 60_000;
   const ownership = { has: () => true, owns, passesThrough: () => true, signature: "" };
   const it = new Harness(rollup(), { ownership });
@@ -158,7 +158,7 @@ test("the new owner of a shard ends a result that only the former one has sent",
   assert.deepEqual(it.close(180), { "by_route{route=/a} @120": "stale" });
 });
 
-test("rules are not matched for a new pod, a restart, or a change of another metric's rule", () => {
+test("rules are not matched again for a new pod, after a restart, or when an unrelated rule changes", () => {
   const it = new Harness(rollup().replace("route:*", "route:* pod:web-*"));
   const match = mock.method(CompiledRules.prototype, "matchOnce");
   it.add([
@@ -179,14 +179,15 @@ test("rules are not matched for a new pod, a restart, or a change of another met
     4,
   );
   it.aggregation.binder.invalidate();
-  // Filters on `name` also see a label of that name, so they concern all metrics that have one.
+  // A filter on `name` also matches a label called `name`, so the new rule uses `__name__` to stay
+  // unrelated.
   it.add([[pod("web-2"), 5, 2]]);
   assert.deepEqual(it.close(60), { "by_route{route=/a} @60": 4 });
   assert.equal(match.mock.callCount(), 0);
   match.mock.restore();
 });
 
-test("a storage policy beside the finest is made if a receiver asks for it", () => {
+test("a coarser storage policy is computed if a receiver asks for it", () => {
   const text = rollup().replace("[1m:40d]", "[30s:2d, 1m:40d, 2m:1y]");
   const it = new Harness(text, { storagePolicies: ["1m:40d"] });
   it.add([
@@ -201,7 +202,7 @@ test("a storage policy beside the finest is made if a receiver asks for it", () 
   });
 });
 
-test("results that come back are not aggregated again, but an input with their labels is", () => {
+test("results that are fed back are not aggregated again, but an input with the same labels is", () => {
   const renaming = new Harness(rollup().replace("newName: by_route", "newName: requests_by_route"));
   renaming.add([
     [pod(1), 5, 3],
@@ -220,7 +221,7 @@ test("results that come back are not aggregated again, but an input with their l
   assert.deepEqual(keeping.close(120), { "requests{route=/a} @120": 7 });
 });
 
-/** The totals of a counter that grows by 1 a second, under rules that follow each other. */
+/** The totals of a counter that increases by 1 a second, under successive versions of the rules. */
 function totalsUnder(...versions: readonly (readonly [seconds: number, rules: string])[]) {
   const rules = versions.reduce(
     (before, [seconds, text]) => rulesOf(text, before, seconds),
@@ -241,13 +242,13 @@ function totalsUnder(...versions: readonly (readonly [seconds: number, rules: st
   return totals;
 }
 
-test("a total goes on, and in order, when only the lateness of its rule changes", () => {
+test("a total continues, in order, when only the lateness of its rule changes", () => {
   const totals = totalsUnder([120, rollup({ more: "lateness: 3m" })], [420, rollup()]);
   const expected = Array.from({ length: 16 }, (_, index) => [60 * index + 60, 60 * index + 45]);
   assert.deepEqual(totals, [[30, 0], ...expected]);
 });
 
-test("a total begins anew when its rule comes back after another one", () => {
+test("a total restarts from 0 when its rule comes back after another version", () => {
   const totals = totalsUnder([240, rollup().replace("1m:", "2m:")], [360, rollup()]);
   const expected = [
     [240, 225],
@@ -262,7 +263,7 @@ test("a total begins anew when its rule comes back after another one", () => {
   );
 });
 
-test("a label of the input makes room for that of the aggregation", () => {
+test("an input label named agg is renamed to exported_agg", () => {
   const it = new Harness(
     rollup({ aggregation: "[Min, Max]" }).replace("tags: [route]", "tags: [agg]"),
   );
@@ -273,7 +274,7 @@ test("a label of the input makes room for that of the aggregation", () => {
   assert.equal(it.close(60)["by_route{agg=Min,exported_agg=u} @60"], 1);
 });
 
-test("a value counts for more than a staleness marker of the same time, in either order", () => {
+test("a value wins against a staleness marker with the same timestamp, in either order", () => {
   for (const values of [
     [7, "stale"],
     ["stale", 7],

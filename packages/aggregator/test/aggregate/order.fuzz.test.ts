@@ -43,25 +43,25 @@ const series = fc.record({
 });
 
 fuzz(
-  "results depend neither on the order of samples, nor on repetitions or restarts",
+  "results do not depend on sample order, repeated samples or restarts",
   { inputs: fc.tuple(fc.array(series, { maxLength: 5 }), fc.nat(60), fc.nat(4)), runs: 300 },
   ([all, restartAt, choice]) => {
     const samples = all.flatMap(({ name, steps }, pod) => {
       let [seconds, total] = [0, 0];
       return steps.map(({ value, ...each }) => {
-        // A fall out of order is rejected, so these counters do not restart.
-        const isGrowth = name === "hits_total" && typeof value === "number" && value < Infinity;
+        // These counters never reset, because an out-of-order sample that implies a reset is rejected.
+        const isCounter = name === "hits_total" && typeof value === "number" && value < Infinity;
         const notes = name === "deltas" ? ({ kind: "delta" } as const) : undefined;
         const given: Given = [
           `${name}{pod="${pod}"}`,
           (seconds += each.seconds),
-          isGrowth ? (total += value) : value,
+          isCounter ? (total += value) : value,
           notes,
         ];
         return { ...each, given };
       });
     });
-    // With aggregation rules a run takes several times as long.
+    // Add the aggregation rules to only one run in five, since they make it several times slower.
     const text = (window: string) => rules(window) + (choice === 3 ? aggregationRules(window) : "");
     const compiled = rulesOf(text("20s"), rulesOf(text("10s")), 120);
     const [inOrder, shuffled] = [0, 1].map(
@@ -73,7 +73,8 @@ fuzz(
       ...samples.filter(({ isRepeated }) => isRepeated),
     ];
     for (const [index, { given }] of arriving.entries()) {
-      // What comes while a state is read is not part of it, but of the journal.
+      // A sample that arrives while the snapshot is read is not in it. Add it again, as the journal
+      // would.
       if (index === restartAt) shuffled.restart(() => shuffled.add([given]));
       assert.deepEqual(shuffled.add([given]), index < samples.length ? {} : { repeated: 1 });
     }

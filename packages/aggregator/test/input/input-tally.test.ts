@@ -6,7 +6,7 @@ import { Ingester } from "../../src/aggregate/ingester.ts";
 import { InputTally } from "../../src/pipeline/input-tally.ts";
 import { Harness, rollup } from "../aggregate/harness.ts";
 
-test("a sender is told of what was taken or repeated, and of no exemplar of a rejected series", () => {
+test("the counts for a sender include repeated samples, but not the exemplars of rejected series", () => {
   const { aggregation } = new Harness(rollup(), { maxSeries: 1 });
   const series = (route: string, exemplars: number, samples: readonly object[]): object => ({
     labels: [

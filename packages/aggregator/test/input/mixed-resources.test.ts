@@ -4,7 +4,7 @@ import { noopLogger } from "@quorate/platform";
 import type { Input } from "@quorate/samples";
 import { MixedResources } from "../../src/input/mixed-resources.ts";
 
-/** @param pods - Each sends a minute after the one before; `x:a` is pod `a` of tenant `x`. */
+/** The warnings after the pods send in this order, a minute apart. `x:a` is pod `a` of tenant `x`. */
 function warningsOf(pods: string, otlp?: Input["otlp"]): readonly unknown[] {
   const warnings: unknown[] = [];
   let nowMillis = 0;
@@ -24,7 +24,7 @@ function warningsOf(pods: string, otlp?: Input["otlp"]): readonly unknown[] {
   return warnings;
 }
 
-test("MixedResources warns of resources that send side by side with the same labels", () => {
+test("MixedResources warns of resources that send concurrently with the same labels", () => {
   const warning = '{job="shop"}';
   assert.deepEqual(warningsOf("a b c a b c a"), [warning]);
   assert.deepEqual(warningsOf("gone a b a b a b a b"), [warning]);

@@ -1,4 +1,4 @@
-/** The senders are OpenTelemetry's SDK, and grpc-js where a response is looked at. */
+/** These tests send with OpenTelemetry's SDK, or with grpc-js when they check the response. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -49,7 +49,7 @@ function metadataOf(headers: Readonly<Record<string, string>>): Metadata {
   return metadata;
 }
 
-/** Exports once. */
+/** Records a counter and a histogram with the SDK, and exports them once. */
 async function exportOrders(options: ExporterOptions, routes = 1): Promise<void> {
   const exporter = new OTLPMetricExporter({ metadata: metadataOf({ authorization }), ...options });
   const provider = new MeterProvider({
@@ -64,7 +64,7 @@ async function exportOrders(options: ExporterOptions, routes = 1): Promise<void>
   await provider.shutdown();
 }
 
-/** The response in Latin-1, or the status and its message. */
+/** Calls Export. @returns The response's bytes as Latin-1, or the error's status and message. */
 async function call(address: string, bytes: Uint8Array, headers = {}): Promise<string> {
   const client = new Client(address, credentials.createInsecure());
   const path = "/opentelemetry.proto.collector.metrics.v1.MetricsService/Export";
@@ -96,7 +96,7 @@ test("the SDK's exporter delivers its metrics, with its tenant", async (context)
   );
 });
 
-test("large requests come with gzip and without", async (context) => {
+test("large requests are accepted with gzip and without", async (context) => {
   for (const compression of ["gzip", "none"]) {
     const { state, address } = await listen(context);
     await exportOrders({ url: `http://${address}`, compression } as ExporterOptions, 1_900);
@@ -104,7 +104,7 @@ test("large requests come with gzip and without", async (context) => {
   }
 });
 
-test("with TLS, only senders with a certificate deliver", async (context) => {
+test("with TLS, only senders with a client certificate are accepted", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "otlp-"));
   context.after(() => rmSync(folder, { recursive: true }));
   const ca = issue("ca", { isCa: true });
@@ -124,7 +124,7 @@ test("with TLS, only senders with a certificate deliver", async (context) => {
   assert.equal(state.inputs.length, 1);
 });
 
-test("a response says what was left out, and whether to send again", async (context) => {
+test("a response reports rejected data points, and whether to retry", async (context) => {
   const { state, address } = await listen(context);
   const none = new Uint8Array();
   state.failures = 1;
@@ -139,7 +139,7 @@ test("a response says what was left out, and whether to send again", async (cont
   const partial = encode("ExportMetricsServiceRequest", {
     resourceMetrics: [{ scopeMetrics: [{ metrics: [{ name: "a", exponentialHistogram }] }] }],
   });
-  // partial_success, with 1 in rejected_data_points.
+  // The response is a `partial_success` whose `rejected_data_points` is 1.
   assert.match(await call(address, partial), /^\n.\x08\x01\x12.A native histogram has schema -5/s);
   assert.equal(state.inputs.length, 2);
 });

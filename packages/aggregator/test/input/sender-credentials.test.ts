@@ -7,7 +7,7 @@ import { SimClock, SimScheduler } from "@quorate/platform/sim";
 import { RecordingLogger } from "@quorate/platform/testing";
 import { SenderCredentials } from "../../src/input/sender-credentials.ts";
 
-test("senders are admitted by what the files say now, or said before they broke", async (t) => {
+test("senders are checked against the current files, or the last valid version of a broken one", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-senders-"));
   t.after(() => rmSync(directory, { recursive: true }));
   const files = { senderTokenFile: join(directory, "t"), senderPasswordFile: join(directory, "p") };

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { SimClock, SimScheduler } from "@quorate/platform/sim";
 import { SenderLimit } from "../../src/input/sender-limit.ts";
 
-test("a sender that delivers too much waits until its rate is what it may be, and nobody else", async () => {
+test("a sender over its rate must wait until it is back within it, and others are not affected", async () => {
   const scheduler = new SimScheduler();
   const limit = new SenderLimit(100, new SimClock(scheduler));
   limit.add("a", 3_000);

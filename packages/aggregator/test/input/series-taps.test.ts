@@ -43,7 +43,7 @@ function samplesOf(...names: readonly string[]): Uint8Array {
   );
 }
 
-test("/arrivals lists each live series of the caller's tenant once, with what is known of types", async (context) => {
+test("/arrivals lists each non-stale series of the caller's tenant once, with known types", async (context) => {
   const { ask, offer, finish, types } = await start(context);
   offer(samplesOf("early"));
   types.learn("", { name: "keys_total", type: 2 });
@@ -56,7 +56,7 @@ test("/arrivals lists each live series of the caller's tenant once, with what is
   assert.deepEqual(await finish(other), ["secret", "# EOF"]);
 });
 
-test("/arrivals rejects a caller too many, and too long a time", async (context) => {
+test("/arrivals rejects too many callers, and too long a period", async (context) => {
   const { ask, finish } = await start(context, { callers: 1 });
   assert.deepEqual([(await ask("", "10")).status, (await ask("a|b")).status], [400, 400]);
   const first = await ask();

@@ -13,7 +13,7 @@ const lines = (inputs: readonly Input[]): readonly string[] =>
   inputs.flatMap(({ bytes }) => Buffer.from(bytes).toString().split("\n")).filter(Boolean);
 
 describe("StatsdListener", () => {
-  test("passes on what comes by UDP and TCP, in whole lines, but for a long one", async () => {
+  test("ingests whole lines from UDP and TCP, and drops a line that is too long", async () => {
     const inputs: Input[] = [];
     const ingest = async (input: Input): Promise<void> => void inputs.push(input);
     const dependencies = { clock: new NodeClock(), timers: new NodeTimers(), ingest };
@@ -41,7 +41,7 @@ describe("StatsdListener", () => {
     assert.equal(listener.droppedLines, 1);
   });
 
-  test("takes no lines from a request of a web page", async () => {
+  test("ignores the lines in an HTTP request, such as a web page could send", async () => {
     const inputs: Input[] = [];
     const ingest = async (input: Input): Promise<void> => void inputs.push(input);
     const dependencies = { clock: new NodeClock(), timers: new NodeTimers(), ingest };
@@ -65,7 +65,7 @@ describe("StatsdListener", () => {
 });
 
 describe("LineBatches", () => {
-  /** Time passes only when the test says so. */
+  /** A `LineBatches` whose timer runs out only when the test calls `fire`. */
   function create(
     ingest: (input: Input) => Promise<void>,
     wallMillis = () => 5,
@@ -82,7 +82,7 @@ describe("LineBatches", () => {
     return { batches: new LineBatches(dependencies), fire: () => fire() };
   }
 
-  test("passes lines on after a time, or when there are many", async () => {
+  test("hands a batch on after a delay, or when it is large", async () => {
     const inputs: Input[] = [];
     const { batches, fire } = create(async (input) => void inputs.push(input));
     batches.add(Buffer.from("a:1|c"));
@@ -98,7 +98,7 @@ describe("LineBatches", () => {
     assert.equal(inputs.at(-1)?.bytes.length, 128_002);
   });
 
-  test("gives each batch a later time, unless the clock was far ahead", () => {
+  test("gives each batch a later timestamp, unless the clock steps far back", () => {
     const clock = [1_000, 1_000, 400, 1_100, 9e6, 1_200];
     const times: number[] = [];
     const ingest = async (input: Input): Promise<void> => void times.push(input.receivedMillis);
@@ -110,11 +110,11 @@ describe("LineBatches", () => {
     assert.deepEqual(times, [1_000, 1_001, 1_002, 1_100, 9e6, 1_200]);
   });
 
-  test("drops lines when nobody takes them, and counts these", async () => {
+  test("drops and counts lines while ingestion is stalled", async () => {
     const waiting: (() => void)[] = [];
     const { batches } = create(() => new Promise((resolve) => waiting.push(resolve)));
     const many = Buffer.from("a:1|c\n".repeat(10_000));
-    // 16 MiB wait, and one batch is being filled.
+    // Add more than the 16 MiB that may wait, plus the batch that is being filled.
     for (let round = 0; round < 290; round++) batches.add(many);
     assert.ok(batches.droppedLines > 0 && batches.droppedLines < 200_000);
     const dropped = batches.droppedLines;
@@ -128,7 +128,7 @@ describe("LineBatches", () => {
     await closed;
   });
 
-  test("counts what was rejected as dropped", async () => {
+  test("counts lines whose ingestion fails as dropped", async () => {
     const { batches } = create(() => Promise.reject(new Error("full")));
     batches.add(Buffer.from("a:1|c\nb:1|c\n"));
     await batches.close();

@@ -17,7 +17,7 @@ const fileWith = (count: number): string =>
   `mappings:\r\n${"- { match: a, name: b }\r\n".repeat(count)}`;
 
 describe("StatsdMappingFile", () => {
-  test("takes a change that has settled, and keeps its mappings while the file is bad", async () => {
+  test("applies a change after two equal reads, and keeps its mappings while the file is invalid", async () => {
     const path = join(directory, "changing.yaml");
     const logger = new RecordingLogger();
     const file = new StatsdMappingFile(path, logger);
@@ -39,7 +39,7 @@ describe("StatsdMappingFile", () => {
     );
   });
 
-  test("a listener does not start with a bad file, and follows a good one", async () => {
+  test("a listener does not start with an invalid file, and reloads a valid one", async () => {
     const mappingFile = join(directory, "listener.yaml");
     let count: number | undefined;
     const listener = new StatsdListener(

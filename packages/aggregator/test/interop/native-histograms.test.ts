@@ -1,4 +1,7 @@
-/** Prometheus sends native histograms, takes their sum, and finds the same in it as in all of them. */
+/**
+ * A real Prometheus sends native histograms and receives their sum. Queries on the sum must agree with
+ * the same queries on the input series.
+ */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -36,7 +39,7 @@ const { aggregation } = new Harness(rules, { settlingMillis: Infinity });
 const ingester = new Ingester(aggregation);
 let histograms = 0;
 
-/** Takes what Prometheus sends. */
+/** The remote-write endpoint that ingests what Prometheus sends. */
 const server = createServer((request, response) => {
   void request.toArray().then((chunks) => {
     const { method = "", url: path = "", headers } = request;
@@ -50,7 +53,7 @@ const server = createServer((request, response) => {
 });
 after(() => server.close());
 
-test("the sum of native histograms has the quantiles of all of them", async () => {
+test("the sum of native histograms has the same quantiles as PromQL's sum of the inputs", async () => {
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const directory = mkdtempSync(join(tmpdir(), "quorate-histograms-"));
   after(() => rmSync(directory, { recursive: true }));
@@ -83,7 +86,7 @@ test("the sum of native histograms has the quantiles of all of them", async () =
     assert.equal(accepted, flush.samples);
   };
 
-  // It sends on only what is newer than its start.
+  // Prometheus forwards only samples that are newer than its own start.
   const begin = Math.ceil(Date.now() / minute) * minute + minute;
   const pods = [
     { schema: 3, zeroThreshold: 2 ** -10 },
@@ -113,7 +116,8 @@ test("the sum of native histograms has the quantiles of all of them", async () =
     await send(results.finish());
     if (endMillis === begin) continue;
     const query = async (expression: string): Promise<number> => {
-      // The end belongs to the next window.
+      // A sample at the window's end belongs to the next window, so the inputs are queried with an
+      // offset.
       const parameters = new URLSearchParams({ query: expression, time: `${endMillis / 1000}` });
       const response = await fetch(`http://${address}/api/v1/query?${parameters}`);
       const { data } = (await response.json()) as { data: { result: { value: unknown[] }[] } };

@@ -1,9 +1,9 @@
 /**
- * Prometheus is the judge: the same traffic goes into one, and through the aggregator into another.
- * `promql-judge.ts` says what must agree.
+ * Compares the aggregator with Prometheus. The same samples go directly into one Prometheus, and through
+ * the aggregator into another. `promql-judge.ts` lists the queries that must agree.
  *
- * The traffic is twenty minutes that the senders have kept, and is sent as fast as it is taken.
- * Windows close by the senders' time, so nothing depends on how fast that is.
+ * The senders deliver a backlog of twenty minutes as fast as it is accepted. Windows close by the
+ * samples' timestamps, so the results do not depend on that speed.
  */
 import { test } from "node:test";
 import { SeededRandom } from "@quorate/platform/sim";
@@ -19,7 +19,7 @@ const windowMillis = 30 * second;
 const tickMillis = 10 * second;
 const latenessMillis = 3 * minute;
 
-test(`PromQL finds the same in results as in raw series, QUORATE_FUZZ_SEED=${seed}`, async (context) => {
+test(`PromQL gives the same values on results as on input series, QUORATE_FUZZ_SEED=${seed}`, async (context) => {
   const random = new SeededRandom(BigInt(seed));
   const configuration = { storage: { tsdb: { out_of_order_time_window: "10m" } } };
   await using raw = await Prometheus.start(configuration);
@@ -29,7 +29,7 @@ test(`PromQL finds the same in results as in raw series, QUORATE_FUZZ_SEED=${see
     flags: [`--remote-write-url=${results.url}/api/v1/write`, "--originals=send", "--lateness=5s"],
   });
 
-  // All intervals of scrapes divide 21 minutes, so that a seed gives the same traffic at any time.
+  // Every scrape interval divides 21 minutes, so a seed gives the same samples whenever the test runs.
   const beginMillis = (Math.floor(Date.now() / (21 * minute)) - 2) * 21 * minute;
   const endMillis = beginMillis + 20 * minute;
   const common = {
@@ -52,7 +52,7 @@ test(`PromQL finds the same in results as in raw series, QUORATE_FUZZ_SEED=${see
     await Promise.all(senders.map((sender) => sender.advance(nowMillis)));
 
   const judge = new PromqlJudge(raw, results, {
-    // The aggregator leaves out the window of the first sample that it gets.
+    // Start later, because the aggregator has no result for the window of its very first sample.
     firstMillis: beginMillis + 3 * minute,
     lastMillis: endMillis - 6 * minute,
     ...{ stepMillis: windowMillis, resolutionMillis: 5 * second, latenessMillis },

@@ -1,4 +1,4 @@
-/** Prometheus itself takes the results, also when some of them are there already. */
+/** Sends results to a real Prometheus, including results that it already has. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -12,7 +12,7 @@ import { freePorts } from "../../../../test/support/free-port.ts";
 import { RemoteWriter } from "../../src/index.ts";
 import { flushOf, minute } from "../remote-write/harness.ts";
 
-test("Prometheus stores all results, except for those that it has with another value", async () => {
+test("Prometheus stores all results, except those that conflict with samples it has", async () => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-remote-write-"));
   after(() => rmSync(directory, { recursive: true }));
   const [port = 0] = await freePorts(1);
@@ -51,7 +51,7 @@ test("Prometheus stores all results, except for those that it has with another v
   const end = Math.floor(Date.now() / minute) * minute;
   const values = new Map(Array.from({ length: 3000 }, (_, i) => [`m${i}`, i]));
 
-  // It may still be starting: the first attempts fail then.
+  // Prometheus may still be starting; the writer then retries.
   const some = new Map([...values].slice(0, 500));
   assert.deepEqual(await send(end, some), { accepted: 500 });
   assert.deepEqual(await send(end, values), { accepted: 3000 });

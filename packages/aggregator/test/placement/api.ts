@@ -7,7 +7,7 @@ import { SimulatedStore } from "../../../rule-store/test/simulated-store.ts";
 
 interface Answer {
   readonly status: number;
-  /** Whatever parts of it there are. */
+  /** The parsed JSON. Which fields it has depends on the request. */
   readonly body: {
     readonly status?: string;
     readonly error?: string;
@@ -18,7 +18,7 @@ interface Answer {
   };
 }
 
-/** An API on an empty store, and a way to ask it without a connection. */
+/** Starts the API on an empty simulated store. @returns A function that calls it without a socket. */
 export function start(maxBodyBytes = 100_000) {
   const world = new SimulatedStore();
   const handle = placementApi(new PlacementStore(world.connect()), { maxBodyBytes });
@@ -46,7 +46,7 @@ export function start(maxBodyBytes = 100_000) {
   };
 }
 
-/** As M3's documentation has them. */
+/** Instances in the form that M3's documentation uses. */
 export function instances(...names: readonly string[]): readonly object[] {
   return names.map((name) => ({
     ...{ id: name, isolation_group: name, zone: "embedded", weight: 100 },

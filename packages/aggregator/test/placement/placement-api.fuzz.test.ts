@@ -6,7 +6,7 @@ import { instances, start } from "./api.ts";
 
 const init = { instances: instances("a", "b"), num_shards: 2, replication_factor: 1 };
 
-/** Sends a body to an API that has a placement. It must be taken, or refused in a few words. */
+/** Posts a body to an API that has a placement, and asserts that there is no 5xx and no huge error text. */
 async function send(path: string, body: (placement: unknown) => unknown): Promise<void> {
   const ask = start(8 * 2 ** 20);
   const { placement } = (await ask("POST /init", init)).body;
@@ -32,7 +32,7 @@ const wrong = fc.oneof(
 const inputs = fc.tuple(fc.constantFrom(...Object.entries(bodies)), fc.nat(60), wrong);
 
 fuzz(
-  "any value in any place of a body is taken or refused",
+  "any value in any field of a body is accepted or rejected, and never causes a 5xx",
   { inputs, runs: 100 },
   async ([[path, body], place, value]) => {
     await send(path, (placement) => {

@@ -5,7 +5,7 @@ import { instances, start } from "./api.ts";
 
 const init = { instances: instances("a", "b"), num_shards: 2, replication_factor: 2 };
 
-test("a placement is created, read, changed and deleted by the paths of M3", async () => {
+test("a placement is created, read, changed and deleted through M3's API", async () => {
   const ask = start();
   assert.equal((await ask("GET ")).status, 404);
   const made = await ask("POST /init", init);
@@ -38,7 +38,7 @@ test("a placement is created, read, changed and deleted by the paths of M3", asy
     JSON.stringify(added.body.placement?.instances["c"]),
     /"id":1,"state":"INITIALIZING","sourceId":"a","cutoverNanos":"\d+0000000000","cutoffNanos":"0"/,
   );
-  // What was read can be written back, but only if that is confirmed.
+  // A placement that was read can be set again, but is stored only with `confirm`.
   const { placement } = added.body;
   const tried = await ask("POST /set", { placement, version: 2 });
   assert.deepEqual(tried.body, { placement, version: 3, dryRun: true });
@@ -55,7 +55,7 @@ test("a placement is created, read, changed and deleted by the paths of M3", asy
   assert.deepEqual((await ask("DELETE ")).body, { deleted: true });
 });
 
-test("whatever is sent, the answer says what is wrong", async () => {
+test("every invalid request gets the right status and an error message", async () => {
   const ask = start();
   await ask("POST /init", init);
   const cases: readonly (readonly [number, string, unknown?])[] = [

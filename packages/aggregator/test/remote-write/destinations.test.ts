@@ -36,7 +36,7 @@ function flushTo(
   return builder.finish();
 }
 
-/** A receiver that notes `tenant: label values` of each series that it accepts. */
+/** Starts a receiver that records `tenant: labels` for each series that it accepts. */
 async function listen(
   t: TestContext,
   statusOf: (tenant: string, isEmpty: boolean) => number = () => 204,
@@ -91,7 +91,7 @@ test("a receiver gets its storage policies and tenants, each tenant under its ow
   }
 });
 
-test("the tenant's label is in its place, and no series can pass for another tenant's", async (t) => {
+test("the tenant label is inserted in sorted order, and no series can pose as another tenant's", async (t) => {
   const { got, url } = await listen(t);
   const builder = new RemoteWriteFlushBuilder({ windowMillis: minute, endMillis: end });
   for (const tenant of ["", "a"]) {
@@ -116,7 +116,7 @@ test("the tenant's label is in its place, and no series can pass for another ten
   ]);
 });
 
-test("a tenant that the receiver keeps rejecting is dropped, but nothing during an outage", async (t) => {
+test("samples of a tenant that the receiver keeps rejecting are dropped, but none during an outage", async (t) => {
   let nowMillis = 0;
   let statusOf = (tenant: string, _isEmpty: boolean): number => (tenant === "gone" ? 403 : 204);
   const { got, url } = await listen(t, (tenant, isEmpty) => {
@@ -142,7 +142,7 @@ test("a tenant that the receiver keeps rejecting is dropped, but nothing during 
   assert.equal(writer.status.isFailing, false);
 });
 
-test("a staleness marker keeps its bits, loses against a value, and ends a scraped result", async () => {
+test("a staleness marker keeps its bits, loses against a value, and hides a series from /results", async () => {
   const builder = new RemoteWriteFlushBuilder({ windowMillis: minute, endMillis: end });
   builder.add(key("ended"), end, staleMarker);
   builder.add(key("value_first"), end, 0);
@@ -150,7 +150,7 @@ test("a staleness marker keeps its bits, loses against a value, and ends a scrap
   builder.add(key("value_last"), end, staleMarker);
   builder.add(key("nan"), end, NaN);
   builder.add(key("value_last"), end, NaN);
-  // Has the request encoded again.
+  // Adding to a series that is already written makes the builder encode its request again.
   builder.add(key("ended"), end - 1, 0);
   builder.add(key("nan"), end + 1, staleMarker);
   const flush = builder.finish();

@@ -18,7 +18,7 @@ test("a flush has each series once, with its samples in order, in requests of bo
   }
   builder.add(key("m3"), end + 1, 7);
   expected.splice(4, 0, [key("m3"), end + 1, 7]);
-  // Of two values for one time the greater one stays, in whatever order they come.
+  // The greater of two values for one timestamp is kept, whichever comes first.
   builder.add(key("m4"), end, 3);
   builder.add(key("m5"), end, 6);
   expected[6] = [key("m5"), end, 6];

@@ -29,7 +29,7 @@ function open(
   return FlushQueue.open(options, { files, clock, logger });
 }
 
-/** Takes everything out. */
+/** Reads and drops all flushes, and returns them in order. */
 async function drain(queue: FlushQueue, windowMillis?: number): Promise<readonly Flush[]> {
   const found: Flush[] = [];
   for (;;) {
@@ -41,7 +41,7 @@ async function drain(queue: FlushQueue, windowMillis?: number): Promise<readonly
 }
 
 describe("FlushQueue", () => {
-  test("returns flushes by their ends, for each window length, until they are dropped", async () => {
+  test("returns the oldest flush of each window length until it is dropped", async () => {
     const queue = await open(new SimFileSystem(), {});
     for (const end of [20, 10, 30, 10]) assert.equal(await queue.push(flush(end)), false);
     await queue.push(flush(15, 5));
@@ -54,13 +54,13 @@ describe("FlushQueue", () => {
     assert.deepEqual(await queue.next(5), flush(15, 5));
     assert.equal(await queue.next(7), undefined);
     await queue.drop(10, 20);
-    // Another replica was faster: the window is closed here only after it was accepted.
+    // A slow replica closes a window after the leader has sent it. The push must be ignored.
     await queue.push(flush(20));
     assert.deepEqual(await drain(queue), [flush(15, 5), flush(30)]);
     assert.deepEqual([queue.samples, queue.sizeBytes, queue.ageMillis], [0, 0, 0]);
   });
 
-  test("is full at its bounds, and loses nothing beyond them", async () => {
+  test("reports full at its size limits, and loses nothing beyond them", async () => {
     const memory = await open(new SimFileSystem(), { memoryBytesMax: 300 });
     const disk = await open(new SimFileSystem(), {
       directory,
@@ -89,7 +89,7 @@ describe("FlushQueue", () => {
     }
   });
 
-  test("keeps in memory what the disk does not take, and writes it when there is room", async () => {
+  test("keeps a flush in memory while the disk is full, and writes it when there is room", async () => {
     const files = new SimFileSystem({ capacityBytes: 40_000 });
     const logger = new RecordingLogger();
     const queue = await open(files, { directory, memoryBytesMax: 20_000 }, logger);
@@ -104,7 +104,7 @@ describe("FlushQueue", () => {
     assert.deepEqual(await drain(await open(files)), [flush(20, 10, 10_000)]);
   });
 
-  test("says what a damaged file has cost, and returns the rest", async () => {
+  test("logs what is lost in a damaged file, and returns the intact requests", async () => {
     const files = new SimFileSystem();
     const queue = await open(files);
     for (const end of [10, 20, 30]) await queue.push(flush(end));
@@ -129,7 +129,7 @@ describe("FlushQueue", () => {
     );
   });
 
-  test("reads originals from its log and from files of their own, and removes both", async () => {
+  test("recovers pass-through flushes from the log and from files of their own, and removes both", async () => {
     const files = new SimFileSystem();
     await files.makeDirectory(directory);
     await writeFlush(files, `${directory}/0-1.flush`, flush(1, 0));
@@ -138,7 +138,7 @@ describe("FlushQueue", () => {
     await queue.replace(flush(2, 0, 7));
     for (const end of [40_000, 40_001, 60_000, 80_000]) await queue.push(flush(end, 0));
     await (await files.open(`${directory}/originals-4`, "write")).truncate(0);
-    // As a crash leaves it.
+    // The last file ends within a record, as after a crash.
     await (await files.open(`${directory}/originals-5`, "write")).truncate(100);
     files.flipBit(`${directory}/originals-3`, 300);
     files.killProcess();
@@ -159,14 +159,14 @@ describe("FlushQueue", () => {
     assert.deepEqual(await files.list(directory), []);
   });
 
-  // Each file of the log gets two flushes.
+  // The step of 600 puts two flushes into each file of the pass-through log.
   for (const [what, window, step] of [
     ["results", 10, 1],
-    ["originals", 0, 600],
+    ["pass-through samples", 0, 600],
   ] as const) {
     test(`a power cut at any file operation loses no ${what} that were on disk`, async () => {
       let crashes = 0;
-      // The first two make the parent of the directory.
+      // Begin at operation 3, because the first two create the parent directory.
       for (let at = 3; ; at += 1) {
         const files = new SimFileSystem({ random: new SeededRandom(BigInt(at)) });
         await files.makeDirectory("/data");
@@ -198,7 +198,8 @@ describe("FlushQueue", () => {
         const found = await drain(await open(files, { directory }, logger));
         const ends = found.map(({ endMillis }) => endMillis / step);
         const context = `operation ${at}: found ${ends.join()}, saved ${[...saved].join()}`;
-        // Whole flushes only; more than was saved may be there, such as what was being dropped.
+        // Every recovered flush must be whole. Extra ones are allowed, such as those that were being
+        // dropped.
         assert.deepEqual(
           found,
           ends.map((end) => flush(end * step, window)),

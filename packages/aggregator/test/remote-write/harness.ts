@@ -17,14 +17,14 @@ export function key(name: string): SeriesKey {
   return encodeLabels([{ name: "__name__", value: name }]);
 }
 
-/** A flush with a sample for each entry. */
+/** A flush with one sample for each metric name in `values`. */
 export function flushOf(endMillis: number, values: ReadonlyMap<string, number>): Flush {
   const builder = new RemoteWriteFlushBuilder({ windowMillis: minute, endMillis });
   for (const [name, value] of values) builder.add(key(name), endMillis, value);
   return builder.finish();
 }
 
-/** `[series, time, value]` of all samples, in order. */
+/** One sample: `[series, time, value]`. */
 export type Row = readonly [key: SeriesKey, timeMillis: number, value: number];
 
 export function rowsOf(requests: readonly Uint8Array[]): readonly Row[] {
@@ -41,13 +41,13 @@ export function rowsOf(requests: readonly Uint8Array[]): readonly Row[] {
   });
 }
 
-/** As little as a test can wait for. */
+/** Dependencies for a `RemoteWriter` that never waits between retries. */
 export function dependencies(): RemoteWriterDependencies & { readonly logger: RecordingLogger } {
   const timers = new NodeTimers();
   return {
     clock: new NodeClock(),
     timers: {
-      // Retries follow at once; the deadline of a request stays one.
+      // Fire all timers at once, except the 30 s timeout of a request.
       setTimer: (millis, callback) => timers.setTimer(millis === 30_000 ? millis : 0, callback),
       setImmediate: (callback) => timers.setImmediate(callback),
     },
@@ -57,20 +57,20 @@ export function dependencies(): RemoteWriterDependencies & { readonly logger: Re
 }
 
 /**
- * A receiver that keeps samples as Prometheus does: a request of version 1 with a sample that it
- * refuses leaves nothing behind.
+ * A receiver that stores samples as Prometheus does: if it rejects one sample of a remote-write 1.0
+ * request, it stores none.
  */
 export class MockReceiver {
   readonly series = new Map<SeriesKey, { readonly timeMillis: number; readonly value: number }>();
-  /** Samples before it are out of bounds. */
+  /** Samples older than this are rejected as out of bounds. */
   minValidMillis = 0;
-  /** Before version 2.54, Prometheus took a request of version 2 for an empty one of version 1. */
+  /** If false, a 2.0 request is treated as an empty 1.0 request, as Prometheus did before 2.54. */
   knowsVersion2 = false;
   requests = 0;
-  /** Rejects a request for what it has, with a status and a text. */
+  /** A hook that rejects a request by its samples or size, by returning a status and a text. */
   judge: (rows: readonly Row[], sizeBytes: number) => readonly [number, string] | undefined = () =>
     undefined;
-  /** Answers instead, if it returns true. */
+  /** A hook that may respond to a request itself, and then returns true. */
   intercept: (request: IncomingMessage, response: ServerResponse) => boolean = () => false;
   readonly #server = createServer((request, response) => void this.#serve(request, response));
 

@@ -26,7 +26,7 @@ function read(format: "prometheus-1" | "prometheus-2", bytes: Uint8Array): reado
   return rows;
 }
 
-test("histograms arrive as they were sent, in both versions, beside samples", () => {
+test("native histograms and floats survive encoding in remote write 1.0 and 2.0", () => {
   const size = fc.integer({ min: 1, max: 2 ** 40 }).map((each) => each / 2 ** 20);
   const value = fc.oneof(
     size,
@@ -62,7 +62,7 @@ test("histograms arrive as they were sent, in both versions, beside samples", ()
   );
 });
 
-test("version 2 has the labels of an exemplar as symbols, and no metadata", () => {
+test("remote write 2.0 encodes an exemplar's labels as symbols, and omits metadata", () => {
   const labels = [{ name: "a", value: "b" }];
   const exemplars = [{ labels: [{ name: "c", value: "a" }], timestamp: 5 }];
   const request = encodeRequest({
@@ -85,12 +85,12 @@ function scaled(histogram: NativeHistogram, factor: number): NativeHistogram {
     negative: { ...negative, counts: by(negative.counts) },
   };
   const inBuckets = [...scaledCounts.negative.counts, ...scaledCounts.positive.counts];
-  // As far as fractions can add up.
+  // Rounding must not make the count smaller than the sum of the buckets.
   const least = inBuckets.reduce((sum, each) => sum + each, 0);
   return { ...histogram, ...scaledCounts, count: Math.max(count * factor, least * (1 + 1e-15)) };
 }
 
-test("of a histogram and a sample for one time the histogram stays, of two always the same one", () => {
+test("at one timestamp a histogram wins against a float, and the same histogram in any order", () => {
   const [small, large] = [observe([1]), observe([1, 2])];
   for (const values of [
     [small, large, 5],

@@ -1,9 +1,9 @@
-/** Remote write 1.0 by another encoder than the package's. */
+/** Encodes and decodes remote write 1.0 with protobufjs, independently of the code under test. */
 import protobuf from "protobufjs";
 
 type Labels = readonly { readonly name: string; readonly value: string }[];
 
-/** The value of a sample is its 64 bits in decimal, so that no NaN changes. */
+/** A `TimeSeries`. A sample's value is given as its 64 bits in decimal, which preserves every NaN. */
 export interface Series {
   readonly labels: Labels;
   readonly samples?: readonly { readonly bits?: string; readonly timestamp?: number }[];
@@ -38,7 +38,7 @@ export function encodeRequest(request: Request): Uint8Array {
   return type.encode(type.fromObject(request)).finish();
 }
 
-/** Timestamps are texts in the result. */
+/** Decodes a request. The timestamps in the result are strings. */
 export function decodeRequest(bytes: Uint8Array): Request {
   return type.toObject(type.decode(bytes), { longs: String });
 }

@@ -26,7 +26,7 @@ async function createSetting(files = new SimFileSystem(), isDisorderExpected = f
   const scheduler = new SimScheduler();
   const clock = new SimClock(scheduler, { wallMillis: 1_800_000_000_000 });
   const queue = await FlushQueue.open({ directory: "/q" }, { files, clock, logger: noopLogger });
-  const originals = new PassThroughWriter({
+  const writer = new PassThroughWriter({
     queue,
     clock,
     timers: new SimTimers(scheduler),
@@ -39,7 +39,7 @@ async function createSetting(files = new SimFileSystem(), isDisorderExpected = f
     nextTurn: () => Promise.resolve(),
   });
   const rounds: Flush[] = [];
-  /** Lets time pass while the feed is read as a leader does. */
+  /** Advances time while reading the feed, as a leader does. */
   const pass = async (millis: number): Promise<void> => {
     for (let left = millis; left > 0; left -= 250) {
       for (let next; (next = await feed.next()) !== undefined;) rounds.push(...next);
@@ -47,8 +47,8 @@ async function createSetting(files = new SimFileSystem(), isDisorderExpected = f
     }
   };
   const add = (timeseries: readonly Series[], tenant = ""): Promise<void> =>
-    originals.add(tenant, rereadBatch(encodeRequest({ timeseries })));
-  return { scheduler, queue, originals, feed, rounds, pass, add };
+    writer.add(tenant, rereadBatch(encodeRequest({ timeseries })));
+  return { scheduler, queue, writer, feed, rounds, pass, add };
 }
 
 const sample = (name: string, timestamp: number): Series => ({
@@ -56,7 +56,7 @@ const sample = (name: string, timestamp: number): Series => ({
   samples: [{ timestamp }],
 });
 
-/** All kinds of points by turns, with times around 0. */
+/** A series with a float, a histogram and exemplar, or a staleness marker, in turn. Times are around 0. */
 function seriesOf(name: string, at: number): Series {
   const { labels } = sample(name, 0);
   const timestamp = at - 3;
@@ -68,7 +68,7 @@ function seriesOf(name: string, at: number): Series {
   ][at % 3] as Series;
 }
 
-/** What each series of each tenant has, in the order in which Prometheus appends it. */
+/** The points of each series of each tenant, in the order in which Prometheus appends them. */
 function contentOf(requests: readonly (readonly [tenant: string, bytes: Uint8Array])[]) {
   const content = new Map<string, unknown[]>();
   const add = (name: string, items: readonly unknown[]): void => {
@@ -85,7 +85,7 @@ function contentOf(requests: readonly (readonly [tenant: string, bytes: Uint8Arr
   return content;
 }
 
-test("originals arrive whole and in order, however a sender reorders and repeats them", async () => {
+test("pass-through samples arrive complete and in order, however a sender reorders and repeats them", async () => {
   const request = fc.record({
     tenant: fc.constantFrom("", "a"),
     names: fc.array(fc.constantFrom("x", "y", "z", "a name of many bytes"), { maxLength: 4 }),
@@ -101,7 +101,7 @@ test("originals arrive whole and in order, however a sender reorders and repeats
   await fc.assert(
     fc.asyncProperty(...drawn, async (requests, isOrderly, isBacklog) => {
       const setting = await createSetting(undefined, !isOrderly);
-      const { scheduler, originals, rounds, pass } = setting;
+      const { scheduler, writer, rounds, pass } = setting;
       let count = 0;
       const parts = requests.map(({ tenant, names, hasMetadata, isCompressed }, at) => {
         const timeseries = names.map((name) => seriesOf(name, count++));
@@ -116,7 +116,7 @@ test("originals arrive whole and in order, however a sender reorders and repeats
         for (const [at, part] of parts.entries()) {
           const delays = isOrderly ? [0] : (requests[at]?.delays ?? []);
           for (const delay of delays)
-            if ((at >> 1) + delay === step) void originals.add(part.tenant, part.batch);
+            if ((at >> 1) + delay === step) void writer.add(part.tenant, part.batch);
         }
         await (isBacklog ? scheduler.advanceAndDrain(250) : pass(250));
       }
@@ -131,7 +131,7 @@ test("originals arrive whole and in order, however a sender reorders and repeats
         assert.equal(new Set(names).size, names.length, "a series is in two requests of a round");
         return bodies;
       });
-      // The last samples of a series may come twice: Prometheus accepts that.
+      // Ignore a sample that directly repeats the one before it, since Prometheus accepts that.
       const distinct = (content: Map<string, unknown[]>) =>
         new Map(
           [...content].map(([name, items]) => [
@@ -147,14 +147,14 @@ test("originals arrive whole and in order, however a sender reorders and repeats
   );
 });
 
-test("originals wait for the lateness only for a while after one was late", async () => {
+test("pass-through samples are held for the lateness only for a while after a late request", async () => {
   const { rounds, pass, add } = await createSetting();
   const times = () =>
     rounds.splice(0).flatMap(({ requests }) => rowsOf(requests).map(([, time]) => time));
   void add([sample("a", 2)]);
   await pass(1_000);
   assert.deepEqual(times(), [2]);
-  // It is too late, and must not have the receiver reject the other one.
+  // The sample of `a` is out of order. It must be sent apart, or the receiver would reject `b` with it.
   void add([sample("a", 1)]);
   void add([sample("b", 4)]);
   await pass(4_000);
@@ -171,7 +171,7 @@ test("originals wait for the lateness only for a while after one was late", asyn
   assert.deepEqual(times(), [5]);
 });
 
-test("many series are one round, and a backlog of a few series becomes one", async () => {
+test("requests without common series share a round, and a backlog of small rounds is merged", async () => {
   const { scheduler, rounds, pass, add } = await createSetting();
   for (const time of [1, 2]) {
     for (let part = 0; part < 12; part += 1) {
@@ -194,21 +194,22 @@ test("many series are one round, and a backlog of a few series becomes one", asy
   );
 });
 
-test("originals are confirmed only when they are on disk", async () => {
+test("pass-through samples are acknowledged only when they are on disk", async () => {
   const files = new SimFileSystem({ capacityBytes: 40_000 });
-  const { scheduler, originals, add } = await createSetting(files);
+  const { scheduler, writer, add } = await createSetting(files);
   const added = add([sample("a", 1)], "shop");
   await scheduler.advanceAndDrain(100);
   await added;
   const large = sample(Buffer.from(new SeededRandom(1n).nextBytes(50_000)).toString("hex"), 1);
   const rejected = assert.rejects(add([large]), /could not be written/);
   await scheduler.advanceAndDrain(100);
-  await Promise.all([rejected, originals.settled()]);
+  await Promise.all([rejected, writer.settled()]);
   files.killProcess();
 
-  // The clock begins again, too. The second flush is as earlier versions have left it.
+  // Restart, with the clock set back too. Then add a flush without an envelope, as earlier releases
+  // wrote.
   const again = await createSetting(files);
-  const endMillis = again.originals.lastEndMillis + 1;
+  const endMillis = again.writer.lastEndMillis + 1;
   await again.queue.push({
     ...flushOf(2, new Map([["a", 7]])),
     windowMillis: passThroughWindow,
@@ -222,7 +223,7 @@ test("originals are confirmed only when they are on disk", async () => {
   );
 });
 
-test("filterFlush keeps the destinations of what is left", async () => {
+test("filterFlush keeps the destinations of the remaining series", async () => {
   const { scheduler, queue, add } = await createSetting();
   void add([sample("a", 1), sample("b", 1)], "shop");
   void add([sample("a", 1)]);

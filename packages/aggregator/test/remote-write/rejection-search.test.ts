@@ -5,9 +5,9 @@ import type { Point } from "../../src/remote-write/request-points.ts";
 import type { Rejected } from "../../src/remote-write/response.ts";
 import { samplesTag } from "../../src/model/write-request.ts";
 
-test("without any allowance, the samples after those of the former leader are found", async () => {
+test("with no splits allowed, all samples that the previous leader did not send are delivered", async () => {
   const rejected: Rejected = { kind: "rejected", cause: "out-of-order", status: 400, reason: "" };
-  // Each series has a sample every 1,000 ms. The former leader got to about 3,400.
+  // Each series has a sample every 1,000 ms. The previous leader sent those up to about 3,400 ms.
   const points = Array.from({ length: 6_000 }, (_, timeMillis): Point => {
     return { key: `${timeMillis % 1_000}`, tag: samplesTag, timeMillis, bytes: new Uint8Array() };
   });

@@ -23,7 +23,7 @@ describe("RemoteWriter", () => {
   });
   afterEach(() => receiver.stop());
 
-  test("delivers all others when series are refused, and counts those by cause", async () => {
+  test("delivers the other series when some are rejected, and counts rejections by cause", async () => {
     const writer = new RemoteWriter({ url }, dependencies());
     receiver.series.set(key("m7"), { timeMillis: end, value: 0 });
     receiver.series.set(key("m1999"), { timeMillis: end, value: 0 });
@@ -36,7 +36,7 @@ describe("RemoteWriter", () => {
     assert.match(writer.status.lastError?.reason ?? "", /^it responds with 400: /);
     assert.equal(writer.status.isFailing, false);
 
-    // What is out of bounds is found out for one series, not for each.
+    // One sample shows that a timestamp is out of bounds, so the other series are not tried one by one.
     receiver.requests = 0;
     receiver.minValidMillis = end + 1;
     const second = await writer.send(flushOf(end, values(5000)), never);
@@ -45,7 +45,7 @@ describe("RemoteWriter", () => {
     writer.close();
   });
 
-  test("a receiver that rejects all samples gets a few requests, whatever it says", async () => {
+  test("a receiver that rejects all samples gets a bounded number of requests, whatever its reason", async () => {
     for (const [text, most] of [
       ["the limit of series is reached", 40],
       ["out of order sample", 70],
@@ -92,7 +92,7 @@ describe("RemoteWriter", () => {
     }
   });
 
-  test("bad series in every request do not cost the good ones", async () => {
+  test("good series are delivered even if every request has bad ones", async () => {
     const writer = new RemoteWriter({ url }, dependencies());
     const cases: readonly ((index: number) => boolean)[] = [
       () => true,
@@ -111,7 +111,7 @@ describe("RemoteWriter", () => {
     writer.close();
   });
 
-  test("of what another leader may have sent, every new sample is stored", async () => {
+  test("delivers every new sample of a flush that a previous leader partly sent", async () => {
     for (const windowMillis of [0, minute]) {
       const writer = new RemoteWriter({ url }, dependencies());
       const builder = new RemoteWriteFlushBuilder({ windowMillis, endMillis: end });
@@ -129,7 +129,7 @@ describe("RemoteWriter", () => {
     }
   });
 
-  test("originals from the future do not hold up the others", async () => {
+  test("pass-through samples from the future do not block the others", async () => {
     const writer = new RemoteWriter({ url }, dependencies());
     receiver.intercept = (_request, response) =>
       receiver.requests === 1 &&
@@ -142,7 +142,7 @@ describe("RemoteWriter", () => {
     writer.close();
   });
 
-  test("tenants at one address are told apart, and no password is in their names", () => {
+  test("receivers that differ only in their user have different names, without the password", () => {
     const names = ["http://a:secret@h/w", "http://b:secret@h/w", "http://h/w"].map(
       (each) => new RemoteWriter({ url: each }, dependencies()).name,
     );
@@ -168,7 +168,7 @@ describe("RemoteWriter", () => {
     writer.close();
   });
 
-  test("lets the receiver find out what it refuses, if it can", async () => {
+  test("resends a rejected request as remote write 2.0 if the receiver supports it", async () => {
     const writer = new RemoteWriter({ url }, dependencies());
     receiver.knowsVersion2 = true;
     await writer.send(flushOf(end, values(3000)), never);
@@ -181,7 +181,7 @@ describe("RemoteWriter", () => {
     writer.close();
   });
 
-  test("leaves out histograms where the receiver has none", async () => {
+  test("leaves out native histograms if the receiver has them disabled", async () => {
     const writer = new RemoteWriter({ url }, dependencies());
     let isFirst = true;
     receiver.intercept = (_request, response) => {
@@ -199,7 +199,7 @@ describe("RemoteWriter", () => {
     writer.close();
   });
 
-  test("tries again after errors, waits as long as it is told, and says why", async () => {
+  test("retries after errors, obeys Retry-After, and reports the last error", async () => {
     const waits: number[] = [];
     const { timers, ...others } = dependencies();
     const writer = new RemoteWriter(
@@ -247,7 +247,7 @@ describe("RemoteWriter", () => {
     writer.close();
   });
 
-  test("loses nothing to a receiver that refuses everything, and stops when it is told", async () => {
+  test("keeps retrying if the receiver rejects even empty requests, until it is aborted", async () => {
     const writer = new RemoteWriter({ url: url.replace("//", "//me:secret@") }, dependencies());
     const stop = new AbortController();
     receiver.intercept = (request, response) => {
@@ -263,7 +263,7 @@ describe("RemoteWriter", () => {
     writer.close();
   });
 
-  test("sends the token that is in a file, and says which file has none", async () => {
+  test("sends the token from a file, and names the file if it is missing or invalid", async () => {
     const directory = mkdtempSync(join(tmpdir(), "quorate-token-"));
     after(() => rmSync(directory, { recursive: true }));
     const path = join(directory, "token");
@@ -294,7 +294,7 @@ describe("RemoteWriter", () => {
     writer.close();
   });
 
-  test("refuses settings that cannot work", () => {
+  test("rejects invalid settings", () => {
     const cases = [
       [{ url: "prometheus:9090" }, /expected a URL such as http:/],
       [{ url, bearerToken: "a", bearerTokenFile: "b" }, /several credentials/],

@@ -12,7 +12,7 @@ const value = fc.oneof(
 const change = fc.tuple(value, value, fc.constantFrom("", "shop"), fc.nat(50));
 
 fuzz(
-  "a SeriesIndex is a map from series to rows, through removals and images",
+  "SeriesIndex maps series to rows correctly across removals and snapshots",
   { inputs: fc.array(change, { minLength: 200, maxLength: 600 }), runs: 20 },
   (changes) => {
     let index = new SeriesIndex();

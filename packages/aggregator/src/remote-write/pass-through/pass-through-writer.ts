@@ -105,7 +105,9 @@ export class PassThroughWriter {
       samples,
     });
     if (!isSaved && queue.isDurable) {
-      throw new Error("Cannot queue pass-through samples: they could not be written to the data directory");
+      throw new Error(
+        "Cannot queue pass-through samples: they could not be written to the data directory",
+      );
     }
   }
 }
