@@ -3,7 +3,7 @@ import { describe, test } from "node:test";
 import { ExpressionFinder, findExpressions } from "../src/expressions/find-expressions.ts";
 
 describe("findExpressions", () => {
-  test("finds those of a rule file, with line and names", () => {
+  test("finds the expressions of a rule file, with their lines and rule names", () => {
     const text = `groups:
   - name: web
     rules:
@@ -25,7 +25,7 @@ describe("findExpressions", () => {
     ]);
   });
 
-  test("notes how long an alert waits, and a panel's own interval and range", () => {
+  test("records an alert's for, and a panel's own interval and time range", () => {
     const text = `- { alert: A, for: 1m30s, expr: a }
 - { timeFrom: 1m, interval: ">10s", targets: [{ expr: b }, { expr: c, interval: 2s }] }
 - { interval: 5s, rules: [{ record: r, expr: d }] }`;
@@ -40,7 +40,7 @@ describe("findExpressions", () => {
     );
   });
 
-  test("finds those of a dashboard, also in rows and variables, and leaves other sources out", () => {
+  test("finds a dashboard's expressions in rows and variables too, and skips other data sources", () => {
     const dashboard = {
       title: "Web",
       templating: {
@@ -159,13 +159,13 @@ spec: { groups: [{ rules: [expr: b] }, { type: vlogs, rules: [expr: "* | count()
     ],
   ];
   for (const [form, text, ...found] of forms) {
-    test(`finds those of ${form}`, () => {
+    test(`finds the expressions of ${form}`, () => {
       const all = findExpressions("file", text).map((each) => `${each.line} ${each.text}`);
       assert.deepEqual(all, found);
     });
   }
 
-  test("names what is elsewhere, unless another file has it", () => {
+  test("reports a reference to something that none of the files contains", () => {
     const finder = new ExpressionFinder();
     const panels = ["here", "gone"].map((uid) => ({ libraryPanel: { uid } }));
     finder.read("a", dashboard({ panels }));
@@ -182,7 +182,7 @@ spec: { groups: [{ rules: [expr: b] }, { type: vlogs, rules: [expr: "* | count()
     );
   });
 
-  test("says at which line a file is broken", () => {
+  test("reports the line of a syntax error", () => {
     assert.throws(() => findExpressions("a.json", '{\n"expr": "up\n'), /^Error: a\.json:\d: /);
   });
 });

@@ -1,4 +1,7 @@
-/** What the rules of other programs become. That they give the same numbers is for the judges in `test/`. */
+/**
+ * Tests which rules an import produces. The comparisons in the root's `test/` check that they give the
+ * same numbers.
+ */
 import assert from "node:assert/strict";
 import { suite, test } from "node:test";
 import {
@@ -12,7 +15,7 @@ import { convertRules } from "../src/import/convert.ts";
 
 const convert = (text: string) => convertRules({ name: "rules.yml", text });
 
-/** Checks that a file gives the rules of another, whatever they are called, and leaves none out. */
+/** Asserts that importing `text` gives the rules in `expected`, ignoring their names, and refuses none. */
 function assertGives(text: string, expected: string): void {
   const conversion = convert(text);
   const plain = ({ aggregationRules = [] }: RuleDocument) =>
@@ -40,7 +43,7 @@ const notesOf = (text: string): string =>
 suite("vmagent", () => {
   const entry = (more: string) => `- { match: x, interval: 1m, ${more} }`;
 
-  test("results have vmagent's names and replace their inputs", () => {
+  test("output series get vmagent's names and replace their input series", () => {
     assertGives(
       `
 - { match: '{__name__=~".+_total"}', interval: 60s, without: [pod, instance, pod], outputs: [total] }
@@ -59,7 +62,7 @@ suite("vmagent", () => {
     );
   });
 
-  test("a dropped input label tells replicas apart, or is aggregated away", () => {
+  test("a dropped input label becomes the replicaLabel, or is aggregated away", () => {
     assertGives(
       [
         entry("outputs: [total], dedup_interval: 30s, drop_input_labels: [replica]"),
@@ -71,7 +74,7 @@ suite("vmagent", () => {
     );
   });
 
-  test("relabeling that a rule can say is carried over", () => {
+  test("relabeling that a rule can express is converted", () => {
     assertGives(
       entry(`outputs: [last],
   input_relabel_configs: [{ action: drop, source_labels: [env], regex: dev.* }, { action: labeldrop, regex: a|b }],
@@ -83,7 +86,7 @@ suite("vmagent", () => {
     );
   });
 
-  test("an entry that would give other numbers is left out whole, and drops nothing", () => {
+  test("an entry that would give different numbers is left out entirely, and drops no series", () => {
     for (const [more, reason] of [
       ["outputs: [max, sum]", /output "sum" is not known/],
       ["outputs: [max], withuot: [pod]", /key "withuot" is not known/],
@@ -100,7 +103,7 @@ suite("vmagent", () => {
     assertRefuses("- { match: x, interval: often, outputs: [max] }", /duration "often"/);
   });
 
-  test("a setting that the aggregator has in another form gets a note", () => {
+  test("a setting that the aggregator handles differently gets a remark", () => {
     assert.match(notesOf(entry("outputs: [total], staleness_interval: 5m")), /--series-ttl/);
   });
 });
@@ -162,7 +165,7 @@ groups:
     assertRefuses(ofVmalert, /MetricsQL/);
   });
 
-  test("rules with one record get different names, and a repeated rule counts once", () => {
+  test("rules with the same record get different names, and a duplicate rule is imported once", () => {
     const [read, write] = ["GET", "PUT"].map((verb) =>
       record("r", `sum(rate(a{verb="${verb}"}[5m]))`, `labels: { kind: ${verb} }`),
     );
@@ -176,7 +179,7 @@ groups:
   suite("a rule that reads another's results", () => {
     const first = record("m", "sum by (job, le) (rate(a[5m]))", "labels: { team: web, k: v }");
 
-    test("reads its inputs instead if both are one aggregation", () => {
+    test("is merged with that rule if one aggregation equals both", () => {
       assertGives(
         group(record("n", 'sum without (le, k) (m{le="+Inf", team="web", pod=""})'), first),
         `
@@ -185,7 +188,7 @@ groups:
       );
     });
 
-    test("is left out if they are not", () => {
+    test("is left out if no single aggregation equals both", () => {
       const other = record("m", "a / b");
       for (const rules of [
         [first, record("n", "max(m)")],
@@ -196,7 +199,7 @@ groups:
         assert.match(refusalsOf(group(...rules)).at(-1) ?? "", /it reads m, which is imported/);
     });
 
-    test("stays as it is if the other one stays in Prometheus", () => {
+    test("is imported unchanged if that rule stays in Prometheus", () => {
       const text = group(record("m", "a / b"), record("n", "max(m)"));
       assert.equal(convert(text).aggregationRules[0]?.filter, "m");
       assert.match(notesOf(text), /reads m, which Prometheus must go on recording/);
@@ -205,7 +208,7 @@ groups:
 });
 
 suite("Adaptive Metrics", () => {
-  test("an exact name comes first, then the first prefix or suffix", () => {
+  test("a rule for the exact name wins, then the first matching prefix or suffix", () => {
     assertGives(
       JSON.stringify([
         { metric: "go_gc", match_type: "prefix", drop: true },
@@ -330,7 +333,7 @@ remoteWrite: [{ streamAggr.config: [${last("c")}], streamAggr.keepInput: true }]
     );
   });
 
-  test("of a VMAgent say what they lack, and which rules would read others", () => {
+  test("of a VMAgent get remarks on missing ConfigMaps and on rules that read other rules' output", () => {
     assertRefuses("spec: { streamAggrConfig: { configmap: { name: m } } }", /ConfigMap "m"/);
     const config = (name: string) => `streamAggrConfig: { rules: [${last(name)}] }`;
     const chained = `spec: { ${config("a")}, remoteWrite: [{ ${config("b")} }] }`;

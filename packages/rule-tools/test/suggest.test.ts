@@ -20,7 +20,7 @@ const usual: SuggestOptions = {
   aggregatesUnread: false,
 };
 
-/** Twelve pods on three nodes, with two series each. */
+/** Builds a table of twelve pods on three nodes, with two series per pod for each metric name. */
 function tableOf(names: readonly string[], stated?: string): SeriesTable {
   const table = new SeriesTable();
   for (const name of names)
@@ -33,7 +33,7 @@ function tableOf(names: readonly string[], stated?: string): SeriesTable {
   return table;
 }
 
-/** @param family - As after `# TYPE`. */
+/** @param family - The metric's name and type, as in a `# TYPE` line. */
 function adviceOf(
   family: string,
   texts: readonly string[],
@@ -68,7 +68,7 @@ const pods = ["instance", "node", "pod"];
 const all = ["code", ...pods];
 const histogram = "h_bucket or h_count or h_sum";
 
-test("suggestRules removes what no expression needs, and keeps labels that cost nothing", () => {
+test("suggestRules removes the labels that no expression needs, and keeps those that add no series", () => {
   const cases: readonly [string, string[], object, number, Parameters<typeof adviceOf>[2]?][] = [
     ["c_total counter", ["sum by (code) (rate(c_total[5m]))"], { without: pods }, 2],
     ["c_total", ["sum(rate(c_total[5m]))"], { without: all }, 1],
@@ -151,7 +151,7 @@ test("suggestRules says why it leaves a metric alone", () => {
   }
 });
 
-test("suggestRules takes the interval that scrapes, alerts and panels allow", () => {
+test("suggestRules picks an interval that suits the scrapes, alerts and panels", () => {
   const every = (seconds: number, lateMillis = 0) => ({
     cadence: { job: "j", everyMillis: 1_000 * seconds, lateMillis },
   });
@@ -185,7 +185,7 @@ test("suggestRules takes the interval that scrapes, alerts and panels allow", ()
   }
 });
 
-test("suggestRules never sums the two of an HA pair", () => {
+test("suggestRules never sums the two replicas of an HA pair", () => {
   for (const pair of ["replica", "prometheus_replica", "__replica__"]) {
     const table = new SeriesTable();
     for (let at = 0; at < 24; at++)
@@ -197,7 +197,7 @@ test("suggestRules never sums the two of an HA pair", () => {
   }
 });
 
-test("formatAdvice writes the rules as a file, whatever titles have in them", () => {
+test("formatAdvice writes a valid rule file, whatever characters the titles contain", () => {
   for (const texts of [["sum(rate(s_sum[2m]))"], ["s_sum"]]) {
     const advice = adviceOf("s summary", texts);
     const [document] = parseRules(formatAdvice(advice, ["one\rtwo\u2028three"]));
@@ -208,7 +208,7 @@ test("formatAdvice writes the rules as a file, whatever titles have in them", ()
   }
 });
 
-test("costliestMetrics finds labels that only save together", () => {
+test("costliestMetrics finds labels that save series only when removed together", () => {
   const [cost] = costliestMetrics(tableOf(["c"]), 1);
   assert.deepEqual(cost?.removals, [
     { without: pods, series: 2, saved: 22 },

@@ -38,7 +38,7 @@ describe("analyzeExpression", () => {
     ["max_over_time(sum(x)[1h:5m])", "x sum by () 300000"],
     ['absent({"a.b", "c.d"="\\u00e9"})', "a.b c.d=é presence by (c.d)"],
     ["sum by (a) (x) / ignoring (b) y", "x sum by (a)", "y none without ()"],
-    // As dashboards have them.
+    // Expressions with Grafana variables.
     ["sum(rate(x[[[window]]] offset $shift))", "x sum by () rate unknown offset 99993y"],
     ['sum(rate(x{a=~"$a"}[$__rate_interval]))', "x sum by (a) rate rateInterval"],
     ["sum(increase(x[$__range]) / $__range_s)", "x sum by () increase dashboardRange"],
@@ -50,7 +50,7 @@ describe("analyzeExpression", () => {
   for (const [expression, ...uses] of cases)
     test(expression, () => assert.deepEqual(usesOf(expression).map(summary), uses));
 
-  test("says why something is not PromQL", () => {
+  test("says why an expression is not valid PromQL", () => {
     assert.deepEqual(analyzeExpression("sum("), { problem: "it ends too early" });
     assert.deepEqual(analyzeExpression(`a${" offset 1m".repeat(9_000)}`), {
       problem: "nested more than 500 levels deep",

@@ -17,7 +17,7 @@ function request(
 }
 
 describe("httpInput", () => {
-  test("tells formats by path and type, and unpacks the body", () => {
+  test("detects the format from path and content type, and decompresses the body", () => {
     const type = "application/x-protobuf";
     const snappy = compressSync(hello);
     const cases = [
@@ -96,7 +96,7 @@ describe("responses", () => {
   } as const;
   const body = (bytes: string | Uint8Array): string => Buffer.from(bytes).toString("latin1");
 
-  test("tell senders what was taken", () => {
+  test("tell senders what was accepted and what was skipped", () => {
     const written = {
       "x-prometheus-remote-write-samples-written": "5",
       "x-prometheus-remote-write-histograms-written": "1",
@@ -133,7 +133,7 @@ describe("responses", () => {
     }
   });
 
-  test("tell senders whether to repeat what was not taken", () => {
+  test("tell senders whether to retry a failed request", () => {
     const cases = [
       [
         "/api/v1/write",

@@ -106,12 +106,13 @@ for (const [format, bytes] of sound) {
     shapes: shapes[format],
     read: (input) => count(format, input),
     isRefusal,
-    // Where costs are compared, compiling the code must be a small part of them.
+    // When timings are compared, inputs must be large enough that JIT compilation hardly counts.
     size: process.env["QUORATE_FUZZ_SECONDS"] === undefined ? 2 ** 16 : 490_000,
   });
 }
 
-// Damaged JSON is seldom JSON.
+// Random damage rarely leaves valid JSON, so also put well-formed values of the wrong type into
+// requests.
 const wrongValues = fc.tuple(fc.boolean(), fc.nat(), fc.jsonValue({ maxDepth: 2 }));
 fuzz(
   "JSON with any value in any place is read or refused",
@@ -125,7 +126,7 @@ fuzz(
   },
 );
 
-test("a few bytes cannot stand for more than the limits allow", () => {
+test("a small request that expands beyond the limits is rejected", () => {
   for (const [format, shape, size, limit] of [
     ["prometheus-1", "empty series", 6e5, "250000 series"],
     ["prometheus-1", "empty samples", 5e6, "2000000 samples"],
@@ -150,7 +151,7 @@ test("a few bytes cannot stand for more than the limits allow", () => {
   }
 });
 
-test("an input that was confirmed is read again whatever the limits are", () => {
+test("a request that was already acknowledged is read again without limits", () => {
   const bytes = shapes["prometheus-1"]["empty samples"]?.(5e6) ?? assert.fail();
   assert.equal(count("prometheus-1", bytes, true), 2_500_000);
 });

@@ -5,7 +5,7 @@ import { read } from "./read.ts";
 describe("readInput of M3's JSON", () => {
   const tags = { __name__: "up", job: "a" };
 
-  test("takes one sample or several", () => {
+  test("reads a single sample or a list", () => {
     const one = { tags, timestamp: "1534952005", value: 10.45 };
     const series = 'up{job="a"} unknown 10.45@1534952005000';
     assert.deepEqual(read("m3", JSON.stringify(one)).series, [series]);
@@ -22,7 +22,7 @@ describe("readInput of M3's JSON", () => {
     );
   });
 
-  test("says what is wrong", () => {
+  test("says what is wrong with an invalid sample", () => {
     const cases = [
       [{ tags, timestamp: "1", value: "x" }, 'value is "x", expected a number'],
       [{ tags, timestamp: "1" }, "value is missing, expected a number"],

@@ -1,6 +1,6 @@
 import protobuf from "protobufjs";
 
-/** Messages of senders, encoded by another implementation than ours. */
+/** The senders' protobuf schemas, for encoding test requests with an independent implementation. */
 const { root } = protobuf.parse(`
   syntax = "proto3";
 
@@ -161,7 +161,7 @@ export function encode(type: string, fields: object): Uint8Array {
   return new Uint8Array(message.encode(message.fromObject(fields)).finish());
 }
 
-/** The opposite. Lists are always there, and 64-bit integers are numbers. */
+/** Decodes a message. Empty lists are present, and 64-bit integers become numbers. */
 export function decode(type: string, bytes: Uint8Array): unknown {
   const message = root.lookupType(type);
   return message.toObject(message.decode(bytes), { arrays: true, longs: Number, bytes: String });

@@ -8,12 +8,12 @@ import {
 } from "../src/native-histogram.ts";
 import { indexOf, observe } from "./observe.ts";
 
-// Sums of such values are exact, and none but powers of two is near the end of a bucket.
+// These values add up exactly, and only powers of two among them lie near a bucket's bound.
 const value = fc.integer({ min: -(2 ** 20), max: 2 ** 20 }).map((each) => each / 1024);
 const values = fc.array(value, { maxLength: 30 });
 const power = fc.integer({ min: -8, max: 4 }).map((exponent) => 2 ** exponent);
 
-/** The least zero threshold that cuts no bucket of the sources. */
+/** Returns the smallest zero threshold that splits no bucket of any source histogram. */
 function commonThreshold(sources: readonly (readonly [readonly number[], Options])[]): number {
   let threshold = Math.max(...sources.map(([, options]) => options.zeroThreshold));
   for (let before = -1; before !== threshold;) {
@@ -58,7 +58,7 @@ suite("NativeHistogram", () => {
     );
   });
 
-  test("the increase is the histogram of the values since then, also in wider buckets", () => {
+  test("the increase is the histogram of the new values, even if the buckets have widened", () => {
     const schema = fc.integer({ min: 0, max: 8 });
     fc.assert(
       fc.property(values, values, schema, schema, power, power, (before, since, a, b, c, d) => {
@@ -74,7 +74,7 @@ suite("NativeHistogram", () => {
     );
   });
 
-  test("a source that has begun anew has grown by all that it has", () => {
+  test("after a counter reset, the increase is the whole histogram", () => {
     const previous = observe([1, 2, 3, 0.1, -5], { schema: 1, zeroThreshold: 0.25 });
     const same = { schema: 1, zeroThreshold: 0.25 };
     const cases: Readonly<Record<string, NativeHistogram>> = {

@@ -23,22 +23,22 @@ interface Decoded {
   readonly metadata: readonly object[];
 }
 
-/** An entry of a batch. */
+/** One decoded `timeseries` entry of a batch. */
 export interface NormalSeries {
   readonly id: string;
-  /** In the order in which they were written. */
+  /** The labels, in the order they were written. */
   readonly labels: readonly Tag[];
-  /** Such as `1@10 2@20`. */
+  /** The samples as `value@timestamp`, such as `1@10 2@20`. */
   readonly samples: string;
   readonly exemplars: readonly string[];
   readonly histograms: readonly object[];
   readonly kind: string | undefined;
   readonly startMillis: number;
-  /** In Base64. */
+  /** The stream id in Base64. */
   readonly stream: string | undefined;
 }
 
-/** What an input is translated into, decoded by another implementation of protobuf than ours. */
+/** Translates an input into the normal form, and decodes that with an independent protobuf implementation. */
 export function normalForm(
   format: InputFormat,
   bytes: Uint8Array,

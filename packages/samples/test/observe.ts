@@ -1,6 +1,6 @@
 import { noBuckets, type Buckets, type NativeHistogram } from "../src/native-histogram.ts";
 
-/** The histogram of these values, by the definition of its buckets. */
+/** Builds the native histogram of these values, directly from the definition of its buckets. */
 export function observe(
   values: readonly number[],
   options: Partial<Pick<NativeHistogram, "kind" | "schema" | "zeroThreshold">> = {},
@@ -26,7 +26,7 @@ export function observe(
   };
 }
 
-/** The bucket of a value above 0. */
+/** Returns the index of the bucket that holds a positive value. */
 export function indexOf(size: number, schema: number): number {
   return Math.ceil(Math.log2(size) * 2 ** schema) + 0;
 }

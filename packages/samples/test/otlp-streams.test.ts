@@ -1,4 +1,4 @@
-/** What OTLP says beside names and values: resources, start times, exemplars and metadata. */
+/** Tests the parts of OTLP other than names and values: resources, start times, exemplars and metadata. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fc } from "../../../test/support/property.ts";
@@ -21,7 +21,7 @@ function resource(pairs: Pairs, metrics: readonly object[] = [gauge(point)], sco
   return { resource: { attributes: attributesOf(pairs) }, scopeMetrics: [{ scope, metrics }] };
 }
 
-/** JSON has ids in hexadecimal. */
+/** Encodes a request as protobuf and as JSON, where trace and span ids are hexadecimal. */
 function encodings(resourceMetrics: readonly object[]) {
   const json = JSON.stringify({ resourceMetrics }, function (this: object, name, value: unknown) {
     const raw: unknown = Reflect.get(this, name);
@@ -33,7 +33,7 @@ function encodings(resourceMetrics: readonly object[]) {
   ] as const;
 }
 
-/** Both encodings must give the same. */
+/** Translates a request in both encodings, and asserts that the results are equal. */
 function translate(resourceMetrics: readonly object[], promotedAttributes: readonly string[] = []) {
   const [protobuf, json] = encodings(resourceMetrics).map(([format, bytes]) =>
     normalForm(format, bytes, { promotedAttributes }),
@@ -46,7 +46,7 @@ const shop = ["service.name", "shop"] as const;
 const podA = ["k8s.pod.name", "a"] as const;
 const podB = ["k8s.pod.name", "b"] as const;
 
-test("a stream is a whole resource with its scope, in any order of their attributes", () => {
+test("the stream id depends on the resource and scope, but not on the order of their attributes", () => {
   const streamOf = (pairs: Pairs, scope = {}): string | undefined =>
     translate([resource(pairs, [gauge(point)], scope)]).series[0]?.stream;
   const attributes = attributesOf([podA, shop]);
@@ -63,7 +63,7 @@ test("a stream is a whole resource with its scope, in any order of their attribu
   assert.equal(new Set(streams).size, streams.length);
   assert.equal(streamOf([podA, shop]), streams[0]);
   assert.equal(streamOf([], { attributes }), streamOf([], { attributes: attributes.toReversed() }));
-  // Saved states have it: after a change, each counter would count as a new one.
+  // Checkpoints store this digest. If it changed, every counter would look like a new series.
   assert.equal(streams[0], "ZB76+ZgG8wfGJqkN0gEkQA==");
 });
 
@@ -107,7 +107,7 @@ test("promoted attributes become labels, unless the point has its own", () => {
   }
 });
 
-test("counters have their start time, unless it is the point's own", () => {
+test("a counter keeps its start time, unless that equals the point's timestamp", () => {
   const from = (millis: number) => ({ ...point, startTimeUnixNano: nanos(millis) });
   const sums = { aggregationTemporality: 2, dataPoints: [from(5)] };
   const { series } = translate([
@@ -130,7 +130,7 @@ test("counters have their start time, unless it is the point's own", () => {
   );
 });
 
-test("each metric has its metadata once", () => {
+test("each metric's metadata is written once", () => {
   const sums = { aggregationTemporality: 1, dataPoints: [point] };
   const metrics = [
     { name: "a", description: "Größe.", unit: "By/s", sum: { ...sums, isMonotonic: true } },
@@ -181,7 +181,7 @@ test("exemplars go to their series, with attributes if all fit", () => {
   });
 });
 
-test("a point with an attribute without a name is left out alone", () => {
+test("a point with a nameless attribute is skipped, and the other points are accepted", () => {
   const nameless = { ...point, attributes: attributesOf([["", "1"]]) };
   const [[format, bytes]] = encodings([resource([], [gauge(nameless, point)])]);
   const { series, counts } = read(format, bytes);
@@ -190,7 +190,7 @@ test("a point with an attribute without a name is left out alone", () => {
   assert.deepEqual(counts.skipped, [{ reason: "invalid-labels", count: 1, example }]);
 });
 
-test("any attributes become the sorted labels that a map of them gives", () => {
+test("random attributes become the same sorted labels as in a simple model", () => {
   const key = fc.oneof(
     fc.constantFrom("le", "__name__", "job", "a.b", "a_b", "A", "_", "ld", "lf", "2"),
     fc.string({ minLength: 1, maxLength: 140, size: "max" }),

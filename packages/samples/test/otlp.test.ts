@@ -8,7 +8,7 @@ import { read, receivedMillis } from "./read.ts";
 const time = { timeUnixNano: "1767225601999999999" };
 const at = "@1767225601999";
 
-/** A request with one metric, in JSON's form. */
+/** Builds an OTLP request with one metric, as an object in the shape of OTLP's JSON. */
 function request(metric: object, resource: readonly object[] = []): object {
   const scopeMetrics = [{ metrics: [{ name: "a.b", ...metric }] }];
   return { resourceMetrics: [{ resource: { attributes: resource }, scopeMetrics }] };
@@ -164,7 +164,7 @@ describe("readInput of OTLP", () => {
     });
   }
 
-  test("makes points without a value stale markers, and counts what it leaves out", () => {
+  test("turns points without a value into staleness markers, and counts skipped points", () => {
     const stale = request({ gauge: { dataPoints: [{ ...time, flags: 1 }] } });
     assert.deepEqual(read("otlp-json", JSON.stringify(stale)).series, [`a_b gauge NaN${at}`]);
     const dataPoints = [{ scale: -5 }, { scale: 21 }];

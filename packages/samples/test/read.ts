@@ -5,7 +5,7 @@ import type { InputFormat } from "../src/sample-sink.ts";
 import { decodeLabels } from "../src/labels.ts";
 import type { Buckets, NativeHistogram } from "../src/native-histogram.ts";
 
-/** When the inputs of tests come in. */
+/** The arrival time of all test inputs. */
 export const receivedMillis = 1_767_225_600_000;
 
 /**
@@ -34,7 +34,7 @@ export function read(
   return { series, counts };
 }
 
-/** Buckets are there with their sign and number: `-[4]1 +[2]5` has one value in [-16, -8). */
+/** Formats a histogram with each bucket's sign, index and count: `-[4]1` is one value in [-16, -8). */
 function print(histogram: NativeHistogram): string {
   const { kind, hasReset, count, sum, schema, zeroCount, zeroThreshold } = histogram;
   const bucketsOf = ({ indexes, counts }: Buckets, sign: string): readonly string[] =>

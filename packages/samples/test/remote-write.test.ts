@@ -21,7 +21,7 @@ interface Series {
 
 const versions = ["prometheus-1", "prometheus-2"] as const;
 
-/** The same series as a request of either version. */
+/** Encodes series as a remote write request of the given version. */
 function request(format: (typeof versions)[number], series: readonly Series[]): Uint8Array {
   if (format === "prometheus-1") return encode("WriteRequest", { timeseries: series });
   const symbols = [""];
@@ -57,13 +57,13 @@ const huge = "y".repeat(20_000);
 describe("readInput of remote write", () => {
   const taken: readonly (readonly [labels: string, series: string])[] = [
     ["__name__=up,job=a", 'up{job="a"} unknown'],
-    // Not as the key wants them.
+    // The labels are not sorted.
     ["job=a,__name__=up", 'up{job="a"} unknown'],
     ["__name__=up,empty=,job=a", 'up{job="a"} unknown'],
-    // Capitals come before "_", and what is longer comes after its beginning.
+    // Upper case sorts before "_", and a name sorts after its own prefix.
     ["A=1,__name__=up,a=1,ab=2", 'up{A="1",a="1",ab="2"} unknown'],
     ["__name__=up,ab=2,a=1", 'up{a="1",ab="2"} unknown'],
-    // Lengths of two and three bytes.
+    // These labels are so long that their lengths take two and three bytes.
     [`__name__=up,id=${long}`, `up{id="${long}"} unknown`],
     [`__name__=up,id=${huge}`, `up{id="${huge}"} unknown`],
     [`__name__=up,id=é${long}`, `up{id="é${long}"} unknown`],
@@ -77,14 +77,14 @@ describe("readInput of remote write", () => {
     ["__name__=subtotal", "subtotal unknown"],
   ];
   for (const format of versions) {
-    test(`takes series of ${format}, whatever the order of their labels`, () => {
+    test(`reads series of ${format}, whatever the order of their labels`, () => {
       for (const [given, expected] of taken) {
         const { series } = read(format, request(format, [{ labels: labels(given), samples }]));
         assert.deepEqual(series, [`${expected} ${sample}`]);
       }
     });
 
-    test(`leaves out series of ${format} without valid labels, and takes the others`, () => {
+    test(`skips series of ${format} with invalid labels, and accepts the others`, () => {
       const cases = [
         ["job=a", /^Series \{job="a"\} has no name, expected a label "__name__"$/],
         ["__name__=,job=a", /has no name/],
@@ -103,7 +103,7 @@ describe("readInput of remote write", () => {
       }
     });
 
-    test(`leaves out series of ${format} that are not UTF-8`, () => {
+    test(`skips series of ${format} that are not UTF-8`, () => {
       const bytes = request(format, [{ labels: labels("__name__=up,job=a?b"), samples }]);
       bytes[bytes.indexOf(0x3f)] = 0xff;
       const { series, counts } = read(format, bytes);
@@ -116,7 +116,7 @@ describe("readInput of remote write", () => {
       assert.equal(read(format, request(format, series)).counts.exemplars, 2);
     });
 
-    test(`takes native histograms of ${format}, with whole numbers and fractions`, () => {
+    test(`reads native histograms of ${format}, with integer and float counts`, () => {
       const spans = [
         { offset: -2, length: 2 },
         { offset: 1, length: 1 },
@@ -131,7 +131,7 @@ describe("readInput of remote write", () => {
         ...{ positiveSpans: spans, positiveCounts: [0.25, 0, 0.75] },
       };
       const histograms = [whole, { ...whole, resetHint: 1 }, fractions, { sum: 0, timestamp: 9 }];
-      // Not from an array of numbers, which would not keep the marker.
+      // The marker is added separately, because a plain array of numbers would not preserve it.
       const all = [...histograms, { sum: staleMarker, timestamp: 10 }];
       const { series, counts } = read(
         format,
@@ -146,7 +146,7 @@ describe("readInput of remote write", () => {
       assert.deepEqual([counts.samples, counts.histograms], [1, 4]);
     });
 
-    test(`leaves out native histograms of ${format} that it cannot add up`, () => {
+    test(`skips native histograms of ${format} that cannot be aggregated`, () => {
       const cases = [
         [
           { schema: -53, customValues: [1] },
@@ -172,8 +172,9 @@ describe("readInput of remote write", () => {
       }
     });
 
-    test(`passes on stale markers of ${format}, and tells them from other values`, () => {
-      // Not from an array of numbers, which would not keep the marker.
+    test(`preserves staleness markers of ${format}, and distinguishes them from other NaNs`, () => {
+      // The values are wrapped, because a plain array of numbers would not preserve the staleness
+      // marker.
       const values = [
         { value: staleMarker, timestamp: 1 },
         { value: NaN, timestamp: 2 },
@@ -182,7 +183,7 @@ describe("readInput of remote write", () => {
       const bytes = request(format, [{ labels: labels("__name__=up"), samples: values }]);
       const found: boolean[] = [];
       const input = { format, source: "", receivedMillis: 0, bytes };
-      // Often enough that the engine compiles it, which must not change what a NaN means.
+      // Repeat until V8 optimises the reader, since optimised code must preserve the NaN's bits too.
       for (let round = 0; round < 10_000; round++) {
         found.length = 0;
         readInput(input, {
@@ -194,7 +195,7 @@ describe("readInput of remote write", () => {
       }
     });
 
-    test(`takes nothing of a damaged request of ${format}`, () => {
+    test(`accepts no sample from a malformed request of ${format}`, () => {
       const given = ["__name__=up,job=a", "job=b,__name__=up", "__name__=größe"];
       const bytes = request(
         format,
@@ -213,14 +214,14 @@ describe("readInput of remote write", () => {
       };
       let sound = 0;
       for (let end = 0; end < bytes.length; end++) if (check(bytes.subarray(0, end))) sound++;
-      // Only where a field of the request ends.
-      assert.ok(sound <= 12, `${sound} of ${bytes.length} truncated requests were taken`);
+      // A truncated request is valid only if it is cut exactly at the end of a top-level field.
+      assert.ok(sound <= 12, `${sound} of ${bytes.length} truncated requests were accepted`);
       for (let at = 0; at < bytes.length; at++)
         for (const value of [0, 1, 0x7f, 0x80, 0xff]) check(bytes.with(at, value));
     });
   }
 
-  test("takes what Prometheus 2.42 sends when a target is gone", () => {
+  test("reads the staleness markers that Prometheus 2.42 sends when a target disappears", () => {
     const bytes = readFileSync(new URL("testdata/remote-write.bin", import.meta.url));
     const found: string[] = [];
     const input = { format: "prometheus-1", source: "", receivedMillis, bytes } as const;
@@ -244,7 +245,7 @@ describe("readInput of remote write", () => {
     ]);
   });
 
-  test("gives the same keys for both versions, and those of encodeLabels", () => {
+  test("gives the same series keys as encodeLabels, in both versions", () => {
     const text = fc.oneof(
       fc.string({ maxLength: 12 }),
       fc.string({ unit: "binary", maxLength: 300 }),
@@ -288,7 +289,7 @@ describe("readInput of remote write", () => {
     );
   });
 
-  test("finds symbols of version 2.0 by numbers of any length", () => {
+  test("resolves symbol references of version 2.0 with varints of any length", () => {
     const symbols = ["", "__name__", ...Array.from({ length: 20_000 }, (_, at) => `s${at + 2}`)];
     const timeseries = [{ labelsRefs: [1, 127, 128, 16_383, 16_384, 2], samples }];
     assert.deepEqual(read("prometheus-2", encode("Request", { symbols, timeseries })).series, [
@@ -296,7 +297,7 @@ describe("readInput of remote write", () => {
     ]);
   });
 
-  test("takes the kinds of version 2.0 from its metadata", () => {
+  test("derives the kind of a series from the metadata of version 2.0", () => {
     const cases = [
       [0, "a_total", "unknown"],
       [1, "a", "counter"],
@@ -335,7 +336,7 @@ describe("readInput of remote write", () => {
     ]);
   });
 
-  test("notes the start times of version 2.0, of a series or of each sample", () => {
+  test("keeps the start times of version 2.0, given per series or per sample", () => {
     const at = (timestamp: number, startTimestamp = 0) => ({ value: 1, timestamp, startTimestamp });
     const series = [
       { labels: labels("__name__=a"), samples: [at(10), at(20)], createdTimestamp: 5 },
@@ -355,7 +356,7 @@ describe("readInput of remote write", () => {
     );
   });
 
-  test("gives exemplars and any histogram of version 2.0 as version 1.0 has them", () => {
+  test("translates exemplars and histograms of version 2.0 to the encoding of version 1.0", () => {
     const exemplars = [{ labels: labels(`trace_id=${long}`), value: 0.25, timestamp: 7 }];
     const histograms = [
       { schema: -53, customValues: [1, 2], positiveSpans: [{ length: 1 }], positiveDeltas: [3] },

@@ -1,4 +1,4 @@
-/** The inputs that are hardest for each reader. Each shape makes one of about `size` bytes. */
+/** The worst-case inputs for each reader. Each shape generates an input of about `size` bytes. */
 import type { InputFormat } from "../src/sample-sink.ts";
 
 type Part = Uint8Array | string | readonly number[];
@@ -9,7 +9,7 @@ const join = (...parts: readonly Part[]): Buffer =>
     parts.map((part) => (typeof part === "string" ? Buffer.from(part) : Buffer.from(part))),
   );
 
-/** As many whole copies as fit. */
+/** Repeats the parts as many whole times as fit into `size` bytes. */
 function fill(size: number, ...parts: readonly Part[]): Buffer {
   const unit = join(...parts);
   return Buffer.alloc(Math.max(1, Math.floor(size / unit.length)) * unit.length, unit);
@@ -19,7 +19,7 @@ function varint(value: number): readonly number[] {
   return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...varint(value >>> 7)];
 }
 
-/** A field of protobuf that has a length. */
+/** Encodes a length-delimited protobuf field. */
 function field(number: number, ...parts: readonly Part[]): Buffer {
   const content = join(...parts);
   return join([(number << 3) | 2, ...varint(content.length)], content);
@@ -80,7 +80,7 @@ const attribute = (number: number, key: string, value: Part): Buffer =>
 const gaugeWith = (value: Part): Buffer =>
   field(1, metric("a", 5, field(1, attribute(7, "a", value))));
 
-/** Arrays within each other, without copying the inner ones for each level. */
+/** Encodes deeply nested OTLP arrays, without copying the inner ones at each level. */
 function nestedValue(size: number): Buffer {
   const heads: number[] = [];
   for (let level = 0; heads.length < Math.min(size, 2 ** 20) || level % 2 === 0; level++)
@@ -182,7 +182,7 @@ const statsd: Shapes = {
   "wrong values": (size) => join("a", fill(size, ":x"), "|c"),
 };
 
-/** By format. */
+/** The worst-case shapes for each input format. */
 export const shapes: Readonly<Record<InputFormat, Shapes>> = {
   "prometheus-1": version1,
   "prometheus-2": version2,

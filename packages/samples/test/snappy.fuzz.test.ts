@@ -4,7 +4,7 @@ import { compressSync, uncompressSync } from "snappy";
 import { damage, fuzz, fuzzDamage } from "../../../test/support/fuzz.ts";
 import { uncompressSnappy } from "../src/snappy.ts";
 
-/** Pieces that repeat at all distances and lengths. */
+/** Generates texts whose pieces repeat at many distances and lengths. */
 const texts = fc
   .tuple(
     fc.array(fc.uint8Array({ minLength: 1, maxLength: 400, size: "max" }), { minLength: 1 }),

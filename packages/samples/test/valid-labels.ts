@@ -1,7 +1,7 @@
 import type { Tag } from "@quorate/rules";
 import { validLabelName } from "../src/valid-names.ts";
 
-/** A plain model of labels: values whose names become the same are joined, in the order of those. */
+/** A simple model of label translation: values whose names collide are joined, ordered by original name. */
 export function validLabels(attributes: readonly Tag[]): Map<string, string> {
   const labels = new Map<string, string>();
   const sorted =

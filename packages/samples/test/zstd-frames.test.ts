@@ -5,7 +5,7 @@ import { unpack } from "../src/unpack.ts";
 import { zstdFrames } from "../src/zstd-frames.ts";
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(" ", ""), "hex");
-/** Magic number, header, then each block with its head. */
+/** A Zstandard frame: the magic number, the frame header, then each block with its header. */
 const plain = hex("28b52ffd 2002 110000 7570");
 const repeated = hex("28b52ffd 0000 1a0000 61 090000 62");
 const checked = hex("28b52ffd642c004d00001063630100272ac0020c78047e");
@@ -21,7 +21,7 @@ test("zstdFrames finds each frame, and rejects one that is cut off", () => {
   assert.throws(() => zstdFrames(Buffer.alloc(1_001 * plain.length, plain)), RangeError);
 });
 
-test("unpack takes all frames of zstd where Node has it, and says so where it has not", () => {
+test("unpack decompresses all zstd frames, or rejects the encoding if Node lacks zstd", () => {
   if (!("zstdDecompressSync" in zlib)) {
     assert.throws(() => unpack(all, "zstd", 999), { status: 415, message: /snappy, gzip or/ });
     return;

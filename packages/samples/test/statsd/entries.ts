@@ -5,13 +5,13 @@ import { NotesReader, type SeriesBatch, seriesLayout } from "../../src/series-ba
 import type { StatsdMappings } from "../../src/statsd/mappings.ts";
 import { receivedMillis } from "../read.ts";
 
-/** Translates lines. */
+/** Translates StatsD lines into a batch. */
 export function batchOf(lines: string | Uint8Array, statsd?: StatsdMappings): SeriesBatch {
   const bytes = Buffer.from(lines);
   return readBatch({ format: "statsd", source: "test", receivedMillis, bytes, statsd });
 }
 
-/** Such as `a{b="c"} timer ×2 5 7@1000`; a sample at the time of arrival has no `@`. */
+/** Formats each entry like `a{b="c"} timer ×2 5 7@1000`. A sample at the time of arrival has no `@`. */
 export function entriesOf(batch: SeriesBatch): readonly string[] {
   const notes = new NotesReader(batch);
   let sample = 0;

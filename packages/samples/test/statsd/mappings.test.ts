@@ -6,7 +6,7 @@ import { parseStatsdMappings } from "../../src/statsd/mapping-file.ts";
 import { StatsdMappingError } from "../../src/statsd/setting.ts";
 import { batchOf, entriesOf } from "./entries.ts";
 
-/** Twice, since the second time takes its names from the cache. */
+/** Checks each case twice, because the second run reads the mapped names from the cache. */
 function check(file: string, cases: readonly (readonly [string, ...string[]])[]): void {
   const { mappings } = parseStatsdMappings(file);
   for (const [lines, ...entries] of [...cases, ...cases])
@@ -33,7 +33,7 @@ mappings:
 `;
 
 describe("mappings of statsd_exporter", () => {
-  test("what matches nothing gets its names, labels and units too", () => {
+  test("a line that matches no mapping still gets statsd_exporter's names, labels and units", () => {
     check("", [
       ["2a--b.é:1|c", "_2a_b__ delta 1"],
       ["a:1|c|#2x:1,_y:2,cached,#z:3,z:4", 'a{_2x="1",_y="2",z="4"} delta 1'],
@@ -43,7 +43,7 @@ describe("mappings of statsd_exporter", () => {
     ]);
   });
 
-  test("globs come first, and of each sort the first that matches wins", () => {
+  test("globs are tried before regular expressions, and the first match wins", () => {
     const mappings = String.raw`
 mappings:
   - { match: 'a\.(?P<rest>.+)', match_type: regex, name: regex, labels: { all: $0, is: $$$rest } }
@@ -66,7 +66,7 @@ mappings:
     ]);
   });
 
-  test("labels, scale and drop", () => {
+  test("a mapping can add labels, scale values and drop a metric", () => {
     const file = `
 mappings:
   - { match: a.*, name: a, labels: { env: $1 }, scale: 1e3 }
@@ -101,7 +101,7 @@ mappings:
     ]);
   });
 
-  test("help goes on as metadata, once for each name", () => {
+  test("help texts become metadata, once for each metric", () => {
     const { mappings } = parseStatsdMappings("mappings: [{ match: a.*, name: b, help: Größe }]");
     const { bytes, metadata } = batchOf("a.x:1|c\na.y:1|c\nc:1|c", mappings);
     assert.deepEqual(
@@ -128,7 +128,7 @@ describe("parseStatsdMappings", () => {
     assert.deepEqual(parseStatsdMappings(saved).warnings, []);
   });
 
-  test("names what has no effect", () => {
+  test("warns of settings that have no effect", () => {
     const { warnings } = parseStatsdMappings(`
 defaults: { ttl: 1m, histogram_options: { native_histogram_max_buckets: 160 } }
 mappings:

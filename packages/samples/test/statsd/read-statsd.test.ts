@@ -19,7 +19,7 @@ function check(cases: readonly (readonly [lines: string, ...entries: string[]])[
 const hashOf = (member: string): number => hashMember(Buffer.from(member), 0, member.length);
 
 describe("readStatsd", () => {
-  test("takes each type, with rates, times and several values", () => {
+  test("reads each type, with rates, times and several values", () => {
     check([
       ["page.views:1|c", "page_views delta 1"],
       ["page-views:3|c|@0.1", "page_views delta 30"],
@@ -37,7 +37,7 @@ describe("readStatsd", () => {
     ]);
   });
 
-  test("takes the tags of each dialect", () => {
+  test("reads the tags of each dialect", () => {
     for (const line of [
       "a.b:1|c|#y.z:é,x:1",
       "a.b,y.z=é,x=1:1|c",
@@ -58,7 +58,7 @@ describe("readStatsd", () => {
     ]);
   });
 
-  test("gives a series one entry, however it is spelled, until its notes change", () => {
+  test("groups a series' samples in one entry, however its tags are written, until its notes change", () => {
     check([
       ["a.b:1|g|#x:1,y:2\nc:5|c\na_b,y=2,x=1:3|g", 'a_b{x="1",y="2"} gauge 1 3', "c delta 5"],
       ["a:1|ms\na:2|ms|@0.5\na:3|h|@0.5", "a timer 1", "a timer ×2 2 3"],
@@ -73,7 +73,7 @@ describe("readStatsd", () => {
       fc.constantFrom("a", "a=b", "a.b", "a_b", "region", "regiom"),
       fc.constantFrom("", ":", ":1", ":12", ":true", ":a:1", `:${"long ".repeat(20)}.`),
     );
-    // Each line has one tag of the one before replaced, and perhaps fewer.
+    // Each line replaces one tag of the previous line, and may have fewer tags.
     const change = fc.tuple(fc.nat(3), tag, fc.integer({ min: 2, max: 6 }), fc.boolean());
     const labelsOf = (lines: readonly string[]): readonly string[] => [
       ...new Set(
@@ -108,7 +108,7 @@ describe("readStatsd", () => {
     }
   });
 
-  test("leaves out what it cannot take, and says why", () => {
+  test("skips invalid lines, and says why", () => {
     const cases = [
       ["hello", "invalid-line", 'is not StatsD, expected "name:1|c"'],
       [":1|c", "invalid-line", 'is not StatsD, expected "name:1|c"'],
@@ -143,14 +143,14 @@ describe("readStatsd", () => {
     }
   });
 
-  test("one line does not take the room of the others", () => {
+  test("one oversized line does not use up the limits of the other lines", () => {
     const batch = batchOf(`${"a".repeat(30_000)}${":1|h:1|h|@.5".repeat(2_000)}\nb:1|g`);
     assert.ok(batch.bytes.length < 5e6);
     assert.equal(entriesOf(batch).at(-1), "b gauge 1");
     assert.match(batch.skipped[0]?.example ?? "", /stands for too many series or samples/);
   });
 
-  test("readInput repeats sampled timers, and leaves out what a sink cannot be told", () => {
+  test("readInput repeats sampled timers, and skips values that a sink cannot represent", () => {
     const { series, counts } = read("statsd", "a:7|d|@0.5\nb:+1|g\nc:x|s\nd:1|ms|@1e-9");
     assert.deepEqual(series, [`a timer 7@${receivedMillis} 7@${receivedMillis}`]);
     assert.equal(counts.samples, 2);
