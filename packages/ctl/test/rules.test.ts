@@ -341,7 +341,7 @@ describe("quoratectl rules", () => {
     const given = ["explain", "--file", file("new.yaml", text), 'x_total{job="api",pod="1"}'];
     assert.deepEqual((await output(given)).split("\n  ").slice(2), [
       "dropped",
-      'becomes x_total{job="api"}: Sum of growth, as a counter, every 1m, up to 9 series',
+      'becomes x_total{job="api"}: Sum of increase, as a counter, every 1m, up to 9 series',
       'matches  aggregation rule "a" (x_total{env!="dev"})',
       'almost   aggregation rule "b" (x_total{job=~"w.+"}): value api does not fit =~"w.+"\n',
     ]);

@@ -20,18 +20,18 @@ export interface Meaning {
 }
 
 const collected: Readonly<Record<OutputKindName, string>> = {
-  "growth-sum": "growth",
-  "growth-sum-with-first": "growth with first values",
-  "growth-sum-without-first": "growth without first values",
-  "growth-statistics": "growth",
+  "growth-sum": "increase",
+  "growth-sum-with-first": "increase with first values",
+  "growth-sum-without-first": "increase without first values",
+  "growth-statistics": "increase",
   "latest-sum": "values",
   "latest-values": "values",
   "sample-statistics": "samples",
   "sample-values": "samples",
   "sample-quantiles": "samples",
   "number-statistics": "samples",
-  "distinct-count": "different members",
-  "histogram-growth": "growth",
+  "distinct-count": "distinct members",
+  "histogram-growth": "increase",
   "histogram-latest": "values",
   "series-samples": "samples",
   "bucket-counts": "samples in each bucket",
@@ -66,15 +66,18 @@ export function meaningOf(
     other === undefined ? only : statistic;
   const quantity = quantityOf(feed) ?? collected[main.kind];
   const replica = input.labels.find(({ name }) => name === feed?.replicaLabel)?.name;
-  const isTotal = stages.length === 1 && quantity.startsWith("growth") && stepsOf(first) === "Add";
+  const isTotal =
+    stages.length === 1 && quantity.startsWith("increase") && stepsOf(first) === "Add";
   const parts = stages.map((plan, index) => {
     const steps = isTotal ? ", as a counter" : stepsOf(plan).replace(/^./, ", then $&");
     return `${statisticOf(plan)}${index === 0 ? ` of ${quantity}` : ""}${steps}`;
   });
   const text = [
     `${parts.join(", then ")}, every ${formatMillis(first.windowMillis)}`,
-    ...(replica === undefined ? [] : [`once for all values of ${replica}`]),
-    ...(feed?.dedupMillis ? [`of one sample in ${formatMillis(feed.dedupMillis)}`] : []),
+    ...(replica === undefined ? [] : [`deduplicated by ${replica}`]),
+    ...(feed?.dedupMillis
+      ? [`deduplicated to one sample per ${formatMillis(feed.dedupMillis)}`]
+      : []),
     ...(cap === undefined ? [] : [`up to ${cap.maxSeries} series`]),
   ].join(", ");
   const output = outputs.get(statisticOf(main));
@@ -88,7 +91,7 @@ export function meaningOf(
 
 function quantityOf(feed: SeriesFeed | undefined): string | undefined {
   if (feed === undefined || feed.quantity === "samples") return undefined;
-  if (feed.quantity === "window-rate") return "growth per second";
+  if (feed.quantity === "window-rate") return "increase per second";
   if (feed.quantity === "presence") return "series with a sample";
   return feed.rangeMillis > 0
     ? `${feed.quantity}(${formatMillis(feed.rangeMillis)})`

@@ -333,7 +333,7 @@ remoteWrite: [{ streamAggr.config: [${last("c")}], streamAggr.keepInput: true }]
     );
   });
 
-  test("of a VMAgent get remarks on missing ConfigMaps and on rules that read other rules' output", () => {
+  test("of a VMAgent are refused if a ConfigMap is missing, or other rules or flags affect them", () => {
     assertRefuses("spec: { streamAggrConfig: { configmap: { name: m } } }", /ConfigMap "m"/);
     const config = (name: string) => `streamAggrConfig: { rules: [${last(name)}] }`;
     const chained = `spec: { ${config("a")}, remoteWrite: [{ ${config("b")} }] }`;

@@ -94,7 +94,7 @@ export function emitHistogram(
       problem: `A native histogram has ${problem}, expected ${right}`,
     });
   } else if (positive === undefined || negative === undefined) {
-    const problem = "The buckets of a native histogram are not as its spans say";
+    const problem = "The buckets of a native histogram do not match its spans";
     consumer.histogram(timestampMillis, {
       problem: `${problem}, expected a count of 0 or more for each`,
     });

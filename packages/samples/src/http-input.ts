@@ -58,7 +58,9 @@ export function packedHttpInput(request: HttpRequest): PackedInput {
   const protocol = inputProtocol(path);
   if (protocol === undefined) {
     const paths = inputPaths.join(", ");
-    throw new InputError("samples", `"${path}" takes none, expected ${paths}`, { status: 404 });
+    throw new InputError("samples", `"${path}" accepts no samples, expected ${paths}`, {
+      status: 404,
+    });
   }
   if (method !== "POST" && method !== "PUT") {
     throw new InputError("samples", `the method is ${method}, expected POST`, { status: 405 });

@@ -105,7 +105,10 @@ export function toSchema(histogram: NativeHistogram, schema: number): NativeHist
  * Subtracts `previous` from `current`. Returns undefined after a counter reset, which shows as a reset
  * hint, a decreased count or narrower buckets.
  */
-function subtract(current: NativeHistogram, previous: NativeHistogram): NativeHistogram | undefined {
+function subtract(
+  current: NativeHistogram,
+  previous: NativeHistogram,
+): NativeHistogram | undefined {
   const { schema, zeroThreshold } = current;
   const isNarrower = schema > previous.schema || zeroThreshold < previous.zeroThreshold;
   if (current.hasReset || isNarrower) return undefined;

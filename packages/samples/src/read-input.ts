@@ -11,8 +11,8 @@ const repeatedMax = 2_000_000;
 
 /** The messages for StatsD samples that are skipped because a `SampleSink` cannot represent them. */
 const unsupportedBySinks = {
-  set: "A line of StatsD counts different values, expected a counter",
-  "gauge-change": "A line of StatsD changes a gauge, expected its value without a sign",
+  set: "A StatsD line is a set, expected a counter",
+  "gauge-change": "A StatsD line changes a gauge relatively, expected a value without a sign",
   "invalid-line": `Sampled timers stand for more than ${repeatedMax} samples, expected higher rates`,
 } as const;
 

@@ -64,7 +64,7 @@ describe("httpInput", () => {
     const otlp = { "content-type": "application/x-protobuf" };
     const zeros = new Uint8Array(maxInputBytes + 1);
     const cases = [
-      [request("/write", {}), 404, /"\/write" takes none, expected \/api\/v1\/write, /],
+      [request("/write", {}), 404, /"\/write" accepts no samples, expected \/api\/v1\/write, /],
       [{ ...request("/v1/metrics", {}), method: "GET" }, 405, /the method is GET, expected POST/],
       [request("/v1/metrics", {}), 415, /content-type is "", expected application\/x-protobuf or/],
       [request("/api/v1/write", { "content-type": "text/plain" }), 415, /"text\/plain", expected/],

@@ -153,8 +153,8 @@ describe("readInput of remote write", () => {
           /has custom buckets, expected one with schema -4 to 8$/,
         ],
         [{ schema: -5 }, /has schema -5, expected one with/],
-        [{ positiveSpans: [{ length: 2 }], positiveDeltas: [1] }, /not as its spans say/],
-        [{ positiveSpans: [{ length: 1 }], positiveDeltas: [1, 1] }, /not as its spans say/],
+        [{ positiveSpans: [{ length: 2 }], positiveDeltas: [1] }, /do not match its spans/],
+        [{ positiveSpans: [{ length: 1 }], positiveDeltas: [1, 1] }, /do not match its spans/],
         [{ negativeSpans: [{ length: 2 }], negativeDeltas: [1, -2] }, /a count of 0 or more/],
         [{ countFloat: -1 }, /has -1 values, 0 of them up to 0, expected 0 or more$/],
       ] as const;

@@ -207,7 +207,8 @@ export class ExpressionCheck {
         ({ isAfter, metric }) => isAfter && metric.name === gone[0]?.metric.name,
       );
       selection.goneLabel ??=
-        successor && selection.matchers.find(({ label }) => labelOf(successor.metric, label) === "")?.label;
+        successor &&
+        selection.matchers.find(({ label }) => labelOf(successor.metric, label) === "")?.label;
     } else {
       const formsOf = (items: readonly Item[]): readonly Form[] =>
         items.map((item) => (item.form ??= this.#formOf(input, item)));
@@ -250,7 +251,7 @@ export class ExpressionCheck {
         : `takes in series that it leaves out now: label ${excludingLabel} is gone`;
     const { function: reader = "" } = use.reading;
     if (inputs === 0 && selection.gainsSumOfGauges && /^(?:i?rate|increase)$/.test(reader))
-      return `is a sum of gauges, so ${reader}() jumps when one ends or restarts; ${counterAdvice}`;
+      return `is a sum of gauges, so ${reader}() jumps when an input series goes stale or resets; ${counterAdvice}`;
     if (inputs === 0) return excludingLabel === undefined ? undefined : takesIn;
     if (!selection.hasAny)
       return `selects nothing: ${goneLabel === undefined ? "no such series is stored any more" : `label ${goneLabel} is gone`}`;

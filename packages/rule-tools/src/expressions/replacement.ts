@@ -100,13 +100,13 @@ function whyValuesDiffer({ merge, reading }: Use, replacement: Replacement): str
   const what = over === "values" || isTotal ? made : `${made} over ${over}`;
   if (!isAlone && merge !== made) return `is merged by ${merge}(), but becomes a ${what}`;
   if (!isAlone && !["sum", "min", "max"].includes(merge))
-    return `is merged by ${merge}(), which cannot be taken in two steps`;
+    return `is merged by ${merge}(), which cannot be computed in two steps`;
   const isIncrease = reading.function === "rate" || reading.function === "increase";
   if (isTotal) {
     if (isIncrease) return undefined;
     return reading.function === undefined
-      ? "is read without rate(), but a sum of counters only grows as they do: it has another value"
-      : `is read by ${reading.function}(), which gives another value of a sum of counters`;
+      ? "is read without rate(), but a sum of counters adds up their increases, not their values"
+      : `is read by ${reading.function}(), which gives a different value for a sum of counters`;
   }
   const isLatest = over === "values" && ["sum", "min", "max", "avg"].includes(output);
   if (reading.function === undefined) {
@@ -116,7 +116,7 @@ function whyValuesDiffer({ merge, reading }: Use, replacement: Replacement): str
   const isExtreme = (output === "min" || output === "max") && over === "samples";
   if (isExtreme && reading.function === `${output}_over_time`) return undefined;
   if (isIncrease && isAlone && output === "last") return undefined;
-  return `is read by ${reading.function}(), which gives another value of a ${what}${isIncrease ? ` of gauges; ${counterAdvice}` : ""}`;
+  return `is read by ${reading.function}(), which gives a different value for a ${what}${isIncrease ? ` of gauges; ${counterAdvice}` : ""}`;
 }
 
 /**
@@ -144,7 +144,9 @@ function whyOutOfStep(use: Use, replacement: Replacement): string | undefined {
   );
   const { function: reader, range } = use.reading;
   const isIncrease = range !== undefined && (reader === "rate" || reader === "increase");
-  const spanMillis = isIncrease ? durationMillis(range, use, replacement) - intervalMillis : Infinity;
+  const spanMillis = isIncrease
+    ? durationMillis(range, use, replacement) - intervalMillis
+    : Infinity;
   const odd = cadences
     .flatMap(({ everyMillis }) => everyMillis ?? [])
     .find((each) => intervalMillis % each !== 0 && each > rateTolerance * spanMillis);

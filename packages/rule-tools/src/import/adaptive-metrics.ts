@@ -47,7 +47,7 @@ export function convertAdaptiveMetrics(sections: readonly Section[], conversion:
     const place = `rule for "${name}"`;
     conversion.attempt(place, () => {
       if (hasSegments) throw new Refusal("the file has segments, which rules cannot tell apart");
-      if (seen.has(name)) throw new Refusal("an earlier rule holds for the same metrics");
+      if (seen.has(name)) throw new Refusal("an earlier rule applies to the same metrics");
       const others = type === "exact" ? [] : [...exact, ...earlier];
       const made = rulesOf(rule, name, selectorOf(each, others));
       conversion.add(...made);
@@ -59,7 +59,7 @@ export function convertAdaptiveMetrics(sections: readonly Section[], conversion:
       }
       conversion.remark(
         "Adaptive Metrics",
-        "to pass on the series that no rule drops, start the aggregator with --originals send",
+        "to pass through the series that no rule drops, start the aggregator with --originals send",
       );
     });
     seen.add(name);

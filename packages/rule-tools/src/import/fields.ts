@@ -21,7 +21,7 @@ export function listOf(value: unknown): readonly unknown[] {
 export function textsOf(fields: Fields, key: string): readonly string[] {
   return listOf(fields[key]).map((value) => {
     if (typeof value === "string") return value;
-    throw new Refusal(`${key} holds something else than text; put what begins with "{" in quotes`);
+    throw new Refusal(`${key} holds something other than text; put what begins with "{" in quotes`);
   });
 }
 

@@ -154,7 +154,7 @@ class Resolver {
 function aggregationOf({ record, rule, group, isMetricsql }: Recording): Aggregation {
   checkFields(rule, ruleKeys);
   checkFields(group, groupKeys);
-  if (record === "" || record.includes("${")) throw new Refusal("record is no name of a metric");
+  if (record === "" || record.includes("${")) throw new Refusal("record is not a metric name");
   if (!["", "prometheus"].includes(textOf(group["type"])))
     throw new Refusal("its expression is not PromQL");
   const aggregation = parseAggregation(textOf(rule["expr"]));

@@ -95,6 +95,6 @@ function matcherOf(label: string, operator: "=~" | "!~", regex: string): LabelMa
   try {
     return new LabelMatcher(label, operator, regex);
   } catch (error) {
-    throw new Refusal(`"${regex}" is no regular expression`, { cause: error });
+    throw new Refusal(`"${regex}" is not a regular expression`, { cause: error });
   }
 }

@@ -72,7 +72,7 @@ export function convertStreamAggregation(
         "relabeling outside its rules is the sender's job now",
       );
     if (owners.some((owner) => listOf(owner["remoteWrite"]).length > 1))
-      conversion.remark("remoteWrite", "the rules now hold for all receivers of an aggregator");
+      conversion.remark("remoteWrite", "the rules now apply to all receivers of an aggregator");
   }
 }
 
@@ -100,7 +100,7 @@ function settingsOfConfigMaps(
     if (!isFields(settings)) continue;
     const name = textOf(fieldsOf(settings["configmap"])["name"]);
     conversion.attempt("streamAggrConfig", () => {
-      if (name === "") throw new Refusal("it has no rules, and only rules remove duplicates");
+      if (name === "") throw new Refusal("it has no rules, and only rules can deduplicate");
       checkHasNoFlags([settings, ...owners]);
       if (!names.has(name))
         throw new Refusal(`its rules are in the ConfigMap "${name}"; put both into one file`);
@@ -137,9 +137,9 @@ function checkHasNoFlags([own, ...others]: readonly Fields[]): void {
 
 function passThroughAdviceOf(settings: Fields): string {
   if (!flagOf(settings, "dropInput"))
-    return "to pass on the series that no rule drops, start the aggregator with --originals send";
+    return "to pass through the series that no rule drops, start the aggregator with --originals send";
   return flagOf(settings, "keepInput")
-    ? "with keepInput and dropInput only inputs are passed on; use --originals send, and send nothing else"
+    ? "with keepInput and dropInput only input series pass through; use --originals send, and send nothing else"
     : "for dropInput, start the aggregator with --originals drop";
 }
 
@@ -232,7 +232,7 @@ function replicaLabelOf(
   outputs: readonly string[],
 ): string | undefined {
   if (removesDuplicates && dropped.length > 1)
-    throw new Refusal("it drops several input labels, and a rule tells replicas apart by one");
+    throw new Refusal("it drops several input labels, but a rule has only one replicaLabel");
   if (removesDuplicates) return dropped[0];
   const output = dropped.length > 0 ? outputs.find((each) => seriesOutputs.test(each)) : undefined;
   if (output === undefined) return undefined;

@@ -94,7 +94,10 @@ class Warnings {
 function readInherited(entry: Setting, defaults: Inherited, warnings: Warnings): Inherited {
   const histogram = entry.get("histogram_options").allow(["buckets", ...nativeKeys]);
   const summary = entry.get("summary_options").allow(summaryKeys);
-  warnings.add(entry.get("ttl"), "has no effect: a series ends 5 minutes after its last sample");
+  warnings.add(
+    entry.get("ttl"),
+    "has no effect: a series goes stale 5 minutes after its last sample",
+  );
   for (const key of nativeKeys)
     warnings.add(histogram.get(key), "has no effect: only classic buckets are made");
   for (const setting of [entry.get("quantiles"), ...summaryKeys.map((key) => summary.get(key))])

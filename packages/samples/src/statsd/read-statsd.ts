@@ -97,7 +97,7 @@ class StatsdReader {
     const bytes = this.#bytes;
     const span = this.#span;
     if (bytes[span.begin] === 0x5f && /^_(e\{|sc\|)/.test(this.#text(span)))
-      return this.#skip("is no metric", "event");
+      return this.#skip("is not a metric", "event");
     const line = parseLine(bytes, span, this.#mappings === undefined);
     if (line === undefined) return this.#skip('is not StatsD, expected "name:1|c"');
     if (line.wrongField !== undefined)
@@ -139,7 +139,7 @@ class StatsdReader {
       if (value === undefined) continue;
       const isChange = kind === "gauge" && (bytes[begin] === 0x2b || bytes[begin] === 0x2d);
       if (!this.#add(target, { timestampMillis, value, weight, isChange }))
-        return this.#skip("stands for too many series or samples, expected fewer");
+        return this.#skip("expands to too many series or samples, expected fewer");
     }
   }
 

@@ -135,7 +135,7 @@ mappings:
   - { match: a.*, name: a$1_total, ttl: 0, summary_options: { max_age: 30s } }
   - { match: b, name: b, quantiles: [{ quantile: 0.7, error: 0.1 }], buckets: [1] }`);
     assert.deepEqual(warnings, [
-      "ttl has no effect: a series ends 5 minutes after its last sample (defaults.ttl and 1 more)",
+      "ttl has no effect: a series goes stale 5 minutes after its last sample (defaults.ttl and 1 more)",
       "native_histogram_max_buckets has no effect: only classic buckets are made (defaults.histogram_options.native_histogram_max_buckets)",
       "max_age has no effect: rules choose the quantiles and windows of timers (mappings[0].summary_options.max_age)",
       'name has "$1_total", which is no group and is left out; write ${1}_a for $1_a (mappings[0].name)',

@@ -132,8 +132,8 @@ describe("readStatsd", () => {
       ],
       ["a:1|c|Tnow", "invalid-line", 'has the time "now", expected Unix seconds'],
       ["a:1|c|#b:\xff", "invalid-labels", "is not UTF-8"],
-      ["_e{1,1}:a|b", "event", "is no metric"],
-      ["_sc|a|0", "event", "is no metric"],
+      ["_e{1,1}:a|b", "event", "is not a metric"],
+      ["_sc|a|0", "event", "is not a metric"],
     ] as const;
     for (const [line, reason, problem] of cases) {
       const batch = batchOf(Buffer.from(`b:1|c\n${line}\nb:2|c\n${line}`, "latin1"));
@@ -147,7 +147,7 @@ describe("readStatsd", () => {
     const batch = batchOf(`${"a".repeat(30_000)}${":1|h:1|h|@.5".repeat(2_000)}\nb:1|g`);
     assert.ok(batch.bytes.length < 5e6);
     assert.equal(entriesOf(batch).at(-1), "b gauge 1");
-    assert.match(batch.skipped[0]?.example ?? "", /stands for too many series or samples/);
+    assert.match(batch.skipped[0]?.example ?? "", /expands to too many series or samples/);
   });
 
   test("readInput repeats sampled timers, and skips values that a sink cannot represent", () => {
