@@ -315,7 +315,7 @@ function isHistogram({ tag }: Point): boolean {
 const aheadMillis = 60_000;
 
 const searchPauseMillis = 60_000;
-/** After this many tiny requests were rejected as too large, splitting stops: no size would be accepted. */
+/** Splitting stops after this many tiny requests were rejected as too large: no size would be accepted. */
 const smallRejectionsMax = 8;
 const smallBytes = 1024;
 

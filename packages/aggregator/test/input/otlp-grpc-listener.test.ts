@@ -1,4 +1,4 @@
-/** These tests send with OpenTelemetry's SDK, or with grpc-js when they check the response. */
+/** The tests send with OpenTelemetry's SDK, or with grpc-js when they check the response. */
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
