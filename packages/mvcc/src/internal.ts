@@ -2,4 +2,4 @@
 export { SnapshotEndedError } from "./errors.ts";
 export type { OpenSnapshot, SnapshotRow } from "./backend/backend.ts";
 export type { HistoryHashes } from "./store.ts";
-export { maxReserveBytes, requireFreeSpace, type SpaceClaim } from "./backend/free-space.ts";
+export { maxReserveBytes, requireFreeSpace } from "./backend/free-space.ts";

@@ -14,6 +14,5 @@ export { isProgram } from "./programs.ts";
 export { updateRegistryCopies } from "./registry-copies.ts";
 export { unescape } from "./rows.ts";
 export { zoneOf } from "./views.ts";
-export type { NetworkProbe } from "./probes/probes.ts";
 export { runScript } from "./probes/script-probe.ts";
 export { hasResult, nodeItself, ownerIdOf } from "./states.ts";
