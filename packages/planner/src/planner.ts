@@ -1,4 +1,4 @@
-/** Turns what the rules say of a series into the plans of its outputs. */
+/** Turns the rules that match an input series into the plans of its outputs. */
 import {
   type AggregationVersion,
   type AppliedPipeline,

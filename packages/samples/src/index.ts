@@ -4,7 +4,7 @@ export { httpInput, inputProtocol, maxInputBytes, type HttpRequest } from "./htt
 export { readHttpBody } from "./http-body.ts";
 export { readInput } from "./read-input.ts";
 export { decodeLabels, type SeriesKey } from "./labels.ts";
-// Deprecated.
+// Deprecated aliases, kept for programs written against earlier releases.
 export { answerFailure, answerTaken, type HttpAnswer } from "./http-response.ts";
 
 // For other packages only. These stay because they were released; new ones go into internal.ts.

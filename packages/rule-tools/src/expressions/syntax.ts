@@ -64,7 +64,7 @@ export class Syntax {
   }
 }
 
-/** The children of a node, without comments. */
+/** Returns the children of a syntax node, without PromQL comments. */
 export function childrenOf(node: SyntaxNode | null | undefined): readonly SyntaxNode[] {
   const children = [];
   for (let child = node?.firstChild; child; child = child.nextSibling)
