@@ -1,6 +1,5 @@
 /** Names for the states that rows and public arguments store as empty values. */
-import type { CheckState } from "./definitions.ts";
-import type { Instance } from "./views.ts";
+import type { CheckState, ServiceDefinition } from "./definitions.ts";
 
 /** Names the row that a check belongs to: the id of an instance, or {@link nodeItself}. */
 export type OwnerId = string;
@@ -9,7 +8,9 @@ export type OwnerId = string;
 export const nodeItself: OwnerId = "";
 
 /** The owner of a check that belongs to this instance, or without one to the node. */
-export function ownerIdOf(instance: Pick<Instance, "definition"> | undefined): OwnerId {
+export function ownerIdOf(
+  instance: { readonly definition: ServiceDefinition } | undefined,
+): OwnerId {
   return instance?.definition.id ?? nodeItself;
 }
 
