@@ -266,8 +266,9 @@ describe("the console", () => {
       .locator("[type=file]")
       .setInputFiles({ name: "alerts.yaml", mimeType: "text/yaml", buffer: Buffer.from(alert) });
     await press("Dry run");
-    await see("2 series are stored now, 1 would be");
-    await see(/^1-alerts.yaml:1/);
+    await see("2 vanish");
+    await see("1 appear");
+    await see("alerts.yaml:1");
     await checkAccessible();
     for (const [version, text] of [
       [2, rule("without")],

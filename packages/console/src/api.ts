@@ -208,7 +208,10 @@ export interface RuleChange {
   readonly rules: readonly { readonly op: "add" | "change" | "delete"; readonly name: string }[];
 }
 
-/** A report as text, in the words that `quoratectl` prints. */
+export type { DryRunResult, SeriesExplanation } from "@quorate/operations/advice";
+export type { AppliedFile, ChangedRule } from "@quorate/operations/rules";
+
+/** A report as text. @deprecated No route responds with it any more: the page renders typed results. */
 export interface Printed {
   readonly output: string;
   readonly notes: string;

@@ -127,7 +127,7 @@ test("the editor of one namespace rejects the rules of another", async () => {
   for (const text of [`namespace: bank\n${rules}`, `${rules}---\nnamespace: bank\n${rules}`])
     for (const path of ["validate", "apply"])
       assert.match(await (await post(path, text)).text(), /names the namespace ..bank/);
-  assert.match(await (await post("apply", rules)).text(), /is at version 2/);
+  assert.match(await (await post("apply", rules)).text(), /"version":2,/);
 });
 
 test("while a large catalog loads, the services are listed by name", async () => {

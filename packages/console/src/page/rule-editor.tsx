@@ -1,12 +1,19 @@
 /** Edits all rules of a namespace as one file, and tries them before they are applied. */
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import type { Printed, RuleProblem, RuleText } from "../api.ts";
+import type {
+  AppliedFile,
+  DryRunResult,
+  RuleProblem,
+  RuleText,
+  SeriesExplanation,
+} from "../api.ts";
 import { draftHook } from "./drafts.ts";
 import { counted } from "./format.ts";
 import { useAction } from "./live.ts";
-import { Ask, Badge, Card, Failure, Lines, Notice } from "./parts.tsx";
+import { Ago, Ask, Badge, Card, Failure, Notice } from "./parts.tsx";
 import { get, post, withQuery } from "./requests.ts";
+import { DryRun, Explanation, Preview } from "./rule-results.tsx";
 
 const example = `rules:
   - match: http_requests_total
@@ -22,7 +29,7 @@ interface Edited {
   readonly text: string;
 }
 
-/** @param version - Of the stored rules. The text follows them unless something was typed. */
+/** @param version - The stored version. The editor follows new versions until the user types. */
 export function RuleEditor({
   namespace,
   version,
@@ -34,7 +41,7 @@ export function RuleEditor({
 }): VNode {
   const stored = useAction<RuleText>();
   const [draft, setDraft] = useDraft(namespace);
-  const [applied, setApplied] = useState("");
+  const [applied, setApplied] = useState<AppliedFile | undefined>(undefined);
   const [isAsking, setAsking] = useState(false);
   const problems = useAction<readonly RuleProblem[]>();
   useEffect(() => stored.run(() => get(withQuery("rules/text", { namespace }))), [version]);
@@ -46,14 +53,14 @@ export function RuleEditor({
     return () => clearTimeout(timer);
   }, [text]);
   const type = (typed: string): void => setDraft({ text: typed, version: base });
-  const finish = (notes: string): void => {
+  const finish = (outcome: AppliedFile): void => {
     stored.run(async () => {
       const result = await get<RuleText>(withQuery("rules/text", { namespace }));
       setDraft(undefined);
       return result;
     });
     setAsking(false);
-    setApplied(notes);
+    setApplied(outcome);
     onChange();
   };
   const hasErrors = problems.result?.some(({ severity }) => severity === "error") === true;
@@ -75,7 +82,7 @@ export function RuleEditor({
   return (
     <>
       <Failure of={stored} />
-      {applied !== "" && draft === undefined && <Notice tone="good">{applied}</Notice>}
+      {applied && draft === undefined && <Applied applied={applied} />}
       {draft && draft.version < version && !isAsking && (
         <Notice tone="warn">
           Somebody else has stored version {version} since you began; see the history.{" "}
@@ -114,24 +121,14 @@ export function RuleEditor({
   );
 }
 
-/** What a command has printed. */
-export function Output({
-  printed,
-  label,
-  otherwise = "",
-}: {
-  printed: Printed;
-  label: string;
-  otherwise?: string;
-}): VNode {
-  const { output, notes, isFailed } = printed;
+function Applied({ applied }: { applied: AppliedFile }): VNode {
+  const { namespace, version, cutoverMillis, isWritten } = applied;
+  if (!isWritten || cutoverMillis === undefined)
+    return <Notice tone="info">No rule differs, so nothing was stored.</Notice>;
   return (
-    <>
-      {output !== "" && <Lines label={label} text={output} />}
-      {(notes || (output === "" && otherwise)) && (
-        <Notice tone={isFailed ? "bad" : "info"}>{notes || otherwise}</Notice>
-      )}
-    </>
+    <Notice tone="good">
+      Namespace "{namespace}" is at version {version}. Cut-over: <Ago millis={cutoverMillis} />.
+    </Notice>
   );
 }
 
@@ -190,11 +187,11 @@ function Code({ text, isReadOnly, problems, onInput }: CodeProps): VNode {
   );
 }
 
-/** Explain and dry run, by the rules in the editor. */
+/** Explains series, or makes a dry run, with the rules in the editor. */
 function Trial({ namespace, text }: Edited): VNode {
   const [series, setSeries] = useState("");
   const files = useRef<HTMLInputElement>(null);
-  const action = useAction<Printed>();
+  const action = useAction<DryRunResult | readonly SeriesExplanation[]>();
   const explain = (): void => action.run(() => post("rules/explain", { namespace, text, series }));
   const dryRun = (): void =>
     action.run(async () => {
@@ -237,7 +234,15 @@ function Trial({ namespace, text }: Edited): VNode {
           <button onClick={dryRun}>Dry run</button>
         </div>
         <Failure of={action} />
-        {action.result && <Output printed={action.result} label="Result" />}
+        {action.result && (
+          <div class="stack" role="group" aria-label="Result">
+            {"series" in action.result ? (
+              <DryRun result={action.result} />
+            ) : (
+              action.result.map((each) => <Explanation explanation={each} />)
+            )}
+          </div>
+        )}
       </div>
     </Card>
   );
@@ -245,24 +250,17 @@ function Trial({ namespace, text }: Edited): VNode {
 
 /** Shows what would change, and applies it. */
 function Review(
-  props: Edited & { version: number; onDone: (notes: string) => void; onClose: () => void },
+  props: Edited & { version: number; onDone: (applied: AppliedFile) => void; onClose: () => void },
 ): VNode {
   const { namespace, text, version, onDone, onClose } = props;
-  const preview = useAction<Printed>();
+  const preview = useAction<AppliedFile>();
   const action = useAction();
   useEffect(() => preview.run(() => post("rules/preview", { namespace, text })), []);
   const apply = (reason: string): void =>
     action.run(async () => {
-      const { isFailed, notes } = await post<Printed>("rules/apply", {
-        namespace,
-        text,
-        version,
-        reason,
-      });
-      if (isFailed) throw new Error(notes);
-      onDone(notes);
+      onDone(await post<AppliedFile>("rules/apply", { namespace, text, version, reason }));
     });
-  const isBusy = action.isBusy || preview.result?.isFailed !== false;
+  const isBusy = action.isBusy || preview.result === undefined;
   return (
     <Ask
       title={`Apply to ${namespace}?`}
@@ -271,7 +269,7 @@ function Review(
       onYes={(field) => apply(field("reason"))}
       onClose={onClose}
     >
-      {preview.result && <Output printed={preview.result} label="Changes" />}
+      {preview.result && <Preview preview={preview.result} />}
       <label>
         Reason
         <input name="reason" />

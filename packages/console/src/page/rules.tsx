@@ -1,19 +1,19 @@
 /** The page "Rules": a namespace with its views. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { AggregatorView, NamespaceSummary, Printed, RuleChange } from "../api.ts";
+import type { AggregatorView, ChangedRule, NamespaceSummary, RuleChange } from "../api.ts";
 import { numberText } from "./format.ts";
 import { useAction, useLive } from "./live.ts";
 import { Ago, Ask, Badge, Card, Empty, Heading, Loaded, Table, Tabs } from "./parts.tsx";
 import type { Place } from "./place.ts";
 import { post, withQuery } from "./requests.ts";
 import { RuleCosts } from "./rule-costs.tsx";
-import { Output, RuleEditor } from "./rule-editor.tsx";
+import { RuleEditor } from "./rule-editor.tsx";
+import { Changes } from "./rule-results.tsx";
 
 const views = { "": "Editor", savings: "Savings", history: "History", aggregators: "Aggregators" };
 const signs = { add: "+", change: "~", delete: "−" } as const;
 
-/** See the head of the file. */
 export function RulesPage({ place }: { place: Place }): VNode {
   const live = useLive<readonly NamespaceSummary[]>("rules");
   const [namespace, view] = [place.get("namespace") || "default", place.get("view")];
@@ -82,12 +82,7 @@ function History({ place, namespace, version, onChange }: HistoryProps): VNode {
   const action = useAction();
   const rollBack = (reason: string): void =>
     action.run(async () => {
-      const { isFailed, notes } = await post<Printed>("rules/rollback", {
-        namespace,
-        ...target,
-        reason,
-      });
-      if (isFailed) throw new Error(notes);
+      await post("rules/rollback", { namespace, ...target, reason });
       setTarget(undefined);
       onChange();
     });
@@ -165,13 +160,11 @@ function History({ place, namespace, version, onChange }: HistoryProps): VNode {
 }
 
 function Difference(versions: { namespace: string; from: number; to: number }): VNode {
-  const live = useLive<Printed>(withQuery("rules/difference", versions), {
+  const live = useLive<readonly ChangedRule[]>(withQuery("rules/difference", versions), {
     pauseMillis: 3_600_000,
   });
   return (
-    <Loaded live={live}>
-      {(printed) => <Output printed={printed} label="Difference" otherwise="No rule differs." />}
-    </Loaded>
+    <Loaded live={live}>{(changes) => <Changes changes={changes} label="Difference" />}</Loaded>
   );
 }
 

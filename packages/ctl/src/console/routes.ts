@@ -1,8 +1,5 @@
 /** All that the console serves. Its page is `@quorate/console`. */
-import { mkdtemp, rm } from "node:fs/promises";
 import type { IncomingMessage } from "node:http";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type Client, EtcdError, ServerError, TransportError } from "@quorate/client";
 import {
@@ -18,17 +15,18 @@ import {
   type RouteTable,
   siteRoutes,
 } from "@quorate/http";
-import { codeOf, noopLogger } from "@quorate/platform";
+import { statusOfRuleError } from "@quorate/operations/api";
+import { codeOf, messageOf, noopLogger } from "@quorate/platform";
 import { CatalogError } from "@quorate/registry";
 import { z } from "zod";
 import type { Context } from "../program/context.ts";
+import { tlsOf } from "../program/tls.ts";
 import { Catalogs } from "./catalogs.ts";
 import { clusterRoutes } from "./cluster.ts";
 import { endpoints } from "./endpoint.ts";
 import { keyRoutes } from "./keys.ts";
 import { queueRoutes } from "./queues.ts";
 import { RuleRoutes } from "./rules.ts";
-import { Commands } from "./run-command.ts";
 import { serviceRoutes } from "./services.ts";
 import { visitors } from "./visitor.ts";
 
@@ -50,13 +48,10 @@ export async function createConsole(
   connectFor?: (request: IncomingMessage) => Client,
 ): Promise<WebConsole> {
   const { siteFolder } = await import("@quorate/console");
-  const [site, folder] = await Promise.all([
-    siteRoutes(fileURLToPath(siteFolder)),
-    mkdtemp(join(tmpdir(), "quorate-")),
-  ]);
+  const site = await siteRoutes(fileURLToPath(siteFolder));
   const closed = new AbortController();
   const catalogs = new Catalogs(own);
-  const commands = new Commands(context);
+  const tls = () => tlsOf({ ...context.globals, cert: undefined, key: undefined });
   const made = endpoints(visitors(own, connectFor));
   const api: RouteTable = {
     root: "/console/api",
@@ -64,7 +59,7 @@ export async function createConsole(
       signInRoute(own),
       ...serviceRoutes(made, catalogs),
       ...queueRoutes(made),
-      ...new RuleRoutes(commands, folder, closed.signal).routes(made),
+      ...new RuleRoutes({ tls, now: context.now, signal: closed.signal }).routes(made),
       ...keyRoutes(made),
       ...clusterRoutes(made, context),
     ],
@@ -91,10 +86,10 @@ export async function createConsole(
       guard,
       logger,
     }),
-    async [Symbol.asyncDispose]() {
+    [Symbol.asyncDispose]() {
       closed.abort();
       catalogs[Symbol.dispose]();
-      await rm(folder, { recursive: true, force: true });
+      return Promise.resolve();
     },
   };
 }
@@ -122,6 +117,8 @@ function signInRoute(own: Client): Route {
 
 function describe(error: unknown): HttpError | undefined {
   if (error instanceof CatalogError) return new HttpError(409, error.message);
+  const status = statusOfRuleError(error);
+  if (status !== undefined) return new HttpError(status, messageOf(error));
   if (!(error instanceof EtcdError)) return undefined;
   const reason = error.message.replace(/^\/\S+ failed: /, "");
   const isAway = error instanceof TransportError || /leader|timeout/.test(error.code);

@@ -1,228 +1,233 @@
-/** The page "Rules". */
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
-import type { Costs, Printed, RuleText } from "@quorate/console";
+/** The routes of the page "Rules". The editor holds a whole namespace, so every change prunes. */
+import type { ConnectionOptions } from "node:tls";
+import type { Costs, RuleText } from "@quorate/console/internal";
 import { HttpError, type Route } from "@quorate/http";
-import { toFields } from "@quorate/platform";
-import { parseRules, RuleDocumentError } from "@quorate/rules";
+import type { DryRunRequest, DryRunResult, SeriesExplanation } from "@quorate/operations/advice";
+import {
+  findInstances,
+  flattenReport,
+  readInstanceStatus,
+  readOverview,
+} from "@quorate/operations/aggregators";
+import {
+  applyFile,
+  changedRules,
+  type ChangeRequest,
+  checkNamespaceRules,
+  diffVersions,
+  findNamespace,
+  listNamespaces,
+  parseNamespaceRules,
+  planRollback,
+  readStoredRules,
+  rollBack,
+  ruleHistory,
+  ruleText,
+} from "@quorate/operations/rules";
+import { type TextSource, textSource } from "@quorate/operations/series";
+import { RuleStore } from "@quorate/rule-store";
+import { MetricError, parseMetric } from "@quorate/rules";
 import { z } from "zod";
+import { ArrivalSampler, type SamplingState } from "./arrival-sampler.ts";
 import { type Endpoints, wholeNumber } from "./endpoint.ts";
-import type { Commands } from "./run-command.ts";
-import { type Heard, Traffic } from "./traffic.ts";
-import type { Visitor } from "./visitor.ts";
+import { userOf, type Visitor } from "./visitor.ts";
+
+/** Options of {@link RuleRoutes}. */
+export interface RuleRouteOptions {
+  /** The CAs for requests to aggregators. A visitor must not get to use the console's own certificate. */
+  readonly tls: () => Promise<ConnectionOptions | undefined>;
+  /** The current Unix time in milliseconds. */
+  readonly now: () => number;
+  /** Fires when the console closes. */
+  readonly signal: AbortSignal;
+}
 
 const edited = z.object({ namespace: z.string().min(1), text: z.string() });
 const change = { version: z.int().min(0), reason: z.string() };
-const tried = edited.extend({
-  /** One a line; without any, those that arrive at an aggregator. */
-  series: z.string(),
+const explained = edited.extend({ series: z.string() });
+const tried = explained.extend({
   dashboards: z.array(z.object({ name: z.string(), text: z.string() })).max(200),
 });
+const rollback = z.object({ namespace: z.string(), to: z.int(), ...change });
 
-const listed = z.array(z.object({ namespace: z.string(), version: z.number() }));
-const counted = z.object({
-  series: z.number(),
-  metrics: z.array(
-    z.object({
-      name: z.string(),
-      series: z.number(),
-      removals: z.array(z.object({ without: z.array(z.string()), saved: z.number() })),
-    }),
-  ),
-});
-const predicted = z.object({
-  series: z.object({ after: z.number() }),
-  rules: z.array(z.object({ name: z.string(), matches: z.number(), makes: z.number() })),
-});
-
-type Figures = Omit<Costs, keyof Heard>;
+type Figures = Omit<Costs, keyof SamplingState>;
 
 const noFigures: Figures = { series: 0, stored: 0, metrics: [], rules: [] };
+const shownMetrics = 15;
+const shownIds = 20;
+const maxExplainedSeries = 100;
 
-/** Its routes are commands of `quoratectl rules`. The editor holds a whole namespace, so changes prune. */
+/** The planner and the PromQL parser would delay the first page, so they load on first use. */
+const loadAdvice = () => import("@quorate/operations/advice");
+
 export class RuleRoutes {
-  readonly #commands: Commands;
-  readonly #folder: string;
-  readonly #traffic: Traffic;
-  /** The last ones, and of which series and rules they are. */
-  #figures: { readonly of: string; readonly figures: Figures } | undefined;
+  readonly #options: RuleRouteOptions;
+  readonly #sampler: ArrivalSampler;
+  /** The figures computed last, under a key that identifies their series and rule versions. */
+  #cached: { readonly key: string; readonly figures: Figures } | undefined;
 
-  /** @param folder - For its files. Whoever made it removes it. */
-  constructor(commands: Commands, folder: string, signal: AbortSignal) {
-    this.#commands = commands;
-    this.#folder = folder;
-    this.#traffic = new Traffic(folder, signal);
+  constructor(options: RuleRouteOptions) {
+    this.#options = options;
+    this.#sampler = new ArrivalSampler(options);
   }
 
   routes({ get, post }: Endpoints): readonly Route[] {
-    const commands = this.#commands;
-    const applied = ({ namespace, text }: z.infer<typeof edited>, flags: object) => ({
-      command: "rules apply",
-      flags: { file: "-", namespace, prune: true as const, ...flags },
-      input: ownText({ namespace, text }),
-    });
     return [
-      get("/rules", (visitor) => this.#namespaces(visitor)),
-      get("/rules/text", (visitor, query) => this.#text(visitor, query("namespace"))),
-      get("/rules/history", (visitor, query) =>
-        commands.read(visitor, { command: "rules history", operands: [query("namespace")] }),
-      ),
-      get("/rules/difference", (visitor, query) => {
-        const [from, to] = [query("from"), query("to")].map(wholeNumber);
-        const flags = { namespace: query("namespace"), from, to };
-        return commands.print(visitor, { command: "rules diff", flags });
+      get("/rules", (visitor) => listNamespaces(storeOf(visitor))),
+      get("/rules/text", (visitor, query) => textOf(visitor, query("namespace"))),
+      get("/rules/history", (visitor, query) => ruleHistory(storeOf(visitor), query("namespace"))),
+      get("/rules/difference", async (visitor, query) => {
+        const versions = { from: wholeNumber(query("from")), to: wholeNumber(query("to")) };
+        return changedRules(await diffVersions(storeOf(visitor), query("namespace"), versions));
       }),
       get("/rules/costs", (visitor, query) => this.#costs(visitor, query("namespace"))),
-      post("/rules/listen", z.object({}), async (visitor) => {
-        await this.#traffic.heard(commands.contextOf(visitor), true);
+      post("/rules/listen", z.object({}), async ({ client }) => {
+        await this.#sampler.sample(client, { restarts: true });
       }),
-      post("/rules/validate", edited, async (visitor, body) => {
-        const message = whyForeign(body);
-        if (message !== undefined) return [{ severity: "error", message }];
-        const files = await commands.read(visitor, {
-          command: "rules validate",
-          operands: ["-"],
-          input: body.text,
-        });
-        return Array.isArray(files) ? toFields(files[0])["problems"] : [];
-      }),
-      post("/rules/explain", edited.extend({ series: z.string() }), (visitor, body) => {
-        const operands = body.series.split("\n").filter((line) => line.trim() !== "");
-        if (operands.length === 0)
-          throw new HttpError(400, 'Expected a series, such as up{job="web"}');
-        const flags = { file: "-", namespace: body.namespace };
-        return commands.print(visitor, {
-          command: "rules explain",
-          flags,
-          operands,
-          input: ownText(body),
-        });
-      }),
-      post("/rules/dry-run", tried, (visitor, body) => this.#dryRun(visitor, body)),
-      post("/rules/preview", edited, (visitor, body) =>
-        commands.print(visitor, applied(body, { "dry-run": true })),
+      post("/rules/validate", edited, (_visitor, { namespace, text }) =>
+        Promise.resolve(checkNamespaceRules(namespace, text).problems),
       ),
-      post("/rules/apply", edited.extend(change), (visitor, body) =>
-        commands.print(visitor, applied(body, { reason: body.reason, "if-version": body.version })),
-      ),
+      post("/rules/explain", explained, (_visitor, body) => this.#explain(body)),
+      post("/rules/dry-run", tried, (visitor, body) => this.#try(visitor, body)),
+      post("/rules/preview", edited, async (visitor, { namespace, text }) => {
+        const options = { ...(await this.#change(visitor, "")), prune: true, isPreview: true };
+        return await applyFile(storeOf(visitor), parseNamespaceRules(namespace, text), options);
+      }),
       post(
-        "/rules/rollback",
-        z.object({ namespace: z.string(), to: z.int(), ...change }),
-        (visitor, body) => {
-          const flags = {
-            to: body.to,
-            reason: body.reason || undefined,
-            "if-version": body.version,
+        "/rules/apply",
+        edited.extend(change),
+        async (visitor, { namespace, text, version, reason }) => {
+          const options = {
+            ...(await this.#change(visitor, reason)),
+            prune: true,
+            ifVersion: version,
           };
-          return commands.print(visitor, {
-            command: "rules rollback",
-            flags,
-            operands: [body.namespace],
-          });
+          return await applyFile(storeOf(visitor), parseNamespaceRules(namespace, text), options);
         },
       ),
-      get("/aggregators", (visitor) => commands.read(visitor, { command: "aggregator status" })),
+      post("/rules/rollback", rollback, async (visitor, { namespace, to, version, reason }) => {
+        const store = storeOf(visitor);
+        const plan = await planRollback(store, namespace, { to, ifVersion: version });
+        return await rollBack(store, plan, await this.#change(visitor, reason));
+      }),
+      get("/aggregators", async ({ client }) => {
+        const options = { tls: await this.#options.tls(), signal: this.#options.signal };
+        const { instances } = await readOverview(await findInstances(client), options);
+        return instances.map(flattenReport);
+      }),
     ];
   }
 
-  async #namespaces(visitor: Visitor): Promise<z.infer<typeof listed>> {
-    return listed.parse(await this.#commands.read(visitor, { command: "rules list" }));
+  async #change(visitor: Visitor, reason: string): Promise<ChangeRequest> {
+    const author = (await userOf(visitor))?.name ?? "console";
+    return { author, reason: reason || undefined, nowMillis: this.#options.now() };
   }
 
-  /** The version is read first: if the text is newer, a change is refused, and nothing is lost. */
-  async #text(visitor: Visitor, namespace: string): Promise<RuleText> {
-    const found = (await this.#namespaces(visitor)).find((each) => each.namespace === namespace);
-    if (found === undefined) return { text: "", version: 0 };
-    const got = await this.#commands.print(visitor, {
-      command: "rules get",
-      operands: [namespace],
-    });
-    if (got.isFailed) throw new HttpError(400, got.notes);
-    return { text: got.output, version: found.version };
+  async #explain({
+    namespace,
+    text,
+    series,
+  }: z.infer<typeof explained>): Promise<readonly SeriesExplanation[]> {
+    const lines = series.split("\n").filter((line) => !/^\s*(#|$)/.test(line));
+    if (lines.length === 0 || lines.length > maxExplainedSeries)
+      throw new HttpError(400, `Expected 1 to ${maxExplainedSeries} series, such as up{job="web"}`);
+    const { aggregatorSettings, compileFiles, explainSeries } = await loadAdvice();
+    const source = compileFiles([parseNamespaceRules(namespace, text)]);
+    const [settings, atMillis] = [await aggregatorSettings({}), this.#options.now()];
+    try {
+      return lines.map((line) => {
+        const metric = parseMetric(line);
+        // The aggregator does not ingest M3's ids.
+        const isForM3 = metric.scheme.kind === "m3";
+        return explainSeries(source, {
+          metric,
+          namespace,
+          atMillis,
+          ...(!isForM3 && { settings }),
+        });
+      });
+    } catch (error) {
+      throw error instanceof MetricError ? new HttpError(400, error.message) : error;
+    }
   }
 
+  /** The figures of the view "Savings"; null if no aggregator runs. */
   async #costs(visitor: Visitor, namespace: string): Promise<Costs | null> {
-    const heard = await this.#traffic.heard(this.#commands.contextOf(visitor));
-    if (heard === undefined) return null;
-    const { path, ...state } = heard;
-    if (path === undefined) return { ...state, ...noFigures };
-    const of = JSON.stringify([path, namespace, await this.#namespaces(visitor)]);
-    if (this.#figures?.of === of) return { ...state, ...this.#figures.figures };
-    const top = await this.#commands.read(visitor, {
-      command: "rules top",
-      flags: { series: path, count: 15 },
-    });
-    const unchanged = await this.#commands.read(visitor, {
-      command: "rules dry-run",
-      flags: { file: "-", series: path },
-      input: JSON.stringify({ namespace, rules: [] }),
-    });
-    const { series, rules } = predicted.parse(unchanged);
-    const figures = { ...counted.parse(top), stored: series.after, rules };
-    this.#figures = { of, figures };
+    const sample = await this.#sampler.sample(visitor.client);
+    if (sample === undefined) return null;
+    const { series, state } = sample;
+    if (series === undefined) return { ...state, ...noFigures };
+    const key = JSON.stringify([series.id, namespace, await listNamespaces(storeOf(visitor))]);
+    if (this.#cached?.key === key) return { ...state, ...this.#cached.figures };
+    const { topMetrics } = await loadAdvice();
+    const top = await topMetrics({ texts: [series] }, shownMetrics);
+    // A dry run of no change counts the series of each stored rule.
+    const files = [{ namespace, rules: {}, text: undefined }];
+    const { series: counts, rules } = await this.#dryRun(visitor, series, { files, prune: false });
+    const figures = { series: top.series, metrics: top.metrics, stored: counts.after, rules };
+    this.#cached = { key, figures };
     return { ...state, ...figures };
   }
 
-  async #dryRun(visitor: Visitor, body: z.infer<typeof tried>): Promise<Printed> {
+  /** A dry run of the editor's rules, on the typed series or else on those that arrive at an aggregator. */
+  async #try(visitor: Visitor, body: z.infer<typeof tried>): Promise<DryRunResult> {
+    const files = [parseNamespaceRules(body.namespace, body.text)];
     const isTyped = body.series.trim() !== "";
-    const heard = isTyped
-      ? undefined
-      : await this.#traffic.heard(this.#commands.contextOf(visitor));
-    if (!isTyped && heard?.path === undefined) {
+    const sample = isTyped ? undefined : await this.#sampler.sample(visitor.client);
+    const series = isTyped ? textSource("series", body.series) : sample?.series;
+    if (series === undefined) {
       const why =
-        heard === undefined ? "No aggregator runs" : (heard.problem ?? "No series has arrived yet");
+        sample === undefined
+          ? "No aggregator runs"
+          : (sample.state.problem ?? "No series has arrived yet");
       throw new HttpError(409, `${why}. Paste some series, or a page of /metrics.`);
     }
-    const folder = await mkdtemp(join(this.#folder, "dry-run-"));
-    const dashboards = await mkdtemp(join(folder, "dashboards-"));
-    try {
-      await writeFile(join(folder, "series"), body.series);
-      for (const [index, { name, text }] of body.dashboards.entries())
-        await writeFile(
-          join(dashboards, `${index + 1}-${name.replace(/[^\w.-]/g, "_").slice(-99)}`),
-          text,
-        );
-      const flags = {
-        file: "-",
-        namespace: body.namespace,
-        prune: true as const,
-        series: heard?.path ?? join(folder, "series"),
-        expressions: body.dashboards.length > 0 ? dashboards : undefined,
-      };
-      const printed = await this.#commands.print(visitor, {
-        command: "rules dry-run",
-        flags,
-        input: ownText(body),
-      });
-      const gap =
-        heard?.isListening === true ? "Not all series may have arrived yet." : heard?.problem;
-      const withoutPaths = (text: string): string =>
-        text.replaceAll(`${dashboards}/`, "").replaceAll(`${folder}/`, "");
-      const notes = withoutPaths([gap ?? "", printed.notes].join("\n")).trim();
-      return { ...printed, output: withoutPaths(printed.output), notes };
-    } finally {
-      await rm(folder, { recursive: true, force: true });
-    }
+    const { parseExpressions } = await loadAdvice();
+    const expressions =
+      body.dashboards.length > 0 ? await parseExpressions(body.dashboards) : undefined;
+    const result = await this.#dryRun(visitor, series, { files, prune: true, expressions });
+    const gap =
+      sample?.state.isListening === true
+        ? "Not all series may have arrived yet."
+        : sample?.state.problem;
+    const missing = gap === undefined ? [] : [{ kind: "missing-series" as const, message: gap }];
+    return { ...result, unchecked: [...missing, ...result.unchecked] };
+  }
+
+  async #dryRun(
+    visitor: Visitor,
+    series: TextSource,
+    request: Pick<DryRunRequest, "files" | "prune" | "expressions">,
+  ): Promise<DryRunResult> {
+    const { aggregatorSettings, dryRun } = await loadAdvice();
+    const { tls, now, signal } = this.#options;
+    const store = storeOf(visitor);
+    const settings = await aggregatorSettings(
+      {},
+      {
+        urls: async () => (await findInstances(visitor.client)).instances.map(({ url }) => url),
+        statusOf: async (url) => await readInstanceStatus(url, { tls: await tls(), signal }),
+        signal,
+      },
+    );
+    return await dryRun({
+      ...request,
+      stored: await readStoredRules(store),
+      validation: store.validation,
+      settings,
+      sources: { texts: [series] },
+      maxIds: shownIds,
+      nowMillis: now(),
+    });
   }
 }
 
-/** @throws {@link HttpError} 400 if the text names another namespace, whose rules would replace these. */
-function ownText(body: z.infer<typeof edited>): string {
-  const why = whyForeign(body);
-  if (why !== undefined) throw new HttpError(400, why);
-  return body.text;
+function storeOf({ client }: Visitor): RuleStore {
+  return new RuleStore(client);
 }
 
-function whyForeign({ namespace, text }: z.infer<typeof edited>): string | undefined {
-  try {
-    const other = parseRules(Buffer.from(text))
-      .map((document) => document.namespace ?? namespace)
-      .find((name) => name !== namespace);
-    if (other === undefined) return undefined;
-    return `The text names the namespace "${other}", but the editor holds "${namespace}". Change that name, or use "quoratectl rules apply"`;
-  } catch (error) {
-    // The command says what is wrong, and where.
-    if (error instanceof RuleDocumentError) return undefined;
-    throw error;
-  }
+async function textOf(visitor: Visitor, namespace: string): Promise<RuleText> {
+  const stored = await findNamespace(storeOf(visitor), namespace);
+  if (stored === undefined || stored.ruleSet.tombstoned) return { text: "", version: 0 };
+  return { text: ruleText(stored), version: stored.version };
 }

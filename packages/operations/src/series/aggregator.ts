@@ -17,6 +17,22 @@ export async function readArrivals(
   listenMillis: number,
   series: SeriesCollector,
 ): Promise<void> {
+  const { origin } = new URL(source.url);
+  const text = await openArrivals(source, listenMillis);
+  try {
+    const isWhole = await readSeriesText(origin, text, series);
+    if (!isWhole && !series.isFull) series.gaps.add(`The list of ${origin} has no end.`);
+  } catch (error) {
+    if (!source.signal.aborted) throw error;
+    series.gaps.add(`The list of ${origin} was interrupted.`);
+  }
+}
+
+/** Requests an aggregator's `/arrivals`, and streams the text. @throws {@link OperationError} */
+export async function openArrivals(
+  source: RemoteSource,
+  listenMillis: number,
+): Promise<AsyncIterable<string>> {
   const seconds = String(listenMillis / 1_000);
   const request = requestTo(source, "arrivals", [["seconds", seconds]], listenMillis + extraMillis);
   const { origin } = request.url;
@@ -29,11 +45,5 @@ export async function readArrivals(
       : `it responds with ${status}, expected an aggregator of this release`;
     throw new OperationError("bad-response", `Cannot read series from ${origin}: ${problem}`);
   }
-  try {
-    const isWhole = await readSeriesText(origin, text, series);
-    if (!isWhole && !series.isFull) series.gaps.add(`The list of ${origin} has no end.`);
-  } catch (error) {
-    if (!source.signal.aborted) throw error;
-    series.gaps.add(`The list of ${origin} was interrupted.`);
-  }
+  return text;
 }

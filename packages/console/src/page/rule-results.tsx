@@ -1,0 +1,289 @@
+/** Renders the results of operations on rules: changes, explanations and dry runs. */
+import type { VNode } from "preact";
+import type { AppliedFile, ChangedRule, DryRunResult, SeriesExplanation } from "../api.ts";
+import { counted, numberText } from "./format.ts";
+import { Badge, Figure, Notice, Table } from "./parts.tsx";
+
+const operations = {
+  add: ["good", "new"],
+  change: ["warn", "changed"],
+  delete: ["bad", "deleted"],
+} as const;
+const shownRows = 200;
+
+/** A table of the rules that differ between two states. */
+export function Changes({
+  changes,
+  label,
+}: {
+  changes: readonly ChangedRule[];
+  label: string;
+}): VNode {
+  if (changes.length === 0) return <Notice tone="info">No rule differs.</Notice>;
+  const text = (value: unknown): string => (value === undefined ? "none" : JSON.stringify(value));
+  return (
+    <>
+      <Table label={label} columns={["Change", "Rule", "Details"]}>
+        {changes.slice(0, shownRows).map(({ op, kind, name, filter, description, fields }) => (
+          <tr>
+            <td>
+              <Badge tone={operations[op][0]}>{operations[op][1]}</Badge>
+            </td>
+            <td class="wide">
+              {name}
+              <div class="quiet">{kind} rule</div>
+            </td>
+            <td class="wide">
+              {op === "change" ? (
+                fields.map(({ path, before, after }) => (
+                  <div>
+                    {path}: <code>{text(before)}</code> → <code>{text(after)}</code>
+                  </div>
+                ))
+              ) : (
+                <>
+                  <code>{filter}</code>
+                  <div>{description}</div>
+                </>
+              )}
+            </td>
+          </tr>
+        ))}
+      </Table>
+      <More count={changes.length - shownRows} noun="more rule" />
+    </>
+  );
+}
+
+/** What applying the editor's rules would change, with its side effects. */
+export function Preview({
+  preview: { isNew, namespace, changes, sideEffects },
+}: {
+  preview: AppliedFile;
+}): VNode {
+  return (
+    <>
+      {isNew && <Notice tone="info">This creates the namespace "{namespace}".</Notice>}
+      <Changes changes={changes} label="Changes" />
+      {sideEffects.map(({ kind, message }) => (
+        <Notice tone={kind === "ignored-by-m3" ? "info" : "warn"}>{message}</Notice>
+      ))}
+    </>
+  );
+}
+
+/** The outputs of one series, and the rules that match it or almost do. */
+export function Explanation({ explanation }: { explanation: SeriesExplanation }): VNode {
+  const { id, namespace, aggregator, m3, rules } = explanation;
+  const isKept = aggregator?.isPassedThrough ?? !m3.match.dropped;
+  const kept = aggregator
+    ? "passed through, with --originals send"
+    : `stored: ${m3.pipelines.join("; ")}`;
+  const outputs =
+    aggregator?.outputs ?? m3.rollups.map((each) => ({ id: each.id, meaning: each.pipeline }));
+  return (
+    <Table
+      label={`Explanation of ${id}`}
+      columns={["Outcome", `Series in namespace "${namespace}"`]}
+    >
+      <tr>
+        <td>
+          <Badge tone={isKept ? "plain" : "warn"}>input</Badge>
+        </td>
+        <td class="wide">
+          <code>{id}</code>
+          <div class="quiet">{isKept ? kept : "dropped"}</div>
+        </td>
+      </tr>
+      {outputs.map((output) => (
+        <tr>
+          <td>
+            <Badge tone="info">output</Badge>
+          </td>
+          <td class="wide">
+            <code>{output.id}</code>
+            <div class="quiet">{output.meaning}</div>
+          </td>
+        </tr>
+      ))}
+      {rules.map(({ kind, name, filter, outcome, reasons }) => (
+        <tr>
+          <td>
+            <Badge tone={outcome === "matches" ? "good" : "warn"}>{outcome}</Badge>
+          </td>
+          <td class="wide">
+            {`${kind} rule "${name}"`} <code>{filter}</code>
+            <div class="quiet">{reasons.join("; ")}</div>
+          </td>
+        </tr>
+      ))}
+      {rules.length === 0 && (
+        <tr>
+          <td colSpan={2} class="quiet">
+            No rule matches, nor almost.
+          </td>
+        </tr>
+      )}
+    </Table>
+  );
+}
+
+/** The result of a dry run: totals first, then what needs attention, then the details. */
+export function DryRun({ result }: { result: DryRunResult }): VNode {
+  const { series, expressions, rules } = result;
+  const broken = expressions?.broken ?? [];
+  return (
+    <>
+      <div class="figures">
+        <Figure name="series are stored now">{numberText(series.before)}</Figure>
+        <Figure name="would be stored" tone={series.after > series.before ? "warn" : "good"}>
+          {numberText(series.after)}
+        </Figure>
+        {expressions && (
+          <Figure
+            name={`of ${counted(expressions.affected, "expression")} on these series would break`}
+            tone={broken.length > 0 ? "bad" : "good"}
+          >
+            {numberText(broken.length)}
+          </Figure>
+        )}
+      </div>
+      {remarksOf(result).map(([tone, message]) => (
+        <Notice tone={tone}>{message}</Notice>
+      ))}
+      {expressions && <Expressions report={expressions} />}
+      <SeriesChanges result={result} />
+      {rules.length > 0 && (
+        <Table label="Series of each rule" columns={["Rule", ">Input series", ">Output series"]}>
+          {rules.slice(0, shownRows).map(({ namespace, kind, name, matches, matched, makes }) => (
+            <tr>
+              <td class="wide">
+                {name} {matches === 0 && <Badge tone="warn">matches nothing</Badge>}
+                {!result.namespaces.includes(namespace) && (
+                  <div class="quiet">
+                    in "{namespace}"; matches {numberText(matched)} series now
+                  </div>
+                )}
+              </td>
+              <td class="number">{numberText(matches)}</td>
+              <td class="number">{numberText(kind === "mapping" ? undefined : makes)}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
+      <More count={rules.length - shownRows} noun="more rule" />
+    </>
+  );
+}
+
+function remarksOf(result: DryRunResult): readonly (readonly ["bad" | "warn" | "info", string])[] {
+  const { series, aggregator, colliding, bucketed, warnings, unchecked } = result;
+  const when = (isShown: boolean, tone: "bad" | "warn" | "info", message: string) =>
+    isShown ? [[tone, message] as const] : [];
+  const policies = aggregator.storagePolicies.join(", ");
+  return [
+    ...when(
+      colliding.count > 0,
+      "bad",
+      `${numberText(colliding.count)} series would collide with an input or another rule's output. Drop the inputs, or give the outputs another name.`,
+    ),
+    ...warnings.map(({ message }) => ["warn", message] as const),
+    ...when(
+      series.overflowing > 0,
+      "warn",
+      `Limits put ${counted(series.overflowing, "output")} into overflow series.`,
+    ),
+    ...when(
+      bucketed.length > 0,
+      "info",
+      `More will arrive: each series of ${bucketed.join(", ")} becomes one for each bucket that has samples.`,
+    ),
+    ...when(
+      aggregator.isAssumed,
+      "info",
+      "The aggregator's settings are not known, so --originals send is assumed.",
+    ),
+    ...when(
+      aggregator.originals === "drop",
+      "info",
+      "With --originals drop only output series arrive, and none of the inputs.",
+    ),
+    ...when(
+      policies !== "",
+      "info",
+      `This is for a receiver that names no storage policies; others get only ${policies}.`,
+    ),
+    ...unchecked.slice(0, 20).map(({ message }) => ["info", `Not checked: ${message}`] as const),
+  ];
+}
+
+function Expressions({
+  report,
+}: {
+  report: NonNullable<DryRunResult["expressions"]>;
+}): VNode | null {
+  const starting = report.starting.map((each) => ({
+    ...each,
+    reasons: ["would begin to select series"],
+  }));
+  const rows = [...report.broken, ...starting];
+  if (rows.length === 0) return null;
+  return (
+    <>
+      <Table label="Affected expressions" columns={["Expression", "Effect"]}>
+        {rows.slice(0, shownRows).map(({ file, line, place, reasons }) => (
+          <tr>
+            <td class="wide">
+              {place}
+              <div class="quiet">{`${file}:${line}`}</div>
+            </td>
+            <td class="wide">
+              {reasons.map((reason) => (
+                <div>{reason}</div>
+              ))}
+            </td>
+          </tr>
+        ))}
+      </Table>
+      <More count={rows.length - shownRows} noun="more expression" />
+    </>
+  );
+}
+
+function SeriesChanges({ result }: { result: DryRunResult }): VNode | null {
+  const lists = (
+    [
+      ["bad", "collide", result.colliding],
+      ["warn", "vanish", result.vanishing],
+      ["good", "appear", result.appearing],
+    ] as const
+  ).filter(([, , { count }]) => count > 0);
+  if (lists.length === 0) return null;
+  return (
+    <Table label="Changed series" columns={["Effect", "Series"]}>
+      {lists.map(([tone, verb, { count, ids }]) => (
+        <tr>
+          <td>
+            <Badge tone={tone}>
+              {numberText(count)} {verb}
+            </Badge>
+          </td>
+          <td class="wide">
+            {ids.map((id) => (
+              <div>
+                <code>{id}</code>
+              </div>
+            ))}
+            {count > ids.length && (
+              <div class="quiet">and {numberText(count - ids.length)} more</div>
+            )}
+          </td>
+        </tr>
+      ))}
+    </Table>
+  );
+}
+
+function More({ count, noun }: { count: number; noun: string }): VNode | null {
+  return count > 0 ? <span class="quiet">and {counted(count, noun)}</span> : null;
+}

@@ -1,0 +1,1 @@
+export { statusOfRuleError } from "./errors.ts";
