@@ -16,7 +16,7 @@ interface Track {
   /** The timestamps and values of the samples that a range function can still need. */
   readonly times: number[];
   readonly values: number[];
-  /** These four fields mean the same as in `SeriesState`. */
+  /** The last sample and the counter's state, with the same meanings as in `SeriesState`. */
   lastMillis: number;
   lastValue: number;
   baseline: number;

@@ -41,12 +41,15 @@ class SampledIncreaseSum extends IncreaseSum {
   }
 }
 
-/** Like vmagent's `total`: the whole first value of a new series counts as an increase. */
+/** The sum for vmagent's `total`, in which the whole first value of a new series counts as an increase. */
 export class IncreaseSumWithFirst extends SampledIncreaseSum {
   static readonly firstValue = "always";
 }
 
-/** Like vmagent's `total_prometheus`: the first value of a new series is only the baseline. */
+/**
+ * The sum for vmagent's `total_prometheus`, in which the first value of a new series is only the
+ * baseline.
+ */
 export class IncreaseSumWithoutFirst extends SampledIncreaseSum {
   static readonly firstValue = "never";
 }

@@ -25,7 +25,7 @@ export class SampleStatistics implements Accumulator {
   }
 }
 
-/** Like {@link SampleStatistics}, but ignores NaN samples, as vmagent does. */
+/** Statistics over the samples in a window that are not NaN, as vmagent computes them. */
 export class NumberStatistics extends SampleStatistics {
   override add(value: number, weight: number, row: number, timestampMillis: number): void {
     if (!Number.isNaN(value)) super.add(value, weight, row, timestampMillis);

@@ -101,7 +101,7 @@ export class Binder {
     return true;
   }
 
-  /** Like {@link Binder.revalidate}, but does not change the binding. */
+  /** Checks a binding like {@link Binder.revalidate}, but does not change it. */
   isCurrent(binding: Binding, atMillis: number): boolean {
     return this.#scopeOf(binding, atMillis) !== undefined;
   }
@@ -116,7 +116,7 @@ export class Binder {
     return this.#current().selector.select(series, statedType, atMillis);
   }
 
-  /** Like {@link Binder.select}, but faster for the series that the index has just failed to find. */
+  /** A faster {@link Binder.select} for the series that the index has just failed to find. */
   selectNew(series: SeriesRef, statedType: SeriesType | undefined, atMillis: number): Selection {
     return this.#current().selector.select(series, statedType, atMillis, this.#index.missedLabels);
   }
