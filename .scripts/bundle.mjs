@@ -106,7 +106,13 @@ export async function bundleCommandLine() {
     target: "node20",
     format: "cjs",
     // They read files from their own folders; few commands need a member.
-    external: ["@grpc/grpc-js", "@quorate/console", "@quorate/snapshot", "snappy"],
+    external: [
+      "@grpc/grpc-js",
+      "@quorate/console",
+      "@quorate/operations/child",
+      "@quorate/snapshot",
+      "snappy",
+    ],
     supported: { "dynamic-import": false },
     banner: { js: "(function (require) {" },
     footer: { js: "})" },

@@ -4,12 +4,13 @@ import { connect } from "@quorate/client";
 import { createMemberMetrics } from "@quorate/telemetry";
 import type { Route, Router } from "@quorate/http";
 import { NodeClock, NodeFileSystem, noopLogger as logger } from "@quorate/platform";
-import { ruleApi, RuleStore } from "@quorate/rule-store";
+import { RuleStore } from "@quorate/rule-store";
 import { Agent, commandLine as agentLine } from "../../packages/agent/src/index.ts";
 import { AggregatorProcess } from "../../packages/aggregator/src/aggregator-process.ts";
 import { commandLine as aggregatorLine } from "../../packages/aggregator/src/options.ts";
 import { createConsole } from "../../packages/ctl/src/console/routes.ts";
 import type { Context } from "../../packages/ctl/src/program/context.ts";
+import { ruleRouter } from "../../packages/ctl/src/rules/serve.ts";
 import { commandLine as exporterLine } from "../../packages/exporter/src/standalone/exporter-options.ts";
 import { ExporterProcess } from "../../packages/exporter/src/standalone/exporter-process.ts";
 import type { RoutedMethod } from "../../packages/gateway/src/json/json-routes.ts";
@@ -51,7 +52,7 @@ export async function httpRoutes(): Promise<Readonly<Record<string, readonly Rou
     http: [...(server.listeners("request")[0] as Router).routes, ...pages.router.routes],
     metrics: (metricsServer.listeners("request")[0] as Router).routes,
     aggregator: new AggregatorProcess(aggregator.options, { client, files, logger }).routes,
-    rules: ruleApi(new RuleStore(client)).routes,
+    rules: ruleRouter(new RuleStore(client), guard).routes,
     exporter: new ExporterProcess(exporter.options, { client, clock: new NodeClock(), logger })
       .routes,
     agent: new Agent(agent.options, client, logger).routes,

@@ -14,6 +14,7 @@ import {
   type RouteTable,
   healthRoutes,
 } from "@quorate/http";
+import { aggregationRuleRoutes } from "@quorate/operations/api";
 import { type FileSystem, type Logger } from "@quorate/platform";
 import { Matcher, ruleRoutes, RuleStore, type RuleView } from "@quorate/rule-store";
 import { createApp } from "@quorate/http/express";
@@ -58,7 +59,7 @@ const nobody: ResultReceiver = { name: "nobody", send: () => Promise.resolve() }
 
 const notFound =
   "There is nothing here, expected /status, /results, /metrics, /livez, /readyz, POST /resign, " +
-  "samples at /api/v1/write, or rules at /r2/v1/namespaces";
+  "samples at /api/v1/write, or rules at /api/v1/rules/namespaces and /r2/v1/namespaces";
 
 /** One aggregator instance with its HTTP server, as `quorate-aggregator` runs it. */
 export class AggregatorProcess {
@@ -150,6 +151,7 @@ export class AggregatorProcess {
     const tables = [
       this.#ownRoutes(),
       ruleRoutes(new RuleStore(client)),
+      aggregationRuleRoutes(new RuleStore(client), { settings: options }),
       placementRoutes(new PlacementStore(client, { prefix: options.prefix })),
     ];
     const hot = { routes: inputs.routes() };

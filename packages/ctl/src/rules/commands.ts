@@ -18,12 +18,12 @@ import type { Context } from "../program/context.ts";
 const namespace = text({
   short: "n",
   placeholder: "NAME",
-  help: "namespace of the rules (default: that of the file, else default)",
+  help: "namespace of the rules (default: the one that the file names, else default)",
 });
 
 const environment = text({
   placeholder: "NAME",
-  help: "environment of M3 that the rules belong to (default default_env)",
+  help: "M3 environment that the rules belong to (default default_env)",
 });
 
 const file = text({
@@ -35,14 +35,16 @@ const file = text({
 const cutover = {
   at: parsed(parseInstant, instantForms, {
     placeholder: "TIME",
-    help: "when it takes effect: a date in UTC, or Unix milliseconds (default: soon)",
+    help: "when the change takes effect: a date in UTC, or Unix milliseconds (default: soon)",
   }),
-  in: duration({ help: "when it takes effect, from now" }),
+  in: duration({ help: "when the change takes effect, from now" }),
   scheduled: choice(["refuse", "replace", "keep"], {
     placeholder: "WHAT",
     help: "what to do if a rule has a later change already: refuse, replace or keep it",
   }),
-  "propagation-delay": duration({ help: "how long readers may take to learn of it (default 1m)" }),
+  "propagation-delay": duration({
+    help: "how long aggregators may take to see the change (default 1m)",
+  }),
 };
 
 const ifVersion = count({
@@ -52,31 +54,37 @@ const ifVersion = count({
 });
 
 const change = {
-  reason: text({ placeholder: "TEXT", help: "why, for the history" }),
-  author: text({ placeholder: "NAME", help: "who, for the history (default: your user name)" }),
+  reason: text({ placeholder: "TEXT", help: "reason for the change, shown in the history" }),
+  author: text({
+    placeholder: "NAME",
+    help: "author of the change, shown in the history (default: your user name)",
+  }),
   environment,
 };
 
 const sources = {
   series: texts({
     placeholder: "FILE",
-    help: "series, one a line, also in the format of /metrics; - is standard input",
+    help: "file with one series per line, or a copy of /metrics; - is standard input",
   }),
   prometheus: text({ placeholder: "URL", help: "read the live series of this Prometheus" }),
   aggregator: text({ placeholder: "URL", help: "read the series that arrive at this aggregator" }),
   "listen-remote-write": text({
     placeholder: "URL",
-    help: "receive series there, as a target of remote_write",
+    help: "listen on this URL for series sent by remote write",
   }),
   match: texts({
     placeholder: "SELECTOR",
-    help: 'only those, such as {job="web"}; can be repeated',
+    help: 'use only matching series, such as {job="web"}; can be repeated',
   }),
   for: duration({
     range: ["0", "24d"],
     help: "how long to wait for series to arrive; Ctrl-C ends it earlier (default 70s)",
   }),
-  limit: count({ placeholder: "COUNT", help: "most series to look at (default 2000000)" }),
+  limit: count({
+    placeholder: "COUNT",
+    help: "largest number of series to read (default 2000000)",
+  }),
   tenant: text({ placeholder: "NAME", help: "X-Scope-OrgID for --prometheus and --aggregator" }),
   "token-file": text({
     placeholder: "FILE",
@@ -87,19 +95,21 @@ const sources = {
 const aggregatorSettings = {
   originals: choice(["drop", "send"], {
     placeholder: "WHAT",
-    help: "drop or send, as the aggregator's flag (default: ask those that run, else send)",
+    help: "the aggregator's --originals: drop or send (default: ask running aggregators, else send)",
   }),
-  lateness: duration({ help: "as the aggregator's flag (default: ask those that run, else 15s)" }),
+  lateness: duration({
+    help: "the aggregator's --lateness (default: ask running aggregators, else 15s)",
+  }),
   prefix: text({
     placeholder: "PREFIX",
     help: "prefix of the aggregator's keys (default quorate-aggregator/)",
   }),
 };
 
-/** `quoratectl rules`: rules of metrics, as M3 keeps them in etcd. */
+/** `quoratectl rules`: aggregation rules, and M3's mapping and rollup rules. */
 export const rulesCommands: Group<Context> = {
   name: "rules",
-  summary: "rules of metrics: what is stored for how long, added up, or dropped",
+  summary: "metric rules: which series are aggregated or dropped",
   commands: [
     command({
       name: "list",
@@ -107,14 +117,14 @@ export const rulesCommands: Group<Context> = {
       operands: "[NAMESPACE]",
       examples: [
         ["rules list", "all namespaces"],
-        ["rules list web", "the rules of one"],
+        ["rules list web", "the rules of namespace web"],
       ],
       flags: { environment },
       load: async () => (await import("./list.ts")).list,
     }),
     command({
       name: "get",
-      summary: "print the rules of a namespace as a file that apply takes back",
+      summary: "print the rules of a namespace as a file for apply",
       operands: "[NAMESPACE] [RULE...]",
       details: "Comments and order are those of the file that was applied last.",
       examples: [
@@ -132,8 +142,8 @@ export const rulesCommands: Group<Context> = {
         "--prune is given.",
       examples: [
         ["rules apply -f web.yaml --dry-run", "only show what would change"],
-        ['rules apply -f web.yaml --reason "fewer series"', "change it"],
-        ["rules apply -f web.yaml --in 2h", "so that it takes effect later"],
+        ['rules apply -f web.yaml --reason "fewer series"', "store the rules"],
+        ["rules apply -f web.yaml --in 2h", "let the change take effect in two hours"],
       ],
       flags: {
         file,
@@ -157,10 +167,13 @@ export const rulesCommands: Group<Context> = {
       flags: {
         file,
         namespace,
-        from: count({ placeholder: "VERSION", help: "compare this version: see history" }),
-        to: count({ placeholder: "VERSION", help: "with this one (default: the present one)" }),
-        prune: toggle({ help: "as with apply --prune" }),
-        "exit-code": toggle({ help: "end with code 1 if there is a difference" }),
+        from: count({ placeholder: "VERSION", help: "earlier version to compare: see history" }),
+        to: count({
+          placeholder: "VERSION",
+          help: "later version to compare (default: the current one)",
+        }),
+        prune: toggle({ help: "treat stored rules that the file lacks as deleted" }),
+        "exit-code": toggle({ help: "exit with code 1 if there is a difference" }),
         environment,
       },
       load: async () => (await import("./diff.ts")).diff,
@@ -175,11 +188,11 @@ export const rulesCommands: Group<Context> = {
     }),
     command({
       name: "explain",
-      summary: "say which rules match a series, which almost do, and what comes of it",
+      summary: "say which rules match a series, which almost do, and what is sent for it",
       operands: "[SERIES...]",
       details:
         'A series is written as name{tag="value"} or as M3\'s id m3+name+tag=value. Without any, they\n' +
-        "are read from standard input, one a line.",
+        "are read from standard input, one per line.",
       examples: [
         [`rules explain 'http_requests{service="web",pod="a"}'`, "now"],
         ["rules explain m3+cpu+host=a --at 2026-02-01", "at another time"],
@@ -188,16 +201,16 @@ export const rulesCommands: Group<Context> = {
       flags: {
         at: parsed(parseInstant, instantForms, {
           placeholder: "TIME",
-          help: "as it is then: a date in UTC, or Unix milliseconds",
+          help: "use the rules in force at this time: a date in UTC, or Unix milliseconds",
         }),
-        in: duration({ help: "as it will be after that time" }),
+        in: duration({ help: "use the rules in force after this duration" }),
         file,
         namespace: text({
           short: "n",
           placeholder: "NAME",
           help: "namespace of series that name none (default default)",
         }),
-        m3: toggle({ help: "show what M3 does with a series of Prometheus, not the aggregator" }),
+        m3: toggle({ help: "show what M3 would do with the series, instead of the aggregator" }),
         ...aggregatorSettings,
         environment,
       },
@@ -205,10 +218,13 @@ export const rulesCommands: Group<Context> = {
     }),
     command({
       name: "top",
-      summary: "show the metrics with the most series, and the labels that cost them",
+      summary: "show the metrics with the most series, and the labels that cause them",
       examples: [
-        ["rules top --prometheus http://127.0.0.1:9090", "of the series that are live there"],
-        ["rules top --aggregator http://127.0.0.1:7206 -o json", "of those that arrive there"],
+        ["rules top --prometheus http://127.0.0.1:9090", "the live series of a Prometheus"],
+        [
+          "rules top --aggregator http://127.0.0.1:7206 -o json",
+          "the series that arrive at an aggregator",
+        ],
       ],
       flags: {
         ...sources,
@@ -244,15 +260,15 @@ export const rulesCommands: Group<Context> = {
         }),
         keep: texts({
           placeholder: "LABEL",
-          help: "never remove it, as job and le; can be repeated",
+          help: "label that rules must keep, like job and le; can be repeated",
         }),
         "min-saving": count({
           placeholder: "COUNT",
-          help: "series that a rule must save (default 10)",
+          help: "fewest series that a rule must save (default 10)",
         }),
         interval: duration({ help: "the longest interval of a rule (default 1m)" }),
         "scrape-interval": duration({
-          help: "the shortest, as Grafana's data source has it (default 15s)",
+          help: "scrape interval set in Grafana's data source; the shortest interval of a rule (default 15s)",
         }),
         ...aggregatorSettings,
         "ignore-unreadable": toggle({ help: "go on if some expressions cannot be read" }),
@@ -266,22 +282,22 @@ export const rulesCommands: Group<Context> = {
       summary: "show what a file would do to real series, and to dashboards and alerts",
       details:
         "Compares the stored rules with those of the file, on series from one or more sources:\n" +
-        "--series, --prometheus or --listen-remote-write.",
+        "--series, --prometheus, --aggregator or --listen-remote-write.",
       examples: [
         ["rules dry-run -f web.yaml --series series.txt", "on series from a file"],
         [
           "rules dry-run -f web.yaml --prometheus http://127.0.0.1:9090 --expressions dashboards",
-          "on those of a Prometheus; name the dashboards that would break",
+          "on the series of a Prometheus; name the dashboards that would break",
         ],
         [
           "rules dry-run -f web.yaml --listen-remote-write http://127.0.0.1:9201 --for 2m",
-          "on those that are sent there",
+          "on series sent to that URL by remote write",
         ],
       ],
       flags: {
         file,
         namespace,
-        prune: toggle({ help: "as with apply --prune" }),
+        prune: toggle({ help: "treat stored rules that the file lacks as deleted" }),
         ...sources,
         expressions: texts({
           placeholder: "FOLDER",
@@ -289,11 +305,11 @@ export const rulesCommands: Group<Context> = {
         }),
         "scrape-interval": duration({
           range: ["1ms", "1h"],
-          help: "as Grafana's data source has it, for $__rate_interval (default 15s)",
+          help: "scrape interval set in Grafana's data source; used for $__rate_interval (default 15s)",
         }),
         ...aggregatorSettings,
         "exit-code": toggle({
-          help: "end with code 1 if something would break, or could not be checked",
+          help: "exit with code 1 if something would break, or could not be checked",
         }),
         environment,
       },
@@ -305,24 +321,25 @@ export const rulesCommands: Group<Context> = {
       operands: "[NAMESPACE] [RULE]",
       examples: [
         ["rules history web", "all changes"],
-        ['rules history web "requests by service"', "those of one rule"],
+        ['rules history web "requests by service"', "the changes of one rule"],
       ],
       flags: { environment },
       load: async () => (await import("./history.ts")).history,
     }),
     command({
       name: "rollback",
-      summary: "make the rules of a namespace as they were before",
+      summary: "restore an earlier version of a namespace's rules",
       operands: "[NAMESPACE]",
-      details: "This is a change as any other: it has a cut-over, and can be rolled back as well.",
+      details:
+        "A rollback is stored as a new version: it has a cut-over, and can be rolled back too.",
       examples: [
-        ["rules rollback web", "take the last change back"],
-        ["rules rollback web --to 12", "as they were in version 12: see history"],
+        ["rules rollback web", "undo the last change"],
+        ["rules rollback web --to 12", "restore version 12: see history"],
       ],
       flags: {
         to: count({
           placeholder: "VERSION",
-          help: "as history lists them (default: the one before)",
+          help: "version to restore: see history (default: the previous one)",
         }),
         "dry-run": toggle({ help: "show what would change, but change nothing" }),
         "if-version": ifVersion,
@@ -335,7 +352,7 @@ export const rulesCommands: Group<Context> = {
       name: "create",
       summary: "create a namespace without rules",
       operands: "NAMESPACE",
-      examples: [["rules create web", "for apply, this is not necessary"]],
+      examples: [["rules create web", "optional: apply creates a missing namespace"]],
       flags: change,
       load: async () => (await import("./create.ts")).create,
     }),
@@ -360,7 +377,7 @@ export const rulesCommands: Group<Context> = {
       operands: "FILE",
       details:
         "FILE has stream aggregation of vmagent, recording rules of Prometheus, rules of Adaptive Metrics\n" +
-        "or of M3's coordinator, also within resources of Kubernetes. A rule whose results would be others\n" +
+        "or of M3's coordinator, also within resources of Kubernetes. A rule whose results would differ\n" +
         "is left out; a comment in the output and standard error say why.",
       examples: [
         ["rules import stream-aggregation.yaml > rules.yaml", "from vmagent"],
@@ -377,9 +394,13 @@ export const rulesCommands: Group<Context> = {
     }),
     command({
       name: "serve",
-      summary: "serve the HTTP API of M3's rule service (R2)",
-      details: "If the store has users, each request needs the credentials of one of them.",
-      examples: [["rules serve --listen 127.0.0.1:9000", "for m3ctl and other clients of M3"]],
+      summary: "serve the HTTP APIs for aggregation rules and for M3's rules (R2)",
+      details:
+        "Aggregation rules are at /api/v1/rules, described by /api/v1/rules/openapi.json; M3's are at /r2/v1.\n" +
+        "If the store has users, each request needs the credentials of one of them.",
+      examples: [
+        ["rules serve --listen 127.0.0.1:9000", "for scripts, and for M3's clients such as m3ctl"],
+      ],
       flags: {
         listen: address({ default: "127.0.0.1:9000", help: "where to listen" }),
         "user-header": text({

@@ -1,5 +1,6 @@
-import { guardOf } from "@quorate/http";
-import { ruleApi } from "@quorate/rule-store";
+import { createRouter, type GuardOptions, guardOf, type Router, targetOf } from "@quorate/http";
+import { aggregationRuleRoutes } from "@quorate/operations/api";
+import { type RequestHandler, ruleApi, type RuleStore } from "@quorate/rule-store";
 import type { Context } from "../program/context.ts";
 import { type ListenFlags, serveRoutes } from "../program/serve-routes.ts";
 import { openRules } from "./rule-access.ts";
@@ -10,12 +11,24 @@ export interface ServeFlags extends ListenFlags {
   readonly environment: string | undefined;
 }
 
-/** Serves the HTTP API of M3's rule service until the program is interrupted. */
+/** Serves the HTTP APIs for rules until the program is interrupted. */
 export async function serve(context: Context, flags: ServeFlags): Promise<void> {
-  const header = flags["user-header"];
-  const auth =
-    header === undefined ? {} : { auth: { userIdHeader: header, originatorIdHeader: header } };
   const guard = guardOf({ ...flags, listenHost: flags.listen.host });
-  const api = ruleApi(await openRules(context, flags), { ...auth, guard });
-  await serveRoutes(context, flags, api, "/r2/v1");
+  const router = ruleRouter(await openRules(context, flags), guard, flags["user-header"]);
+  await serveRoutes(context, flags, router, "/r2/v1 and /api/v1/rules");
+}
+
+/** Routes the API for aggregation rules, and M3's. @param userHeader - Names the author of a change. */
+export function ruleRouter(store: RuleStore, guard: GuardOptions, userHeader?: string): Router {
+  const auth =
+    userHeader === undefined
+      ? {}
+      : { auth: { userIdHeader: userHeader, originatorIdHeader: userHeader } };
+  const table = aggregationRuleRoutes(store, auth);
+  const notFound = `There is nothing here; ${table.root}/openapi.json lists the paths`;
+  const own = createRouter([table], { guard, logger: store.client.runtime.logger, notFound });
+  const m3 = ruleApi(store, { ...auth, guard });
+  const listener: RequestHandler = (request, response) =>
+    (targetOf(request).path.startsWith(`${table.root}`) ? own : m3)(request, response);
+  return Object.assign(listener, { routes: [...own.routes, ...m3.routes] });
 }

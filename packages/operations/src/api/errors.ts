@@ -1,5 +1,8 @@
-import { RuleChangeError } from "@quorate/rules";
-import { InvalidRulesError, RuleStoreError } from "@quorate/rule-store";
+import { EtcdError, TransportError } from "@quorate/client";
+import { HttpError } from "@quorate/http";
+import { messageOf } from "@quorate/platform";
+import { ChangeUnknownError, InvalidRulesError, RuleStoreError } from "@quorate/rule-store";
+import { RuleChangeError, type RuleProblem } from "@quorate/rules";
 import { OperationError, type OperationErrorCode } from "../io/operation-error.ts";
 
 const operationStatuses: Readonly<Record<OperationErrorCode, number>> = {
@@ -30,4 +33,64 @@ export function statusOfRuleError(error: unknown): number | undefined {
   if (error instanceof RuleStoreError) return storeStatuses[error.code] ?? 500;
   if (error instanceof RuleChangeError) return error.reason === "not-found" ? 404 : 409;
   return undefined;
+}
+
+/** The body of an error response. */
+export interface ErrorBody {
+  /** A name for the kind of error that does not change between releases. */
+  readonly code: string;
+  readonly message: string;
+  /** The errors in the rules, with their places, if the code is `invalid-rules`. */
+  readonly problems?: readonly RuleProblem[];
+}
+
+/** An error whose response says more than its status does. */
+export class ApiError extends HttpError {
+  readonly body: ErrorBody;
+
+  constructor(status: number, body: ErrorBody) {
+    super(status, body.message);
+    this.body = body;
+  }
+}
+
+const codesByStatus: Readonly<Record<number, string>> = {
+  401: "unauthenticated",
+  403: "permission-denied",
+  404: "not-found",
+  409: "conflict",
+  413: "too-large",
+  429: "busy",
+  500: "internal",
+  503: "unavailable",
+};
+const maxProblems = 100;
+
+/** Converts an expected error to a response; undefined for a bug, whose text the caller must not see. */
+export function toHttpError(error: unknown): HttpError | undefined {
+  if (error instanceof HttpError) return error;
+  const message = messageOf(error);
+  if (error instanceof InvalidRulesError)
+    return new ApiError(400, {
+      code: error.code,
+      message,
+      problems: error.problems.slice(0, maxProblems),
+    });
+  if (error instanceof ChangeUnknownError) return new ApiError(503, { code: error.code, message });
+  if (error instanceof EtcdError) {
+    const failure = error instanceof TransportError ? "does not respond" : "rejects the request";
+    return new HttpError(503, `The store ${failure}: ${error.code}`);
+  }
+  const status = statusOfRuleError(error);
+  if (status === undefined) return undefined;
+  const isScheduled = error instanceof RuleChangeError && error.reason === "scheduled";
+  return new HttpError(
+    status,
+    isScheduled ? `${message}: scheduled=keep, or scheduled=replace` : message,
+  );
+}
+
+export function bodyOf(error: HttpError): ErrorBody {
+  if (error instanceof ApiError) return error.body;
+  return { code: codesByStatus[error.status] ?? "invalid-request", message: error.message };
 }

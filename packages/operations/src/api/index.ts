@@ -1,1 +1,2 @@
 export { statusOfRuleError } from "./errors.ts";
+export { aggregationRuleRoutes } from "./routes.ts";

@@ -4,7 +4,7 @@ import { HttpError, jsonLimitProblem, readBody } from "@quorate/http";
 import { messageOf } from "@quorate/platform";
 
 /** YAML takes ten times as long to read as JSON, and other requests wait meanwhile. */
-const maxYamlBytes = 64 * 1024;
+export const maxYamlBytes: number = 64 * 1024;
 /** Those of any document of rules, checked here before anything is built. */
 const jsonLimits = { maxDepth: 64, maxValues: 250_000, maxMembers: 1_000 };
 

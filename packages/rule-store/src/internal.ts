@@ -1,0 +1,3 @@
+// For other packages and for tests. These names may change or go in any release.
+export { authorize } from "./http/authorize.ts";
+export { maxYamlBytes, readDocument } from "./http/read-document.ts";
