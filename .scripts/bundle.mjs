@@ -28,6 +28,18 @@ const stamped = {
     })),
 };
 
+/**
+ * Keeps the console's main entry point out of a bundle: it finds the page by its own path. The option
+ * `external` would also exclude the console's server, which must share the bundle's error classes.
+ *
+ * @type {import("esbuild").Plugin}
+ */
+const consoleSite = {
+  name: "console-site",
+  setup: (build) =>
+    build.onResolve({ filter: /^@quorate\/console$/ }, ({ path }) => ({ path, external: true })),
+};
+
 /** Bundles what the compiler has put into the folders `dist`. */
 export async function bundleServer() {
   const { outputFiles } = await build({
@@ -106,17 +118,11 @@ export async function bundleCommandLine() {
     target: "node20",
     format: "cjs",
     // They read files from their own folders; few commands need a member.
-    external: [
-      "@grpc/grpc-js",
-      "@quorate/console",
-      "@quorate/operations/child",
-      "@quorate/snapshot",
-      "snappy",
-    ],
+    external: ["@grpc/grpc-js", "@quorate/operations/child", "@quorate/snapshot", "snappy"],
     supported: { "dynamic-import": false },
     banner: { js: "(function (require) {" },
     footer: { js: "})" },
-    plugins: [stamped],
+    plugins: [stamped, consoleSite],
     logLevel: "warning",
   });
   // Regular expressions and comments may have other characters than ASCII, which double its size.

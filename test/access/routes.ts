@@ -1,6 +1,8 @@
 /** The routes of all programs, from the tables that they serve. */
 import { services } from "@quorate/api";
 import { connect } from "@quorate/client";
+import { siteFolder } from "@quorate/console";
+import { type ConsoleOptions, createConsole } from "@quorate/console/internal";
 import { createMemberMetrics } from "@quorate/telemetry";
 import type { Route, Router } from "@quorate/http";
 import { NodeClock, NodeFileSystem, noopLogger as logger } from "@quorate/platform";
@@ -8,8 +10,6 @@ import { RuleStore } from "@quorate/rule-store";
 import { Agent, commandLine as agentLine } from "../../packages/agent/src/index.ts";
 import { AggregatorProcess } from "../../packages/aggregator/src/aggregator-process.ts";
 import { commandLine as aggregatorLine } from "../../packages/aggregator/src/options.ts";
-import { createConsole } from "../../packages/ctl/src/console/routes.ts";
-import type { Context } from "../../packages/ctl/src/program/context.ts";
 import { ruleRouter } from "../../packages/ctl/src/rules/serve.ts";
 import { commandLine as exporterLine } from "../../packages/exporter/src/standalone/exporter-options.ts";
 import { ExporterProcess } from "../../packages/exporter/src/standalone/exporter-process.ts";
@@ -47,7 +47,7 @@ export async function httpRoutes(): Promise<Readonly<Record<string, readonly Rou
   const { server, metricsServer } = createHttpServer(context, metrics, options);
   const files = new NodeFileSystem();
   const guard = { allowedHosts: [], corsOrigins: [] };
-  await using pages = await createConsole({} as Context, client, guard);
+  await using pages = await createConsole({ client, guard, siteFolder } as ConsoleOptions);
   const routes = {
     http: [...(server.listeners("request")[0] as Router).routes, ...pages.router.routes],
     metrics: (metricsServer.listeners("request")[0] as Router).routes,

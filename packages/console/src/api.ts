@@ -4,6 +4,7 @@
  * A key is written as text. `\xNN` stands for a byte that is not part of a visible character, and `\\`
  * for a backslash.
  */
+import type { AggregatorStatus } from "@quorate/placement/internal";
 
 /** One page of a long list. */
 export interface Page<Item> {
@@ -243,20 +244,9 @@ export interface Costs {
 }
 
 /** An aggregator instance with its status, or with the reason why that could not be read. */
-export interface AggregatorView {
+export interface AggregatorView extends Partial<AggregatorStatus> {
   readonly url: string;
-  readonly id?: string;
-  readonly shardSet?: number | null;
   readonly error?: string;
-  readonly state?: string;
-  readonly series?: number;
-  readonly queue?: { readonly samples?: number };
-  readonly windows?: readonly { readonly window: string; readonly lagSeconds: number }[];
-  readonly receivers?: readonly {
-    readonly url: string;
-    readonly isFailing: boolean;
-    readonly lastError?: { readonly reason: string };
-  }[];
 }
 
 /** Users and roles. Root sees all of them; other users see only their own. */

@@ -5,7 +5,17 @@ import type { KeyHistory, KeyVersion } from "../api.ts";
 import { draftHook } from "./drafts.ts";
 import { bytesText } from "./format.ts";
 import { type Live, useAction, useLive } from "./live.ts";
-import { Ask, Card, Countdown, Failure, Form, Lines, Loaded, Notice, Tabs } from "./parts.tsx";
+import {
+  ConfirmDialog,
+  Card,
+  Countdown,
+  Failure,
+  Form,
+  Lines,
+  Loaded,
+  Notice,
+  Tabs,
+} from "./parts.tsx";
 import type { Place } from "./place.ts";
 import { get, post, RequestError, withQuery } from "./requests.ts";
 import {
@@ -102,17 +112,17 @@ export function KeyPane({ place, name }: { place: Place; name: string }): VNode 
         <Loaded live={live}>{content}</Loaded>
       </div>
       {deleted && (
-        <Ask
+        <ConfirmDialog
           title="Delete this key?"
           verb="Delete"
           action={deletion}
-          onYes={() => remove(deleted)}
+          onConfirm={() => remove(deleted)}
           onClose={() => setDeleted(undefined)}
         >
           <p>
             <code>{name}</code>
           </p>
-        </Ask>
+        </ConfirmDialog>
       )}
     </Card>
   );

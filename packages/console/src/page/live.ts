@@ -14,7 +14,7 @@ export interface Live<Data> {
 }
 
 /** How often to poll. */
-export interface Pace {
+export interface PollOptions {
   /** The pause between two requests. @default 1500 */
   readonly pauseMillis?: number;
   /** Whether a request scans the store. The pause then grows with the response time, to limit the load. */
@@ -33,7 +33,7 @@ const responseMillis = 60_000;
  */
 export function useLive<Data>(
   url: string,
-  { pauseMillis = 1_500, isScan = false }: Pace = {},
+  { pauseMillis = 1_500, isScan = false }: PollOptions = {},
 ): Live<Data> {
   const [state, setState] = useState<Omit<Live<Data>, "refresh">>({
     data: undefined,

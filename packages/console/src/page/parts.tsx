@@ -277,23 +277,30 @@ export function Tabs({
   );
 }
 
-interface AskProps extends Parent {
+interface ConfirmDialogProps extends Parent {
   readonly title: string;
   /** The label of the confirming button. */
   readonly verb: string;
   readonly action: Pick<Action<unknown>, "error" | "isBusy">;
   /** Called on confirmation, with a function that gets a field's text by its name. */
-  onYes(field: (name: string) => string): void;
+  onConfirm(field: (name: string) => string): void;
   onClose(): void;
 }
 
 /** A dialog that asks for confirmation before a change. */
-export function Ask({ title, verb, action, onYes, onClose, children }: AskProps): VNode {
+export function ConfirmDialog({
+  title,
+  verb,
+  action,
+  onConfirm,
+  onClose,
+  children,
+}: ConfirmDialogProps): VNode {
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
   return (
     <dialog ref={dialog} onClose={onClose} aria-label={title}>
-      <Form onSubmit={onYes}>
+      <Form onSubmit={onConfirm}>
         <h2>{title}</h2>
         {children}
         <Failure of={action} />
@@ -314,7 +321,10 @@ export function Ask({ title, verb, action, onYes, onClose, children }: AskProps)
  * A form that is handled in the page instead of being submitted. The handler can get each field's text
  * by its name.
  */
-export function Form({ onSubmit, children }: Parent & { onSubmit: AskProps["onYes"] }): VNode {
+export function Form({
+  onSubmit,
+  children,
+}: Parent & { onSubmit: ConfirmDialogProps["onConfirm"] }): VNode {
   return (
     <form
       class="stack"

@@ -11,7 +11,7 @@ import type {
 import { draftHook } from "./drafts.ts";
 import { counted } from "./format.ts";
 import { useAction } from "./live.ts";
-import { Ago, Ask, Badge, Card, Failure, Notice } from "./parts.tsx";
+import { Ago, ConfirmDialog, Badge, Card, Failure, Notice } from "./parts.tsx";
 import { get, post, withQuery } from "./requests.ts";
 import { DryRun, Explanation, Preview } from "./rule-results.tsx";
 
@@ -262,11 +262,11 @@ function Review(
     });
   const isBusy = action.isBusy || preview.result === undefined;
   return (
-    <Ask
+    <ConfirmDialog
       title={`Apply to ${namespace}?`}
       verb="Apply"
       action={{ error: action.error ?? preview.error, isBusy }}
-      onYes={(field) => apply(field("reason"))}
+      onConfirm={(field) => apply(field("reason"))}
       onClose={onClose}
     >
       {preview.result && <Preview preview={preview.result} />}
@@ -274,6 +274,6 @@ function Review(
         Reason
         <input name="reason" />
       </label>
-    </Ask>
+    </ConfirmDialog>
   );
 }

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import type { AggregatorView, ChangedRule, NamespaceSummary, RuleChange } from "../api.ts";
 import { numberText } from "./format.ts";
 import { useAction, useLive } from "./live.ts";
-import { Ago, Ask, Badge, Card, Empty, Heading, Loaded, Table, Tabs } from "./parts.tsx";
+import { Ago, ConfirmDialog, Badge, Card, Empty, Heading, Loaded, Table, Tabs } from "./parts.tsx";
 import type { Place } from "./place.ts";
 import { post, withQuery } from "./requests.ts";
 import { RuleCosts } from "./rule-costs.tsx";
@@ -139,11 +139,11 @@ function History({ place, namespace, version, onChange }: HistoryProps): VNode {
             </Table>
           </Card>
           {target && (
-            <Ask
+            <ConfirmDialog
               title={`Roll back to version ${target.to}?`}
               verb="Roll back"
               action={action}
-              onYes={(field) => rollBack(field("reason"))}
+              onConfirm={(field) => rollBack(field("reason"))}
               onClose={() => setTarget(undefined)}
             >
               <Difference namespace={namespace} from={target.version} to={target.to} />
@@ -151,7 +151,7 @@ function History({ place, namespace, version, onChange }: HistoryProps): VNode {
                 Reason
                 <input name="reason" />
               </label>
-            </Ask>
+            </ConfirmDialog>
           )}
         </>
       )}

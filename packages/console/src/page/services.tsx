@@ -16,7 +16,7 @@ import { durationText, numberText } from "./format.ts";
 import { useAction, useLive } from "./live.ts";
 import {
   Ago,
-  Ask,
+  ConfirmDialog,
   Badge,
   Bar,
   Card,
@@ -282,11 +282,11 @@ function InstanceCard({
         {!isAsking && <Failure of={action} />}
       </div>
       {isAsking && (
-        <Ask
+        <ConfirmDialog
           title={`Take ${id} out of service?`}
           verb="Start maintenance"
           action={action}
-          onYes={(field) => setMaintenance(field("reason"))}
+          onConfirm={(field) => setMaintenance(field("reason"))}
           onClose={() => setAsking(false)}
         >
           <p>Clients no longer find it, until the maintenance is ended.</p>
@@ -294,7 +294,7 @@ function InstanceCard({
             Reason
             <input name="reason" maxLength={1_000} />
           </label>
-        </Ask>
+        </ConfirmDialog>
       )}
     </Card>
   );

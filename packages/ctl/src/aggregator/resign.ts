@@ -4,7 +4,7 @@ import { requestPath } from "@quorate/operations/io";
 import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { checkUrls, requestOptionsOf } from "./instance-status.ts";
+import { checkUrls, requestOptionsOf } from "./instance-flags.ts";
 import { openPlacement } from "./placement-access.ts";
 
 /** Flags of `quoratectl aggregator resign`. */

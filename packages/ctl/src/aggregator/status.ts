@@ -9,7 +9,7 @@ import type { ReceiverStatus } from "@quorate/placement/internal";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
-import { checkUrls, requestOptionsOf } from "./instance-status.ts";
+import { checkUrls, requestOptionsOf } from "./instance-flags.ts";
 
 /** Flags of `quoratectl aggregator status`. */
 export interface StatusFlags {

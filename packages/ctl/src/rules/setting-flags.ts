@@ -1,7 +1,7 @@
 import { type AggregatorSettings, aggregatorSettings } from "@quorate/operations/advice";
 import { findInstances, readInstanceStatus } from "@quorate/operations/aggregators";
 import { formatMillis } from "@quorate/rules";
-import { requestOptionsOf } from "../aggregator/instance-status.ts";
+import { requestOptionsOf } from "../aggregator/instance-flags.ts";
 import type { Context } from "../program/context.ts";
 
 /** Flags that stand in for the settings of the aggregator, or say where it is. */

@@ -1,6 +1,6 @@
 import type { Client } from "@quorate/client";
-import type { ServiceNames } from "@quorate/console";
 import { defaultCatalogRoot } from "@quorate/registry";
+import type { ServiceNames } from "../api.ts";
 import { pageOf, type Query, searchOf } from "./endpoint.ts";
 
 const prefix = `${defaultCatalogRoot}services/`;

@@ -1,6 +1,5 @@
 /** The routes of the page "Rules". The editor holds a whole namespace, so every change prunes. */
 import type { ConnectionOptions } from "node:tls";
-import type { Costs, RuleText } from "@quorate/console/internal";
 import { HttpError, type Route } from "@quorate/http";
 import type { DryRunRequest, DryRunResult, SeriesExplanation } from "@quorate/operations/advice";
 import {
@@ -28,6 +27,7 @@ import { type TextSource, textSource } from "@quorate/operations/series";
 import { RuleStore } from "@quorate/rule-store";
 import { MetricError, parseMetric } from "@quorate/rules";
 import { z } from "zod";
+import type { Costs, RuleText } from "../api.ts";
 import { ArrivalSampler, type SamplingState } from "./arrival-sampler.ts";
 import { type Endpoints, wholeNumber } from "./endpoint.ts";
 import { userOf, type Visitor } from "./visitor.ts";

@@ -18,7 +18,7 @@ interface View {
   readonly roots: Roots;
 }
 
-interface Kept {
+interface CachedCatalog {
   readonly catalog: Catalog;
   readonly started: Promise<void>;
   readonly timer: NodeJS.Timeout;
@@ -26,7 +26,7 @@ interface Kept {
 
 const idleMillis = 600_000;
 const readMillis = 20_000;
-const maxKept = 8;
+const maxCached = 8;
 /** With this many instances or more, the first page is served without waiting for the whole catalog. */
 export const largeInstances = 2_000;
 
@@ -34,7 +34,7 @@ export const largeInstances = 2_000;
 export class Catalogs implements Disposable {
   readonly #own: Client;
   /** The catalogs by serialized view, the least recently used first. */
-  readonly #kept = new Map<string, Kept>();
+  readonly #cache = new Map<string, CachedCatalog>();
 
   constructor(own: Client) {
     this.#own = own;
@@ -45,7 +45,7 @@ export class Catalogs implements Disposable {
    * registry now.
    */
   async of(visitor: Visitor): Promise<Catalog> {
-    const { catalog, started } = this.#keep(await viewOf(visitor));
+    const { catalog, started } = this.#getOrStart(await viewOf(visitor));
     await within(this.#own.runtime.timers, readMillis, started);
     if (catalog.ageMillis === Infinity)
       throw new HttpError(503, "Cannot read the services: the store does not respond");
@@ -58,46 +58,46 @@ export class Catalogs implements Disposable {
    *
    * @returns Undefined if the catalog is small, already in memory, or being loaded.
    */
-  async ahead<Part>(
+  async readWhileLoading<Part>(
     visitor: Visitor,
     read: (roots: Roots) => Promise<Part>,
   ): Promise<Part | undefined> {
     const view = await viewOf(visitor);
-    if (this.#kept.has(JSON.stringify(view))) return undefined;
+    if (this.#cache.has(JSON.stringify(view))) return undefined;
     const prefix = `${view.roots.root}services/`;
     const { count } = await visitor.client.range({ prefix }, { countOnly: true });
     if (count < largeInstances) return undefined;
     const part = await read(view.roots);
-    this.#keep(view);
+    this.#getOrStart(view);
     return part;
   }
 
   [Symbol.dispose](): void {
-    for (const key of this.#kept.keys()) this.#drop(key);
+    for (const key of this.#cache.keys()) this.#drop(key);
   }
 
-  #keep(view: View): Kept {
+  #getOrStart(view: View): CachedCatalog {
     const key = JSON.stringify(view);
-    const kept = this.#kept.get(key) ?? this.#follow(key, view);
-    this.#kept.delete(key);
-    this.#kept.set(key, kept);
-    kept.timer.refresh();
-    for (const oldest of [...this.#kept.keys()].slice(0, -maxKept)) this.#drop(oldest);
-    return kept;
+    const cached = this.#cache.get(key) ?? this.#follow(key, view);
+    this.#cache.delete(key);
+    this.#cache.set(key, cached);
+    cached.timer.refresh();
+    for (const oldest of [...this.#cache.keys()].slice(0, -maxCached)) this.#drop(oldest);
+    return cached;
   }
 
-  #follow(key: string, { token, roots }: View): Kept {
+  #follow(key: string, { token, roots }: View): CachedCatalog {
     const catalog = new Catalog(this.#own.withToken(token), roots);
     const timer = setTimeout(() => this.#drop(key), idleMillis);
     return { catalog, started: catalog.start(), timer };
   }
 
   #drop(key: string): void {
-    const kept = this.#kept.get(key);
-    this.#kept.delete(key);
-    clearTimeout(kept?.timer);
-    kept?.catalog.close();
-    kept?.catalog.client.close();
+    const cached = this.#cache.get(key);
+    this.#cache.delete(key);
+    clearTimeout(cached?.timer);
+    cached?.catalog.close();
+    cached?.catalog.client.close();
   }
 }
 

@@ -74,9 +74,13 @@ test("quoratectl console lists and searches exactly the keys that a user may rea
   });
   await auth.authEnable({});
   const words = ["console", `--endpoints=${endpoint}`, "--user=root:pass", "--listen=127.0.0.1:0"];
-  await using program = new ChildProgram(join(import.meta.dirname, "../bin/quoratectl.js"), words, {
-    timeoutMillis: 300_000,
-  });
+  await using program = new ChildProgram(
+    join(import.meta.dirname, "../../ctl/bin/quoratectl.js"),
+    words,
+    {
+      timeoutMillis: 300_000,
+    },
+  );
   const [url] = /http\S+\/console\//.exec(await program.errorOutput(/Ctrl-C/)) ?? [];
   assert.equal((await fetch(`${url}api/keys`)).status, 401);
   const list = async (user: string, parameters: Record<string, string>): Promise<string[]> => {

@@ -5,11 +5,11 @@
  */
 import { isUtf8 } from "node:buffer";
 import { type Client, compare, type KeyValue, op, toText } from "@quorate/client";
-import type { LeaseView, Page, Queue, QueueEntry } from "@quorate/console";
 import { defaultKvRoot, type Lock, readLocks } from "@quorate/consul-api/locks";
 import type { Route } from "@quorate/http";
 import { codeOf } from "@quorate/platform";
 import { keyText } from "@quorate/platform/internal";
+import type { LeaseView, Page, Queue, QueueEntry } from "../api.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
 import {
   mayRead,

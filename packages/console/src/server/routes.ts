@@ -1,5 +1,6 @@
-/** All that the console serves. Its page is `@quorate/console`. */
+/** The console's server: the files of the page, and the API below `/console/api`. */
 import type { IncomingMessage } from "node:http";
+import type { ConnectionOptions } from "node:tls";
 import { fileURLToPath } from "node:url";
 import { type Client, EtcdError, ServerError, TransportError } from "@quorate/client";
 import {
@@ -16,11 +17,10 @@ import {
   siteRoutes,
 } from "@quorate/http";
 import { statusOfRuleError } from "@quorate/operations/api";
+import { failureReason } from "@quorate/operations/io";
 import { codeOf, messageOf, noopLogger } from "@quorate/platform";
 import { CatalogError } from "@quorate/registry";
 import { z } from "zod";
-import type { Context } from "../program/context.ts";
-import { tlsOf } from "../program/tls.ts";
 import { Catalogs } from "./catalogs.ts";
 import { clusterRoutes } from "./cluster.ts";
 import { endpoints } from "./endpoint.ts";
@@ -30,28 +30,38 @@ import { RuleRoutes } from "./rules.ts";
 import { serviceRoutes } from "./services.ts";
 import { visitors } from "./visitor.ts";
 
-/** The console's routes, with what they keep between requests. */
+/** The console's routes, and the state that they keep between requests. */
 export interface WebConsole extends AsyncDisposable {
   readonly router: Router;
 }
 
+/** Options of {@link createConsole}. */
+export interface ConsoleOptions {
+  /** A client of the store. Only its endpoints and TLS are used: each request acts as its own user. */
+  readonly client: Client;
+  /** Creates a client that replaces `client` for one request. */
+  readonly connectFor?: (request: IncomingMessage) => Client;
+  /** The file URL of the folder with the built page. */
+  readonly siteFolder: string;
+  readonly guard: GuardOptions;
+  /** Reads the CAs and the console's client certificate, for the members' metrics and the doctor. */
+  readonly tls: () => Promise<ConnectionOptions | undefined>;
+  /** Reads the CAs alone, for the requests to aggregators that a user causes. */
+  readonly anonymousTls: () => Promise<ConnectionOptions | undefined>;
+  /** The current Unix time in milliseconds. */
+  readonly now: () => number;
+  /** Logs one line about an unexpected error. */
+  readonly logError: (line: string) => void;
+}
+
 const credentials = z.object({ user: z.string(), password: z.string() });
 
-/**
- * @param own - Only its endpoints and TLS are used: each request acts as its own user.
- * @param connectFor - Makes a client that stands for `own` during one request.
- */
-export async function createConsole(
-  context: Context,
-  own: Client,
-  guard: GuardOptions,
-  connectFor?: (request: IncomingMessage) => Client,
-): Promise<WebConsole> {
-  const { siteFolder } = await import("@quorate/console");
+/** Creates the console's routes. They serve the page and its API. */
+export async function createConsole(options: ConsoleOptions): Promise<WebConsole> {
+  const { client: own, siteFolder, guard, connectFor, now } = options;
   const site = await siteRoutes(fileURLToPath(siteFolder));
   const closed = new AbortController();
   const catalogs = new Catalogs(own);
-  const tls = () => tlsOf({ ...context.globals, cert: undefined, key: undefined });
   const made = endpoints(visitors(own, connectFor));
   const api: RouteTable = {
     root: "/console/api",
@@ -59,13 +69,13 @@ export async function createConsole(
       signInRoute(own),
       ...serviceRoutes(made, catalogs),
       ...queueRoutes(made),
-      ...new RuleRoutes({ tls, now: context.now, signal: closed.signal }).routes(made),
+      ...new RuleRoutes({ tls: options.anonymousTls, now, signal: closed.signal }).routes(made),
       ...keyRoutes(made),
-      ...clusterRoutes(made, context),
+      ...clusterRoutes(made, options.tls),
     ],
     describe,
     respondWithError: (response, { status, message }) => {
-      // The page has its own form; a browser would put its dialog in front.
+      // The page has its own sign-in form. With this header, a browser would show its password dialog.
       response.removeHeader("WWW-Authenticate");
       respondWithJson(response, status, { error: message });
     },
@@ -79,7 +89,7 @@ export async function createConsole(
   const logger = {
     ...noopLogger,
     error: (message: string, fields?: object) =>
-      context.output.note(`${message}: ${JSON.stringify(fields)}`),
+      options.logError(`${message}: ${JSON.stringify(fields)}`),
   };
   return {
     router: createRouter([api, { root: "/console", routes: site }, { routes: [home] }], {
@@ -120,7 +130,7 @@ function describe(error: unknown): HttpError | undefined {
   const status = statusOfRuleError(error);
   if (status !== undefined) return new HttpError(status, messageOf(error));
   if (!(error instanceof EtcdError)) return undefined;
-  const reason = error.message.replace(/^\/\S+ failed: /, "");
+  const reason = failureReason(error);
   const isAway = error instanceof TransportError || /leader|timeout/.test(error.code);
   if (isAway) return new HttpError(503, `The store does not respond (${reason})`);
   return new HttpError(error instanceof ServerError ? 409 : 400, reason);

@@ -1,9 +1,9 @@
 import type { ConnectionOptions } from "node:tls";
 import type { Client } from "@quorate/client";
-import type { Costs } from "@quorate/console";
 import { findInstances } from "@quorate/operations/aggregators";
 import { openArrivals, type TextSource } from "@quorate/operations/series";
 import { messageOf } from "@quorate/platform";
+import type { Costs } from "../api.ts";
 
 /** When sampling began and ends, and why series are missing. */
 export type SamplingState = Pick<Costs, "fromMillis" | "untilMillis" | "isListening" | "problem">;

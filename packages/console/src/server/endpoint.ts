@@ -1,5 +1,4 @@
 /** Helpers for the routes of the console's API, which map a user's request to a JSON value. */
-import type { Page } from "@quorate/console";
 import {
   type Access,
   readJson,
@@ -8,6 +7,7 @@ import {
   route,
   type Schema,
 } from "@quorate/http";
+import type { Page } from "../api.ts";
 import type { Visitor } from "./visitor.ts";
 
 /** Creates routes that share one access rule. */

@@ -1,20 +1,22 @@
-/** The page "Cluster". */
-import type { ClusterView, Diagnosis, MemberView } from "@quorate/console";
+/** The API of the page "Cluster". */
+import type { ConnectionOptions } from "node:tls";
 import type { Route } from "@quorate/http";
 import { type MemberFacts, readMemberFacts, toleranceOfMembers } from "@quorate/operations/members";
-import type { Context } from "../program/context.ts";
-import { tlsOf } from "../program/tls.ts";
+import type { ClusterView, Diagnosis, MemberView } from "../api.ts";
 import type { Endpoints } from "./endpoint.ts";
 import { readAccess } from "./users.ts";
 
-/** Metrics over TLS take three round trips, which may be a second each. */
+/** Time limit for scraping a member. Metrics over TLS take three round trips, which may be a second each. */
 const timeoutMillis = 4_000;
 
-/** Its routes. The members' metrics are public, and are read with the certificate of the console. */
-export function clusterRoutes({ get }: Endpoints, { globals }: Context): readonly Route[] {
+/** The routes of the page "Cluster". The members' metrics are public, and are read with the console's certificate. */
+export function clusterRoutes(
+  { get }: Endpoints,
+  tls: () => Promise<ConnectionOptions | undefined>,
+): readonly Route[] {
   return [
     get("/cluster", async ({ client }): Promise<ClusterView> => {
-      const facts = await readMemberFacts(client, { tls: await tlsOf(globals), timeoutMillis });
+      const facts = await readMemberFacts(client, { tls: await tls(), timeoutMillis });
       const hasWitness = facts.members.some(({ isReachable }) => isReachable);
       return {
         members: facts.members.map((each) => viewOf(each, hasWitness)),
@@ -23,15 +25,15 @@ export function clusterRoutes({ get }: Endpoints, { globals }: Context): readonl
       };
     }),
     get("/doctor", async ({ client }): Promise<Diagnosis> => {
-      // It needs much that would delay the first page.
+      // The doctor loads on first use, since its imports would delay the first page.
       const { diagnose } = await import("@quorate/operations/doctor");
-      return await diagnose(client, { tls: await tlsOf(globals) });
+      return await diagnose(client, { tls: await tls() });
     }),
     get("/users", readAccess),
   ];
 }
 
-/** @param hasWitness - Whether the metrics of any member were read. Only those tell that another is down. */
+/** A member as the page shows it. It counts as down only if `hasWitness`: some other member's metrics were read. */
 function viewOf(facts: MemberFacts, hasWitness: boolean): MemberView {
   const { id, name, clientUrls, error, lagEntries, metrics, isLeader, isLearner } = facts;
   const role = isLeader ? "leader" : isLearner ? "learner" : "follower";

@@ -1,7 +1,7 @@
 import { PermissionType } from "@quorate/api";
 import { prefixEnd } from "@quorate/client";
-import type { AccessView } from "@quorate/console";
 import { keyText } from "@quorate/platform/internal";
+import type { AccessView } from "../api.ts";
 import { userOf, type Visitor } from "./visitor.ts";
 
 const allowed: Readonly<Record<number, string>> = {

@@ -1,17 +1,8 @@
-import { instanceTimeoutMillis, readInstanceStatus } from "@quorate/operations/aggregators";
+import { instanceTimeoutMillis } from "@quorate/operations/aggregators";
 import type { RequestOptions } from "@quorate/operations/io";
-import type { AggregatorStatus } from "@quorate/placement/internal";
 import { CommandLineError, parseHttpUrl } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { tlsOf } from "../program/tls.ts";
-
-export { tlsOf };
-export type { AggregatorStatus as InstanceStatus };
-
-/** Gets the status of the instance at a URL. */
-export async function readStatus(context: Context, url: string): Promise<AggregatorStatus> {
-  return await readInstanceStatus(url, await requestOptionsOf(context, [url]));
-}
 
 /** The options for requests to instances, from the global flags. Reads certificates only if a URL needs them. */
 export async function requestOptionsOf(

@@ -1,14 +1,4 @@
 /** The API of the page "Services". Lists are sorted with the worst health first. */
-import type {
-  CatalogPage,
-  CatalogState,
-  CheckView,
-  Health,
-  HealthCounts,
-  InstanceView,
-  ServiceSummary,
-} from "@quorate/console";
-import type { ServicePage } from "@quorate/console/internal";
 import type { Route } from "@quorate/http";
 import { outputOf, changeMaintenance } from "@quorate/operations/services";
 import { redactUrls, within } from "@quorate/platform";
@@ -25,6 +15,16 @@ import {
 } from "@quorate/registry";
 import { defaultHistoryRoot, isProgram } from "@quorate/registry/internal";
 import { z } from "zod";
+import type {
+  CatalogPage,
+  CatalogState,
+  CheckView,
+  Health,
+  HealthCounts,
+  InstanceView,
+  ServiceSummary,
+  ServicePage,
+} from "../api.ts";
 import { type Catalogs, largeInstances, leftOutOf } from "./catalogs.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
 import { readServiceNames } from "./service-names.ts";
@@ -51,13 +51,13 @@ export function serviceRoutes({ get, post }: Endpoints, catalogs: Catalogs): rea
     get("/services", async (visitor, query) => {
       const names =
         query("first") === "names"
-          ? await catalogs.ahead(visitor, () => readServiceNames(visitor.client, query))
+          ? await catalogs.readWhileLoading(visitor, () => readServiceNames(visitor.client, query))
           : undefined;
       return names ?? services(await catalogs.of(visitor), query);
     }),
     get("/service", async (visitor, query): Promise<ServicePage> => {
       const name = query("name");
-      const alone = await catalogs.ahead(visitor, async (roots) => {
+      const alone = await catalogs.readWhileLoading(visitor, async (roots) => {
         const options = { ...roots, maxInstances: largeInstances };
         const service = await readService(visitor.client, name, options);
         return service && { service, ageMillis: 0, leftOut: leftOutOf(roots) };
