@@ -183,7 +183,7 @@ describe("dry-run", () => {
     );
   });
 
-  test("judges a selector that selects nothing by the series that it waits for", async () => {
+  test("checks a selector without series against the series that it would match", async () => {
     for (const [text, expr, reason] of [
       [byJob, 'sum(x{code=~"5.."}) > 0', /once it has series, selects nothing: label code is gone/],
       [byJob, 'sum by (pod) (x{job="c"})', /needs the label pod/],
@@ -203,7 +203,7 @@ describe("dry-run", () => {
     }
   });
 
-  test("lists apart what begins to select series, which is no failure", async () => {
+  test("lists expressions that would begin to select series, and does not fail for them", async () => {
     const { code, stdout } = await rules([
       ...["dry-run", "-f", file(rule(`${byJob}, record: y`)), "--series", series],
       ...["--expressions", file("expr: sum(y)"), "--exit-code"],
@@ -273,7 +273,7 @@ describe("dry-run", () => {
     }
   });
 
-  test("asks the aggregator for its settings, and announces what that sends", async () => {
+  test("asks the aggregator for its settings, and predicts what it sends", async () => {
     const stored = {
       rules: [
         { match: "x", without: ["pod"], interval: "1s", maxSeries: 2 },

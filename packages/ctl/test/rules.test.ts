@@ -57,7 +57,7 @@ mappingRules:
 `;
 
 describe("quoratectl rules", () => {
-  test("applies a file, gives it back, explains it and rolls it back", async () => {
+  test("applies a file, prints it again, explains it and rolls it back", async () => {
     const path = file("web.yaml", connections);
     const given = ["-n", "web", "--propagation-delay", "1ms"];
     const preview = await output(["apply", "-f", path, ...given, "--dry-run"]);
@@ -184,7 +184,7 @@ describe("quoratectl rules", () => {
     assert.match(stderr, /would drop .*"dropInputs: true"/);
   });
 
-  test("takes several documents for one namespace as one", async () => {
+  test("joins several documents for one namespace", async () => {
     const rule = (name: string) => `rules:\n  - { name: ${name}, match: ${name}, by: [job] }\n`;
     const given = ["-n", "several", "--prune"];
     await output(["apply", "-f", file("two.yaml", `${rule("a")}---\n${rule("b")}`), ...given]);
@@ -351,7 +351,7 @@ describe("quoratectl rules", () => {
     );
   });
 
-  test("goes on behind a series that cannot be read", async () => {
+  test("continues after a series that cannot be read", async () => {
     const { code, stdout } = await rules(["explain", "-o", "json"], { input: "up\na{\nup 1\n" });
     assert.equal(code, 3);
     const lines = stdout
@@ -431,7 +431,7 @@ describe("quoratectl rules with unusual input", () => {
     assert.equal(await output(["apply", "-f", file("odd.yaml", await output(["get", "odd"]))]), "");
   });
 
-  test("refuses rules that are too large for the store before it changes anything", async () => {
+  test("rejects rules that are too large for the store before it changes anything", async () => {
     const mappingRules = Array.from({ length: 100 }, (_, index) => {
       return { name: `r${index}`, filter: `name:${"a".repeat(8_000)}`, dropPolicy: "drop_must" };
     });

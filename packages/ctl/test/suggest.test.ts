@@ -50,7 +50,7 @@ test("rules suggest prints a file that applies, and then leaves the metric alone
   assert.match(stdout, /rules: \[\].*open, 20 series: the stored rule "open" covers it/s);
 });
 
-test("rules suggest does not rest on expressions that it has not read, unless it is told to", async () => {
+test("rules suggest fails for missing or unreadable expressions, unless a flag allows them", async () => {
   const broken = expressionsOf("broken.yaml", "sum(");
   const cases = [
     [[], 128, /--expressions is missing/],

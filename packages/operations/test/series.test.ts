@@ -84,7 +84,7 @@ describe("readSeries", () => {
     assert.deepEqual([enough.gaps.size, few.gaps.size], [0, 1]);
   });
 
-  test("names the line that is none", async () => {
+  test("names the line that is not a series", async () => {
     await assert.rejects(
       readText("up\nup{job=}"),
       /^OperationError: standard input:2: Cannot read metric/,
@@ -190,7 +190,7 @@ describe("readPrometheus", () => {
   });
 });
 
-test("readArrivals takes the types that an aggregator states, and notices a list that is not whole", async () => {
+test("readArrivals reads the types that an aggregator states, and notices an incomplete list", async () => {
   for (const [end, gaps] of [
     ["# EOF\n", 0],
     ["# CUT the instance stops\n", 1],
@@ -218,7 +218,7 @@ describe("receiveRemoteWrite", () => {
     return compressSync(Buffer.concat(builder.finish().requests));
   };
 
-  test("collects what Prometheus sends until there is enough, and refuses the rest", async () => {
+  test("collects what Prometheus sends up to the limit, and rejects invalid requests", async () => {
     const set = collector(1);
     const statuses: number[] = [];
     let sending: Promise<void> | undefined;

@@ -42,18 +42,18 @@ export interface Present {
   readonly canReadOptions: boolean;
 }
 
-/** What one change writes. What is undefined stays as it is. */
+/** The values that one change writes. A key whose value is undefined stays unchanged. */
 export interface Proposal {
   readonly namespace: string;
   readonly atNanos: bigint;
-  /** What the change was made for. */
+  /** The stored keys that the change is based on. */
   readonly base: Present;
   readonly ruleSet: Uint8Array | undefined;
-  /** Those of `ruleSet`, and written only with it. Undefined: it has none. */
+  /** The options of `ruleSet`, written only together with it; undefined if it has none. */
   readonly options: Uint8Array | undefined;
   readonly namespaces: Uint8Array | undefined;
   readonly document: string | undefined;
-  /** Who, when and why. No two changes have the same. */
+  /** The history note: author, time and reason. Each change has a unique note. */
   readonly note: string;
 }
 
@@ -67,7 +67,7 @@ export interface CommitSettings {
   readonly maxNotes: number;
 }
 
-/** `revision` if it was written; `present` if somebody else has changed the rules before. */
+/** The revision of a written change, or the current keys if somebody else changed the rules first. */
 export type CommitResult =
   | { readonly isWritten: true; readonly revision: number }
   | { readonly isWritten: false; readonly present: Present };
@@ -75,11 +75,11 @@ export type CommitResult =
 /** How often a transaction is sent again while its outcome is unknown, and the pause in between. */
 const maxResends = 8;
 const resendPauseMillis = 250;
-/** Keys, conditions and lengths in a request. */
+/** An allowance for the keys, conditions and length fields of a request. */
 const overheadBytes = 4_096;
-/** As etcd's. */
+/** The default of etcd's `--max-request-bytes`. */
 export const defaultMaxRequestBytes = 1_572_864;
-/** What the rules of a namespace may take with their document, unless the limit is changed. */
+/** The largest size of a namespace's rules and their document, with the default request limit. */
 export const usualMaxRuleBytes: number = defaultMaxRequestBytes - overheadBytes;
 
 /**
@@ -148,10 +148,11 @@ async function refuseHiddenOptions(
 }
 
 /**
- * See the head of the file.
+ * Writes a change unless the rules have changed since `proposal.base`. If the connection breaks, the
+ * transaction is sent again until its outcome is known.
  *
- * @throws {@link RulesTooLargeError}; {@link OptionsDeniedError}; {@link ChangeUnknownError};
- *   errors of the store.
+ * @throws {@link RulesTooLargeError}; {@link OptionsDeniedError}; {@link ChangeUnknownError}; errors of
+ *   the store.
  */
 export async function commit(
   settings: CommitSettings,
@@ -184,7 +185,7 @@ export async function commit(
       const present = toPresent(found, base.canReadOptions);
       if (doubt !== undefined) {
         if (note?.text() === proposal.note) return { isWritten: true, revision: note.modRevision };
-        // Notes of so long ago are gone.
+        // The note of that version has been deleted since, so the outcome cannot be determined.
         if (stateOf(present.ruleSet).version >= next + settings.maxNotes) break;
       }
       return { isWritten: false, present };

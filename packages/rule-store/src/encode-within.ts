@@ -10,7 +10,7 @@ import {
 export interface EncodedRules {
   readonly ruleSet: RuleSet;
   readonly bytes: Uint8Array;
-  /** Undefined: no version of a rule has any. */
+  /** The value of the options key; undefined if no version of any rule has options. */
   readonly options: Uint8Array | undefined;
   readonly sizeBytes: number;
 }

@@ -25,15 +25,15 @@ export interface RuleSetChange {
   readonly version: number | undefined;
   readonly atNanos: bigint;
   readonly author: string;
-  /** Empty if none was given. */
+  /** The reason that the author gave; empty if none. */
   readonly reason: string;
-  /** From when on it holds. */
+  /** When the change takes effect. */
   readonly cutoverNanos: bigint;
   /** What it did to each rule; nothing if it created or deleted an empty namespace. */
   readonly rules: readonly RuleHistoryEntry[];
 }
 
-/** Lists all changes that are known, newest first; see the head of the file. */
+/** Lists all known changes, newest first. A change without a note gets its version by counting back. */
 export function listChanges(
   { ruleSet, version: newest }: StoredRuleSet,
   notes: ReadonlyMap<number, ChangeNote>,

@@ -5,7 +5,7 @@ import {
   type RollupSnapshot,
 } from "@quorate/rules";
 
-/** In nanoseconds; 0 if no rule has a storage policy or an interval. */
+/** The longest window of the rules, in nanoseconds; 0 if none has a storage policy or an interval. */
 export function longestWindow(
   snapshots: readonly (MappingSnapshot | RollupSnapshot | AggregationSnapshot)[],
 ): bigint {

@@ -21,13 +21,13 @@ export interface LostRules {
 
 interface Kept {
   readonly ruleSet: MirroredRuleSet;
-  /** Of the rule set that the store had in its place at the loss; undefined: none. */
+  /** The revision of the rule set that the store had instead when the loss was noticed; undefined if none. */
   readonly foundRevision: number | undefined;
-  /** Infinity: nothing replaces the rules yet. */
+  /** When the kept rules end; Infinity while no stored rules replace them. */
   untilMillis: number;
 }
 
-/** See the head of the file. @internal */
+/** Adds the last known rules to the view of a store that has lost its rules. @internal */
 export class LostRuleKeeper {
   readonly #wallMillis: () => number;
   readonly #kept = new Map<string, Kept>();
@@ -38,7 +38,7 @@ export class LostRuleKeeper {
     this.#wallMillis = wallMillis;
   }
 
-  /** Undefined if all rules in force are the store's. */
+  /** The rules in force that the store no longer has; undefined if there are none. */
   get lost(): LostRules | undefined {
     const now = this.#wallMillis();
     const namespaces = [...this.#kept].flatMap(([name, kept]) =>
@@ -90,7 +90,7 @@ export class LostRuleKeeper {
   }
 }
 
-/** For each namespace with rules that hold now or later, from when on the first of them does. */
+/** The earliest cut-over among the current and future rules of each namespace that has any. */
 function startsOf({ namespaces, ruleSets }: RuleView, now: number): ReadonlyMap<string, number> {
   const starts = new Map<string, number>();
   for (const { name } of namespaces.namespaces) {

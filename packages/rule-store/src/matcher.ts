@@ -31,21 +31,21 @@ export interface MatcherOptions {
   readonly onChange?: (view: RuleView) => void;
 }
 
-/** A change that arrived after its cut-over: for so long, this reader went by other rules. */
+/** A change that arrived after its cut-over, so that this reader used outdated rules for a while. */
 export interface LateChange {
   readonly namespace: string;
   readonly version: number;
-  /** By the clocks of the author and of this process. */
+  /** How long after its cut-over the change arrived, by this process's clock. */
   readonly lateMillis: number;
 }
 
 /** Whether a {@link Matcher} has the rules that it should have. */
 export interface MatcherStatus {
-  /** Of the store, when rules last changed. */
+  /** The store's revision at the last change of the rules. */
   readonly revision: number;
   /**
-   * For how long the rules may have been others in the store, in milliseconds. A few seconds are
-   * normal; beyond the propagation delay, a change may hold that is not known here.
+   * How long ago the rules were last known to be current, in milliseconds. A few seconds are normal.
+   * Beyond the propagation delay, a change may be in force that this matcher has missed.
    */
   readonly silentMillis: number;
   /** Whether {@link MatcherStatus.silentMillis} exceeds the propagation delay. */
@@ -69,7 +69,7 @@ interface ActiveRules {
 interface CachedMatch {
   readonly namespace: string;
   readonly active: ActiveRules;
-  /** Which namespaces there are decides which of them a metric belongs to. */
+  /** The generation of the set of namespaces, which decides the namespace that a metric belongs to. */
   readonly generation: number;
   readonly fromMillis: number;
   /** When other aggregation rules may match. */
@@ -188,12 +188,11 @@ export class Matcher implements AsyncDisposable {
     return counts.list(rules.ruleSet);
   }
 
-  /** See {@link MatcherStatus.silentMillis}. */
+  /** How long ago the rules were last known to be current, in milliseconds. */
   get silentMillis(): number {
     return this.#watch.ageMillis;
   }
 
-  /** See {@link MatcherStatus}. */
   get status(): MatcherStatus {
     const { unreadable, lost } = this.#watch;
     const silentMillis = this.silentMillis;
@@ -290,7 +289,7 @@ export class Matcher implements AsyncDisposable {
     this.#active = active;
   }
 
-  /** A change that arrives too late must not go unnoticed: until now, others went by other rules. */
+  /** Counts and logs a change that arrives after its cut-over, since outdated rules were used until now. */
   #noteDelay(namespace: string, { version, rules }: MirroredRuleSet): void {
     const cutoverMillis = Number(rules.ruleSet.cutoverNanos / 1_000_000n);
     const lateMillis = this.#client.runtime.clock.wallMillis() - cutoverMillis;

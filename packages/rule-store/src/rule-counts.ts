@@ -12,7 +12,7 @@ export interface RuleCount {
   readonly kind: RuleKind;
   readonly uuid: string;
   readonly name: string;
-  /** Since this process has the rule. */
+  /** The number of matches since this process loaded the rule. */
   readonly matched: number;
 }
 

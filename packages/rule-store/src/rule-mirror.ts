@@ -28,7 +28,10 @@ import type { KeyState } from "./stored-rules.ts";
 export interface RuleView {
   readonly revision: number;
   readonly namespaces: Namespaces;
-  /** By namespace. Those of deleted ones are there too: they hold until their cut-over. */
+  /**
+   * The rule sets by namespace. Deleted namespaces are included: their rules are in force until the
+   * cut-over.
+   */
   readonly ruleSets: ReadonlyMap<string, MirroredRuleSet>;
 }
 
@@ -47,7 +50,7 @@ export interface UnreadableKey {
   readonly sinceMillis: number;
 }
 
-/** See the head of the file. @internal */
+/** Keeps the compiled rules of all namespaces, as of one revision of the store. @internal */
 export class RuleMirror {
   readonly #keys: RuleKeys;
   readonly #wallMillis: () => number;

@@ -78,7 +78,7 @@ export interface RuleStoreOptions {
 /** What a change makes of a namespace. */
 interface Wanted {
   readonly ruleSet: RuleSet;
-  /** Undefined: stays as it is. */
+  /** The new list of namespaces; undefined if the list does not change. */
   readonly namespaces?: Namespaces;
 }
 

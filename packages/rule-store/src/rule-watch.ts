@@ -12,7 +12,7 @@ import { optionsPrefix, type RuleKeys } from "./keys.ts";
 import { LostRuleKeeper, type LostRules } from "./lost-rules.ts";
 import { RuleMirror, type UnreadableKey, type RuleView } from "./rule-mirror.ts";
 
-/** Small, because a rule set may have a megabyte. */
+/** The number of keys per read. It is small because a rule set may have a megabyte. */
 const pageSize = 50;
 
 const lossWarning =
@@ -21,7 +21,7 @@ const lossWarning =
 /** Told of each new view of the rules. Must not throw. */
 export type ViewListener = (view: RuleView) => void;
 
-/** By client and keys. */
+/** The shared watches, by client and by the keys that they follow. */
 const watches = new WeakMap<Client, Map<string, RuleWatch>>();
 
 /**
@@ -86,7 +86,7 @@ export class RuleWatch {
     });
   }
 
-  /** What cannot be read at present. */
+  /** The keys that currently cannot be read. */
   get unreadable(): readonly UnreadableKey[] {
     return this.#mirror.unreadable;
   }

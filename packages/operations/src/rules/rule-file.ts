@@ -31,7 +31,10 @@ export interface CheckedRuleFile {
 export interface CheckOptions {
   /** The namespace of documents that name none. @default "default" */
   readonly namespace?: string;
-  /** Also checks each namespace against the file's `default`, for callers without a store. @default false */
+  /**
+   * Whether each namespace is checked against the file's `default`, for callers without a store.
+   * @default false
+   */
   readonly comparesNamespaces?: boolean;
   /** A larger file of one document is rejected without parsing, which would take seconds. @default no limit */
   readonly maxBytes?: number;

@@ -5,7 +5,7 @@ import { messageOf } from "@quorate/platform";
 
 /** YAML takes ten times as long to read as JSON, and other requests wait meanwhile. */
 export const maxYamlBytes: number = 64 * 1024;
-/** Those of any document of rules, checked here before anything is built. */
+/** The limits of a rule document, checked here before the JSON is parsed. */
 const jsonLimits = { maxDepth: 64, maxValues: 250_000, maxMembers: 1_000 };
 
 /**

@@ -20,9 +20,9 @@ import { keepingOptions, parseRule, readRule, type M3Kind, type ReadRule } from 
 /** A request to be answered. */
 export interface ApiCall {
   readonly store: RuleStore;
-  /** Empty where the path has none. */
+  /** The namespace in the path; empty if the path has none. */
   readonly namespace: string;
-  /** Empty where the path has none. */
+  /** The rule id in the path; empty if the path has none. */
   readonly ruleId: string;
   readonly options: ChangeOptions;
   readonly body: () => Promise<Uint8Array>;
@@ -40,7 +40,7 @@ export interface Route {
   readonly path: string;
   /** Which list of users decides. */
   readonly access: "read" | "write";
-  /** Of the response, unless there is an error. */
+  /** The HTTP status of a successful response. */
   readonly status: number;
   readonly answer: (call: ApiCall) => Promise<ApiAnswer>;
 }
