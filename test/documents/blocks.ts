@@ -1,5 +1,5 @@
 /**
- * Runs the code blocks of the READMEs. The first line of a block says how:
+ * Runs the code blocks of the Markdown files. The first line of a block says how:
  *
  * - `ts` is compiled and run, `sh` is run by bash in the repository; both must end with code 0.
  * - `sh serves` stays: it is ended once it listens on one of its addresses.
@@ -143,7 +143,7 @@ function nameOf(path: string, { line }: Block): string {
   return `${path}-${line}`.replace(/[^\w]+/g, "-");
 }
 
-/** Before any of them runs, so that one start of the compiler checks them all. */
+/** Writes a TypeScript block to a file. All are written before any runs, so that one compilation checks them. */
 function writeProgram(name: string, program: string): void {
   mkdirSync(programs, { recursive: true });
   writeFileSync(join(programs, `${name}.ts`), `${program}\nexport {};\n`);
