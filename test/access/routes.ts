@@ -47,7 +47,7 @@ export async function httpRoutes(): Promise<Readonly<Record<string, readonly Rou
   const { server, metricsServer } = createHttpServer(context, metrics, options);
   const files = new NodeFileSystem();
   const guard = { allowedHosts: [], corsOrigins: [] };
-  await using pages = await createConsole({ client, guard, siteFolder } as ConsoleOptions);
+  await using pages = await createConsole({ ...({} as ConsoleOptions), client, guard, siteFolder });
   const routes = {
     http: [...(server.listeners("request")[0] as Router).routes, ...pages.router.routes],
     metrics: (metricsServer.listeners("request")[0] as Router).routes,

@@ -199,7 +199,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["rejected samples", refusing("tooManySeries", minute), "samples-rejected", /4 samples as too_many_series/],
   ["samples rejected yesterday", refusing("late", day), ""],
   ["repeated samples", refusing("repeated", minute), ""],
-  ["lost rules", aggregator({ rules: { unreadable: [], lost: { namespaces: ["web"] } } }), "aggregator-misconfigured"],
+  ["lost rules", aggregator({ rules: { unreadable: [], lost: { namespaces: ["web"], sinceMillis: now } } }), "aggregator-misconfigured"],
 ];
 
 for (const [name, facts, codes, said = /./] of cases) {

@@ -44,7 +44,7 @@ export interface AggregatorStatus {
   };
   readonly receivers: readonly ReceiverStatus[];
   readonly warnings?: readonly string[];
-  readonly rules?: MatcherStatus;
+  readonly rules?: Partial<MatcherStatus>;
 }
 
 /** Whether an instance leads its shard set, follows, or cannot work yet. */
