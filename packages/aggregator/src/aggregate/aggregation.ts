@@ -99,7 +99,10 @@ export class Aggregation {
     return due;
   }
 
-  /** The end of the next window to close, up to `lastEndMillis`; undefined once all of those are closed. */
+  /**
+   * The end of the next window of length `windowMillis` to close; undefined if all that end by
+   * `lastEndMillis` are closed.
+   */
   nextEnd(windowMillis: number, lastEndMillis: number): number | undefined {
     const { closedMillis, groups } = this.outputs.scheduleOf(windowMillis);
     if (!(closedMillis < lastEndMillis)) return undefined;
@@ -117,8 +120,8 @@ export class Aggregation {
   }
 
   /**
-   * Rebinds series after a change of rules, in steps, so that {@link Aggregation.close} has no long
-   * first step.
+   * Finds the new outputs of each input series after a change of rules. It works in steps, so that
+   * {@link Aggregation.close} does not block the event loop with that.
    */
   *prepareClose(windowMillis: number, endMillis: number): Generator<undefined> {
     for (const group of this.outputs.scheduleOf(windowMillis).groups)
@@ -193,7 +196,8 @@ export class Aggregation {
 
   #resultsOf(level: number, emit: Emit, end: Results["end"]): Results {
     const { ownership, seriesTtlMillis } = this.options;
-    // A window that began before the first sample ever is left out: it would look complete and not be.
+    // A window that began before the first sample ever ingested is not sent, since its result would be
+    // partial.
     const wants = ({ lastKey }: Output, startMillis: number): boolean =>
       startMillis >= this.tracker.beganMillis && ownership.owns(lastKey, startMillis);
     return {
@@ -224,8 +228,9 @@ function refersToRows({ plan }: Output): boolean {
 }
 
 /**
- * The ends of a group's windows that go into the flush at `flushMillis`. That is one window, except
- * after a hold (see `Hold`), when the windows that were held back follow together.
+ * The ends of a group's windows that go into the flush at `flushMillis`. That is usually one window.
+ * After a change of rules, windows can be held back while the old rule waits for late samples (see
+ * `Hold`); they then go into one flush together.
  */
 function endsOf(group: WindowGroup, beforeMillis: number, flushMillis: number): readonly number[] {
   const { windowMillis, closedMillis, hold = [0, -Infinity] } = group;

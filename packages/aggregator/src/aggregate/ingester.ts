@@ -69,7 +69,10 @@ export class Ingester {
   #row = absent;
   /** How many samples of the current series have not been rejected. Repeated ones count as accepted. */
   #notRejected = 0;
-  /** The disposition of the current series, set only if no rule can match its metric name. */
+  /**
+   * Whether the current series passes through or is dropped. Set only if no rule can match its metric
+   * name.
+   */
   #untouched: Disposition | undefined;
 
   constructor(aggregation: Aggregation) {
@@ -178,7 +181,7 @@ export class Ingester {
     const { table, options } = this.#aggregation;
     const { bytes, begin } = this.#series;
     const count = countNameRun(batch, bytes, index);
-    // A former rule may have left rows for series of this name, and those need the full path.
+    // A former rule may have left series of this name in the series table, so each must be looked up.
     if (count === 0 || table.index.hasLabel(bytes, begin, fieldEnd(bytes, begin))) return 0;
     if (isPassedThrough && options.ownership.passesThrough(this.#sample.atMillis))
       passThrough.keepWhole(index + 1, index + 1 + count);
@@ -238,7 +241,7 @@ export class Ingester {
    */
   #hasOtherType(known: Binding | undefined): boolean {
     const lastMillis = this.#aggregation.table.states.lastMillisAt(this.#row);
-    // Bindings migrated from format 1 have no signature, and their types are not comparable.
+    // A binding migrated from checkpoint format 1 has no signature, and its type cannot be compared.
     return Boolean(known?.signature) && this.#sample.atMillis - lastMillis < lookbackMillis;
   }
 

@@ -25,7 +25,7 @@ export class OutputSet {
   readonly schedules: Map<number, FlushSchedule> = new Map();
   /** The number of output series for each metric name. */
   readonly counts: Map<string, number> = new Map();
-  /** Outputs by tenant, label set and stream. Those in one list differ only in how they are computed. */
+  /** Outputs by tenant, label set and stream. Outputs under one key differ only in how they are computed. */
   readonly #byPlace = new Map<string, Output[]>();
   /** Interned metric names, so that outputs of the same name share one string. */
   readonly #names = new Map<string, string>();
@@ -37,8 +37,8 @@ export class OutputSet {
   scheduleOf(windowMillis: number): FlushSchedule {
     let schedule = this.schedules.get(windowMillis);
     if (schedule === undefined) {
-      // A new window length starts where the others are, so samples that are late for them are late for
-      // it too.
+      // Windows of a new length count as closed up to the newest closed window of any other length, so
+      // that a sample that is late there does not open an old window here.
       const latest = Math.max(
         ...[...this.schedules.values()].map(({ closedMillis }) => closedMillis),
       );
@@ -163,7 +163,8 @@ export class OutputSet {
         this.#count(output, -1);
       }
     }
-    // Empty groups go too, because each group costs a pass over all input series for each window.
+    // Groups without outputs are removed too: each group costs a pass over all input series for each
+    // window.
     for (const schedule of this.schedules.values())
       schedule.groups = schedule.groups.filter(({ levels }) => levels.some(({ size }) => size > 0));
   }

@@ -85,8 +85,8 @@ export class Output {
   /** The number of bindings in use that lead to this output. */
   bindings = 0;
   /**
-   * Whether its inputs have another metric name. If so, an input with this output's labels can only be
-   * an echo of its results.
+   * Whether the output's metric name differs from its inputs'. If so, an incoming sample with the
+   * output's labels can only be one of its own results, sent back by a receiver.
    */
   isRenamed = false;
   isForgotten = false;
@@ -198,9 +198,10 @@ export class Output {
   }
 
   /**
-   * Takes over from `other`, which wrote the same series more recently, as happens after a change of
-   * rules. Totals continue if the two plans differ only in lateness. Otherwise they restart from 0,
-   * because receivers have seen other values meanwhile.
+   * Takes over from `other`, an output that writes the same series, as after a change of rules. Does
+   * nothing unless `other` was active more recently. Its totals are copied if the two plans differ only
+   * in when windows close; otherwise totals restart from 0, because receivers have seen other values
+   * meanwhile.
    */
   succeed(other: Output, endMillis: number): void {
     if (other.#activeMillis <= this.#activeMillis) return;
@@ -213,8 +214,8 @@ export class Output {
   }
 
   /**
-   * Begins a checkpoint: {@link Output.takeSaved} will return the state as of now. No window may be
-   * closed in between.
+   * Begins a checkpoint: {@link Output.takeSaved} will return the state as of now. The caller must not
+   * close a window of this output until it has called `takeSaved`.
    */
   markUnsaved(): void {
     this.#unsaved = true;

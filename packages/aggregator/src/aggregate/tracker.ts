@@ -35,7 +35,10 @@ export interface TrackerOptions {
   readonly settlingMillis: number;
 }
 
-/** How many later samples an out-of-order sample can be inserted before. */
+/**
+ * A sample that arrives out of order is inserted only if at most this many samples of its series are
+ * newer.
+ */
 const maxReordered = 256;
 
 const { hasEnded, hasRestarted, mayBeNew, mayHaveEnded } = seriesFlags;
@@ -68,8 +71,8 @@ export class Tracker {
     const state = states.read(row, this.#state);
     const { atMillis } = sample;
     if (atMillis <= state.lastMillis && sample.canRepeat) {
-      // A state migrated from format 1 has no history, so any older sample is assumed to be a
-      // repetition.
+      // `mayHaveEnded` marks a state migrated from checkpoint format 1, which kept no earlier samples.
+      // With nothing to compare it to, this sample is assumed to have been sent before.
       return (state.flags & mayHaveEnded) === 0 ? this.#insert(row, binding, sample) : "repeated";
     }
     this.#prepare(state, binding, sample);
@@ -160,8 +163,8 @@ export class Tracker {
   }
 
   /**
-   * Updates a counter's state before a sample is applied: after a long gap it is new, and a later start
-   * time is a reset.
+   * Updates a counter's state before a sample is applied. After a gap longer than `--series-ttl` the
+   * counter counts as new, and a start time after its last sample is a counter reset.
    */
   #prepare(state: SeriesState, binding: Binding, { atMillis, startMillis }: Sample): void {
     if (atMillis - state.lastMillis > this.#options.seriesTtlMillis) {
@@ -261,7 +264,8 @@ export class Tracker {
         this.#carry(row, output, state, fromMillis, endMillis, weight);
       fromMillis = endMillis;
     }
-    // Looking up earlier bindings may have moved this binding's scope, so it is set back to `toMillis`.
+    // Looking up earlier times may have changed the time range that the binding has cached as valid, so
+    // the range around `toMillis` is restored.
     this.#binder.revalidate(binding, toMillis);
   }
 
@@ -326,8 +330,8 @@ export class Tracker {
   }
 
   /**
-   * The time at which a delta or timer counts. The very first window is never sent, so what belongs to a
-   * total moves to the next.
+   * The time at which a delta or timer sample counts. The partial window in which ingestion first began
+   * is never sent, so a sample that adds to a running total moves from there to the next window.
    */
   #countedMillis({ plan: { steps, windowMillis } }: Output, atMillis: number): number {
     const [step] = steps;
@@ -381,8 +385,8 @@ export class Tracker {
   }
 
   /**
-   * The states of a series from the last one at or before `atMillis` up to now; empty if the history is
-   * too short.
+   * The states that a series had after each of its samples, from the last one at or before `atMillis` to
+   * the newest; empty if the kept samples do not reach back that far.
    */
   #statesSince(row: number, atMillis: number): readonly SeriesState[] {
     const { states, history } = this.#table;

@@ -1,6 +1,6 @@
 /**
- * Codecs that formats 1 and 2 of the saved state share. The strings in this file are part of the stored
- * format.
+ * Codecs for values that checkpoint formats 1 and 2 both contain. The field names in this file are
+ * written to disk and must not change.
  */
 import {
   aggregationTypes,
@@ -93,7 +93,10 @@ export const memoriesCodec: Codec<StepMemory[]> = sparseList(
   }),
 );
 
-/** An output's level. It is range-checked because it is used as an array index. */
+/**
+ * An output's position in a chain of outputs that feed each other. It is range-checked because it is
+ * used as an array index.
+ */
 export const levelCodec: Codec<number> = plain(
   "a level below 65536",
   (value): value is number => typeof value === "number" && value === (value & 0xffff),

@@ -86,8 +86,8 @@ export class ClosingTimes {
   }
 
   /**
-   * The time up to which windows may be closed. Call it several times per lateness: a longer pause
-   * counts as an interruption.
+   * The time up to which windows may be closed. The caller must poll it: a pause of more than half the
+   * lateness between calls counts as an interruption of this instance.
    */
   closableMillis(): number {
     const now = this.#clock.monotonicMillis();
@@ -111,8 +111,8 @@ export class ClosingTimes {
   }
 
   #isWaking(now: number): boolean {
-    // After a start, a long gap since the last closed window may mean a wrong clock, so senders get time
-    // to show theirs.
+    // After a start, a long gap since the last closed window may mean that this instance's clock is
+    // wrong. So it waits longer for a first batch, whose timestamps show the senders' time.
     const gapMillis = this.#clock.wallMillis() - this.#closedMillis;
     const isUnsure = this.#senderBaseMillis === -Infinity && gapMillis > patienceMillis;
     const isDoubtful = isUnsure && gapMillis < Infinity;

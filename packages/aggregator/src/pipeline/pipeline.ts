@@ -166,12 +166,12 @@ export class Pipeline {
   }
 
   /**
-   * Makes sure that this instance has the state of its shard set, and starts accepting samples. With
-   * totals of its own, a receiver would see a false increase after a change of leader.
+   * Makes sure that this instance has the state of its shard set, and starts accepting samples. If
+   * replicas had different totals, a receiver would see a false increase after a change of leader.
    *
    * @param shardSet - Undefined if the placement does not list this instance.
    * @param others - Fetches the state of another replica, if there is one. Called if this instance has
-   *   no state for the shard set, or only one in format 1.
+   *   no state for the shard set, or only one migrated from checkpoint format 1.
    * @throws Error if the transfer failed; call `join` again then.
    */
   async join(
@@ -180,11 +180,11 @@ export class Pipeline {
   ): Promise<void> {
     const durable = this.#durable;
     const hasOwn = durable.shardSet === shardSet;
-    // The release that wrote format 1 counted first values differently, so the replicas' totals may have
-    // drifted apart.
+    // The release that wrote checkpoint format 1 counted a counter's first value differently. So
+    // replicas' totals may differ, and a migrated state is replaced by the leader's too.
     if (!hasOwn || durable.isMigrated) {
-      // A state from before the first placement covers all shards, so only the other sets' results have
-      // to go.
+      // A state from before the first placement covers all shards. It is kept, and only the queued
+      // results that belong to other shard sets are removed.
       if (!hasOwn && durable.shardSet === 0) await this.#leaveToOthers();
       else {
         // Stops accepting samples: the copied state might not include what is acknowledged from now on.
@@ -201,7 +201,7 @@ export class Pipeline {
     this.#dependencies.logger.info("Ready", { series: this.aggregation.seriesCount });
   }
 
-  /** Must be called when rules or shards have changed. */
+  /** Clears the cached rule matches. The caller must call it after each change of rules or shards. */
   onChange(): void {
     this.aggregation.binder.invalidate();
   }
@@ -220,8 +220,8 @@ export class Pipeline {
     const isSteady = steadyMillis === input.receivedMillis;
     const steady = isSteady ? input : { ...input, receivedMillis: steadyMillis };
     const batch = readBatch(steady, { scratch: this.#scratch });
-    // While a jump of the wall clock is undecided, either time may be right, so the later one limits
-    // future samples.
+    // After a jump of the system clock, it is not known at first whether the old or the new time is
+    // right. The later of the two decides which samples are rejected as too far in the future.
     const receivedMillis = Math.max(steadyMillis, input.receivedMillis);
     let ingested;
     try {
@@ -281,7 +281,8 @@ export class Pipeline {
   /** Why samples cannot be accepted now; undefined if they can. */
   #problem(canRepeat: boolean): string | undefined {
     if (!this.#isReady || this.#isClosed) return "this instance is starting or stopping";
-    // StatsD is accepted all the same, because its senders never retry.
+    // StatsD samples are accepted even without current rules or a working disk, because their senders
+    // never retry.
     if (canRepeat && !this.#dependencies.hasCurrentRules())
       return "this instance cannot read the store, and rules may have changed meanwhile";
     if (canRepeat && this.diskProblem !== undefined)
@@ -399,8 +400,8 @@ export class Pipeline {
   }
 
   async #notePassThroughProgress(closableMillis: number): Promise<void> {
-    // After a restart the queue may hold pass-through flushes that the writer does not know, so the
-    // current time is the bound.
+    // After a restart the queue may hold pass-through samples that the writer does not know of. They
+    // arrived before now, so the last flush is assumed to end no earlier than now.
     const lastEndMillis = Math.max(this.#passThrough.lastEndMillis, this.clock.wallMillis());
     await this.#passThrough.settled();
     const untilMillis = Math.floor(closableMillis / passThroughStepMillis) * passThroughStepMillis;

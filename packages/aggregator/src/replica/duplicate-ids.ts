@@ -2,14 +2,14 @@ import { type Client, EtcdError } from "@quorate/client";
 import { type Logger, parseFields, redactUrl } from "@quorate/platform";
 
 export interface DuplicateIdsOptions {
-  /** The prefix of the election's keys in the store. */
+  /** The prefix of the election's keys in etcd or Quorate. */
   readonly prefix: string;
   readonly id: string;
   /** The TTL of a candidate's lease: how long its key stays after the process has died. */
   readonly ttlSeconds: number;
 }
 
-/** Extra time for the store to delete a key whose lease has expired. */
+/** Extra time for etcd or Quorate to delete a key whose lease has expired. */
 const expiryMillis = 3_000;
 
 /**
@@ -36,8 +36,10 @@ export class DuplicateIds {
   }
 
   /**
-   * Checks the candidates again; does nothing if the store is unavailable. @param lease - The lease of
-   * this instance's candidacy.
+   * Reads the election's candidates again and updates `urls`. Does nothing if etcd or Quorate is
+   * unavailable.
+   *
+   * @param lease - The lease of this instance's candidacy.
    */
   async look(lease: bigint, signal: AbortSignal): Promise<void> {
     const { prefix, id, ttlSeconds } = this.#options;

@@ -11,21 +11,21 @@ export function progressId(windowMillis: number, receiver: string): ProgressId {
 }
 
 /**
- * Records in the store how far a shard set has sent its results. There is a key for each window length and
- * receiver, whose value is the end of the last window that the receiver has.
+ * Records in the store (etcd or Quorate) how far a shard set has sent its results. There is a key for
+ * each window length and receiver, whose value is the end of the last window that the receiver has.
  *
  * ```text
  * quorate-aggregator/shard-sets/0/sent/60000/http://10.0.0.7:9090/api/v1/write    1800000000000
  * ```
  *
- * Only the leader writes, and the store checks that it still leads. So the end never goes back, and
- * a leader that was suspended learns that it was replaced before it sends more.
+ * Only the leader writes, and the store checks that it still leads. So the end never goes back, and a
+ * leader that was suspended learns that it was replaced before it sends more.
  */
 export class Progress {
   readonly #client: Client;
   readonly #prefix: string;
 
-  /** @param prefix - The prefix of the shard set's keys in the store. */
+  /** @param prefix - The prefix of the shard set's keys in etcd or Quorate. */
   constructor(client: Client, prefix: string) {
     this.#client = client;
     this.#prefix = `${prefix}${sentPart}`;
@@ -62,8 +62,8 @@ export class Progress {
   ): Promise<boolean> {
     const key = `${this.#prefix}${id}`;
     const end = String(endMillis);
-    // An abandoned attempt may reach the store after later ones, so the value is compared. All ends have
-    // 13 digits, so text order is time order.
+    // A write that timed out may still be applied after later ones, so a greater end is never
+    // overwritten. All ends have 13 digits, so comparing them as text compares the times.
     const advance = this.#client
       .txn()
       .if(compare.value(key, ">", end))

@@ -26,7 +26,7 @@ import { type ResultReceiver, ShardSet } from "./shard-set.ts";
 export interface ReplicaOptions extends PipelineOptions, PassThroughDelays {
   /** The instance's name in placements and elections. */
   readonly id: string;
-  /** The prefix of all the aggregator's keys in the store. */
+  /** The prefix of all the aggregator's keys in etcd or Quorate. */
   readonly prefix: string;
   /** The TTL of the election's lease: how long a leader may be silent before another replica takes over. */
   readonly ttlSeconds: number;
@@ -37,7 +37,10 @@ export interface ReplicaDependencies {
   readonly client: Client;
   readonly files: FileSystem;
   readonly logger: Logger;
-  /** Follows the rules in the store. Its owner must call {@link Replica.onRules} after each change. */
+  /**
+   * Watches the rules in etcd or Quorate. Whoever creates the matcher must call {@link Replica.onRules}
+   * after each change.
+   */
   readonly matcher: Matcher;
   /** The receivers of results; at least one. */
   readonly receivers: readonly ResultReceiver[];
@@ -57,24 +60,28 @@ export interface Candidate {
   readonly url: string;
 }
 
-/** Replaying a journal with this many samples compiles the code, so the warm-up is skipped. */
+/**
+ * The warm-up is skipped if at least this many samples were replayed from the journal, since V8 has then
+ * compiled the ingestion path already.
+ */
 const warmSamples = 50_000;
 /** The pause before a failed state transfer or placement watch is tried again. */
 const retryMillis = 1_000;
 /**
- * After this long without the store, the instance asks senders to retry. A change of shards takes effect
- * after ten seconds at the earliest, so it could have missed one.
+ * After this long without a response from etcd or Quorate, the instance asks senders to retry. A change
+ * of shards can take effect ten seconds after it is written, and must not be missed.
  */
 const storeSilenceMaxMillis = 7_500;
 /**
- * After this long without the store, samples are accepted again with the last known rules. Senders do
- * not keep samples for ever, and if the whole store is down, nobody can change rules.
+ * After this long without a response from etcd or Quorate, samples are accepted again with the last
+ * known rules. Senders do not keep samples for ever, and if that whole cluster is down, nobody can
+ * change rules.
  */
 const patienceMillis = 600_000;
 
 /**
- * Ties the pipeline to the store: follows the placement, joins a shard set, and takes part in its
- * election.
+ * One aggregator instance in its cluster. It watches the placement in etcd or Quorate, joins the shard
+ * set that the placement gives it, and takes part in that set's leader election.
  */
 export class Replica {
   readonly #options: ReplicaOptions;
@@ -122,7 +129,7 @@ export class Replica {
     return known ?? (this.#hasCurrentRules() ? undefined : "the store does not respond");
   }
 
-  /** The pipeline; undefined until rules and placement have been read, like the queue and the shard set. */
+  /** The ingestion pipeline; undefined until the rules and the placement have been read. */
   get pipeline(): Pipeline | undefined {
     return this.#pipeline;
   }
@@ -142,8 +149,8 @@ export class Replica {
   }
 
   /**
-   * The number of its shard set: 0 without a placement, undefined if the placement does not list this
-   * instance.
+   * The number of this instance's shard set: 0 without a placement, undefined if the placement does not
+   * list the instance.
    */
   get shardSetNumber(): number | undefined {
     return this.#ownership.shardSet;
@@ -194,7 +201,7 @@ export class Replica {
     await this.#joined;
   }
 
-  /** Must be called when the rules have changed. */
+  /** Clears the cached rule matches. The caller must call it after each change of rules. */
   onRules(): void {
     this.#pipeline?.onChange();
   }
@@ -202,7 +209,7 @@ export class Replica {
   /** Ingests a request; see {@link Pipeline.write}. */
   async write(input: PackedInput): Promise<InputCounts> {
     const { storeProblem } = this;
-    // StatsD is accepted all the same, because its senders never retry.
+    // StatsD samples are accepted even without current rules, because their senders never retry.
     if (storeProblem !== undefined && input.format !== "statsd") {
       throw new NotReadyError(`Cannot accept samples without the current rules: ${storeProblem}`);
     }
@@ -212,7 +219,7 @@ export class Replica {
     return await this.#pipeline.write(input);
   }
 
-  /** The present leader of the shard set. @throws The store's error. */
+  /** The present leader of the shard set, if any. @throws EtcdError if the election cannot be read. */
   async leader(): Promise<Candidate | undefined> {
     const leader = await this.#shardSet?.election.leader();
     return leader === undefined ? undefined : parseCandidate(leader.value.text());
@@ -228,7 +235,10 @@ export class Replica {
     await this.#queue?.close();
   }
 
-  /** Whether the store has confirmed rules and placement recently enough to accept samples. */
+  /**
+   * Whether samples may be accepted with the known rules and placement: etcd or Quorate has confirmed
+   * them recently, or has been silent for so long that the instance stops waiting.
+   */
   #hasCurrentRules(): boolean {
     const { silentMillis } = this.#dependencies.matcher;
     const millis = Math.max(silentMillis, this.#placementAge?.millis ?? 0);

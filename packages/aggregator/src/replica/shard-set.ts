@@ -1,20 +1,21 @@
 /**
  * Lets one of several replicas send the results.
  *
- * All of them aggregate the same samples and put the results of each closed window in their queue.
- * The leader sends a window, records in the store that it has arrived, and only then sends the next
- * one of that length. The others drop from their queues what is recorded:
+ * All replicas aggregate the same samples and queue the results of each closed window. The leader sends
+ * a window, records in the store (etcd or Quorate) that it has arrived, and only then sends the next.
+ * Rules can have windows of different lengths, such as 1m and 5m; each length is sent and recorded
+ * separately.
  *
  * ```text
  * leader A      12:01 sent   12:01 recorded   12:02 sent   dies
  * replica B     queue: 12:01 12:02            queue: 12:02          leads: sends 12:02 again
  * ```
  *
- * Each receiver has its own progress: one that is down does not hold back the others.
+ * The receiver gets 12:02 twice, with the same series, times and values, and stores it once. If A was
+ * only suspended and wakes up, it too only repeats a window, and the store rejects its progress record.
  *
- * The receiver gets 12:02 twice, with the same series, times and values, and stores it once. A leader
- * that is suspended and wakes up after B has taken over can do no more harm than that: it sends what
- * B has sent, and the store rejects its progress record.
+ * Progress is recorded for each receiver, so one that is down does not hold back the others. A replica
+ * drops a window from its queue once all receivers have it.
  */
 import { EtcdError, type Client } from "@quorate/client";
 import { Election, openSession, type Leadership } from "@quorate/recipes";
@@ -64,13 +65,13 @@ interface PassThroughSending {
   readonly repeatedUntilMillis: number;
   /** Flushes that were taken from the feed and are not sent yet. */
   readonly rounds: Flush[];
-  /** The progress to record in the store once all samples up to it are sent. */
+  /** The progress to record in etcd or Quorate once all samples up to it are sent. */
   goal: PassThroughProgress;
 }
 
 /** A remote-write receiver, as the shard set sees it. */
 export interface ResultReceiver {
-  /** The key under which its progress is recorded. It must be the same on all replicas. */
+  /** The name under which the receiver's progress is recorded. It must be the same on all replicas. */
   readonly name: string;
   /**
    * Sends a flush, retrying as needed. Resolves when the receiver has accepted or rejected all of it;
@@ -86,7 +87,7 @@ export interface ResultReceiver {
 }
 
 export interface ShardSetOptions extends PassThroughDelays {
-  /** The prefix of the shard set's keys in the store, such as `quorate-aggregator/shard-sets/0/`. */
+  /** The prefix of the shard set's keys in etcd or Quorate, such as `quorate-aggregator/shard-sets/0/`. */
   readonly prefix: string;
   /** This instance's `--id`. */
   readonly id: string;
@@ -140,7 +141,7 @@ export class ShardSet {
     );
   }
 
-  /** The prefix of the shard set's keys in the store. */
+  /** The prefix of the shard set's keys in etcd or Quorate. */
   get prefix(): string {
     return this.#options.prefix;
   }
@@ -154,7 +155,10 @@ export class ShardSet {
     return this.isLeading ? this.#leadership?.token : undefined;
   }
 
-  /** The end of the last window of this length that all receivers have, as far as this instance knows. */
+  /**
+   * The end of the last window of length `windowMillis` that all receivers have, as far as this instance
+   * knows.
+   */
   sentMillis(windowMillis: number): number | undefined {
     const { receivers } = this.#dependencies;
     const ends = receivers.map(({ name }) => this.#sent.get(progressId(windowMillis, name)) ?? 0);
@@ -204,7 +208,8 @@ export class ShardSet {
    */
   async resign(): Promise<void> {
     const leadership = this.#leadership;
-    // Sending stops first, because the next leader may start before the store's response arrives.
+    // Sending stops before the resignation is written, because the next leader may start before the
+    // response to that write arrives.
     this.#leadership = undefined;
     try {
       await leadership?.resign();
@@ -249,7 +254,7 @@ export class ShardSet {
     await using session = await openSession(client, { ttlSeconds });
     this.#lease = session.leaseId;
     await using leadership = await this.election.campaign(session, self, { signal });
-    // Reads the previous leader's progress from the store, since the watch may lag behind.
+    // Reads the previous leader's progress directly, since the watch on it may lag behind.
     const { ends } = await this.#progress.read(leadership.lost);
     await this.#note(ends);
     if (signal.aborted) return;
@@ -263,7 +268,10 @@ export class ShardSet {
     }
   }
 
-  /** Sends the queue to each receiver, in order for each window length, until the leadership is lost. */
+  /**
+   * Sends the queued flushes to each receiver until the leadership is lost. Windows of the same length
+   * are sent oldest first.
+   */
   async #sendAll(leadership: Leadership): Promise<void> {
     const { client, windows, receivers } = this.#dependencies;
     const busy = new Map<ProgressId, Promise<void>>();
@@ -277,8 +285,8 @@ export class ShardSet {
       (receiver) => [receiver, this.#beginPassThrough(receiver)] as const,
     );
     /**
-     * The progress ids for which this leader has sent a window. Only its first one can repeat the
-     * previous leader's.
+     * The pairs of receiver and window length for which this leader has sent a window. Only the first
+     * window of each pair may have been sent by the previous leader too.
      */
     const continued = new Set<ProgressId>();
     while (leadership.isHeld()) {
@@ -365,8 +373,8 @@ export class ShardSet {
     for (;;) {
       const sentMillis = this.#sent.get(id) ?? 0;
       const flush = await queue.next(windowMillis, sentMillis);
-      // Empty windows are recorded before waiting for other shard sets, which may themselves be waiting
-      // for them.
+      // Windows without results are recorded as sent before this shard set waits for any other, because
+      // that set may itself be waiting for this record.
       const emptyMillis = (flush ?? finished).endMillis - (flush?.windowMillis ?? 0);
       if (emptyMillis > sentMillis && !(await this.#advance(leadership, id, emptyMillis))) return;
       const isRepeated = !continued.has(id);
@@ -419,8 +427,8 @@ export class ShardSet {
   }
 
   /**
-   * Records in the store that a window was sent. It retries while the store is unavailable, because the
-   * next window must not be sent before that.
+   * Records in etcd or Quorate that a window was sent. It retries until the write succeeds or the
+   * leadership is lost, because the next window must not be sent before that.
    *
    * @returns Whether this instance still leads.
    */

@@ -39,7 +39,7 @@ export class DurableAggregation {
   shardSet: number | undefined;
   /** When samples were last ingested, by this process or by the one before a restart. */
   receivedMillis: number | undefined;
-  /** Whether the state was read from files in format 1. */
+  /** Whether the state was migrated from the older checkpoint format 1. */
   isMigrated = false;
   /** The number of samples replayed from the journal at the start. */
   replayedSamples = 0;
@@ -152,7 +152,10 @@ export class DurableAggregation {
     yield* snapshotOf(this.#aggregation, this);
   }
 
-  /** Replaces the state with the given one, and unsets the shard set. Do not ingest samples meanwhile. */
+  /**
+   * Replaces the state with the given one, and unsets the shard set. The caller must not ingest samples
+   * until the promise resolves.
+   */
   async replace(parts: AsyncIterable<SavedState> | readonly SavedState[]): Promise<void> {
     const restorer = new Restorer(this.#options);
     for await (const part of parts) restorer.add(part);

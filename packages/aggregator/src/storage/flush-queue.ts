@@ -100,12 +100,15 @@ export class FlushQueue {
     return this.#samples;
   }
 
-  /** The end of the oldest queued window of this length; undefined if there is none. */
+  /** The end of the oldest queued window of length `windowMillis`; undefined if there is none. */
   oldestEndMillis(windowMillis: number): number | undefined {
     return this.#first(windowMillis)?.endMillis;
   }
 
-  /** The end of the newest window of this length, queued or already dropped; -Infinity if there is none. */
+  /**
+   * The end of the newest window of length `windowMillis`, queued or already dropped; -Infinity if there
+   * is none.
+   */
   lastEndMillis(windowMillis: number): number {
     const last = this.#items.get(windowMillis)?.at(-1)?.endMillis ?? -Infinity;
     const dropped = this.#dropped.get(windowMillis) ?? -Infinity;
@@ -113,7 +116,7 @@ export class FlushQueue {
     return dropped === Infinity ? last : Math.max(last, dropped);
   }
 
-  /** Whether a window of this length that ends after `afterMillis` is queued. */
+  /** Whether a window of length `windowMillis` that ends after `afterMillis` is queued. */
   has(windowMillis: number, afterMillis: number): boolean {
     return this.#first(windowMillis, afterMillis) !== undefined;
   }
@@ -360,8 +363,8 @@ export class FlushQueue {
   }
 
   /**
-   * Caches only the newest pass-through flushes. Sent ones stay queued for long, in case the leader
-   * changes.
+   * Keeps only the newest pass-through flushes in memory. Older ones stay queued on disk even after they
+   * are sent, in case a new leader must repeat them.
    */
   #keepRecent(item: Item): void {
     this.#recentPassThrough.add(item);

@@ -1,4 +1,7 @@
-/** Reads the outputs and series of state format 1, as far as their migration needs. It is never written. */
+/**
+ * Reads the outputs and series of checkpoint format 1, which earlier releases wrote, so that they can be
+ * migrated. This release never writes that format.
+ */
 import type { AggregationType, AppliedOp } from "@quorate/rules";
 import type { NativeHistogram, SeriesKey, SeriesKind } from "@quorate/samples";
 import type { Statistics } from "../aggregate/statistics.ts";
@@ -24,7 +27,7 @@ import {
   stepsCodec,
 } from "../aggregate/value-codecs.ts";
 
-/** One record of a state in format 1. All outputs come before the series. */
+/** One record of a checkpoint in the older format 1. All outputs come before the series. */
 export type OldPart = OldOutputs | OldSeries;
 
 /** A batch of outputs that are on the same level of a rollup pipeline. */
@@ -34,7 +37,7 @@ export interface OldOutputs {
   readonly outputs: readonly OldOutput[];
 }
 
-/** An output in format 1, where a single output computed all aggregations of a rule. */
+/** An output in the older checkpoint format 1, where a single output computed all aggregations of a rule. */
 export interface OldOutput {
   readonly plan: {
     readonly key: SeriesKey;
@@ -106,7 +109,7 @@ const output = record<OldOutput>({
   histogramTotal: ["histogramTotal", optional(histogramCodec)],
 });
 
-/** The codec of the records `outputs` and `series` of format 1. */
+/** The codec of the records `outputs` and `series` in the older checkpoint format 1. */
 export const oldPartCodec: Codec<OldPart> = union<"part", OldPart>("part", {
   outputs: record({
     part: ["part", oneOf("outputs")],

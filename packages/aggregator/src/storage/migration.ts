@@ -1,4 +1,7 @@
-/** Converts a state in format 1 to the current one, so that open windows and running totals continue. */
+/**
+ * Converts a checkpoint in format 1, which earlier releases wrote, to the current state, so that open
+ * windows and running totals continue after an upgrade.
+ */
 import { addStep, nameOfKey, type Plan, planOf } from "@quorate/planner";
 import type { AggregationType } from "@quorate/rules";
 import { Aggregation, type AggregationOptions } from "../aggregate/aggregation.ts";
@@ -15,8 +18,8 @@ import type { OldOutput, OldPart, OldSeries } from "./format-1.ts";
 import { statisticsCodec } from "../aggregate/value-codecs.ts";
 
 /**
- * An output of format 1 that awaits conversion. `rows` maps a window's end and a slot in its values to
- * the row of the series whose last value is in that slot.
+ * An output from the older checkpoint format 1 that awaits conversion. `rows` maps a window's end and a
+ * slot in its values to the row of the series whose last value is in that slot.
  */
 interface Pending {
   readonly old: OldOutput;
@@ -26,7 +29,10 @@ interface Pending {
   hasHistograms: boolean;
 }
 
-/** Collects the records of a state in format 1, and builds an {@link Aggregation} from them. */
+/**
+ * Collects the records of a checkpoint in the older format 1, and builds an {@link Aggregation} from
+ * them.
+ */
 export class Migration {
   readonly #aggregation: Aggregation;
   readonly #pending: Pending[] = [];
@@ -72,8 +78,8 @@ export class Migration {
     state.lastValue = histogram?.count ?? part.lastValues[at] ?? Number.NaN;
     if (Number.isFinite(state.lastValue)) state.baseline = state.lastValue;
     const shares = part.shares[at] ?? [];
-    // Format 1 has no flag for staleness. The last sample was a staleness marker if it is NaN, or if it
-    // is newer than a window that has the series' last value.
+    // Checkpoint format 1 has no flag for staleness. The last sample was a staleness marker if it is
+    // NaN, or if it is newer than a window that has the series' last value.
     const hasEnded =
       Number.isNaN(state.lastValue) || shares.some(([, end]) => end <= state.lastMillis);
     state.flags = seriesFlags.mayHaveEnded | (hasEnded ? seriesFlags.hasEnded : 0);
@@ -143,7 +149,10 @@ export class Migration {
   }
 }
 
-/** The plans that replace an output of format 1. A sum now has an output apart from other aggregations. */
+/**
+ * The plans that replace an output from checkpoint format 1. That format computed a sum and other
+ * aggregations in one output; the sum may now need an output of its own.
+ */
 function plansOf({ old, hasHistograms }: Pending): readonly Plan[] {
   const { key, windowMillis, mode, aggregations: all, steps } = old.plan;
   const plan = (kind: Plan["kind"], aggregations: readonly AggregationType[]): readonly Plan[] => {
@@ -186,7 +195,7 @@ function memoriesOf(
   const stride = old.steps.length + 1;
   for (const [index, type] of aggregations.entries()) {
     for (const place of steps.keys()) {
-      // Format 1 kept the running total after the steps; now it is the first step.
+      // Checkpoint format 1 kept the running total after the steps; now it is the first step.
       const oldPlace = steps.length === stride ? (place + stride - 1) % stride : place;
       const memory =
         memories[old.aggregations.findIndex((each) => each === type) * stride + oldPlace];

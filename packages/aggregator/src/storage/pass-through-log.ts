@@ -47,7 +47,7 @@ export class PassThroughLog {
   }
 
   /**
-   * Yields the flushes that earlier processes wrote, in order.
+   * Yields the flushes that earlier processes wrote, in the order of writing.
    *
    * @param names - The names of all files in the directory.
    */

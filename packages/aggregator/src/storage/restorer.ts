@@ -33,7 +33,7 @@ export class Restorer {
     return this.#head;
   }
 
-  /** Whether the state is in format 1. */
+  /** Whether the state is being migrated from the older checkpoint format 1. */
   get isMigrated(): boolean {
     return this.#migration !== undefined;
   }

@@ -35,7 +35,7 @@ export type SavedState =
       readonly historyNext: number;
       readonly typeExceptions: readonly TypeException[];
     }
-  /** A record of format 1. In such a state, these replace all parts except the head. */
+  /** A record of the older checkpoint format 1. Such a checkpoint has only a head and these records. */
   | { readonly part: "format-1"; readonly old: OldPart };
 
 /** One part of a state transfer to a replica: the saved state, and the results that are still queued. */

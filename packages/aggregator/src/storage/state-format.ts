@@ -48,7 +48,7 @@ export type JournalEntry =
     } & Arrival)
   | { readonly kind: "close"; readonly windowMillis: number; readonly endMillis: number }
   | { readonly kind: "forget"; readonly closedMillis: number }
-  /** A request as it was received. Only journals of format 1 have these. */
+  /** A request as it was received. Only journals that earlier releases wrote (format 1) have such entries. */
   | { readonly kind: "input"; readonly input: OldInput };
 
 type EntryRecord =

@@ -4,8 +4,8 @@ import type { Accumulator, Window } from "../kinds/accumulator.ts";
 import type { FeedContext, Feeder } from "./feeder.ts";
 
 /**
- * Enforces a rule's `max_series`: feeds the output with the same labels if it is admitted, else the
- * overflow series.
+ * Enforces a rule's `max_series`. An output series within the limit keeps its labels; the values of all
+ * others go into the rule's overflow series.
  */
 export class CapFeeder implements Feeder {
   readonly feed: CapFeed;
@@ -66,8 +66,8 @@ export function admit(outputs: Iterable<Candidate>, endMillis: number): void {
   for (const output of outputs) {
     const { feeder, name, plan } = output;
     if (!(feeder instanceof CapFeeder)) continue;
-    // Taking back a sample can leave an empty window that other replicas lack, so it counts as no
-    // window.
+    // Undoing a sample, to insert an older one before it, can leave an empty window that other replicas
+    // lack. So an empty window is treated as absent.
     const window = output.windowEnding(endMillis);
     if (window === undefined || (window.liveSeries === 0 && resultOf(window, plan) === undefined)) {
       feeder.isAdmitted = false;

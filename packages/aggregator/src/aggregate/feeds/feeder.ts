@@ -6,7 +6,7 @@ import type { Window } from "../kinds/accumulator.ts";
  * closed.
  */
 export interface Feeder {
-  /** Whether it has values to hand on in the next window even if no sample arrives. */
+  /** Whether the feeder has values for the next window even if no sample arrives. */
   readonly isActive: boolean;
   /** @param window - Undefined if the output had no samples in the window. */
   close(window: Window | undefined, endMillis: number, context: FeedContext): void;
@@ -17,8 +17,9 @@ export interface Feeder {
 /** What a {@link Feeder} can ask of the aggregation while it closes a window. */
 export interface FeedContext {
   /**
-   * The same window of the output that is fed. @param key - That output's labels, if they differ from
-   * the feeder's.
+   * Returns the window that is being closed, in the output that receives the feeder's values.
+   *
+   * @param key - The receiving output's labels, if they differ from the feeding output's.
    */
   target(key?: SeriesKey): Window;
   /** Whether the version of `rule` with the cut-over `sinceMillis` is in force in this window. */

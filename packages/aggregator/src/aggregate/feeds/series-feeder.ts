@@ -22,8 +22,8 @@ interface Track {
   baseline: number;
   flags: number;
   /**
-   * The replica that sent the last sample, and whether that sample was skipped as a lagging read of a
-   * counter.
+   * The HA scraper that sent the last sample, and whether that sample was skipped because it was below
+   * the counter value that another scraper had read.
    */
   replica: string;
   wasLagging: boolean;
@@ -76,7 +76,8 @@ export class SeriesFeeder implements Feeder {
 
   close(window: Window | undefined, endMillis: number, context: FeedContext): void {
     const { rangeMillis, dedupMillis, rule, sinceMillis } = this.#feed;
-    // After its rule has ended, no more samples arrive here, but the series would still look active.
+    // Once the rule is no longer in force, its series get no more samples. They are dropped, or they
+    // would look active until the lookback delta has passed.
     if (!context.isInForce(rule, sinceMillis)) return this.#tracks.clear();
     const arrived = this.#copiesOf(window);
     for (const id of arrived.keys()) if (!this.#tracks.has(id)) this.#tracks.set(id, createTrack());

@@ -32,8 +32,8 @@ export class IncreaseSum implements Accumulator, ExactSum {
 }
 
 /**
- * Like vmagent's `increase`, this sum has no result for a window without samples. A total of it
- * continues.
+ * Like vmagent's `increase`, this sum has no result for a window without samples. A running total built
+ * on it repeats its value there.
  */
 class SampledIncreaseSum extends IncreaseSum {
   override result(type: unknown): number | undefined {
@@ -41,7 +41,10 @@ class SampledIncreaseSum extends IncreaseSum {
   }
 }
 
-/** The sum for vmagent's `total`, in which the whole first value of a new series counts as an increase. */
+/**
+ * The sum for vmagent's `total`: the whole first value of a new series counts as an increase, but only
+ * once `--settling` has passed since the first sample ever and since the rule took effect.
+ */
 export class IncreaseSumWithFirst extends SampledIncreaseSum {
   static readonly firstValue = "always";
 }

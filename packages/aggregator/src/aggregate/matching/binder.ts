@@ -66,7 +66,7 @@ export class Binder {
     this.#outputs = outputs;
   }
 
-  /** Must be called when rules or shards have changed. */
+  /** Clears the cached matches. The caller must call it after each change of rules or shards. */
   invalidate(): void {
     this.#caches = undefined;
     this.#generation += 1;
@@ -87,8 +87,8 @@ export class Binder {
   }
 
   /**
-   * Whether a binding is valid for samples at `atMillis`. If so, its scope is set to the one around that
-   * time.
+   * Whether a binding is valid for samples at `atMillis`. If so, the binding remembers the time range
+   * around `atMillis` in which its rules do not change (its scope), which makes the next check fast.
    */
   // Hot: test/bench/aggregator.
   revalidate(binding: Binding, atMillis: number): boolean {
@@ -155,7 +155,10 @@ export class Binder {
     return binding;
   }
 
-  /** The scope of the binding at `atMillis`; undefined if other rules or another type apply then. */
+  /**
+   * The time range around `atMillis` in which the binding's rules do not change; undefined if other
+   * rules or another metric type apply at that time.
+   */
   #scopeOf(binding: Binding, atMillis: number): Scope | undefined {
     const { name, hasNameLabel, tenant, statedType } = binding;
     const scope = this.#current().selector.scopeAt(name, hasNameLabel, atMillis);
@@ -179,8 +182,8 @@ export class Binder {
       this.#match(selection, row, statedType, type, atMillis);
     let outputs: readonly Output[] = [];
     for (const plan of plans) {
-      // Other shard sets wait for this one's progress, so windows are closed even where it owns no
-      // output.
+      // Other shard sets wait for this one to close each window. So the plan's windows are scheduled
+      // even if its output belongs to another shard.
       this.#outputs.groupOf(plan);
       if (!this.#options.ownership.has(lastKeyOf(plan))) continue;
       const output = this.#outputs.obtain(plan, 0);

@@ -13,7 +13,10 @@ export interface BindingDefinition extends Omit<Disposition, "fromMillis"> {
   /** The type that the sender's requests state; undefined if they state none. */
   readonly statedType: SeriesType | undefined;
   readonly type: SeriesType;
-  /** The signature of the rules that it was made for. The binding is valid in any scope with the same one. */
+  /**
+   * A hash of the rules that the binding was made for. It is valid whenever the rules in force have this
+   * hash.
+   */
   readonly signature: string;
 }
 
@@ -72,7 +75,7 @@ export class Binding implements Disposition, BindingDefinition {
   }
 }
 
-/** The bindings in use, by the ids that the rows of the series table refer to them with. */
+/** The bindings in use, by id. Each row of the series table stores the id of its binding. */
 export class BindingTable {
   readonly #bindings: (Binding | undefined)[] = [];
   readonly #free: number[] = [];

@@ -113,7 +113,11 @@ export class RuleIndex {
     return [...ofM3, ...others];
   }
 
-  /** The scope that contains `atMillis`. @param candidates - The result of {@link RuleIndex.candidates}. */
+  /**
+   * The time range around `atMillis` in which none of these rule versions begins or ends.
+   *
+   * @param candidates - The result of {@link RuleIndex.candidates}.
+   */
   scopeAt(candidates: readonly AnyVersion[], atMillis: number): Scope {
     let [fromMillis, untilMillis] = [-Infinity, Infinity];
     const hash = createHash("sha256").update(this.#salt);
@@ -130,7 +134,8 @@ export class RuleIndex {
     let waitedMillis = -Infinity;
     for (const { untilMillis: ended, snapshot } of candidates) {
       if (ended > atMillis) continue;
-      // The end of a version also starts a scope: the rule's next version may no longer match this name.
+      // The end of a version is a boundary too, since the rule's next version may not match this metric
+      // name.
       fromMillis = Math.max(fromMillis, ended);
       waitedMillis = Math.max(waitedMillis, ended + (snapshot.options?.latenessMillis ?? 0));
     }

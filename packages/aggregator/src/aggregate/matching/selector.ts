@@ -34,7 +34,10 @@ import { type SeriesType, seriesTypes } from "./series-type.ts";
 
 /** What happens to the samples of an input series, apart from which outputs they go into. */
 export interface Disposition {
-  /** Whether it has outputs, on this instance or another. Only then does it get a row in the series table. */
+  /**
+   * Whether the series has outputs, on this instance or another. Only then does it get a row in the
+   * series table.
+   */
   readonly isTracked: boolean;
   readonly isPassedThrough: boolean;
   /**
@@ -66,14 +69,17 @@ export interface MetricRules {
   readonly name: string;
   readonly hasNameLabel: boolean;
   readonly candidates: readonly AnyVersion[];
-  /** The scopes that have been looked up, newest lookup first. */
+  /** The time ranges with unchanging rules that have been looked up so far, the last one added first. */
   readonly scopes: NumberedScope[];
 }
 
 interface NumberedScope {
   readonly id: number;
   readonly scope: Scope;
-  /** The selection for each {@link typeNumber}. Used only if the scope has no rules. */
+  /**
+   * The selection for each {@link typeNumber}. Used only if no rule can match the metric name in this
+   * time range.
+   */
   readonly selections: (Selection | undefined)[];
 }
 
@@ -147,7 +153,7 @@ export class Selector {
     );
   }
 
-  /** The scope of a metric name that contains `atMillis`. */
+  /** The time range around `atMillis` in which the rules that can match a metric name do not change. */
   scopeAt(name: string, hasNameLabel: boolean, atMillis: number): Scope {
     return this.#numberedScope(this.#metricNamed(name, hasNameLabel), atMillis).scope;
   }
