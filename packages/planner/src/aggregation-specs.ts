@@ -1,12 +1,16 @@
 /**
- * Turns the outputs of aggregation rules into output specs. Most outputs ingest the samples of their
- * input series directly. Some need stages in front, and each stage feeds the next:
+ * Turns the outputs of aggregation rules into output specs, which say how an output is computed. Most
+ * outputs have one stage of computation. Some have several, and each feeds its results to the next.
+ * These are the stages of a `sum` rule whose input series are counters:
  *
- * ```text
- * sum without (pod)                        growth-sum, Add
- * the same, over rate(5m)                  series-samples ─► latest-values
- * the same, with replicaLabel, maxSeries   series-samples ─► growth-sum ─► growth-sum, Add
- * ```
+ * - A plain sum: `growth-sum` adds up the counters' increases in each window.
+ * - A sum over `rate(5m)`: `series-samples` computes each series' rate, and `latest-values` adds up the
+ *   rates.
+ * - A sum with `replicaLabel` and `maxSeries`: `series-samples` deduplicates the samples of HA scrapers,
+ *   `growth-sum` adds up the increases, and a second `growth-sum` merges the output series beyond the
+ *   limit into one overflow series.
+ *
+ * In the first and third case, the step `Add` turns the last stage's results into a running total.
  */
 import {
   type Aggregate,
@@ -29,8 +33,9 @@ import {
 } from "./output-spec.ts";
 
 /**
- * Returns the spec by which an input series goes into one output of an aggregation rule. Returns
- * undefined if that output is not defined for the series' type, such as `max` of a native histogram.
+ * Returns the spec (labels and computation) of one output of an aggregation rule, for one input series.
+ * Returns undefined if the output is not defined for the series' type, such as `max` of a native
+ * histogram.
  */
 export function aggregationSpec(
   { uuid, snapshot, fromMillis }: AggregationVersion,
@@ -82,7 +87,7 @@ export function aggregationSpec(
 }
 
 interface Method extends Collecting {
-  /** Whether the output is a running total: each window's result is added to the previous one. */
+  /** Whether the output is a counter: the running total of the values of all windows so far. */
   readonly isTotal?: boolean;
   readonly quantity?: SeriesFeed["quantity"];
 }
@@ -179,8 +184,8 @@ function operatorOf(
 }
 
 /**
- * Returns how the stage after a `maxSeries` cap merges several results into the overflow series: minimum
- * for `min`, maximum for `max`, and otherwise the sum.
+ * Returns how results beyond a rule's `maxSeries` limit are merged into the single overflow series: by
+ * minimum for a `min` output, by maximum for `max`, and otherwise by sum.
  */
 function mergingOf({ kind, aggregations, isTotal = false }: Method): Collecting {
   if (kind.startsWith("histogram")) return { kind, aggregations };

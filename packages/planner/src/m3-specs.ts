@@ -28,8 +28,8 @@ export function m3Specs(
   if (type === "set") return spec("distinct-count");
   const isDelta = type === "delta" || type === "delta-histogram";
   const sum = types.filter((each) => each === "Sum");
-  // An M3 pipeline with an `Add` or `Reset` step already turns deltas into a counter: add no second
-  // `Add`.
+  // If the rule's own steps include `Add` or `Reset`, they already turn deltas into a counter, so no
+  // further `Add` (running total) step is put in front.
   const hasTotal = isDelta && steps.some((step) => isStep(step, "Add") || isStep(step, "Reset"));
   const totalSteps = hasTotal ? steps : [addStep, ...steps];
   if (type.endsWith("-histogram")) {
@@ -49,8 +49,8 @@ export function m3Specs(
   );
   if (type === "gauge" || type === "level") return [...spec("latest-sum", sum), ...others];
   const [next, ...rest] = steps;
-  // Merge two sums in a row into one. A sum of intermediate totals would drop when one of them goes
-  // stale, and look like a counter reset. A single total over all input series never drops.
+  // If this `Sum` feeds a rollup that also sums, compute both as one sum. Otherwise the rollup would add
+  // up intermediate totals, and would fall like a counter reset whenever one of those went stale.
   if (
     types.join() === "Sum" &&
     next?.type === "rollup" &&

@@ -59,8 +59,8 @@ export function meaningOf(
   const feed = first.feeds?.find((each) => each.type === "series");
   const cap = first.feeds?.find((each) => each.type === "cap");
   const main = feed === undefined ? first : (others[0] ?? first);
-  // An M3 pipeline is described stage by stage. An aggregation rule is described by its main stage
-  // alone.
+  // Choose the stages that the text mentions: all stages of an M3 pipeline, but of an aggregation rule
+  // only the stage that aggregates across series.
   const stages = first.feeds === undefined ? [first, ...others] : [main];
   const statisticOf = ({ aggregations: [only = statistic, other] }: Plan): Statistic =>
     other === undefined ? only : statistic;

@@ -1,6 +1,7 @@
 /**
- * Defines output specs. An output spec is a plan without its windows and receivers. The strings and
- * field names in this file are stored in checkpoints, so they must not change.
+ * Defines output specs. A spec says which labels an output series has and how its values are computed,
+ * but not its window length or receivers. The aggregator saves the strings and field names of this file
+ * in its checkpoints, so they must not change.
  */
 import type { AggregationType, AppliedOp, Metric, RangeFunction } from "@quorate/rules";
 import type { SeriesKey } from "@quorate/samples";
@@ -78,8 +79,8 @@ export interface Collecting {
 }
 
 /**
- * A link from an intermediate stage to the next stage. The intermediate stage sends nothing to
- * receivers. The feed's `kind` and `aggregations` are those of the next stage.
+ * A link in an output that is computed in several stages: it passes one stage's results to the next
+ * stage instead of to receivers. Its `kind` and `aggregations` say what that next stage computes.
  */
 export type Feed = SeriesFeed | CapFeed | BucketFeed;
 
@@ -107,8 +108,8 @@ export interface SeriesFeed extends Collecting {
   /** Whether each sample is an increase (a delta), and not a cumulative value. */
   readonly isDelta: boolean;
   /**
-   * `rule` is the rule's id. `sinceMillis` is the cut-over of its version; earlier samples were not
-   * collected.
+   * `rule` is the rule's id. `sinceMillis` is the time at which this version of the rule took effect;
+   * samples from before that time were not collected.
    */
   readonly rule: string;
   readonly sinceMillis: number;
@@ -138,18 +139,24 @@ export interface BucketFeed extends Collecting {
 /** The labels of an output and how its values are computed: a plan without its windows and receivers. */
 export interface OutputSpec extends Collecting {
   readonly key: SeriesKey;
-  /** The label that distinguishes the output series of several aggregations, such as `agg="Max"`. */
+  /**
+   * The name of the label that tells the output series apart when several statistics are computed, as in
+   * `agg="Max"` or `quantile="0.99"`. `none` adds no label.
+   */
   readonly typeLabel: "none" | "agg" | "quantile";
   /**
-   * The M3 transformations and rollups that are applied to each window's result, in order. If there are
-   * feeds, the steps apply to the last stage.
+   * The M3 transformations and rollups that are applied, first to last, to each window's result. If the
+   * output is computed in several stages (`feeds`), they apply only to the last stage's result.
    */
   readonly steps: readonly AppliedOp[];
-  /** The stages that follow this one, in order. Absent in the last stage, whose results are sent. */
+  /**
+   * The later stages of the computation, each fed with the results of the stage before it. Absent if no
+   * such stage follows.
+   */
   readonly feeds?: readonly Feed[] | undefined;
   /**
-   * Whether all output series with this metric name are computed on one shard, as a shared `maxSeries`
-   * needs.
+   * Whether all output series with this metric name are computed on one shard, so that they can be
+   * counted against one `maxSeries` limit.
    */
   readonly isShardedByName?: true | undefined;
 }

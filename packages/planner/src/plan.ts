@@ -29,7 +29,10 @@ export interface Plan extends OutputSpec, Destination {
   readonly windowMillis: number;
   /** How long the windows stay open beyond the default lateness. Always a multiple of `windowMillis`. */
   readonly delayMillis: number;
-  /** Delays the first windows after a rule's lateness was shortened; undefined at all other times. */
+  /**
+   * Set only after a rule's lateness was shortened: delays the first new windows until the older
+   * windows, which stay open longer, have been sent.
+   */
   readonly hold: Hold | undefined;
 }
 
@@ -75,19 +78,25 @@ export function planOf(
   };
 }
 
-/** Whether two plans are equal. The caller has already compared their key, stream and tenant. */
+/**
+ * Whether two plans compute the same results and send them at the same time. `key`, `stream` and
+ * `tenant` are not compared: the caller must check that those are equal.
+ */
 export function isSamePlan(one: Plan, other: Plan): boolean {
   return one === other || (isSameTiming(one, other) && isAlike(one, other));
 }
 
-/** Whether two plans have the same delay and hold, so that windows of equal length close together. */
+/**
+ * Whether two plans postpone their results equally (`delayMillis` and `hold`), so that their windows
+ * close together if they have the same length.
+ */
 export function isSameTiming(one: Pick<Plan, "delayMillis" | "hold">, other: typeof one): boolean {
   return one.delayMillis === other.delayMillis && one.hold?.join() === other.hold?.join();
 }
 
 /**
- * Whether two plans compute the same results, ignoring their delay and hold. The caller has already
- * compared their key, stream and tenant.
+ * Whether two plans compute the same results, even if they send them at different times. `key`, `stream`
+ * and `tenant` are not compared: the caller must check that those are equal.
  */
 export function isAlike(one: Plan, other: Plan): boolean {
   return shapeOf(one) === shapeOf(other);
@@ -123,9 +132,10 @@ export function lastKeyOf({ key, steps, isShardedByName }: Plan): SeriesKey {
 }
 
 /**
- * Returns the plan of the next stage, which `plan` feeds; undefined if `plan` has no feeds.
+ * Returns the plan of the stage that ingests the results of `plan`; undefined if `plan.feeds` lists no
+ * such stage.
  *
- * @param key - The series key of the next stage, if it differs from that of `plan`.
+ * @param key - The series key of the returned plan. The default is `plan.key`.
  */
 export function fedPlanOf(plan: Plan, key: SeriesKey = plan.key): Plan | undefined {
   const [feed, ...rest] = plan.feeds ?? [];
@@ -179,7 +189,8 @@ function shapeOf(plan: Plan): string {
   const steps = plan.steps.map((step) =>
     step.type === "rollup" ? [step.id, step.aggregations] : step.transformation,
   );
-  // Sort the fields, because a plan restored from a checkpoint has them in a different order.
+  // Sort each feed's fields by name before comparing them as JSON, because a plan restored from a
+  // checkpoint lists them in another order than a newly built plan.
   const feeds = plan.feeds?.map((feed) =>
     Object.entries(feed).sort(([a], [b]) => (a < b ? -1 : 1)),
   );

@@ -46,8 +46,8 @@ export interface PlannedSeries {
   readonly tenant: string;
   readonly type: SeriesType;
   /**
-   * `fromMillis` is the latest cut-over of the rules that can apply to the series. `waitedMillis` is the
-   * time until which the windows from before that cut-over stay open.
+   * `fromMillis` is the latest time at which a change took effect in the rules that can apply to the
+   * series. `waitedMillis` is the time until which the windows from before that change stay open.
    */
   readonly scope: { readonly fromMillis: number; readonly waitedMillis: number };
 }
@@ -86,7 +86,10 @@ const convertedWindow: Timing = {
   storagePolicies: [convertedPolicy],
   isFinest: true,
 };
-/** Caches the timings of each rule or pipeline, because many input series match the same one. */
+/**
+ * Caches the window lengths and delays computed for each rule or M3 pipeline, because many input series
+ * match the same rule.
+ */
 const knownTimings = new WeakMap<PlanOptions, WeakMap<Source, readonly Timing[]>>();
 
 /**
@@ -127,7 +130,8 @@ export function planFor(
     if (isStep(first, "Increase") && second?.type === "rollup") {
       add(pipeline, increaseSpecs(keyOfId(second.id), type, second.aggregations, ops.slice(2)));
     } else if (ops.some((op) => op.type === "rollup")) {
-      // The steps before the rollup run separately for each input series, and give one value per window.
+      // This pipeline has steps before its rollup. They run separately for each input series, and give
+      // one value per series and window.
       const types = orDefault(
         aggregations,
         type === "timer" ? ["Sum"] : defaultAggregationsOf(type, true),
@@ -181,8 +185,8 @@ export function keepsSamples({ existing, keepOriginal }: MatchResult): boolean {
   if (stage === undefined || stage.tombstoned) return true;
   const { result, pipelines } = applyDropPolicies(stage.pipelines);
   if (result === "dropped") return keepOriginal;
-  // A drop policy matched together with another rule. As in M3's coordinator, the other rule's output is
-  // kept and the raw samples are dropped.
+  // If a drop rule and another rule both match, drop the raw samples and keep only the other rule's
+  // output, as M3's coordinator does. `keepOriginal` overrides the drop.
   if (result === "not_the_only_match" && !keepOriginal) return false;
   return !pipelines.some(
     ({ ops, storagePolicies }) =>
@@ -230,7 +234,8 @@ function withHold(
   const { windowMillis, delayMillis } = timing;
   const lastFlushMillis = waitedMillis - latenessMillis;
   if (!(lastFlushMillis > fromMillis + delayMillis)) return timing;
-  // Hold for two extra windows: one for rounding to a window boundary, one for the staleness marker.
+  // Delay the new windows by two more window lengths: one because the older windows' end is rounded up
+  // to a window boundary, and one for the staleness marker that follows their last result.
   const startMillis = Math.floor(fromMillis / windowMillis) * windowMillis;
   return { ...timing, hold: [startMillis, lastFlushMillis + 2 * windowMillis] };
 }

@@ -39,8 +39,8 @@ export interface PredictedResult {
     readonly overflow: Metric;
   };
   /**
-   * Whether this entry stands for several output series: one per non-empty bucket, with the label
-   * `vmrange`.
+   * Whether this prediction stands for several output series: one for each non-empty histogram bucket,
+   * told apart by the label `vmrange`.
    */
   readonly hasBuckets: boolean;
 }

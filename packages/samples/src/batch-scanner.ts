@@ -24,8 +24,8 @@ import {
 export class BatchScanner implements SampleConsumer {
   readonly budget: InputBudget;
   /**
-   * Set if the request is not in normal form. It must then be rewritten, and this scan's index is
-   * invalid.
+   * Whether the scan found unsorted or invalid labels, or unknown fields. If so, the caller must discard
+   * the scan's result and rewrite the request with `rewriteRemoteWrite`.
    */
   needsRewrite = false;
   readonly #reader: Reader;
@@ -40,8 +40,8 @@ export class BatchScanner implements SampleConsumer {
   readonly #metadata: FamilyMetadata[] = [];
 
   /**
-   * @param isNormal - Whether the bytes are known to be in normal form. Labels are then not validated,
-   *   and the extra fields of that form (notes) are allowed.
+   * @param isNormal - Whether the bytes are known to be in normal form (see `batch-writer.ts`). If so,
+   *   labels are not validated, and Quorate's own extra fields, such as a series' type, are allowed.
    */
   constructor(bytes: Uint8Array, budget: InputBudget, isNormal: boolean, scratch: Scratch) {
     this.budget = budget;

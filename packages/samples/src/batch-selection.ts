@@ -34,8 +34,8 @@ export class BatchSelection {
   }
 
   /**
-   * Selects the series from index `begin` up to but excluding `end`, with all samples. `begin` must be
-   * above 0.
+   * Selects the series from index `begin` up to but excluding `end`, with all their samples. The caller
+   * must pass a `begin` of at least 1.
    */
   keepWhole(begin: number, end: number): void {
     const { layout, seriesCount, sampleCount } = this.#batch;
@@ -63,7 +63,8 @@ export class BatchSelection {
     const kept = this.#keepsMetadata ? metadata : [];
     const samples = this.#sampleCount + this.#markers.length;
     if (this.#series === undefined && samples === 0 && kept.length === 0) return undefined;
-    // A batch has `compressed` only if it arrived in normal form, so there are no notes to strip.
+    // If everything is selected, the sender's compressed body can be forwarded as it is. A batch has
+    // that body only if it needed no rewriting, so it holds none of Quorate's own extra fields.
     const isWhole = this.#sampleCount === sampleCount && this.#series?.includes(0) !== true;
     if (compressed !== undefined && isWhole && samples === sampleCount && kept === metadata)
       return this.#batch;
@@ -106,7 +107,10 @@ export class BatchSelection {
     writer.raw(bytes.subarray(runBegin, runEnd));
   }
 
-  /** Copies one series field by field, leaving out its notes and the samples that are not selected. */
+  /**
+   * Copies one series field by field, leaving out the samples that are not selected and Quorate's own
+   * extra fields (notes), which receivers must not get.
+   */
   #copyFields(writer: BatchWriter, place: number, firstSample: number): void {
     const { bytes, layout } = this.#batch;
     const reader = new Reader(

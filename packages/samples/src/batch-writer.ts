@@ -37,7 +37,7 @@ export interface SeriesNotes {
   readonly startMillis?: number;
   /** The number of measurements that each timer value stands for: 1 / sample rate. @default 1 */
   readonly weight?: number;
-  /** An id that distinguishes series with equal labels, such as those of two OTLP resources. */
+  /** An id that distinguishes series with equal labels, such as those from two OTLP resources (processes). */
   readonly stream?: Uint8Array | undefined;
 }
 
@@ -50,7 +50,7 @@ export const noteTags = {
   startMillis: 0x78,
 } as const;
 
-/** The series kinds, indexed by the number that encodes each in the `kind` field. */
+/** The types of series. A type is encoded in protobuf as its index in this list, so do not reorder it. */
 export const noteKinds = [undefined, "counter", "gauge", "delta", "timer", "set"] as const;
 
 /** Encodes series, samples and metadata in the normal form: remote write 1.0 with extra fields (notes). */
@@ -76,8 +76,9 @@ export class BatchWriter {
   }
 
   /**
-   * Starts a series. @param labels - Encoded, valid and sorted labels. {@link raw} can append further
-   * ones.
+   * Starts a series.
+   *
+   * @param labels - Encoded, valid and sorted labels. {@link raw} can append further labels.
    */
   beginSeries(labels: SeriesKey | Uint8Array): void {
     this.#reserve(3);
@@ -111,14 +112,17 @@ export class BatchWriter {
     bytes[begin + 1] = this.#at - begin - 2;
   }
 
-  /** Appends a native histogram sample. If its kind is `delta`, also pass that kind to `endSeries`. */
+  /**
+   * Appends a native histogram sample. The encoding cannot mark a delta histogram, so for one of those
+   * the caller must also pass `kind: "delta"` to `endSeries`.
+   */
   histogram(timestampMillis: number, histogram: NativeHistogram): void {
     this.field(0x22, encodeHistogram(histogram, timestampMillis));
   }
 
   /**
-   * Appends a length-delimited protobuf field. Tag 0x1a is an exemplar inside a series, and metadata
-   * outside.
+   * Appends a length-delimited protobuf field. The tag 0x1a means an exemplar between `beginSeries` and
+   * `endSeries`, and metric metadata anywhere else.
    */
   field(tag: number, content: Uint8Array): void {
     this.#reserve(6);
@@ -140,8 +144,9 @@ export class BatchWriter {
   }
 
   /**
-   * Counts skipped samples by reason. @param example - An error message; the first for each reason is
-   * kept.
+   * Records that `count` samples were skipped for `reason`.
+   *
+   * @param example - An error message. Only the first message for each reason is kept.
    */
   skip(reason: SkipReason, example: string, count = 1): void {
     const before = this.#skipped.get(reason) ?? { reason, count: 0, example };

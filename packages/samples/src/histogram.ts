@@ -146,7 +146,8 @@ class SideReader {
   }
 
   /**
-   * Reads the current field if it holds this side's spans, deltas or counts, and returns whether it did.
+   * Reads the current protobuf field if it holds bucket spans, deltas or counts for this reader's sign
+   * (positive or negative). Returns whether it read the field.
    *
    * @param first - The field number of the spans. Deltas and counts have the next two numbers.
    */
@@ -215,8 +216,8 @@ class SideReader {
 const bucketLimit = "buckets of native histograms";
 
 /**
- * The highest schema accepted. OpenTelemetry's SDKs start with it; it is reduced to `schemaMax` on
- * reading.
+ * The finest native histogram schema (bucket resolution) that is accepted: the one that OpenTelemetry's
+ * SDKs start with. Schemas above `schemaMax` are reduced to `schemaMax` on reading.
  */
 const finestSchema = 20;
 

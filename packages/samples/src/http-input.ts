@@ -81,8 +81,9 @@ export function packedHttpInput(request: HttpRequest): PackedInput {
 }
 
 /**
- * Parses the header `X-Scope-OrgID`. @throws {@link InputError} unless it is a tenant id that Mimir
- * allows.
+ * Parses the header `X-Scope-OrgID`; undefined if it is missing or empty.
+ *
+ * @throws {@link InputError} if the value is not a valid tenant id.
  */
 export function parseTenant(header: HttpRequest["headers"][string]): string | undefined {
   const tenant = String(header ?? "").trim();

@@ -88,8 +88,8 @@ export function responseToFailure(
 }
 
 /**
- * Encodes a number as field 1 and a string as field 2: the layout of OTLP's partial success and of its
- * status.
+ * Encodes a protobuf message with a number as field 1 and a string as field 2. OTLP's partial success
+ * and its error status both have this form.
  */
 function encode(number: number, message: string): Uint8Array {
   const writer = new Writer(2 + int64Size(number) + stringSize(message));

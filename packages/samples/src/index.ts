@@ -7,7 +7,8 @@ export { decodeLabels, type SeriesKey } from "./labels.ts";
 // Deprecated aliases, kept for programs written against earlier releases.
 export { answerFailure, answerTaken, type HttpAnswer } from "./http-response.ts";
 
-// For other packages only. These stay because they were released; new ones go into internal.ts.
+// The exports below are meant for Quorate's other packages, and stay here because earlier releases had
+// them. For new exports of that kind, create an internal.ts.
 export { inputPaths, parseTenant } from "./http-input.ts";
 export { InputError } from "./input-error.ts";
 export { type SkipReason, type InputCounts } from "./input-counts.ts";

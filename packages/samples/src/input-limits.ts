@@ -30,7 +30,10 @@ export const inputLimits = {
   "levels of nesting": 100,
   /** More labels than this would not fit into the 64 KiB that a series' labels may take. */
   "labels in one series": 10_000,
-  /** This limit and the next two apply to the sum over all series of the request. */
+  /**
+   * The limits `labels`, `labels that are not sorted` and `bytes of labels` apply to the sum over all
+   * series of a request.
+   */
   labels: 4_000_000,
   "labels that are not sorted": 150_000,
   "bytes of labels": 67_108_864,
@@ -60,8 +63,9 @@ export class InputBudget {
   }
 
   /**
-   * Counts `amount` towards a limit. Call it before the work. @throws {@link InputError} 413 above the
-   * limit.
+   * Adds `amount` to the request's count for a limit. Call it before processing the counted items.
+   *
+   * @throws {@link InputError} with status 413 if the count exceeds the limit.
    */
   spend(limit: InputLimit, amount = 1): void {
     const total = (this.#spent.get(limit) ?? 0) + amount;
@@ -94,8 +98,9 @@ export class Allowance {
   }
 
   /**
-   * Counts `amount` towards the limit. Call it before the work. @throws {@link InputError} 413 above the
-   * limit.
+   * Subtracts `amount` from what the limit still allows. Call it before processing the counted items.
+   *
+   * @throws {@link InputError} with status 413 if the limit is exceeded.
    */
   spend(amount = 1): void {
     this.#left -= amount;

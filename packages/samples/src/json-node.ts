@@ -3,8 +3,9 @@ import { InputError } from "./input-error.ts";
 import type { InputBudget } from "./input-limits.ts";
 
 /**
- * Parses JSON within the request's limits. @param what - The name of the expected format, for error
- * messages.
+ * Parses a request's JSON body, and rejects it if it is too deeply nested or has too many values.
+ *
+ * @param what - The name of the expected format, for error messages.
  */
 export function parseJson(bytes: Uint8Array, what: string, budget: InputBudget): JsonNode {
   const excess = jsonLimitProblem(bytes, {
@@ -125,8 +126,9 @@ export class JsonNode {
   }
 
   /**
-   * Throws an InputError with this value's path. @param expected - The right kind of value, such as `a
-   * string`.
+   * Throws an InputError that names this value's path in the JSON document.
+   *
+   * @param expected - The right kind of value, such as `a string`.
    */
   fail(expected: string): never {
     let path = "";

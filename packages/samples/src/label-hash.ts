@@ -43,8 +43,9 @@ export function hashLabels(
 }
 
 /**
- * Returns a batch's layout, after filling in each series' label hash if that is still missing. The
- * hashes have had no final mixing step.
+ * Returns a batch's index of series (`layout`) with each series' label hash written into it. Unless
+ * `isHashed` is true, every call computes the hashes again. They have had no final mixing step, so the
+ * caller must mix their bits before using them as an index into a hash table.
  */
 export function hashedLayoutOf({ bytes, layout, seriesCount, isHashed }: SeriesBatch): Int32Array {
   if (isHashed) return layout;

@@ -68,8 +68,8 @@ export class LabelScanner {
         if ((valueHead & 0xff) !== 0x12 || nameEnd + 2 + (valueHead >>> 8) !== end) break;
       }
       if (name === nameEnd) break;
-      // Check the sort order by the first three bytes of the name; compare whole names only if that
-      // fails.
+      // Check that this label's name sorts after the previous label's. Their first three bytes usually
+      // show that; otherwise compare the whole names.
       const nameBytes = nameEnd - name;
       const first = (view.getInt32(name) >>> 8) & (nameBytes < 3 ? -1 << (24 - 8 * nameBytes) : -1);
       if (first <= firstBefore && !this.#isAfter(before, beforeEnd, name, nameEnd)) break;
@@ -149,8 +149,8 @@ export class LabelScanner {
 /**
  * Guesses that a metric is a counter if its name ends in `_total`, `_sum`, `_count` or `_bucket`.
  *
- * @returns Undefined for other names. Most of those are gauges, but older programs also name counters
- *   so.
+ * @returns Undefined for other names. Most of those are gauges, but older programs also have counters
+ *   without such a suffix.
  */
 export function kindOfName(name: string): "counter" | undefined {
   return /_(total|sum|count|bucket)$/.test(name) ? "counter" : undefined;

@@ -17,8 +17,9 @@ const typeLabel = "agg";
 const beyondAscii = /[^\0-\x7f]/;
 
 /**
- * Encodes labels as a series key, without those whose value is empty. @param labels - Sorted by name,
- * and unique.
+ * Encodes labels as a series key, leaving out labels whose value is empty.
+ *
+ * @param labels - Must be sorted by name, with no name twice.
  */
 export function encodeLabels(labels: readonly Tag[]): SeriesKey {
   let key = "";

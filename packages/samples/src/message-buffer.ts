@@ -1,7 +1,7 @@
 import { varintSize, writeVarint, writeVarint64 } from "@quorate/encoding";
 import { Text } from "./text.ts";
 
-/** The length from which a native copy (`copyWithin`) is faster than a loop in JavaScript. */
+/** The number of bytes from which a native copy (`copyWithin`) is faster than a loop in JavaScript. */
 const longBytes = 96;
 
 /** A reusable buffer for encoding one protobuf message at a time: a label set, an exemplar or metadata. */

@@ -24,7 +24,10 @@ export class MetadataWriter {
     this.#writer = writer;
   }
 
-  /** Writes a family's metadata. Call it only between series. A help or unit that is not UTF-8 is omitted. */
+  /**
+   * Writes a metric family's metadata, omitting a help or unit that is not UTF-8. Do not call it between
+   * the batch writer's `beginSeries` and `endSeries`: it would be read as an exemplar.
+   */
   describe(family: string, type: number, help: Text | undefined, unit: Text | undefined): void {
     if (this.#families.has(family)) return;
     const { budget } = this.#writer;

@@ -167,7 +167,7 @@ function widen(
   return { zeroCount: zeros, ...merged };
 }
 
-/** Adds (`sign` 1) or subtracts (`sign` -1) the counts of `b` and those of `a`, bucket by bucket. */
+/** Returns the bucket counts `a + b` if `sign` is 1, or `a - b` if it is -1, without empty buckets. */
 function combine(a: Buckets, b: Buckets, sign: 1 | -1): Buckets {
   if (b.indexes.length === 0) return a;
   const indexes: number[] = [];

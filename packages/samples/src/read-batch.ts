@@ -69,8 +69,9 @@ export function readBatch(
 }
 
 /**
- * Rebuilds a batch from bytes that {@link readBatch} produced earlier, without limits. @throws
- * DecodeError
+ * Rebuilds a batch from the `bytes` of a batch that {@link readBatch} returned earlier. No limits apply.
+ *
+ * @throws DecodeError if the bytes are not valid protobuf.
  */
 export function rereadBatch(bytes: Uint8Array, scratch: Scratch = new Scratch()): SeriesBatch {
   const budget = new InputBudget("samples", false);

@@ -43,7 +43,8 @@ export function readInput(
     notes.read(placeOf("notesBegin"), placeOf("end"));
     const { kind } = notes;
     const count = placeOf("samplesEnd") - sample;
-    // A sink has no sample weights, so a timer value sampled at rate 0.1 is repeated ten times.
+    // A sink cannot be told a StatsD sample rate, so a timer value sent with rate 0.1 is repeated ten
+    // times.
     const repeats = Math.round(notes.weight);
     const hasRoom = repeated + count * (repeats - 1) <= repeatedMax;
     if (kind === "set" || notes.isChange || !hasRoom) {

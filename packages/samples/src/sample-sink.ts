@@ -23,8 +23,8 @@ export interface SampleSink {
   /**
    * Receives a float sample.
    *
-   * @param value - Check it with `isStaleMarker` before storing it in a plain array, which turns a
-   *   staleness marker into an ordinary NaN.
+   * @param value - May be a staleness marker, which a plain JavaScript array turns into an ordinary NaN.
+   *   Store it in a `Float64Array`, or test it with `isStaleMarker` first.
    */
   sample(timestampMillis: number, value: number): void;
   /** Receives a native histogram sample. The series' staleness marker arrives through `sample` instead. */

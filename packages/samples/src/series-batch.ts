@@ -19,8 +19,8 @@ export interface OpaqueHistogram {
 }
 
 /**
- * The columns of {@link SeriesBatch.layout}, which has one row of `stride` integers for each series.
- * Most columns are offsets into the batch's bytes.
+ * The column numbers of a batch's index of series ({@link SeriesBatch.layout}), which has one row of
+ * `stride` integers for each series. Most columns hold offsets into the batch's bytes.
  */
 export const seriesLayout = {
   /** The offset of the series' protobuf tag. */
@@ -32,7 +32,10 @@ export const seriesLayout = {
   /** The index just past the series' last sample, counting all samples of the batch. */
   samplesEnd: 5,
   exemplars: 6,
-  /** The 64-bit hash of the labels, in two columns. `hashedLayoutOf` fills them in. */
+  /**
+   * The first of two columns for the 64-bit hash of the series' labels. Call `hashedLayoutOf` before
+   * reading them, since they may not be filled in yet.
+   */
   hash: 7,
   stride: 9,
 } as const;
@@ -46,9 +49,15 @@ export interface SeriesBatch {
   /** The sender's Snappy-compressed body, if the request arrived in normal form. */
   readonly compressed: Uint8Array | undefined;
   readonly seriesCount: number;
-  /** The index: one row of integers for each series, with the columns of {@link seriesLayout}. */
+  /**
+   * The index of where each series lies in `bytes`: one row of integers for each series, with the
+   * columns of {@link seriesLayout}.
+   */
   readonly layout: Int32Array;
-  /** Whether the label hashes in `layout` have been filled in. */
+  /**
+   * Whether each series' label hash was written into the index (`layout`) when the batch was read. If
+   * false, `hashedLayoutOf` computes the hashes, but leaves this flag false.
+   */
   readonly isHashed: boolean;
   /** The number of samples, including native histograms. */
   readonly sampleCount: number;
@@ -62,13 +71,19 @@ export interface SeriesBatch {
   readonly skipped: readonly Skipped[];
 }
 
-/** Decodes the notes (kind, start time, weight, stream) of one series at a time into its own fields. */
+/**
+ * Decodes the extra fields (notes) that Quorate adds to a remote write series, such as its type, start
+ * time and StatsD sample rate. Each `read` overwrites this object's properties with those of one series.
+ */
 export class NotesReader implements SeriesNotes {
   kind: SeriesNotes["kind"];
   isChange = false;
   startMillis = 0;
   weight = 1;
-  /** The offsets of the encoded stream id in the batch's bytes. They are equal if the series has none. */
+  /**
+   * The offsets, in the batch's bytes, of the id that tells apart series with equal labels (`stream`).
+   * Both are 0 if the series has no such id.
+   */
   streamBegin = 0;
   streamEnd = 0;
   readonly #reader: Reader;
@@ -79,7 +94,10 @@ export class NotesReader implements SeriesNotes {
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
-  /** Decodes the notes that lie between two offsets of the batch's bytes. */
+  /**
+   * Decodes one series' extra fields, such as its type and start time, into this object's properties.
+   * `begin` and `end` are the offsets of those fields in the batch's bytes.
+   */
   read(begin: number, end: number): void {
     const reader = this.#reader;
     this.kind = undefined;

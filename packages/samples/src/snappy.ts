@@ -10,7 +10,7 @@
 
 /** Spare bytes at the end of the output, because copying four bytes at a time can overrun an element. */
 const slackBytes = 4;
-/** The length from which a native copy is faster than a loop in JavaScript. */
+/** The number of bytes from which a native copy is faster than a loop in JavaScript. */
 const longBytes = 96;
 
 /**

@@ -31,7 +31,10 @@ export class Text {
     return (bits & 0x80808080) === 0 || isUtf8(this.bytes());
   }
 
-  /** Whether `other` has the same bytes at `otherBegin`. The caller ensures that enough bytes are there. */
+  /**
+   * Whether `other` contains this text's bytes at offset `otherBegin`. The caller must ensure that
+   * `other` has at least `length` bytes from that offset on.
+   */
   isAt(other: DataView, otherBegin: number): boolean {
     const { view, begin, length } = this;
     if (length < 4) {

@@ -52,7 +52,10 @@ export class AttributeReader {
   readonly #keys: (Key | undefined)[] = Array<Key | undefined>(260).fill(undefined);
   /** Caches the text of numbers and booleans, since values such as status codes and ports repeat. */
   readonly #printed = new Map<number | boolean, Text>();
-  /** The number of characters that strings in the current nested value may still take before they are cut. */
+  /**
+   * The number of characters left for strings in the array or map attribute that is being formatted as
+   * JSON. Strings are truncated once it reaches 0.
+   */
   #room = 0;
 
   constructor(reader: FieldReader) {

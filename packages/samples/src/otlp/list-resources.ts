@@ -18,8 +18,9 @@ export interface OtlpResource {
 }
 
 /**
- * Lists the resources of an OTLP request; none for other formats. @param input - Already accepted by
- * `readBatch`.
+ * Lists the resources of an OTLP request; none for other formats.
+ *
+ * @param input - A request that `readBatch` has already accepted. No limits are checked here.
  */
 export function listOtlpResources({ format, bytes, otlp }: Input): readonly OtlpResource[] {
   if (format !== "otlp" && format !== "otlp-json") return [];

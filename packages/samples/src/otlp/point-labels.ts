@@ -15,12 +15,16 @@ import { type Attribute, Key, ranks, sortAttributes } from "./attributes.ts";
 export class PointLabels {
   /** Whether an attribute has an empty name, which makes all series of the data point invalid. */
   hasNameless = false;
-  /** The encoded labels that sort before `__name__`. All parts are valid only until the next `encode`. */
+  /**
+   * The encoded labels that sort before `__name__`. The next call of `encode` overwrites these bytes,
+   * and those of `middle`, `displaced` and `tail`.
+   */
   head: Uint8Array;
   middle: Uint8Array;
   /**
-   * The point's own `le` or `quantile` attribute. It is kept on series without that label, such as
-   * `_sum`.
+   * The encoded label for an attribute that the sender itself named `le` (on a histogram) or `quantile`
+   * (on a summary). The generated label replaces it on bucket and quantile series; `_sum` and `_count`
+   * keep it.
    */
   displaced: Uint8Array;
   tail: Uint8Array;

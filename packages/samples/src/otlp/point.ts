@@ -11,10 +11,10 @@ import * as schema from "./schema.ts";
 export class Point {
   attributes: Attribute[] = [];
   exemplars: Exemplar[] = [];
-  /** The point's timestamp and start time. Each is 0 if the sender omits it. */
+  /** The OTLP data point's timestamp and start time. Each is 0 if the sender omits it. */
   timeMillis = 0;
   startMillis = 0;
-  /** Whether the point has OTLP's flag "no recorded value", which becomes a staleness marker. */
+  /** Whether the OTLP data point has the flag "no recorded value", which becomes a staleness marker. */
   isStale = false;
   value = 0;
   count = 0;

@@ -152,8 +152,8 @@ class RequestReader {
   }
 
   /**
-   * Reads a metric's temporality and kind, then rewinds the reader. @returns Undefined if it has no data
-   * points.
+   * Reads an OTLP metric's temporality and derives its series' names and type, then rewinds the reader
+   * so that the data points can be read. Returns undefined if the metric has no data points.
    */
   #describe(head: MetricHead, type: schema.MetricType, stream: Uint8Array): Metric | undefined {
     const reader = this.#reader;

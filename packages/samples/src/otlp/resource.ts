@@ -66,9 +66,9 @@ export class ResourceReader {
   }
 
   /**
-   * Reads the scope of the current `ScopeMetrics` message, then rewinds the reader.
+   * Reads the instrumentation scope of the current `ScopeMetrics` message, then rewinds the reader.
    *
-   * @returns The stream id: a digest of the resource and the scope together.
+   * @returns A hash of the resource and the scope, which tells apart series that have equal labels.
    */
   stream(resource: Resource): string {
     const reader = this.#reader;

@@ -33,7 +33,7 @@ type Suffix = "" | "_sum" | "_count" | "_bucket";
 export interface Metric {
   readonly type: MetricType;
   readonly names: SeriesNames;
-  /** The kind of the metric's series. A summary's quantiles are gauges regardless. */
+  /** The type of the metric's series, such as `counter`. A summary's quantile series are always gauges. */
   readonly kind: SeriesKind;
   readonly stream: Uint8Array;
 }
@@ -62,8 +62,10 @@ export class SeriesWriter {
   }
 
   /**
-   * Writes all series of a data point. @param point - Must have a timestamp, and include its resource's
-   * labels.
+   * Writes all Prometheus series of an OTLP data point.
+   *
+   * @param point - The caller must have set its timestamp and added its resource's labels to its
+   *   attributes.
    */
   point(point: Point, metric: Metric): void {
     const { type, names, kind } = metric;
@@ -74,8 +76,8 @@ export class SeriesWriter {
     const notes = this.#notes;
     notes.kind = kind;
     notes.stream = metric.stream;
-    // Ignore a start time that is not before the point's timestamp: in OTLP it means that the start is
-    // unknown.
+    // Ignore a start time that is not before the data point's timestamp: in OTLP it means that the start
+    // is unknown.
     const hasStart = kind !== "gauge" && point.startMillis < point.timeMillis;
     notes.startMillis = hasStart ? point.startMillis : 0;
     if (type === "histogram") this.#histogram(point, names);

@@ -11,8 +11,8 @@ export interface SeriesMetadata {
   help: Text | undefined;
   unit: Text | undefined;
   /**
-   * Whether the series' name is the family's name, with no suffix to strip: native histograms and
-   * quantiles.
+   * Whether the series is named exactly like its metric family, so that no suffix such as `_count` may
+   * be stripped. True for native histograms and for a summary's quantile series.
    */
   hasFamilyName: boolean;
 }
@@ -28,8 +28,9 @@ export class Families {
   }
 
   /**
-   * Writes the family's metadata and returns the series' kind, if a type is declared. Call it only
-   * between series.
+   * Writes the metadata of a series' metric family, and returns whether the series is a counter or a
+   * gauge; undefined if no type is declared. Do not call it between the batch writer's `beginSeries` and
+   * `endSeries`.
    */
   describe(name: TextSymbol, metadata: Readonly<SeriesMetadata>): SeriesKind | undefined {
     const { type, help, unit, hasFamilyName } = metadata;

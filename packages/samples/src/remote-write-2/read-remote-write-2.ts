@@ -76,7 +76,7 @@ class SeriesReader {
   /** The number of samples in the current series, including native histograms. */
   #sampleCount = 0;
   #hasExemplars = false;
-  /** Whether a sample has been written to the current `timeseries` entry of the batch. */
+  /** Whether the series that is open in the writer already has a sample, which fixes its start time. */
   #hasSample = false;
 
   constructor(reader: Reader, view: DataView, symbols: readonly TextSymbol[], writer: BatchWriter) {
@@ -230,8 +230,9 @@ class SeriesReader {
   }
 
   /**
-   * Sets the start time for the next sample. A `timeseries` entry has only one start time, so a
-   * different one closes the entry and opens another with the same labels.
+   * Sets the counter's start time for the next sample. The output stores one start time per `timeseries`
+   * message, so if the start time differs from the previous sample's, this ends the message and begins
+   * another with the same labels.
    */
   #startAt(ownMillis: number, timestampMillis: number, key: Uint8Array): void {
     const statedMillis = ownMillis === 0 ? this.#createdMillis : ownMillis;

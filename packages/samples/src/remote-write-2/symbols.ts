@@ -28,7 +28,7 @@ export class SymbolLabels {
   readonly #maxCount: number;
   readonly #message = new MessageBuffer();
   readonly #nameLabel = Text.of("__name__");
-  /** The labels as a flat list: name, value, name, value. Only the first `#count` entries are valid. */
+  /** The labels as a flat list: name, value, name, value. Only the first `#count` elements are valid. */
   readonly #parts: TextSymbol[] = [];
   #count = 0;
   #size = 0;
@@ -69,7 +69,7 @@ export class SymbolLabels {
   }
 
   /**
-   * Counts the labels towards the request's limits. Call it each time before they are written.
+   * Counts the current labels towards the request's limits. Call it before every write of these labels.
    *
    * @param offset - The position in the request, for error messages.
    */

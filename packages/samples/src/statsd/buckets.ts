@@ -3,8 +3,9 @@ import { encodeLabels, field, type SeriesKey } from "../labels.ts";
 import type { Layout } from "./mappings.ts";
 
 /**
- * Builds a histogram's buckets with their `le` labels, and adds `+Inf`. @param bounds - In ascending
- * order.
+ * Builds a histogram's buckets with their `le` labels, and adds the bucket `+Inf`.
+ *
+ * @param bounds - The buckets' upper bounds, from lowest to highest.
  */
 export function layoutOf(bounds: readonly number[]): Layout {
   return [...bounds.filter((bound) => bound < Infinity), Infinity].map((bound) => ({

@@ -15,7 +15,10 @@ export interface StatsdSample {
   readonly isChange: boolean;
 }
 
-/** A series within one StatsD input, with the open entry or histogram to which its next sample is added. */
+/**
+ * A series within one StatsD request or datagram. Its next sample is appended to `entry`, its latest run
+ * of samples, or counted in `counts` if it is a timer that becomes a histogram.
+ */
 export interface Series {
   readonly labels: Uint8Array;
   readonly kind: StatsdKind;
@@ -33,20 +36,22 @@ interface Entry {
 }
 
 /**
- * Groups the samples of one StatsD input by series, so that each label set is written, and later looked
- * up, only once. A series starts a new `timeseries` entry only when `weight` or `isChange` differs.
+ * Groups the samples of one StatsD request or datagram by series, so that a label set is usually written
+ * only once. A series' samples share one remote write `timeseries` message (an entry). A new entry
+ * starts when a sample differs from the series' previous sample in its sample rate (`weight`) or in
+ * being a relative gauge change (`isChange`).
  */
 // Hot: runs for every StatsD value.
 export class Entries {
-  /** The total size of the labels of all entries so far. */
+  /** The total size, in bytes, of the labels of all series collected for writing so far. */
   labelBytes = 0;
   #entryCount = 0;
   #sampleCount = 0;
   readonly #entries: Entry[] = [];
   readonly #histograms: BucketCounts[] = [];
   /**
-   * The series of each kind, keyed by label hash. After a hash collision, the key is the series key
-   * instead.
+   * The series of each StatsD type, keyed by the hash of their labels. A series whose hash is already
+   * taken by another series is keyed by its encoded labels instead.
    */
   readonly #series: Readonly<Record<StatsdKind, Map<number | SeriesKey, Series>>> = {
     delta: new Map(),
@@ -117,8 +122,9 @@ export class Entries {
   }
 
   /**
-   * Counts entries, label bytes and samples towards the input's limits. Returns false instead of
-   * throwing, because an input holds lines from many senders and must not be rejected as a whole.
+   * Counts series (`entries`), label bytes and samples towards the limits of one request. Returns false
+   * if a limit would be exceeded. It does not throw, because a request holds lines from many senders and
+   * must not be rejected as a whole.
    */
   #reserve(entries: number, labelBytes: number, samples: number): boolean {
     if (

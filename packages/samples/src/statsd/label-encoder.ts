@@ -26,7 +26,10 @@ class Label {
   readonly name: Text;
   /** The tag's name as the client sent it; undefined if the label does not come from a tag. */
   readonly tag: Text | undefined;
-  /** The separators of the tag's list: the byte between tags (high), and the one before a value (low). */
+  /**
+   * The two separator bytes of the tag list, packed into one number: the high byte separates tags (such
+   * as `,`), and the low byte separates a name from its value (such as `:`).
+   */
   readonly dividers: number;
   value: Text;
   /**
@@ -71,17 +74,17 @@ const nameBytes = Uint8Array.from({ length: 256 }, (_, byte) =>
  * Encodes the labels of one StatsD line at a time, without allocating strings. Add the labels, then call
  * `encode`.
  *
- * Clients usually send the same tags in the same order, often with the same values, so the previous
- * line's labels are kept. Names are sanitised and sorted again only if they differ from that line, and a
- * label is encoded and hashed again only if its value differs.
+ * Clients usually send the same tags in the same order on each line, so the previous line's labels are
+ * kept. Label names are sanitised and sorted again only if they differ from the previous line's, and a
+ * label is encoded and hashed again only if its value has changed.
  */
 // Hot: runs for every StatsD line.
 export class LabelEncoder {
   readonly #input: DataView;
   readonly #isPlain: boolean;
   /**
-   * The labels in the order they were added. Entries from index `#count` on are left over from earlier
-   * lines.
+   * The current line's labels, in the order they were added. Elements from index `#count` on are left
+   * over from earlier lines.
    */
   readonly #labels: Label[] = [];
   #count = 0;
@@ -272,8 +275,8 @@ export class LabelEncoder {
   }
 
   /**
-   * Makes room for `size` more bytes of names. A full buffer is replaced, and existing names keep using
-   * it.
+   * Makes room for `size` more bytes of sanitised names. If the buffer is full, a new one is started;
+   * names written earlier still point into the old buffer.
    */
   #reserveNames(size: number): void {
     if (this.#namesEnd + size <= this.#names.length) return;
@@ -282,7 +285,7 @@ export class LabelEncoder {
     this.#namesEnd = 0;
   }
 
-  /** Sorts the current line's labels by name. The sort is stable, so duplicates keep their order. */
+  /** Sorts the current line's labels by name. Labels with equal names stay in the order they were added. */
   #sort(): readonly Label[] {
     const labels = this.#labels.slice(0, this.#count);
     if (labels.length > fewLabels) labels.sort((a, b) => a.name.compare(b.name));
@@ -292,8 +295,8 @@ export class LabelEncoder {
   }
 
   /**
-   * Merges labels with the same name. The `plain` convention joins the values of tags; otherwise the
-   * last wins.
+   * Merges labels that have the same name. Under the `plain` tag convention, the values of repeated tags
+   * are joined with `;`. Otherwise the label that was added last wins.
    */
   #merged(sorted: readonly Label[]): readonly Label[] {
     const merged: Label[] = [];

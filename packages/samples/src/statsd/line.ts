@@ -149,8 +149,9 @@ function readField(
 }
 
 /**
- * Moves tags that are embedded in the metric name into `line.tags`. @param at - The offset where they
- * may start.
+ * Moves tags that are embedded in the metric name, as in `request,code=200`, into `line.tags`.
+ *
+ * @param at - The offset of the first character in the name that can start a tag list.
  */
 function readTagsInName(bytes: Uint8Array, line: Line, at: number, needsEquals: boolean): void {
   const { begin, end } = line.name;

@@ -59,7 +59,10 @@ interface Match {
   readonly groups: readonly string[];
 }
 
-/** The cache is cleared when it holds this many names. Names longer than `cachedLengthMax` are not cached. */
+/**
+ * The cache of mapped StatsD names is cleared when it holds this many. Names longer than
+ * `cachedLengthMax` are not cached.
+ */
 const cachedNamesMax = 32_768;
 const cachedLengthMax = 256;
 const nameLabel = Text.of("__name__");

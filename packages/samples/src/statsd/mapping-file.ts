@@ -173,8 +173,8 @@ function readRegex(match: Setting): RE2JS {
 }
 
 /**
- * The syntax of references such as `$1` differs by match type: in a glob mapping, `$1$2` is a single
- * reference.
+ * Matches a reference to a capture group, such as `$1`, in a glob mapping's name or labels. Unlike
+ * `regexReference`, it reads `$1$2` as a single (invalid) reference.
  */
 const globReference = /(\$\{?[\w$]+\}?)/;
 const regexReference = /(\$\$|\$\w+|\$\{\w+\})/;

@@ -13,8 +13,8 @@ import type { Layout, StatsdKind, StatsdMappings } from "./mappings.ts";
 import { hashMember, parseNumber } from "./values.ts";
 
 /**
- * Translates StatsD lines (see `line.ts`) into the normal form. Invalid lines are skipped and counted.
- * They do not fail the input, because one input holds lines from many senders.
+ * Translates StatsD lines into remote write series, and writes those to `writer`. Invalid lines are
+ * skipped and counted. They do not fail the request, because it holds lines from many senders.
  */
 export function readStatsd(input: Input, writer: BatchWriter, scratch: Scratch): void {
   new StatsdReader(input, writer, scratch).read();
@@ -59,11 +59,14 @@ class StatsdReader {
   /** The location of the line that is being read. */
   #span: Span = { begin: 0, end: 0 };
   /**
-   * Caches the current line's target for each kind, so that a line with several metrics encodes its
-   * labels once.
+   * Caches the series that the current line's values go to, for each StatsD type, so that a line with
+   * several metrics of one type encodes its labels only once.
    */
   #targets: { readonly kind: StatsdKind; readonly target: Target | undefined }[] = [];
-  /** The value of `Entries.labelBytes` above which the current line exceeds its own limit on label bytes. */
+  /**
+   * The value that the running total `Entries.labelBytes` may reach during the current line. Above it,
+   * the line has exceeded the limit on label bytes per line, and its other values are skipped.
+   */
   #labelBytesMax = 0;
 
   constructor({ bytes, receivedMillis, statsd }: Input, writer: BatchWriter, scratch: Scratch) {
@@ -126,8 +129,8 @@ class StatsdReader {
     }
     const target = this.#targetOf(line, kind);
     if (target === undefined) return;
-    // With mappings, convert `ms` to seconds as statsd_exporter does. `ms` is the only type with two
-    // letters.
+    // If a statsd_exporter mapping file is in use, convert `ms` values to seconds, as that exporter
+    // does. `ms` is the only StatsD type with two letters.
     const unit = this.#mappings !== undefined && type.end - type.begin === 2 ? 1_000 : 1;
     const divisor = kind === "delta" ? share : unit;
     const weight = kind === "timer" ? 1 / share : 1;

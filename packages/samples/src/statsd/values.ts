@@ -1,7 +1,10 @@
 const decimalPattern = /^[-+]?(\d+(\.\d*)?|\.\d+)(e[-+]?\d+)?$/i;
 const infinityPattern = /^[-+]?inf(inity)?$/i;
 
-/** The most digits for which the fast path is exact: a double holds both the digits and the power of ten. */
+/**
+ * The longest number, in characters, that `parseNumber` parses on its fast path. Up to this length, a
+ * double holds both the digits and their power of ten exactly.
+ */
 const exactDigitsMax = 15;
 
 /** Parses a decimal number, `NaN` or `Inf`. Returns undefined for any other text. */
