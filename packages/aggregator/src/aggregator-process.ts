@@ -43,7 +43,7 @@ import {
 import { Status } from "./status.ts";
 
 export interface ProcessDependencies {
-  /** The connection to the store. The caller must close it. */
+  /** The connection to etcd or Quorate. The caller must close it. */
   readonly client: Client;
   readonly files: FileSystem;
   readonly logger: Logger;
@@ -161,8 +161,8 @@ export class AggregatorProcess {
   }
 
   /**
-   * Starts listening. Samples are accepted once the state is restored and the store's rules are read;
-   * until then, senders are asked to retry.
+   * Starts listening. Samples are accepted once the state is restored and the rules are read from etcd
+   * or Quorate; until then, senders are asked to retry.
    *
    * @returns The URL at which the instance can be reached.
    */
@@ -171,7 +171,7 @@ export class AggregatorProcess {
     const address = await this.#listener.listen(listenHost, listenPort);
     const url = advertiseUrl ?? urlOf(this.#listener.scheme, address);
     await this.#otlpGrpc?.start();
-    // Log this first: the next step waits for as long as the store is unreachable.
+    // Logged beforehand, because the next step waits for as long as etcd or Quorate is unreachable.
     this.#dependencies.logger.info("Reading the rules in the store", { endpoints });
     await this.#replica.start(url);
     await this.#statsd?.start();
@@ -267,7 +267,8 @@ export class AggregatorProcess {
   async #serveState(response: ServerResponse): Promise<void> {
     const { pipeline } = this.#replica;
     if (pipeline?.isReady !== true) throw new HttpError(503, "this instance is starting");
-    // Input is held up during the transfer, so a reader that stalls is disconnected.
+    // No window is closed while the state is being read, so a replica that stops reading is
+    // disconnected.
     response.setTimeout(transferSilenceMillis, () => response.destroy());
     response.writeHead(200, { "content-type": "application/octet-stream" });
     await pipe(encodeTransfer(pipeline.state()), response);

@@ -23,7 +23,7 @@ export class Status {
     this.#sources = sources;
   }
 
-  /** The body of `/status`. @remarks Asks the store for the leader. */
+  /** The body of `/status`. @remarks Reads the current leader from etcd or Quorate. */
   async report(warnings: readonly string[]): Promise<AggregatorStatus> {
     const { pipeline, shardSet, queue, shardSetNumber } = this.#sources.replica;
     const aggregation = pipeline?.aggregation;

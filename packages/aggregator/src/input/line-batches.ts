@@ -8,15 +8,15 @@ export interface LineBatchesDependencies {
   readonly ingest: (input: Input) => Promise<void>;
 }
 
-/** A batch is handed on when it reaches this size. */
+/** A batch of StatsD lines is ingested early if more lines would take it over this size. */
 const batchBytes = 256 * 1024;
-/** A batch is handed on at the latest this long after its first line. */
+/** A batch of StatsD lines is handed to ingestion at the latest this long after its first line. */
 const batchMillis = 100;
 /** The most bytes that may be waiting for ingestion. Beyond that, new lines are dropped. */
 const waitingBytesMax = 16 * 1024 * 1024;
 /**
- * Batch timestamps never go back, unless the clock steps back by more than this. They would then be
- * rejected as too far in the future.
+ * After the clock steps back, batch timestamps keep increasing, unless the step is at least this large.
+ * Then they follow the clock, or their samples would be rejected as too far in the future.
  */
 const aheadMillisMax = 10 * 60_000;
 

@@ -30,7 +30,10 @@ export interface TapLimits {
   readonly seconds: number;
   /** The most series listed for one caller. Remembering one takes up to 64 bytes. */
   readonly series: number;
-  /** While this many bytes are unsent to a caller, new series are skipped until their next sample. */
+  /**
+   * If this many bytes are waiting to be sent to a caller, new series are skipped until their next
+   * sample.
+   */
   readonly unsentBytes: number;
 }
 

@@ -26,7 +26,8 @@ export interface FlushBuilder {
    *
    * @param timestampMillis - Usually the end of the window.
    * @param value - May be a staleness marker.
-   * @param destination - By default no tenant, and the finest window.
+   * @param destination - The tenant and the receivers that get the result. By default it has no tenant,
+   *   and goes to the receivers that name no storage policy.
    */
   add(
     key: SeriesKey,

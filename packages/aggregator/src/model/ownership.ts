@@ -25,7 +25,10 @@ const always: readonly PassThroughPeriod[] = [{ fromMillis: -Infinity, untilMill
 export class Ownership {
   readonly #id: string;
   #shardCount = 0;
-  /** The shards of our set, by shard id. An id has several entries if it was given away and came back. */
+  /**
+   * The shards of this instance's shard set, by shard id. An id has several entries if the shard was
+   * given away and came back.
+   */
   #shards: ReadonlyMap<number, readonly Shard[]> | undefined;
   #shardSet: number | undefined = 0;
   #formerOwners: readonly FormerOwner[] = [];
@@ -46,12 +49,15 @@ export class Ownership {
     return `${[...this.#shards.keys()].sort((a, b) => a - b).join()} of ${this.#shardCount}`;
   }
 
-  /** The shard sets that handed shards over to ours. Their last windows must reach the receivers first. */
+  /**
+   * The shard sets that handed shards over to this instance's set. Their last windows must reach the
+   * receivers before this set's first ones.
+   */
   get formerOwners(): readonly FormerOwner[] {
     return this.#formerOwners;
   }
 
-  /** The shard sets that forwarded pass-through samples before ours took that over. */
+  /** The shard sets that forwarded pass-through samples before this instance's set took that over. */
   get formerPassThroughOwners(): readonly FormerOwner[] {
     return this.#periods.flatMap(({ former }) => former ?? []);
   }
@@ -76,19 +82,25 @@ export class Ownership {
     this.#shards = byId;
   }
 
-  /** Whether our set owns an output series at any time of the placement, and so must aggregate it. */
+  /**
+   * Whether this instance's shard set owns an output series at any time of the placement, and so must
+   * aggregate it.
+   */
   has(key: SeriesKey): boolean {
     return this.#shards?.has(this.#shardOf(key)) ?? true;
   }
 
-  /** Whether our set owns an output series for the window that begins at `startMillis`. */
+  /** Whether this instance's shard set owns an output series for the window that begins at `startMillis`. */
   owns(key: SeriesKey, startMillis: number): boolean {
     if (this.#shards === undefined) return true;
     const shards = this.#shards.get(this.#shardOf(key)) ?? [];
     return shards.some((shard) => isOwnedAt(shard, startMillis));
   }
 
-  /** Whether our set forwards the pass-through samples that have this timestamp. */
+  /**
+   * Whether this instance's shard set forwards the pass-through samples that have the timestamp
+   * `atMillis`.
+   */
   passesThrough(atMillis: number): boolean {
     return this.#periods.some((each) => each.fromMillis <= atMillis && atMillis < each.untilMillis);
   }

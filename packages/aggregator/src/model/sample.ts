@@ -12,7 +12,7 @@ export class Sample {
   canRepeat = true;
   /** Whether the next sample of the same series has the same timestamp. */
   isSuperseded = false;
-  /** Whether the value is a relative change of a gauge. This and the next two come from the batch's notes. */
+  /** Whether the value is added to the gauge's last value instead of replacing it, as with StatsD's `+5`. */
   isChange = false;
   startMillis: number = Number.NaN;
   weight: number = Number.NaN;

@@ -65,7 +65,10 @@ export class SeriesSamples {
     return true;
   }
 
-  /** Adds a native histogram, which wins against a float at the same timestamp. Returns as `add` does. */
+  /**
+   * Adds a native histogram, which replaces a float at the same timestamp. @returns Whether the
+   * timestamp is new.
+   */
   addHistogram(timeMillis: number, encoded: Uint8Array): boolean {
     const isNew = this.add(timeMillis, NaN);
     const present = this.histograms.get(timeMillis);

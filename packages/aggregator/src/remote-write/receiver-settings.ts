@@ -50,8 +50,8 @@ interface ReceiverValues {
 }
 
 /**
- * The values of the `--remote-write-*` flags. The prefix keeps their keys apart from the store's
- * settings.
+ * The values of the `--remote-write-*` flags. The prefix `receiver.` keeps keys such as `user` apart
+ * from those for the connection to etcd or Quorate.
  */
 type FlagValues = { readonly [Key in keyof Shared as `receiver.${Key}`]: Shared[Key] };
 

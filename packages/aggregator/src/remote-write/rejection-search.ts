@@ -19,7 +19,10 @@ import { type Group, groupsOf, isSample, type Point } from "./request-points.ts"
 import type { Rejected } from "./response.ts";
 
 export interface SearchDependencies {
-  /** Sends points as one request. @returns The rejection, or undefined if they were accepted. */
+  /**
+   * Sends samples and their exemplars as one request. @returns The rejection, or undefined if they were
+   * accepted.
+   */
   send(points: readonly Point[]): Promise<Rejected | undefined>;
   /** Whether a rejected part may be split. `failures` counts the splits since a part was last accepted. */
   maySplit(rejected: Rejected, failures: number): boolean;
@@ -67,7 +70,8 @@ export async function searchRejected(
     const isFree = cause === "other" && groups.length > all.length / (2 * partsPerSplit);
     if (tried.has(groups) || (!isFree && tried.size >= saved)) return undefined;
     tried.add(groups);
-    // Pick the oldest sample of the middle series, so that no older sample becomes out of order.
+    // Take the series of the middle sample by time, and send that series' oldest sample in this part.
+    // Sending a newer one would make the older ones out of order.
     const middle = groups[groups.length >> 1]?.[0].key;
     const index = groups.findIndex(([{ key }]) => key === middle);
     const outcome = await sendPart(groups.slice(index, index + 1));

@@ -77,8 +77,8 @@ export class RemoteWriter {
    */
   #searchAgainMillis = -Infinity;
   /**
-   * The budget of splits for pass-through samples that a new leader resends: enough for 17,000
-   * rejections.
+   * Limits how often rejected requests are split while a new leader resends pass-through samples: 2,500
+   * splits in ten minutes, enough for 17,000 rejections.
    */
   readonly #repeatSplits = new Allowance(2_500, 600_000);
   readonly #warnings = new Allowance(1, 60_000);
@@ -315,7 +315,10 @@ function isHistogram({ tag }: Point): boolean {
 const aheadMillis = 60_000;
 
 const searchPauseMillis = 60_000;
-/** Splitting stops after this many tiny requests were rejected as too large: no size would be accepted. */
+/**
+ * Splitting stops once this many tiny requests were rejected as too large, since the receiver then seems
+ * to accept no size at all.
+ */
 const smallRejectionsMax = 8;
 const smallBytes = 1024;
 

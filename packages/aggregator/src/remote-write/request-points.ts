@@ -25,12 +25,15 @@ export interface Point {
   readonly bytes: Uint8Array;
 }
 
-/** Whether a point is a sample or a native histogram, and not an exemplar. */
+/** Whether a field of a series is a sample or a native histogram, and not an exemplar. */
 export function isSample({ tag }: Point): boolean {
   return tag === samplesTag || tag === histogramsTag;
 }
 
-/** The points of a request, in order. They share its memory. */
+/**
+ * The samples, histograms and exemplars of a request, series by series as they are encoded; a series'
+ * exemplars follow its samples. They share the request's memory.
+ */
 export function pointsOf(request: Uint8Array): Point[] {
   const points: Point[] = [];
   const lastMillis = new Map<SeriesKey, number>();
@@ -78,7 +81,7 @@ export function metadataOf(request: Uint8Array): Uint8Array {
   return withSeries(request, () => false);
 }
 
-/** Encodes points as one request. The points of each series keep their order. */
+/** Encodes samples, histograms and exemplars as one request. Within each series they keep their order. */
 export function encodePoints(points: readonly Point[]): Uint8Array {
   return encode([...bySeries(points).values()].flatMap(messagesOf));
 }
@@ -120,8 +123,8 @@ interface Message {
 }
 
 /**
- * Puts the points of one series into messages. Receivers store a message's floats before its histograms,
- * so a float that follows a histogram begins a new message.
+ * Puts one series' samples, histograms and exemplars into `TimeSeries` messages. Receivers store a
+ * message's floats before its histograms, so a float that follows a histogram begins a new message.
  */
 function messagesOf(points: readonly Point[]): readonly Message[] {
   const messages: Message[] = [];

@@ -25,8 +25,8 @@ export interface RequestSenderDependencies {
   readonly random: Random;
   readonly logger: Logger;
   /**
-   * The tenants that wrote lately. A failing tenant's samples are dropped only if one of these is
-   * accepted.
+   * The tenants that wrote lately. If the receiver keeps failing one tenant's requests, they are dropped
+   * only once it accepts a test request for another tenant.
    */
   readonly tenants?: () => Iterable<string>;
 }
@@ -131,8 +131,10 @@ export class RequestSender {
   }
 
   /**
-   * Posts a remote-write 2.0 request without retrying. Returns what {@link countRejected} makes of the
-   * response.
+   * Posts a remote-write 2.0 request without retrying.
+   *
+   * @returns The numbers of rejected samples by cause; undefined if the request failed or the receiver
+   *   does not support 2.0.
    */
   async sendVersion2(
     { tenant, body, isRepeated = false }: Outgoing,

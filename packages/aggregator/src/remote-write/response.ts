@@ -17,7 +17,10 @@ export function isRepetition(cause: RefusalCause): boolean {
   return cause === "out-of-order" || cause === "duplicate";
 }
 
-/** A response that rejects some samples for good. Prometheus has then stored nothing of the request. */
+/**
+ * A response that rejects some samples for good. Prometheus stores nothing of such a remote-write 1.0
+ * request.
+ */
 export interface Rejected extends Problem {
   readonly kind: "rejected";
   readonly cause: RefusalCause;

@@ -1,7 +1,10 @@
 import { absent } from "./interner.ts";
 import { SeriesState, StateArray } from "./series-state.ts";
 
-/** The largest size of the ring: 32 MiB, or one earlier state for each of a million series. */
+/**
+ * The most entries in the ring buffer of earlier series states: 32 MiB, or one for each of a million
+ * series.
+ */
 const maxEntries = 2 ** 20;
 /** A value of `previous` that says the series had no sample before. Checkpoints store it. */
 const blank = -2;

@@ -91,8 +91,8 @@ export class SeriesIndex {
   }
 
   /**
-   * The label ids, in order, of the series that {@link SeriesIndex.find} has just failed to find.
-   * Undefined if the series has a label that no other series has.
+   * The label ids of the series that {@link SeriesIndex.find} has just failed to find, in the order of
+   * its labels. Undefined if the series has a label that no other series has.
    */
   get missedLabels(): Int32Array | undefined {
     return this.#idCount === absent ? undefined : this.#ids;

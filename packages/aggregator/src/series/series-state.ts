@@ -4,11 +4,17 @@ import { absent } from "./interner.ts";
 export const seriesFlags = {
   /** The series' last sample was a staleness marker. */
   hasEnded: 1,
-  /** The baseline is the counter's first value, which counts if the next sample shows the counter is new. */
+  /**
+   * The counter has had only one value so far. That value counts as an increase if the next sample shows
+   * that the counter has just begun.
+   */
   mayBeNew: 2,
   /** The baseline was set to 0 because the next sample's start time shows a counter reset. */
   hasRestarted: 4,
-  /** The state was migrated from format 1, which does not record whether a series is stale. */
+  /**
+   * The state was migrated from checkpoint format 1, which kept neither earlier samples nor whether the
+   * series is stale.
+   */
   mayHaveEnded: 8,
 } as const;
 
@@ -21,9 +27,12 @@ export class SeriesState {
   baseline: number = Number.NaN;
   /** A combination of {@link seriesFlags}. */
   flags = 0;
-  /** The id of the series' binding while the state is in the table; the series' row while in the history. */
+  /**
+   * The id of the series' binding (its list of outputs). In a copy that `History` keeps of an earlier
+   * state, it is the series' row instead.
+   */
   owner: number = absent;
-  /** The index in the history of the series' previous state. */
+  /** The index of the series' previous state in the ring buffer of `History`. */
   previous: number = absent;
 }
 

@@ -57,7 +57,10 @@ const instant = number
   .default(0)
   .transform((nanos) => (nanos >= 2 ** 63 ? 0 : Math.round(nanos / 1e6)));
 
-/** A shard in M3's form. Its state is derived from its times; LEAVING without a cut-off means it has left. */
+/**
+ * A shard in M3's form. Its state is later derived from its cut-over and cut-off times. A shard that is
+ * LEAVING without a cut-off time counts as already gone.
+ */
 const shard = message({
   id: number.default(0),
   state: z.unknown().optional(),

@@ -25,7 +25,10 @@ import { requestSeriesMax } from "../../model/write-request.ts";
 
 /** How long pass-through samples are held back, in case older samples of their series still arrive. */
 export interface PassThroughDelays {
-  /** The delay while requests arrive in order. @default 500, or the lateness if disorder is expected */
+  /**
+   * The delay as long as each series' samples arrive oldest first.
+   * @default 500, or the lateness if a sender is known to reorder its requests
+   */
   readonly originalsDelayMillis?: number | undefined;
   /** The delay after a request has arrived out of order. */
   readonly latenessMillis: number;
@@ -59,7 +62,7 @@ const waitingBytesMax = 64 * 1024 * 1024;
 const batchSamplesMax = 50_000;
 /** A flush that is overdue by this much indicates a backlog. */
 const backlogMillis = 1_000;
-/** A round with fewer samples than this leaves some of the parallel connections idle. */
+/** A round (requests that are sent in parallel) with fewer samples than this leaves some connections idle. */
 const smallRoundSamples = 4 * requestSeriesMax;
 /**
  * Small requests are joined up to this size (vmagent's batch size), as each request costs both sides
@@ -68,7 +71,10 @@ const smallRoundSamples = 4 * requestSeriesMax;
 const joinedSamplesMax = 10_000;
 const joinedBytesMax = 4 * 1024 * 1024;
 
-/** Reads pass-through flushes from the queue, and returns them as ordered rounds for one receiver. */
+/**
+ * Reads pass-through flushes from the queue for one receiver, and groups their requests into rounds. The
+ * requests of a round share no series, so they can be sent in parallel.
+ */
 export class PassThroughFeed {
   readonly #delays: PassThroughDelays;
   readonly #queue: FlushQueue;
@@ -107,7 +113,8 @@ export class PassThroughFeed {
   }
 
   /**
-   * Returns the samples whose delay is over, as rounds to be sent in order; undefined if there are none.
+   * Returns the samples whose delay is over; undefined if there are none. The caller must finish sending
+   * each returned flush before it begins the next.
    *
    * @throws FileSystemError if the queue cannot be read. No samples are lost then.
    */
@@ -141,7 +148,10 @@ export class PassThroughFeed {
       }));
   }
 
-  /** Reads one batch of flushes from the queue, and those that arrived within the delay after it. */
+  /**
+   * Reads flushes from the queue until they have `batchSamplesMax` samples. It also reads those that
+   * arrived within the delay after them, which may have older samples of the same series.
+   */
   async #read(): Promise<void> {
     let batchEndMillis = Infinity;
     let batchSamples = 0;
@@ -209,7 +219,8 @@ function roundsOf(flushes: readonly Waiting[]): readonly (readonly QueuedRequest
   let last: number | undefined;
   for (const { requests = [], endMillis } of flushes) {
     for (const request of requests) {
-      // A request without a round number shares a round only with the other requests of its flush.
+      // Requests with the same round number are sent in parallel. A request without a number is sent in
+      // parallel only with others of its flush.
       const { round = -endMillis } = request;
       if (round !== last) rounds.push([]);
       last = round;

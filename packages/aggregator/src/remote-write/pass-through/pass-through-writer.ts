@@ -24,7 +24,10 @@ interface Group {
 
 /** How long a group collects requests. Senders wait this long for their acknowledgement. */
 const groupMillis = 25;
-/** The shortest time for which series are remembered. A longer lateness extends it. */
+/**
+ * The shortest time for which a series' newest timestamp is remembered, to detect out-of-order samples.
+ * A longer lateness extends it.
+ */
 const memoryMillisMin = 60_000;
 
 /** Compresses incoming pass-through samples and puts them into the flush queue. */
@@ -54,7 +57,7 @@ export class PassThroughWriter {
    * Queues the pass-through samples of one request. Resolves when they are on disk.
    *
    * @param tenant - Empty for no tenant.
-   * @param part - A batch without notes. The caller may reuse its memory at once.
+   * @param part - The samples, as a plain remote-write request. The caller may reuse its memory at once.
    * @throws Error if the samples could not be written. They may still be sent.
    */
   add(tenant: string, part: SeriesBatch): Promise<void> {
@@ -66,7 +69,8 @@ export class PassThroughWriter {
       part,
       this.#dependencies.clock.wallMillis(),
     );
-    // Derive round numbers from the time, so that they differ from those that an earlier process queued.
+    // Requests with the same round number may be sent in parallel. The number is derived from the time,
+    // so that it differs from those that an earlier process queued.
     if (beginsRound) this.#round = Math.max(this.#round + 1, group.endMillis * 1_000);
     const destination = { ...defaultDestination, tenant };
     const body = compressed ?? compressedBody({ destination, body: bytes });
@@ -89,7 +93,8 @@ export class PassThroughWriter {
     const { promise, resolve } = deferred();
     const saved = promise.then(() => this.#save(group));
     const group: Group = { endMillis: this.#endMillis, requests: [], samples: 0, saved };
-    // The queue writes in order, so the last group is the last to be settled.
+    // The queue writes flushes in the order of their arrival, so waiting for this group covers all
+    // earlier ones.
     this.#settled = saved.catch(() => undefined);
     timers.setTimer(groupMillis, resolve);
     return group;

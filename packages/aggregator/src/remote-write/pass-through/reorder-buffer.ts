@@ -4,12 +4,12 @@ import { plainBody, type QueuedRequest } from "../../model/queued-request.ts";
 import { encodeRequests, isSample, metadataOf, type Point, pointsOf } from "../request-points.ts";
 
 interface HeldPoint extends Point {
-  /** The `endMillis` of the flush in which the point arrived. */
+  /** The `endMillis` of the flush in which this sample, histogram or exemplar arrived. */
   readonly endMillis: number;
   readonly isLate: boolean;
 }
 
-/** The buffered points and metadata of one tenant. */
+/** The buffered samples, histograms, exemplars and metadata of one tenant. */
 interface Held {
   readonly series: Map<SeriesKey, HeldPoint[]>;
   readonly metadata: Uint8Array[];
@@ -19,7 +19,7 @@ interface Held {
 export class ReorderBuffer {
   readonly #tenants = new Map<string, Held>();
 
-  /** Buffers the points of a request. `endMillis` identifies the flush that the request belongs to. */
+  /** Buffers the contents of a request. `endMillis` identifies the flush that the request belongs to. */
   add(request: QueuedRequest, endMillis: number): void {
     const { tenant } = request.destination;
     const held: Held = this.#tenants.get(tenant) ?? { series: new Map(), metadata: [] };
@@ -33,7 +33,7 @@ export class ReorderBuffer {
       const last = points?.at(-1);
       // An exemplar whose sample was in an earlier request gets that sample's timestamp.
       const time = timeMillis === -Infinity ? (last?.timeMillis ?? timeMillis) : timeMillis;
-      // Copy the bytes, or a single point would keep its whole request in memory.
+      // Copy the bytes, or a single buffered sample would keep its whole request in memory.
       const point = {
         key: last?.key ?? key,
         tag,
@@ -84,7 +84,10 @@ export class ReorderBuffer {
   }
 }
 
-/** Sorts points and drops exact duplicates. Different values for one timestamp are left to the receiver. */
+/**
+ * Sorts one series' samples and exemplars by timestamp, and drops exact duplicates. Different values for
+ * one timestamp are all kept, for the receiver to reject.
+ */
 function inOrder(points: HeldPoint[]): HeldPoint[] {
   if (points.every((point, at) => at === 0 || point.timeMillis > (points[at - 1]?.timeMillis ?? 0)))
     return points;

@@ -20,7 +20,10 @@ import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples
 
 /** How a request relates to the requests that arrived before it. */
 export interface Position {
-  /** Whether the request may share a series with the current round, and so must wait until that is sent. */
+  /**
+   * Whether the request may share a series with the current round (the requests that are sent in
+   * parallel), and so must wait until that round is sent.
+   */
   readonly beginsRound: boolean;
   /** Whether the request has a sample older than one that its series had earlier. */
   readonly isLate: boolean;
@@ -30,15 +33,18 @@ export interface Position {
 const entryWords = 6;
 const entriesMin = 1 << 12;
 /**
- * The most entries, 104 MiB with the slots. If over two thirds are recent when it fills, all are
- * forgotten.
+ * The most series in the table, which then takes 104 MiB. If over two thirds of them are recent when it
+ * fills, all are forgotten.
  */
 const entriesMax = 3 << 20;
 
 /** The number of series that are hashed in one go before they are looked up. */
 const scanSeriesMax = 512;
 
-/** Remembers recent pass-through series, to assign each request to a round and to detect late ones. */
+/**
+ * Remembers recent pass-through series, to tell which requests can be sent in parallel and which are out
+ * of order.
+ */
 export class SeriesOrder {
   readonly #memorySeconds: number;
   #words = new Int32Array(entriesMin * entryWords);
@@ -50,8 +56,8 @@ export class SeriesOrder {
   #request = 0;
   #roundBegin = 0;
   /**
-   * Series of requests up to this number may be missing from the table, so their round cannot be
-   * extended.
+   * The series of requests up to this sequence number may be missing from the table. A new request might
+   * share a series with them, so it must not be sent in parallel with them.
    */
   #forgottenUntil = 0;
   readonly #scanned = new ScannedSeries();
