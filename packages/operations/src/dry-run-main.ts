@@ -46,6 +46,7 @@ async function run(job: DryRunJob): Promise<DryRunResult> {
     },
     expressions: expressions && (await parseExpressions(expressions)),
     scrapeIntervalMillis: toMillis(body.scrapeIntervalSeconds),
+    queryOffsetMillis: toMillis(body.queryOffsetSeconds),
     maxIds: dryRunLimits.ids,
   });
 }

@@ -20,8 +20,15 @@ describe("findExpressions", () => {
         line: 5,
         place: "web, job:requests:rate5m",
         text: "sum by (job) (rate(requests[5m]))",
+        rule: { kind: "record", name: "job:requests:rate5m" },
       },
-      { file: "web.yml", line: 7, place: "web, Errors", text: "errors > 3\n" },
+      {
+        file: "web.yml",
+        line: 7,
+        place: "web, Errors",
+        text: "errors > 3\n",
+        rule: { kind: "alert", name: "Errors" },
+      },
     ]);
   });
 

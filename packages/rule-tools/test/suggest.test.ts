@@ -185,6 +185,32 @@ test("suggestRules picks an interval that suits the scrapes, alerts and panels",
   }
 });
 
+test("suggestRules writes only rules under which alerts hold, and says what an offset would gain", () => {
+  const advise = (texts: readonly string[], queryOffsetMillis: number): string => {
+    const rule = { kind: "alert", name: "A" } as const;
+    const readers = new Readers(
+      texts.map((text) => ({ file: "f", line: 1, place: "", text, rule })),
+    );
+    const table = tableOf(["a_total", "b_total"], "counter");
+    const input = { table, types: new FamilyTypes(), readers, covered: new Map() };
+    const { suggestions, withOffset } = suggestRules(input, { ...usual, queryOffsetMillis });
+    return [
+      ...suggestions.map((each) => `${each.metric} ${each.rule.aggregate.intervalMillis / 1000}`),
+      ...(withOffset ? [`${withOffset.queryOffsetSeconds}s saves ${withOffset.savedSeries}`] : []),
+    ].join(", ");
+  };
+  const failing = "1 - sum(rate(a_total[5m])) / sum(rate(b_total[5m])) > 0.1";
+  const busy = "sum(rate(b_total[1m])) > 9";
+  for (const [texts, offsetMillis, expected] of [
+    [[failing], 0, "a_total 60, b_total 60"],
+    [[failing, "rate(b_total[5m]) > 9"], 35_000, ""],
+    [[failing, busy], 0, "35s saves 46"],
+    [[failing, busy], 35_000, "a_total 15, b_total 15"],
+    [["sum(rate(a_total[5m])) > 9"], 35_000, "a_total 30"],
+  ] as const)
+    assert.equal(advise(texts, offsetMillis), expected, texts.join());
+});
+
 test("suggestRules never sums the two replicas of an HA pair", () => {
   for (const pair of ["replica", "prometheus_replica", "__replica__"]) {
     const table = new SeriesTable();

@@ -106,6 +106,11 @@ const aggregatorSettings = {
   }),
 };
 
+const queryOffset = duration({
+  range: ["0", "1d"],
+  help: "rule_query_offset of the Prometheus that evaluates alerts (default: ask --prometheus, else 0)",
+});
+
 /** `quoratectl rules`: aggregation rules, and M3's mapping and rollup rules. */
 export const rulesCommands: Group<Context> = {
   name: "rules",
@@ -270,6 +275,7 @@ export const rulesCommands: Group<Context> = {
         "scrape-interval": duration({
           help: "scrape interval set in Grafana's data source; the shortest interval of a rule (default 15s)",
         }),
+        "rule-query-offset": queryOffset,
         ...aggregatorSettings,
         "ignore-unreadable": toggle({ help: "go on if some expressions cannot be read" }),
         "ignore-stored": toggle({ help: "do not look at the stored rules, and so need no store" }),
@@ -307,6 +313,7 @@ export const rulesCommands: Group<Context> = {
           range: ["1ms", "1h"],
           help: "scrape interval set in Grafana's data source; used for $__rate_interval (default 15s)",
         }),
+        "rule-query-offset": queryOffset,
         ...aggregatorSettings,
         "exit-code": toggle({
           help: "exit with code 1 if something would break, or could not be checked",

@@ -1,6 +1,7 @@
 import type { DryRunResult, Unchecked } from "@quorate/operations/advice";
 import { counted, expressionSource } from "@quorate/operations/text";
 import type { ExpressionReport, SeriesList } from "@quorate/rule-tools";
+import { describeDelay } from "@quorate/rule-tools/internal";
 import type { Output } from "../program/output.ts";
 import { formatTable } from "../program/table.ts";
 
@@ -14,6 +15,7 @@ export async function printDryRun(output: Output, result: DryRunResult): Promise
   const value = {
     series,
     aggregator: { originals, latenessSeconds, isAssumed },
+    queryOffsetSeconds: result.queryOffsetSeconds,
     vanishing: vanishing.ids,
     appearing: appearing.ids,
     colliding: colliding.ids,
@@ -33,7 +35,7 @@ export async function printDryRun(output: Output, result: DryRunResult): Promise
       ...examples("!", colliding).map((line) => output.paint("yellow", line)),
       ...warnings.map((line) => output.paint("yellow", `Warning: ${line}\n`)),
       `\n${rulesText(result)}`,
-      report === undefined ? "" : `\n${expressionText(report)}`,
+      report === undefined ? "" : `\n${expressionText(report)}${delayText(report, result)}`,
     ].join(""),
   );
 }
@@ -116,6 +118,19 @@ function expressionText({ broken, starting, affected, unreadable }: ExpressionRe
     ...lines,
     ...skipped,
   ].join("");
+}
+
+/** Lists the delays of the expressions that are not listed as broken. */
+function delayText(
+  { broken, delays = [] }: ExpressionReport,
+  { queryOffsetSeconds }: DryRunResult,
+): string {
+  const listed = new Set(broken.map((each) => expressionSource(each) + each.place + each.text));
+  const lines = delays
+    .filter((each) => !listed.has(expressionSource(each) + each.place + each.text))
+    .map((each) => `${expressionSource(each)}: ${each.place}: ${describeDelay(each)}\n`);
+  if (lines.length === 0) return "";
+  return `\nAt the time of asking, with rule_query_offset: ${queryOffsetSeconds}s:\n${lines.join("")}`;
 }
 
 /** Writes JSON in pieces, because the ids of millions of series do not fit into one string. */

@@ -17,6 +17,8 @@ export interface DryRunFlags extends SourceFlags, Omit<SettingFlags, "aggregator
   readonly expressions: readonly string[];
   /** The scrape interval of Grafana's data source, in milliseconds. */
   readonly "scrape-interval": number | undefined;
+  /** Prometheus' `rule_query_offset`, in milliseconds. */
+  readonly "rule-query-offset"?: number | undefined;
   readonly "exit-code": boolean;
   readonly environment: string | undefined;
 }
@@ -41,6 +43,7 @@ export async function dryRun(context: Context, flags: DryRunFlags): Promise<void
     sources,
     expressions: found,
     scrapeIntervalMillis: flags["scrape-interval"],
+    queryOffsetMillis: flags["rule-query-offset"],
     maxIds: output.format === "table" ? keptExamples : Infinity,
     nowMillis: context.now(),
   });

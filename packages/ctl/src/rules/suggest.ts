@@ -26,6 +26,7 @@ export interface SuggestFlags extends SourceFlags, Omit<SettingFlags, "aggregato
   readonly "min-saving": number | undefined;
   readonly interval: number | undefined;
   readonly "scrape-interval": number | undefined;
+  readonly "rule-query-offset"?: number | undefined;
   readonly environment: string | undefined;
 }
 
@@ -48,22 +49,43 @@ export async function suggest(context: Context, flags: SuggestFlags): Promise<vo
   const summary =
     `${counted(advice.suggestions.length, "rule")} would save ${saved} of ${count} series ` +
     `(${((100 * saved) / count).toFixed(1)} %), checked against ${counted(expressions, "expression")}.`;
+  const timing = timingText(advice);
   if (output.format === "json") {
     const suggestions = advice.suggestions.map((each) => ({
       ...each,
       rule: plainAggregationRule(each.rule),
     }));
-    const totals = { series: count, seriesAfter, expressions };
-    await output.print({ ...totals, warnings, suggestions, leftAlone: advice.leftAlone }, String);
+    await output.print({ ...advice, warnings, suggestions }, String);
   } else {
     output.write(
-      formatAdvice(advice, [summary, ...warnings.map((each) => `WARNING: ${each}`), ...hints]),
+      formatAdvice(advice, [
+        summary,
+        ...timing,
+        ...warnings.map((each) => `WARNING: ${each}`),
+        ...hints,
+      ]),
     );
   }
   // Missing series were already reported while reading.
   for (const { kind, message } of advice.warnings)
     if (kind !== "missing-series") output.note(`Warning: ${message}`);
+  for (const line of timing) output.note(line);
   output.note(`${summary} Try them with: rules dry-run -f FILE`);
+}
+
+/** Says under which query offset the alerts hold, and what a larger one would gain. */
+function timingText(advice: Awaited<ReturnType<typeof suggestRules>>): readonly string[] {
+  const { queryOffsetSeconds, delaySeconds, withOffset, delays = [] } = advice;
+  const failing = delays.filter(({ verdict }) => verdict !== "holds").length;
+  return [
+    delays.length > failing &&
+      `With rule_query_offset: ${queryOffsetSeconds}s, alerts and recording rules over these results hold, up to ${delaySeconds}s later.`,
+    failing > 0 &&
+      `Because of stored rules, ${failing} of the alerts and recording rules do not hold: see rules dry-run.`,
+    withOffset !== undefined &&
+      `With rule_query_offset: ${withOffset.queryOffsetSeconds}s in Prometheus, ${counted(withOffset.rules, "further rule")} ` +
+        `would hold and save ${withOffset.savedSeries} series: see --rule-query-offset.`,
+  ].filter((line) => line !== false);
 }
 
 const hints = [
@@ -90,6 +112,7 @@ function optionsOf(flags: SuggestFlags): SuggestRequest["options"] {
   return {
     intervalMillis,
     scrapeIntervalMillis,
+    queryOffsetMillis: flags["rule-query-offset"],
     keptLabels: [
       "job",
       ...flags.keep.flatMap((each) => each.split(",").map((label) => label.trim())),

@@ -22,7 +22,7 @@ import { expressionSource } from "../text/index.ts";
 import { AggregatedInputs } from "./aggregated-inputs.ts";
 import type { AggregatorSettings } from "./aggregator-settings.ts";
 import { DoubtfulSums } from "./doubtful-sums.ts";
-import { loadedRules } from "./loaded-rules.ts";
+import { loadedQueryOffset, loadedRules } from "./loaded-rules.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
 import { type Namespaces, type RuleCount, RuleCounts } from "./rule-counts.ts";
 import { compileStored } from "./rule-source.ts";
@@ -41,6 +41,8 @@ export interface DryRunRequest {
   readonly expressions?: FoundExpressions | undefined;
   /** The scrape interval of Grafana's data source, for `$__rate_interval`. @default 15000 */
   readonly scrapeIntervalMillis?: number | undefined;
+  /** Prometheus' `rule_query_offset`. @default that of a Prometheus source, else 0 */
+  readonly queryOffsetMillis?: number | undefined;
   /** How many ids each list of series holds at most. The counts are always complete. */
   readonly maxIds: number;
   readonly nowMillis: number;
@@ -68,6 +70,8 @@ export interface DryRunResult {
     /** The storage policies that receivers ask for. */
     readonly storagePolicies: readonly string[];
   };
+  /** The `rule_query_offset` under which alerts and recording rules were judged. */
+  readonly queryOffsetSeconds: number;
   readonly vanishing: SeriesList;
   readonly appearing: SeriesList;
   /** Output series that would have the same labels as an input series or another rule's output. */
@@ -98,13 +102,16 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   const { files, settings, sources, expressions: found, scrapeIntervalMillis = 15_000 } = request;
   const { before, after, atMillis } = rulesOf(request);
   const options = { ...settings, storagePolicies: [], atMillis };
-  const loaded = await loadedRules(sources.prometheus);
+  const loaded = await loadedRules(sources.prometheus, found?.expressions);
+  const queryOffsetMillis =
+    request.queryOffsetMillis ?? (await loadedQueryOffset(sources.prometheus));
   const rules = files.flatMap((file) => file.rules.aggregationRules ?? []);
   const check =
     found !== undefined || loaded.length > 0
       ? new ExpressionCheck([...(found?.expressions ?? []), ...loaded], {
           ...settings,
           scrapeIntervalMillis,
+          queryOffsetMillis,
           rules,
         })
       : undefined;
@@ -135,10 +142,6 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   });
   const namespaces = files.map(({ namespace }) => namespace);
   const overflowing = [...effect.after.overflowing.values()].reduce((sum, each) => sum + each, 0);
-  const unread = (found?.warnings ?? []).map((message) => ({
-    kind: "no-expressions" as const,
-    message,
-  }));
   return {
     namespaces,
     series: {
@@ -148,6 +151,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       overflowing,
     },
     aggregator: describeSettings(settings),
+    queryOffsetSeconds: queryOffsetMillis / 1_000,
     vanishing: effect.vanishing,
     appearing: effect.appearing,
     colliding: effect.colliding,
@@ -155,10 +159,14 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       .finish(effect.after)
       .filter((each) => namespaces.includes(each.namespace) || each.matches !== each.matched),
     bucketed: [...bucketed],
-    warnings: [...doubts.warnings.values(), ...late, ...unread],
+    warnings: [...doubts.warnings.values(), ...late, ...(found?.warnings ?? []).map(unreadWarning)],
     ...(report && { expressions: report }),
     unchecked: uncheckedOf(summary, found, report, loaded.length > 0),
   };
+}
+
+function unreadWarning(message: string): DryRunWarning {
+  return { kind: "no-expressions", message };
 }
 
 function describeSettings(settings: AggregatorSettings): DryRunResult["aggregator"] {

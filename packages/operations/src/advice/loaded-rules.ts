@@ -1,22 +1,46 @@
 import { toFields } from "@quorate/platform";
 import type { PlacedExpression } from "@quorate/rule-tools";
+import { durationOf } from "@quorate/rule-tools/internal";
 import { listOf } from "../series/prometheus-forms.ts";
-import { askIfServed } from "../series/prometheus.ts";
+import { askIfServed, globalSettingsOf } from "../series/prometheus.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
 
-/** The expressions of the alerts and recording rules that a Prometheus has loaded; none without a source. */
+/** The `rule_query_offset` of a Prometheus, in milliseconds; 0 without a source, or if it has none. */
+export async function loadedQueryOffset(source: RemoteSource | undefined): Promise<number> {
+  const text = source && (await globalSettingsOf(source))["rule_query_offset"];
+  const millis = typeof text === "string" ? durationOf(text) : 0;
+  return typeof millis === "number" ? millis : 0;
+}
+
+/**
+ * The expressions of the alerts and recording rules that a Prometheus has loaded; none without a source.
+ *
+ * @param given - Expressions from files. Prometheus' API omits a group's `query_offset`, so a loaded rule
+ *   takes it from the rule with the same group and name among these.
+ */
 export async function loadedRules(
   source: RemoteSource | undefined,
+  given: readonly PlacedExpression[] = [],
 ): Promise<readonly PlacedExpression[]> {
   if (source === undefined) return [];
   const { groups } = toFields(await askIfServed(source, "rules"));
+  const twins = new Map(
+    given.flatMap(({ place, rule }) => (rule ? [[place.split(", ").slice(-2).join(), rule]] : [])),
+  );
   return listOf(groups).flatMap((group) => {
     const { name: groupName, rules } = toFields(group);
     return listOf(rules).map((rule) => {
-      const { name, query, duration } = toFields(rule);
+      const { name, type, query, duration } = toFields(rule);
       const place = `${String(groupName)}, ${String(name)}`;
       const own = Number(duration) > 0 && { timing: { pendingMillis: 1_000 * Number(duration) } };
-      return { file: "loaded by Prometheus", line: 0, place, text: String(query), ...own };
+      const { queryOffsetMillis } = twins.get(place.split(", ").slice(-2).join()) ?? {};
+      const evaluated = {
+        kind: type === "recording" ? ("record" as const) : ("alert" as const),
+        name: String(name),
+        ...(queryOffsetMillis !== undefined && { queryOffsetMillis }),
+      };
+      const where = { file: "loaded by Prometheus", line: 0, place };
+      return { ...where, text: String(query), ...own, rule: evaluated };
     });
   });
 }

@@ -1,5 +1,5 @@
 /** Suggests aggregation rules that save series and change the value of no known expression. */
-import { predict } from "@quorate/planner";
+import { predict, type Prediction } from "@quorate/planner";
 import {
   type Advice,
   Readers,
@@ -7,13 +7,14 @@ import {
   type SuggestOptions,
   suggestRules,
 } from "@quorate/rule-tools";
-import type { CompiledRules, Metric } from "@quorate/rules";
+import { rawStream, type Stream } from "@quorate/rule-tools/internal";
+import type { Metric } from "@quorate/rules";
 import { OperationError } from "../io/index.ts";
 import type { StoredRules } from "../rules/namespaces.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
 import { type SeriesSources, streamSeries } from "../series/stream-series.ts";
 import type { AggregatorSettings } from "./aggregator-settings.ts";
-import { loadedRules } from "./loaded-rules.ts";
+import { loadedQueryOffset, loadedRules } from "./loaded-rules.ts";
 import { type FoundExpressions, loggedPlace } from "./read-expressions.ts";
 import { compileStored } from "./rule-source.ts";
 
@@ -41,6 +42,7 @@ export interface SuggestRequest {
   readonly stored: StoredRules;
   readonly settings: AggregatorSettings;
   readonly sources: SeriesSources;
+  /** Without `queryOffsetMillis`, that of a Prometheus source counts. */
   readonly options: Omit<SuggestOptions, "latenessMillis" | "scope">;
 }
 
@@ -52,12 +54,16 @@ export interface Suggestions extends Advice {
   readonly seriesAfter: number;
   /** How many expressions the rules were checked against. */
   readonly expressions: number;
+  /** The `rule_query_offset` under which alerts and recording rules were judged. */
+  readonly queryOffsetSeconds: number;
+  /** The most by which an alert or recording rule follows its inputs later than over raw data. */
+  readonly delaySeconds: number;
   readonly warnings: readonly SuggestWarning[];
 }
 
 const shownProblems = 20;
-/** Settings for a prediction at a time when all stored changes are in force. */
-const eventually = { atMillis: Date.UTC(2200, 0), passesOriginals: true, latenessMillis: 15_000 };
+/** A time at which all stored changes are in force. */
+const farFuture = Date.UTC(2200, 0);
 
 /**
  * Analyzes the given expressions, and the rules that a Prometheus has loaded.
@@ -76,7 +82,7 @@ export async function findReaders(
   } = found ?? {};
   // A query log repeats the expressions of rules without their names, so it goes last.
   const readers = new Readers(
-    [...expressions, ...(await loadedRules(options.prometheus))].sort(
+    [...expressions, ...(await loadedRules(options.prometheus, expressions))].sort(
       (one, other) => Number(one.place === loggedPlace) - Number(other.place === loggedPlace),
     ),
   );
@@ -107,21 +113,37 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
   const stored = compileStored(request.stored).rules;
   const table = new SeriesTable();
   const covered = new Map<string, string>();
+  const streams = new Map<string, Stream[]>();
+  const eventually = {
+    ...settings,
+    storagePolicies: [],
+    passesOriginals: true,
+    atMillis: farFuture,
+  };
   const found = await streamSeries(sources, (metric, type) => {
     table.add(metric, type);
-    const rule = covered.has(metric.name) ? undefined : coveringRule(stored, metric);
+    if (stored.size === 0) return;
+    const prediction = predict(stored, metric, eventually);
+    noteStreams(streams, metric, prediction, settings.latenessMillis);
+    const rule = covered.has(metric.name) ? undefined : coveringRule(metric, prediction);
     if (rule !== undefined) covered.set(metric.name, rule);
   });
   const { count, types, gaps } = found;
-  const input = { table, types, readers, covered };
+  const input = { table, types, readers, covered, streams };
+  const queryOffsetMillis =
+    request.options.queryOffsetMillis ?? (await loadedQueryOffset(sources.prometheus));
   const options = {
     ...request.options,
+    queryOffsetMillis,
     scope: sources.selector,
     latenessMillis: settings.latenessMillis,
   };
   // Measuring a metric's scrapes costs queries, so a first pass finds the metrics that could get a rule.
   const first = suggestRules(input, options);
-  const cadences = await found.cadencesOf(first.suggestions.flatMap(({ names }) => names));
+  const late = first.leftAlone.filter(({ cause }) => cause === "delay");
+  const cadences = await found.cadencesOf(
+    [...first.suggestions, ...late].flatMap(({ names = [] }) => names),
+  );
   const advice = cadences.size === 0 ? first : suggestRules({ ...input, cadences }, options);
   const warnings = [...doubts, ...gaps.map((gap) => warning("missing-series", gap))];
   if (!settings.passesOriginals)
@@ -140,9 +162,39 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     series: count,
     seriesAfter: count - saved,
     expressions: readers.count,
+    queryOffsetSeconds: queryOffsetMillis / 1_000,
+    delaySeconds: (advice.delays ?? []).reduce(
+      (most, each) => Math.max(most, each.delaySeconds),
+      0,
+    ),
     warnings,
     ...advice,
   };
+}
+
+/** Adds the timing of what the stored rules send for one series to `streams`, by metric name. */
+function noteStreams(
+  streams: Map<string, Stream[]>,
+  input: Metric,
+  { isPassedOn, results }: Prediction,
+  latenessMillis: number,
+): void {
+  const note = (name: string, stream: Stream): void => {
+    const known = streams.get(name) ?? [];
+    const isSame = (each: Stream): boolean =>
+      each.intervalMillis === stream.intervalMillis &&
+      each.latenessMillis === stream.latenessMillis;
+    if (!known.some(isSame)) streams.set(name, [...known, stream]);
+  };
+  if (isPassedOn) note(input.name, rawStream);
+  for (const { metric, meaning } of results) {
+    const { intervalMillis, delayMillis } = meaning;
+    note(metric.name, {
+      metric: metric.name,
+      intervalMillis,
+      latenessMillis: latenessMillis + delayMillis,
+    });
+  }
 }
 
 function warning(kind: SuggestWarning["kind"], message: string): SuggestWarning {
@@ -154,11 +206,9 @@ function warning(kind: SuggestWarning["kind"], message: string): SuggestWarning 
  * A rule that only adds other metrics does not count.
  */
 function coveringRule(
-  stored: ReadonlyMap<string, CompiledRules>,
   metric: Metric,
+  { isPassedOn, results, aggregations }: Prediction,
 ): string | undefined {
-  if (stored.size === 0) return undefined;
-  const { isPassedOn, results, aggregations } = predict(stored, metric, eventually);
   if (isPassedOn && results.every((each) => each.metric.name !== metric.name)) return undefined;
   const rule = aggregations.find(({ snapshot }) => snapshot.aggregate.dropsInputs);
   return rule === undefined ? "a stored rule" : `the stored rule "${rule.snapshot.name}"`;

@@ -191,6 +191,7 @@ export interface DryRunBody {
   readonly originals?: "drop" | "send";
   readonly latenessSeconds?: number;
   readonly scrapeIntervalSeconds?: number;
+  readonly queryOffsetSeconds?: number;
 }
 
 const originals = z.enum(["drop", "send"]);
@@ -232,6 +233,12 @@ export const dryRunBody: z.ZodType<DryRunBody> = named(
         "The scrape interval of Grafana's data source, for `$__rate_interval`. Default: 15.",
       )
       .exactOptional(),
+    queryOffsetSeconds: z
+      .int()
+      .min(0)
+      .max(86_400)
+      .describe("`rule_query_offset` of the Prometheus that evaluates the alerts. Default: 0.")
+      .exactOptional(),
   }),
 );
 
@@ -251,6 +258,24 @@ const expression = z.object({
       rangeMillis: z.number().exactOptional(),
     })
     .exactOptional(),
+  rule: z
+    .object({
+      kind: z.enum(["alert", "record"]),
+      name: z.string(),
+      queryOffsetMillis: z.number().describe("The `query_offset` of its group.").exactOptional(),
+    })
+    .describe("The alert or recording rule that has the expression.")
+    .exactOptional(),
+});
+const expressionDelay = expression.omit({ timing: true, rule: true }).extend({
+  kind: z.enum(["alert", "record", "panel"]),
+  name: z.string().describe("The alert, or the recorded metric.").exactOptional(),
+  verdict: z.enum(["holds", "needs-offset", "needs-range", "breaks"]),
+  delaySeconds: z.number().describe("How much later than over raw data it follows its inputs."),
+  errorPercent: z.number().describe("How far its newest value can be off on steady traffic."),
+  queryOffsetSeconds: z.number().describe("The query offset with which it holds.").exactOptional(),
+  rangeSeconds: z.number().describe("The range with which it holds.").exactOptional(),
+  reasons: strings,
 });
 
 export const dryRunResult: z.ZodType<DryRunResult> = named(
@@ -271,6 +296,9 @@ export const dryRunResult: z.ZodType<DryRunResult> = named(
         storagePolicies: strings,
       })
       .describe("The settings that the prediction is based on."),
+    queryOffsetSeconds: z
+      .number()
+      .describe("The `rule_query_offset` that alerts were judged under."),
     vanishing: seriesList,
     appearing: seriesList,
     colliding: seriesList,
@@ -300,6 +328,10 @@ export const dryRunResult: z.ZodType<DryRunResult> = named(
         affected: count.describe("How many expressions read some of the series."),
         broken: z.array(expression.extend({ reasons: strings })),
         starting: z.array(expression).describe("Expressions that would begin to select series."),
+        delays: z
+          .array(expressionDelay)
+          .describe("What the delay of results means for each expression that reads some.")
+          .exactOptional(),
         unreadable: z.array(expression.extend({ reason: z.string() })),
       })
       .exactOptional(),

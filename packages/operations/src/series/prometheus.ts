@@ -95,13 +95,18 @@ async function timeOf(source: RemoteSource): Promise<number> {
 
 /** Prometheus' external labels, which remote write adds but queries do not show. Empty for other servers. */
 async function externalLabelsOf(source: RemoteSource): Promise<readonly Tag[]> {
+  return Object.entries(toFields((await globalSettingsOf(source))["external_labels"]))
+    .map(([name, value]) => ({ name, value: String(value) }))
+    .filter(({ value }) => value !== "");
+}
+
+/** The section `global` of Prometheus' configuration, with strings as values. Empty for other servers. */
+export async function globalSettingsOf(source: RemoteSource): Promise<Fields> {
   const { body } = await request(requestTo(source, "api/v1/status/config", [], timeoutMillis));
   const { yaml } = toFields(parseFields(body)["data"]);
   const settings =
     typeof yaml === "string" ? parseDocument(yaml, { schema: "failsafe" }).toJS() : {};
-  return Object.entries(toFields(toFields(toFields(settings)["global"])["external_labels"]))
-    .map(([name, value]) => ({ name, value: String(value) }))
-    .filter(({ value }) => value !== "");
+  return toFields(toFields(settings)["global"]);
 }
 
 function parametersOf(query: string, seconds: number): Parameters {

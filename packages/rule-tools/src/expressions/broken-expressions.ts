@@ -20,6 +20,8 @@ import {
   type LabelMatcher,
   type Metric,
 } from "@quorate/rules";
+import { DelayCheck, describeDelay, type ExpressionDelay } from "../delay/delay-check.ts";
+import { rawStream, type Stream } from "../delay/result-age.ts";
 import type { Effect, Sent, SentResult } from "../effect.ts";
 import { nameLabel } from "../labels.ts";
 import type { PlacedExpression } from "./find-expressions.ts";
@@ -43,12 +45,20 @@ export interface ExpressionReport {
   readonly starting: readonly PlacedExpression[];
   /** The number of expressions that read some of the series, before or after the change. */
   readonly affected: number;
+  /**
+   * What the delay of results means for each expression that reads some after the change, and that
+   * keeps its value in hindsight. An alert or recording rule that the change keeps from holding is also
+   * in `broken`.
+   */
+  readonly delays?: readonly ExpressionDelay[];
   /** The expressions that could not be parsed as PromQL. */
   readonly unreadable: readonly (PlacedExpression & { readonly reason: string })[];
 }
 
 export interface CheckOptions extends Pick<Replacement, "scrapeIntervalMillis"> {
   readonly latenessMillis: number;
+  /** Prometheus' `rule_query_offset`. @default 0 */
+  readonly queryOffsetMillis?: number | undefined;
   /**
    * Whether input series pass through the aggregator. If not, the check assumes that the receiver gets
    * all of them by another path.
@@ -77,10 +87,12 @@ export class ExpressionCheck {
   readonly #index: SelectorIndex<Selection>;
   readonly #forms = new Map<string, Form>();
   readonly #supposed: SupposedSeries;
+  readonly #delayCheck: DelayCheck;
 
   constructor(expressions: readonly PlacedExpression[], options: CheckOptions) {
     this.#options = options;
     this.#supposed = new SupposedSeries(options.rules);
+    this.#delayCheck = new DelayCheck(expressions);
     const selections = new Map<string, Selection>();
     for (const expression of expressions) {
       const analysis = analyzeExpression(expression.text, expression.timing);
@@ -115,21 +127,58 @@ export class ExpressionCheck {
     const broken: BrokenExpression[] = [];
     const starting: PlacedExpression[] = [];
     let affected = 0;
-    for (const { expression, uses } of this.#read) {
+    const delays: ExpressionDelay[] = [];
+    const bySelector = new Map<string, Selection>();
+    const checkedAll = this.#read.map(({ expression, uses }) => {
       const reasons = uses.flatMap(([use, selection]) => {
         const isEmpty = selection.inputs === 0 && !selection.hasAny;
         const checked = isEmpty ? this.#suppose(selection, use, effect.predict) : selection;
+        bySelector.set(selectorKeyOf(use), checked);
         const reason = this.#whyBroken(use, checked, effect);
         const text = isEmpty ? `${use.text}, once it has series,` : use.text;
         return reason === undefined ? [] : [`${text} ${reason}`];
       });
+      return { expression, uses, reasons };
+    });
+    const judge = this.#judgeOf(bySelector);
+    for (const { expression, uses, reasons } of checkedAll) {
+      const { delay, isNew } = (reasons.length === 0 ? judge(expression, uses) : undefined) ?? {};
+      if (delay !== undefined) delays.push(delay);
+      if (delay !== undefined && isNew === true) reasons.push(describeDelay(delay));
       if (reasons.length > 0 || uses.some(([, { inputs, hasAny }]) => inputs > 0 || hasAny))
         affected += 1;
       if (reasons.length > 0) broken.push({ ...expression, reasons: [...new Set(reasons)] });
       else if (uses.some(([, { inputs, hasAny }]) => inputs === 0 && hasAny))
         starting.push(expression);
     }
-    return { broken, starting, affected, unreadable: this.#unreadable };
+    return { broken, starting, affected, delays, unreadable: this.#unreadable };
+  }
+
+  /**
+   * Returns a function that judges an expression's delay. `isNew` means that it is an alert or recording
+   * rule that fails because of results that this change puts in place of other series.
+   */
+  #judgeOf(bySelector: ReadonlyMap<string, Selection>) {
+    const { queryOffsetMillis = 0, scrapeIntervalMillis = 15_000 } = this.#options;
+    const streamsOf = (use: Use): readonly Stream[] => {
+      const streams = [...(bySelector.get(selectorKeyOf(use))?.streams.values() ?? [])];
+      return streams.length === 0 ? [rawStream] : streams;
+    };
+    const changed = [...bySelector.values()].filter(({ changes }) => changes.size > 0);
+    const replacing = new Set(changed.flatMap(({ streams }) => [...streams.values()]));
+    const mayBeLate = ([use]: readonly [Use, Selection]): boolean =>
+      streamsOf(use).some((each) => each.intervalMillis > 0) ||
+      this.#delayCheck.recordsOf(use).length > 0;
+    return (
+      expression: PlacedExpression,
+      uses: ReadonlyArray<readonly [Use, Selection]>,
+    ): { delay: ExpressionDelay; isNew: boolean } | undefined => {
+      const settings = { streamsOf, queryOffsetMillis, scrapeIntervalMillis };
+      const found = uses.some(mayBeLate) ? this.#delayCheck.judge(expression, settings) : undefined;
+      if (found === undefined) return undefined;
+      const isNew = found.culprits.some((each) => replacing.has(each));
+      return { delay: found.delay, isNew: isNew && expression.rule !== undefined };
+    };
   }
 
   #itemsOf(input: Metric, before: Sent, after: Sent): readonly Item[] {
@@ -175,10 +224,11 @@ export class ExpressionCheck {
   #compare(selection: Selection, input: Metric, own: readonly Item[], all: readonly Item[]): void {
     const { groups } = selection;
     let [wasSelected, isSelected, isChanged] = [false, false, false];
-    for (const { metric, isBefore, isAfter } of own) {
+    for (const { metric, result, isBefore, isAfter } of own) {
       wasSelected ||= isBefore;
       isSelected ||= isAfter;
       if (isAfter) selection.names.add(metric.name);
+      if (isAfter) this.#noteStream(selection, result);
       isChanged ||= isBefore !== isAfter;
       if (groups === undefined) continue;
       const group = JSON.stringify(groups.labels.map((label) => labelOf(metric, label)));
@@ -217,6 +267,15 @@ export class ExpressionCheck {
       const key = [change.gone, change.come].map((forms) => forms.map(({ id }) => id)).join(" ");
       if (isRenamed || !selection.changes.has(key)) selection.changes.set(key, change);
     }
+  }
+
+  #noteStream({ streams }: Selection, result: SentResult | undefined): void {
+    if (result === undefined) return void streams.set("", streams.get("") ?? { ...rawStream });
+    const { intervalMillis, delayMillis } = result.meaning;
+    const key = `${intervalMillis} ${delayMillis} ${result.metric.name}`;
+    const latenessMillis = this.#options.latenessMillis + delayMillis;
+    if (!streams.has(key))
+      streams.set(key, { metric: result.metric.name, intervalMillis, latenessMillis });
   }
 
   #formOf(input: Metric, { metric, result }: Item): Form {
@@ -354,6 +413,8 @@ interface Selection {
   excludingLabel: string | undefined;
   /** The metric names that the selector selects after the change. */
   readonly names: Set<string>;
+  /** The timing of the series that the selector selects after the change. */
+  readonly streams: Map<string, Stream>;
 }
 
 /** The forms of one input series that a selector stops reading (`gone`) and starts reading (`come`). */
@@ -387,9 +448,13 @@ interface Form extends Pick<Replacement, "removedLabels" | "keptLabels"> {
   readonly result: SentResult | undefined;
 }
 
+function selectorKeyOf({ matchers }: Pick<Use, "matchers">): string {
+  return JSON.stringify(matchers.map(({ label, text }) => [label, text]));
+}
+
 function selectionOf({ matchers, merge, labels }: Use, all: Map<string, Selection>): Selection {
   const names = merge === "presence" && labels.kind === "only" ? [...labels.names] : undefined;
-  const key = JSON.stringify([matchers.map(({ label, text }) => [label, text]), names]);
+  const key = selectorKeyOf({ matchers }) + JSON.stringify(names ?? null);
   const selection = all.get(key) ?? {
     matchers,
     groups: names && { labels: names, before: new Set(), after: new Set() },
@@ -402,6 +467,7 @@ function selectionOf({ matchers, merge, labels }: Use, all: Map<string, Selectio
     goneLabel: undefined,
     excludingLabel: undefined,
     names: new Set(),
+    streams: new Map(),
   };
   all.set(key, selection);
   return selection;

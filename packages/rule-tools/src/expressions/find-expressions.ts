@@ -34,6 +34,17 @@ export interface PlacedExpression {
   readonly place: string;
   readonly text: string;
   readonly timing?: Timing;
+  /** The alert or recording rule that has the expression; absent for a panel or a logged query. */
+  readonly rule?: EvaluatedRule;
+}
+
+/** An alert or a recording rule. */
+export interface EvaluatedRule {
+  readonly kind: "alert" | "record";
+  /** The name of the alert, or of the recorded metric. */
+  readonly name: string;
+  /** The query offset of the rule's group, which overrides Prometheus' `rule_query_offset`. */
+  readonly queryOffsetMillis?: number;
 }
 
 /** Collects the PromQL expressions of several files, which may refer to each other. */
@@ -104,13 +115,13 @@ export class ExpressionFinder {
   #readScalar(key: string, node: Scalar, around: Surroundings): void {
     const { value } = node;
     if (typeof value !== "string" || !around.isPromql) return;
-    const add = (expression = ""): void => {
+    const add = (expression = "", rule?: EvaluatedRule): void => {
       const { file, names, definitions, timing } = around;
       const where = { file, line: around.lineOf(node), place: names.join(", ") };
       for (const text of expression.trim() === "" ? [] : variantsOf(expression, definitions))
-        this.expressions.push({ ...where, text, ...(timing && { timing }) });
+        this.expressions.push({ ...where, text, ...(timing && { timing }), ...(rule && { rule }) });
     };
-    if (key === "expr" || (key === "query" && around.part === "rule")) add(value);
+    if (key === "expr" || (key === "query" && around.part === "rule")) add(value, ruleOf(around));
     else if (around.part === "rule") for (const query of templateQueries(value)) add(query);
     else if (around.part === "variable" && /^(?:query|__legacyStringValue)$/.test(key))
       add(variableExpression(value));
@@ -188,6 +199,8 @@ interface Surroundings {
   readonly isPromql: boolean;
   readonly definitions: Definitions;
   readonly timing: Timing | undefined;
+  readonly rule: EvaluatedRule | undefined;
+  readonly queryOffsetMillis: number | undefined;
 }
 
 const outside: Omit<Surroundings, "file"> = {
@@ -199,6 +212,8 @@ const outside: Omit<Surroundings, "file"> = {
   isPromql: true,
   definitions: { sources: new Map(), values: new Map() },
   timing: undefined,
+  rule: undefined,
+  queryOffsetMillis: undefined,
 };
 
 function surroundingsOf(key: string, node: YAMLMap, around: Surroundings): Surroundings {
@@ -217,7 +232,32 @@ function surroundingsOf(key: string, node: YAMLMap, around: Surroundings): Surro
     isPromql: mayBePromql(node, definitions) ?? around.isPromql,
     definitions,
     timing: timingOf(node, part, around.timing),
+    rule: ruleAt(node) ?? around.rule,
+    queryOffsetMillis: queryOffsetAt(node) ?? around.queryOffsetMillis,
   };
+}
+
+function ruleAt(node: YAMLMap): EvaluatedRule | undefined {
+  const record = textAt(node, "record") ?? textAt(node, "record", "metric");
+  if (record !== undefined) return { kind: "record", name: record };
+  const isOfGrafana = node.has("condition") && node.has("data");
+  const name = textAt(node, isOfGrafana ? "title" : "alert");
+  return name === undefined ? undefined : { kind: "alert", name: shortened(name) };
+}
+
+/** Reads a group's offset as Prometheus, Mimir or vmalert spell it, or the end of a Grafana alert's range. */
+function queryOffsetAt(node: YAMLMap): number | undefined {
+  if (node.has("relativeTimeRange"))
+    return 1000 * (Number(node.getIn(["relativeTimeRange", "to"])) || 0);
+  const text: unknown = ["query_offset", "evaluation_delay", "eval_delay"]
+    .map((key) => node.get(key))
+    .find((each) => each !== undefined);
+  const millis = text === 0 ? 0 : typeof text === "string" ? durationOf(text) : undefined;
+  return typeof millis === "number" ? millis : undefined;
+}
+
+function ruleOf({ rule, queryOffsetMillis }: Surroundings): EvaluatedRule | undefined {
+  return rule && { ...rule, ...(queryOffsetMillis !== undefined && { queryOffsetMillis }) };
 }
 
 function timingOf(

@@ -8,7 +8,7 @@
 import type { AggregateOutput, Quantity } from "@quorate/rules";
 import { nameLabel } from "../labels.ts";
 import { hasLabel } from "./label-set.ts";
-import type { Duration, Use } from "./uses.ts";
+import type { Duration, Timing, Use } from "./uses.ts";
 
 /** An aggregation whose output series replace their input series under the same metric name. */
 export interface Replacement {
@@ -145,7 +145,7 @@ function whyOutOfStep(use: Use, replacement: Replacement): string | undefined {
   const { function: reader, range } = use.reading;
   const isIncrease = range !== undefined && (reader === "rate" || reader === "increase");
   const spanMillis = isIncrease
-    ? durationMillis(range, use, replacement) - intervalMillis
+    ? durationMillis(range, use.timing, replacement.scrapeIntervalMillis) - intervalMillis
     : Infinity;
   const odd = cadences
     .flatMap(({ everyMillis }) => everyMillis ?? [])
@@ -156,10 +156,10 @@ function whyOutOfStep(use: Use, replacement: Replacement): string | undefined {
 }
 
 /** Converts a duration to milliseconds. A Grafana variable gives the smallest value that it can have. */
-function durationMillis(
+export function durationMillis(
   duration: Duration,
-  { timing = {} }: Use,
-  { scrapeIntervalMillis = 15_000 }: Replacement,
+  timing: Timing = {},
+  scrapeIntervalMillis = 15_000,
 ): number {
   const stepMillis = Math.min(scrapeIntervalMillis, timing.minIntervalMillis ?? Infinity);
   if (duration === "dashboardRange") return Math.min(fiveMinutes, timing.rangeMillis ?? Infinity);
@@ -171,7 +171,8 @@ function whyTooSparse(use: Use, replacement: Replacement): string | undefined {
   const { intervalMillis, latenessMillis = 15_000, scrapeIntervalMillis = 15_000 } = replacement;
   const { reading, timing: { pendingMillis = 0 } = {} } = use;
   const every = `a sample every ${intervalMillis / 1000}s`;
-  const millisOf = (duration: Duration): number => durationMillis(duration, use, replacement);
+  const millisOf = (duration: Duration): number =>
+    durationMillis(duration, use.timing, scrapeIntervalMillis);
   const { range, subqueryStep: step } = reading;
   if (step !== undefined && millisOf(step) < intervalMillis)
     return `is in a subquery with shorter steps than ${every}`;

@@ -95,11 +95,27 @@ export type Analysis = { readonly uses: readonly Use[] } | { readonly problem: s
  *   or an operand next to series, counts as a number. Elsewhere it can be any metric name.
  */
 export function analyzeExpression(expression: string, timing?: Timing): Analysis {
+  const parsed = parseExpression(expression);
+  if ("problem" in parsed) return parsed;
+  const uses = [...parsed.uses.values()];
+  return { uses: uses.map((use) => (timing === undefined ? use : { ...use, timing })) };
+}
+
+/** The syntax tree of an expression, with the use of each selector by its position in the text. */
+export interface ParsedExpression {
+  readonly syntax: Syntax;
+  readonly uses: ReadonlyMap<number, Use>;
+}
+
+/** Does what {@link analyzeExpression} does, and keeps the syntax tree. */
+export function parseExpression(
+  expression: string,
+): ParsedExpression | { readonly problem: string } {
   try {
     const syntax = new Syntax(expression);
     const walk = new Walk(syntax);
     walk.visit(syntax.root, whole({}));
-    return { uses: walk.uses.map((use) => (timing === undefined ? use : { ...use, timing })) };
+    return { syntax, uses: walk.uses };
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof RuleTextError)
       return { problem: error.message };
@@ -143,7 +159,7 @@ const valueFunctions =
 const unitMillis = { ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5, w: 6048e5, y: 31536e6 };
 
 class Walk {
-  readonly uses: Use[] = [];
+  readonly uses = new Map<number, Use>();
   readonly #syntax: Syntax;
 
   constructor(syntax: Syntax) {
@@ -281,7 +297,7 @@ class Walk {
     // itself.
     if (name === "info" && all.length === 1) {
       const matchers = [new LabelMatcher(nameLabel, "=", "target_info")];
-      this.uses.push({ ...demand, text: "target_info", matchers });
+      this.uses.set(node.from, { ...demand, text: "target_info", matchers });
     }
   }
 
@@ -316,7 +332,7 @@ class Walk {
     const isOneName = identifier !== null || namesOf({ matchers })?.length === 1;
     const losesName = demand.reading.range !== undefined && !isOneName;
     const { overwrittenLabels } = losesName ? overwriting(demand, [nameLabel]) : demand;
-    this.uses.push({
+    this.uses.set(node.from, {
       ...demand,
       text: syntax.textOf(node).replaceAll(variableName, "$…").replace(/\s+/g, " "),
       matchers,

@@ -5,6 +5,7 @@ const shownReaders = 3;
 
 const headings: Readonly<Record<LeftAlone["cause"], string>> = {
   read: "Left alone, because a rule would change the value of an expression",
+  delay: "Left alone, because results would come too late for an alert or recording rule",
   unread:
     "Left alone, because nothing known reads them (--unread aggregate sums such counters and histograms where that saves enough)",
   type: "Left alone because of what they are",

@@ -1,3 +1,4 @@
+import { DelayCheck } from "../delay/delay-check.ts";
 import type { PlacedExpression } from "../expressions/find-expressions.ts";
 import { admitsName, analyzeExpression, namesOf, type Use } from "../expressions/uses.ts";
 
@@ -20,23 +21,26 @@ export class Readers {
   readonly unreadable: readonly UnreadableExpression[];
   /** The number of distinct expressions that could be parsed. */
   readonly count: number;
+  /** Judges the alerts and recording rules among the expressions. */
+  readonly delayCheck: DelayCheck;
   readonly #byName = new Map<string, Reader[]>();
   readonly #others: Reader[] = [];
 
   constructor(expressions: readonly PlacedExpression[]) {
     const texts = new Set<string>();
     const unreadable: UnreadableExpression[] = [];
-    for (const { file, line, place: title, text, timing } of expressions) {
+    for (const expression of expressions) {
+      const { text, timing } = expression;
       const key = JSON.stringify([text, timing]);
       if (texts.has(key)) continue;
       texts.add(key);
-      const source = line > 0 ? `${file}:${line}` : file;
-      const place = title === "" ? source : `${title} (${source})`;
+      const place = placeOf(expression);
       const analysis = analyzeExpression(text, timing);
       if ("problem" in analysis) unreadable.push({ place, text, problem: analysis.problem });
       else for (const use of analysis.uses) this.#add({ use, place });
     }
     this.unreadable = unreadable;
+    this.delayCheck = new DelayCheck(expressions);
     this.count = texts.size - unreadable.length;
   }
 
@@ -58,4 +62,10 @@ export class Readers {
       else known.push(reader);
     }
   }
+}
+
+/** The title, file and line of an expression, for messages. */
+export function placeOf({ file, line, place: title }: PlacedExpression): string {
+  const source = line > 0 ? `${file}:${line}` : file;
+  return title === "" ? source : `${title} (${source})`;
 }

@@ -5,7 +5,8 @@
  * 1. The labels that no expression needs are candidates for removal.
  * 2. Only candidates that vary among the merged series are removed, since keeping the others costs
  * nothing.
- * 3. Intervals are tried from longest to shortest, until all expressions keep their values.
+ * 3. The intervals are found at which all expressions keep their values in hindsight.
+ * 4. Among those, `intervals.ts` chooses the longest at which alerts and recording rules stay true live.
  */
 import { compareUtf8 } from "@quorate/encoding";
 import {
@@ -18,6 +19,8 @@ import {
   sameName,
   type SeriesSelector,
 } from "@quorate/rules";
+import type { ExpressionDelay } from "../delay/delay-check.ts";
+import { offsetFor, type Stream } from "../delay/result-age.ts";
 import { hasLabel } from "../expressions/label-set.ts";
 import {
   type Cadence,
@@ -28,6 +31,7 @@ import {
 import type { FamilyTypes } from "../family-types.ts";
 import { nameLabel } from "../labels.ts";
 import { familiesOf, type Family } from "./families.ts";
+import { type Candidate, chooseIntervals } from "./intervals.ts";
 import type { Reader, Readers } from "./readers.ts";
 import type { SeriesTable } from "./series-table.ts";
 
@@ -40,6 +44,8 @@ export interface SuggestInput {
   readonly covered: ReadonlyMap<string, string>;
   /** The timing of samples, keyed by metric name. @default none is known */
   readonly cadences?: ReadonlyMap<string, readonly Cadence[]>;
+  /** The timing of the stored rules' output series, keyed by metric name. @default there are none */
+  readonly streams?: ReadonlyMap<string, readonly Stream[]>;
 }
 
 export interface SuggestOptions {
@@ -49,6 +55,8 @@ export interface SuggestOptions {
   readonly scrapeIntervalMillis: number;
   /** The aggregator's default lateness. */
   readonly latenessMillis: number;
+  /** Prometheus' `rule_query_offset`. @default 0 */
+  readonly queryOffsetMillis?: number | undefined;
   /** Labels that must never be removed, in addition to `le` and the replica labels of HA pairs. */
   readonly keptLabels: readonly string[];
   /** The fewest series that a rule must save to be suggested. */
@@ -80,14 +88,29 @@ export interface Suggestion {
 export interface LeftAlone {
   readonly metric: string;
   readonly series: number;
-  readonly cause: "read" | "unread" | "type" | "stored" | "small";
+  readonly cause: "read" | "delay" | "unread" | "type" | "stored" | "small";
   readonly reason: string;
+  /** The metric names that a rule would match; given with the cause `delay`. */
+  readonly names?: readonly string[];
 }
 
 /** The suggested rules, greatest saving first, and the metrics without a rule, most series first. */
 export interface Advice {
   readonly suggestions: readonly Suggestion[];
   readonly leftAlone: readonly LeftAlone[];
+  /** The verdicts on the alerts and recording rules that would read results. */
+  readonly delays?: readonly ExpressionDelay[];
+  /** What a larger `rule_query_offset` would gain; absent if nothing. */
+  readonly withOffset?: OffsetGain;
+}
+
+/** The further rules that keep all alerts true once Prometheus has a larger `rule_query_offset`. */
+export interface OffsetGain {
+  readonly queryOffsetSeconds: number;
+  readonly rules: number;
+  readonly savedSeries: number;
+  /** The metrics of those rules. */
+  readonly metrics: readonly string[];
 }
 
 /**
@@ -102,17 +125,57 @@ export function suggestRules(input: SuggestInput, options: SuggestOptions): Advi
       series: family.count,
       ...adviseOn(family, input, options),
     }));
-  const saved = ({ series, seriesAfter }: Suggestion): number => series - seriesAfter;
+  const drafts = all.filter((each) => "replacement" in each);
+  const { queryOffsetMillis = 0 } = options;
+  const choose = (offsetMillis: number): ReturnType<typeof chooseIntervals> =>
+    chooseIntervals(drafts, input.readers.delayCheck, {
+      ...options,
+      queryOffsetMillis: offsetMillis,
+      stored: input.streams ?? new Map(),
+    });
+  const { choices, delays } = choose(queryOffsetMillis);
+  const decided = all.map((each): Suggestion | LeftAlone => {
+    if ("cause" in each) return each;
+    const { metric, series, seriesAfter, names, readBy, replacement } = each;
+    const { intervalMillis, objection = each.intervalReason } = choices.get(each) ?? {};
+    if (intervalMillis === undefined)
+      return { metric, series, names, cause: "delay", reason: objection ?? "" };
+    return {
+      ...{ metric, series, seriesAfter, names, readBy },
+      ...(objection !== undefined && { intervalReason: objection }),
+      rule: ruleOf(names, { ...replacement, intervalMillis }, options),
+    };
+  });
+  const saved = ({ series, seriesAfter }: Pick<Suggestion, "series" | "seriesAfter">): number =>
+    series - seriesAfter;
+  const declined = drafts.filter((each) => choices.get(each)?.intervalMillis === undefined);
+  const offsetMillis = offsetFor(options.latenessMillis);
+  const isWorthTrying = declined.length > 0 && offsetMillis > queryOffsetMillis;
+  const later = isWorthTrying ? choose(offsetMillis).choices : choices;
+  const gained = declined.filter((each) => later.get(each)?.intervalMillis !== undefined);
+  const withOffset = {
+    queryOffsetSeconds: offsetMillis / 1000,
+    rules: gained.length,
+    savedSeries: gained.reduce((sum, each) => sum + saved(each), 0),
+    metrics: gained.map(({ metric }) => metric),
+  };
   return {
-    suggestions: all
+    suggestions: decided
       .filter((each) => "rule" in each)
       .sort((one, other) => saved(other) - saved(one)),
-    leftAlone: all.filter((each) => "cause" in each),
+    leftAlone: decided.filter((each) => "cause" in each),
+    delays,
+    ...(gained.length > 0 && { withOffset }),
   };
 }
 
 type Refusal = Pick<LeftAlone, "cause" | "reason">;
-type Verdict = Omit<Suggestion, "metric" | "series"> | Refusal;
+/** The intervals that suit a metric's expressions in hindsight, and why no longer one does. */
+interface Search extends Pick<Candidate, "intervalsMillis"> {
+  readonly replacement: Omit<Replacement, "intervalMillis">;
+  readonly intervalReason: string | undefined;
+}
+type Verdict = (Search & Pick<Suggestion, "seriesAfter" | "names" | "readBy">) | Refusal;
 type Method = Pick<Replacement, "output" | "over">;
 
 /** The smallest share of a metric's series that a rule must save to be worth losing labels. */
@@ -165,14 +228,8 @@ function adviseOn(family: Family, input: SuggestInput, options: SuggestOptions):
   const base = { removedLabels: removed, keptLabels, type, cadences };
   const found = search(family, readers, base, options);
   if ("cause" in found) return found;
-  const { intervalReason, replacement } = found;
-  return {
-    seriesAfter: count,
-    names,
-    readBy: [...new Set(readers.map(({ place }) => place))],
-    ...(intervalReason !== undefined && { intervalReason }),
-    rule: ruleOf(names, replacement, options),
-  };
+  const readBy = [...new Set(readers.map(({ place }) => place))];
+  return { ...found, seriesAfter: count, names, readBy };
 }
 
 function typeOf(
@@ -283,27 +340,21 @@ function search(
   readers: readonly Reader[],
   base: Pick<Replacement, "removedLabels" | "keptLabels" | "type" | "cadences">,
   { intervalMillis: longest, scrapeIntervalMillis, latenessMillis }: SuggestOptions,
-): { readonly replacement: Replacement; readonly intervalReason: string | undefined } | Refusal {
+): Search | Refusal {
   const shorter = [
     ...usualIntervalsMillis.filter((each) => each > scrapeIntervalMillis),
     scrapeIntervalMillis,
   ];
   const intervals = [longest, ...shorter.filter((each) => each < longest)];
   const method = methodOf(family, readers, base.type);
-  let objection: string | undefined;
-  for (const intervalMillis of intervals) {
-    const replacement = {
-      ...base,
-      ...method,
-      intervalMillis,
-      scrapeIntervalMillis,
-      latenessMillis,
-    };
-    const intervalReason = objection;
-    objection = objectionOf(readers, replacement);
-    if (objection === undefined) return { replacement, intervalReason };
-  }
-  return { cause: "read", reason: objection ?? "" };
+  const replacement = { ...base, ...method, scrapeIntervalMillis, latenessMillis };
+  const objections = intervals.map((intervalMillis) =>
+    objectionOf(readers, { ...replacement, intervalMillis }),
+  );
+  const first = objections.indexOf(undefined);
+  if (first === -1) return { cause: "read", reason: objections.at(-1) ?? "" };
+  const intervalsMillis = intervals.filter((_, index) => objections[index] === undefined);
+  return { replacement, intervalsMillis, intervalReason: objections[first - 1] };
 }
 
 /**
