@@ -76,6 +76,15 @@ const rollup = `rollupRules:
     targets: [{ pipeline: [rollup: { newName: y, groupBy: [job], aggregation: [Sum] }], storagePolicies: [1m:2d] }]
 `;
 
+test("dry-run names an alert that would misfire, unless the query offset mends it", async () => {
+  const alert = file("{ alert: Idle, expr: 'sum(rate(x[1m])) < 9' }");
+  const text = rule(`${byJob}, interval: 15s, type: counter`);
+  const { broken } = (await dryRun(text, ["--expressions", alert])).expressions;
+  assert.match(broken[0]?.reasons[0] ?? "", /^needs a query offset of 35s .* 40 % too low/);
+  const mended = await dryRun(text, ["--expressions", alert, "--rule-query-offset", "35s"]);
+  assert.deepEqual(mended.expressions.broken, []);
+});
+
 describe("dry-run names an expression", () => {
   const cases: ReadonlyArray<
     readonly [rule: string, expression: string, reason?: string | undefined, stored?: string]

@@ -57,6 +57,22 @@ mappingRules:
 `;
 
 describe("quoratectl rules", () => {
+  test("says what a cut-over does to queries, and to which alerts, if results keep the name", async () => {
+    const path = file("sum.yaml", "rules: [{ name: sum, match: x_total, without: [pod] }]");
+    const alerts = file(
+      "alerts.yaml",
+      "[{ alert: Low, expr: r < 1 }, { record: r, expr: 'rate(x_total[5m])' }, { alert: Up, expr: up }]",
+    );
+    const given = ["--expressions", alerts, "--propagation-delay", "1ms"];
+    const applied = await rules(["apply", "-f", path, "-n", "same-name", ...given]);
+    assert.match(applied.stderr, /"sum" replace input series .* up to 1m .* metrics: Low\.\n/);
+    for (const words of [
+      ["rollback", "same-name", "--dry-run"],
+      ["delete", "same-name", "--all"],
+    ])
+      assert.match((await rules([...words, ...given])).stderr, /twice, .* metrics: Low\.\n/);
+  });
+
   test("applies a file, prints it again, explains it and rolls it back", async () => {
     const path = file("web.yaml", connections);
     const given = ["-n", "web", "--propagation-delay", "1ms"];

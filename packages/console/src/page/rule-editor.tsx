@@ -191,6 +191,7 @@ function Code({ text, isReadOnly, problems, onInput }: CodeProps): VNode {
 function Trial({ namespace, text }: Edited): VNode {
   const [series, setSeries] = useState("");
   const files = useRef<HTMLInputElement>(null);
+  const offset = useRef<HTMLInputElement>(null);
   const action = useAction<DryRunResult | readonly SeriesExplanation[]>();
   const explain = (): void => action.run(() => post("rules/explain", { namespace, text, series }));
   const dryRun = (): void =>
@@ -204,6 +205,7 @@ function Trial({ namespace, text }: Edited): VNode {
         text,
         series,
         dashboards: await Promise.all(read),
+        queryOffsetSeconds: Number(offset.current?.value ?? 0),
       });
     });
   return (
@@ -223,6 +225,10 @@ function Trial({ namespace, text }: Edited): VNode {
         <label>
           Dashboards and alerts that a dry run checks
           <input ref={files} type="file" multiple />
+        </label>
+        <label>
+          Prometheus' rule_query_offset, in seconds
+          <input ref={offset} type="number" min={0} max={86_400} placeholder="0" />
         </label>
         <div class="controls">
           {action.isBusy && (

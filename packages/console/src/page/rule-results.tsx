@@ -57,7 +57,7 @@ export function Changes({
 
 /** What applying the editor's rules would change, with its side effects. */
 export function Preview({
-  preview: { isNew, namespace, changes, sideEffects },
+  preview: { isNew, namespace, changes, sideEffects, cutOverEffects },
 }: {
   preview: AppliedFile;
 }): VNode {
@@ -67,6 +67,18 @@ export function Preview({
       <Changes changes={changes} label="Changes" />
       {sideEffects.map(({ kind, message }) => (
         <Notice tone={kind === "ignored-by-m3" ? "info" : "warn"}>{message}</Notice>
+      ))}
+      <CutOverEffects effects={cutOverEffects} />
+    </>
+  );
+}
+
+/** What queries will see when a change takes effect. */
+export function CutOverEffects({ effects }: { effects: AppliedFile["cutOverEffects"] }): VNode {
+  return (
+    <>
+      {effects.map(({ message }) => (
+        <Notice tone="warn">{message}</Notice>
       ))}
     </>
   );
@@ -151,7 +163,9 @@ export function DryRun({ result }: { result: DryRunResult }): VNode {
       {remarksOf(result).map(([tone, message]) => (
         <Notice tone={tone}>{message}</Notice>
       ))}
+      <CutOverEffects effects={result.cutOverEffects} />
       {expressions && <Expressions report={expressions} />}
+      <Delays delays={expressions?.delays ?? []} />
       <SeriesChanges result={result} />
       {rules.length > 0 && (
         <Table label="Series of each rule" columns={["Rule", ">Input series", ">Output series"]}>
@@ -215,6 +229,48 @@ function remarksOf(result: DryRunResult): readonly (readonly ["bad" | "warn" | "
     ),
     ...unchecked.slice(0, 20).map(({ message }) => ["info", `Not checked: ${message}`] as const),
   ];
+}
+
+/** A table of what the delay of results means for each expression that reads some. */
+function Delays({
+  delays,
+}: {
+  delays: NonNullable<NonNullable<DryRunResult["expressions"]>["delays"]>;
+}): VNode | null {
+  if (delays.length === 0) return null;
+  const seconds = (value: number | undefined): string => (value === undefined ? "" : `${value} s`);
+  const columns = [
+    "Expression",
+    "Asked now",
+    ">Later by",
+    ">Off by",
+    ">Offset needed",
+    ">Range needed",
+  ];
+  return (
+    <>
+      <Table label="Delay of results" columns={columns}>
+        {delays.slice(0, shownRows).map((delay) => (
+          <tr>
+            <td class="wide">
+              {delay.place}
+              <div class="quiet">{`${delay.file}:${delay.line}`}</div>
+            </td>
+            <td>
+              <Badge tone={delay.verdict === "holds" ? "good" : "warn"}>
+                {delay.verdict.replace("-", " ")}
+              </Badge>
+            </td>
+            <td class="number">{seconds(delay.delaySeconds)}</td>
+            <td class="number">{delay.errorPercent > 0 && `${delay.errorPercent} %`}</td>
+            <td class="number">{seconds(delay.queryOffsetSeconds)}</td>
+            <td class="number">{seconds(delay.rangeSeconds)}</td>
+          </tr>
+        ))}
+      </Table>
+      <More count={delays.length - shownRows} noun="more expression" />
+    </>
+  );
 }
 
 function Expressions({

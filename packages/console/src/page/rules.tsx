@@ -1,7 +1,13 @@
 /** The page "Rules": a namespace with its views. */
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import type { AggregatorView, ChangedRule, NamespaceSummary, RuleChange } from "../api.ts";
+import type {
+  AggregatorView,
+  AppliedFile,
+  ChangedRule,
+  NamespaceSummary,
+  RuleChange,
+} from "../api.ts";
 import { numberText } from "./format.ts";
 import { useAction, useLive } from "./live.ts";
 import { Ago, ConfirmDialog, Badge, Card, Empty, Heading, Loaded, Table, Tabs } from "./parts.tsx";
@@ -9,7 +15,7 @@ import type { Place } from "./place.ts";
 import { post, withQuery } from "./requests.ts";
 import { RuleCosts } from "./rule-costs.tsx";
 import { RuleEditor } from "./rule-editor.tsx";
-import { Changes } from "./rule-results.tsx";
+import { Changes, CutOverEffects } from "./rule-results.tsx";
 
 const views = { "": "Editor", savings: "Savings", history: "History", aggregators: "Aggregators" };
 const signs = { add: "+", change: "~", delete: "−" } as const;
@@ -147,6 +153,7 @@ function History({ place, namespace, version, onChange }: HistoryProps): VNode {
               onClose={() => setTarget(undefined)}
             >
               <Difference namespace={namespace} from={target.version} to={target.to} />
+              <RollbackEffects namespace={namespace} from={target.version} to={target.to} />
               <label>
                 Reason
                 <input name="reason" />
@@ -166,6 +173,16 @@ function Difference(versions: { namespace: string; from: number; to: number }): 
   return (
     <Loaded live={live}>{(changes) => <Changes changes={changes} label="Difference" />}</Loaded>
   );
+}
+
+function RollbackEffects(versions: { namespace: string; from: number; to: number }): VNode {
+  const live = useLive<AppliedFile["cutOverEffects"]>(
+    withQuery("rules/rollback-effects", versions),
+    {
+      pauseMillis: 3_600_000,
+    },
+  );
+  return <Loaded live={live}>{(effects) => <CutOverEffects effects={effects} />}</Loaded>;
 }
 
 function Aggregators(): VNode {

@@ -13,6 +13,7 @@ import {
   changedRules,
   type ChangeRequest,
   checkNamespaceRules,
+  cutOverEffects,
   diffVersions,
   findNamespace,
   listNamespaces,
@@ -47,6 +48,7 @@ const change = { version: z.int().min(0), reason: z.string() };
 const explained = edited.extend({ series: z.string() });
 const tried = explained.extend({
   dashboards: z.array(z.object({ name: z.string(), text: z.string() })).max(200),
+  queryOffsetSeconds: z.int().min(0).max(86_400).default(0),
 });
 const rollback = z.object({ namespace: z.string(), to: z.int(), ...change });
 
@@ -79,6 +81,10 @@ export class RuleRoutes {
       get("/rules/difference", async (visitor, query) => {
         const versions = { from: wholeNumber(query("from")), to: wholeNumber(query("to")) };
         return changedRules(await diffVersions(storeOf(visitor), query("namespace"), versions));
+      }),
+      get("/rules/rollback-effects", async (visitor, query) => {
+        const versions = { from: wholeNumber(query("from")), to: wholeNumber(query("to")) };
+        return cutOverEffects(await diffVersions(storeOf(visitor), query("namespace"), versions));
       }),
       get("/rules/costs", (visitor, query) => this.#costs(visitor, query("namespace"))),
       post("/rules/listen", z.object({}), async ({ client }) => {
@@ -185,7 +191,12 @@ export class RuleRoutes {
     const { parseExpressions } = await loadAdvice();
     const expressions =
       body.dashboards.length > 0 ? await parseExpressions(body.dashboards) : undefined;
-    const result = await this.#dryRun(visitor, series, { files, prune: true, expressions });
+    const result = await this.#dryRun(visitor, series, {
+      files,
+      prune: true,
+      expressions,
+      queryOffsetMillis: 1_000 * body.queryOffsetSeconds,
+    });
     const gap =
       sample?.state.isListening === true
         ? "Not all series may have arrived yet."
@@ -197,7 +208,7 @@ export class RuleRoutes {
   async #dryRun(
     visitor: Visitor,
     series: TextSource,
-    request: Pick<DryRunRequest, "files" | "prune" | "expressions">,
+    request: Pick<DryRunRequest, "files" | "prune" | "expressions" | "queryOffsetMillis">,
   ): Promise<DryRunResult> {
     const { aggregatorSettings, dryRun } = await loadAdvice();
     const { tls, now, signal } = this.#options;

@@ -3,11 +3,12 @@ import { listed } from "@quorate/operations/text";
 import { usualMaxRuleBytes } from "@quorate/rule-store";
 import type { Context } from "../program/context.ts";
 import { changeRecords, changeText } from "./change-text.ts";
+import { type AlertFlags, noteCutOver } from "./cut-over-notes.ts";
 import { readRuleFile } from "./read-rule-file.ts";
 import { type ChangeFlags, changeRequestOf, noteVersion, openRules } from "./rule-access.ts";
 
 /** Flags of `quoratectl rules apply`. */
-export interface ApplyFlags extends ChangeFlags {
+export interface ApplyFlags extends ChangeFlags, AlertFlags {
   readonly file: string | undefined;
   readonly namespace: string | undefined;
   readonly "dry-run": boolean;
@@ -31,6 +32,7 @@ export async function apply(context: Context, flags: ApplyFlags): Promise<void> 
   const results = [];
   for (const plan of plans) {
     output.write(output.format === "table" ? describePlan(context, plan) : "");
+    const cutOverEffects = await noteCutOver(context, flags, plan.differences);
     const { namespace, version, kept, cutoverMillis, isWritten } = await applyPlan(
       store,
       plan,
@@ -44,6 +46,7 @@ export async function apply(context: Context, flags: ApplyFlags): Promise<void> 
       version,
       changes,
       kept,
+      ...(cutOverEffects.length > 0 && { cutOverEffects }),
       ...(cutoverMillis !== undefined && { cutoverMillis }),
     });
   }

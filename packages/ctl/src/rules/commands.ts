@@ -47,6 +47,11 @@ const cutover = {
   }),
 };
 
+const alerts = texts({
+  placeholder: "PATH",
+  help: "rule files of Prometheus, to name the alerts that the cut-over disturbs; can be repeated",
+});
+
 const ifVersion = count({
   min: 0,
   placeholder: "VERSION",
@@ -156,6 +161,7 @@ export const rulesCommands: Group<Context> = {
         "dry-run": toggle({ help: "show what would change, and check it, but change nothing" }),
         prune: toggle({ help: "delete rules that the file does not name" }),
         "if-version": ifVersion,
+        expressions: alerts,
         ...cutover,
         ...change,
       },
@@ -350,6 +356,7 @@ export const rulesCommands: Group<Context> = {
         }),
         "dry-run": toggle({ help: "show what would change, but change nothing" }),
         "if-version": ifVersion,
+        expressions: alerts,
         ...cutover,
         ...change,
       },
@@ -373,6 +380,7 @@ export const rulesCommands: Group<Context> = {
       ],
       flags: {
         all: toggle({ help: "delete the namespace and all of its rules" }),
+        expressions: alerts,
         ...cutover,
         ...change,
       },

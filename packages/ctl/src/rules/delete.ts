@@ -1,13 +1,14 @@
 import { changeOptionsOf, versionOf } from "@quorate/operations/rules";
-import { allRules, definitionsOf, type RuleChange, type RuleSet } from "@quorate/rules";
+import { allRules, definitionsOf, diffRules, type RuleChange, type RuleSet } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
+import { type AlertFlags, noteCutOver } from "./cut-over-notes.ts";
 import { changeRequestOf, noteVersion, openRules, type ChangeFlags } from "./rule-access.ts";
 
 /** Deletes rules by their names, or a namespace. */
 export async function deleteRules(
   context: Context,
-  flags: ChangeFlags & { readonly all: boolean },
+  flags: ChangeFlags & AlertFlags & { readonly all: boolean },
   [namespace = "", ...names]: readonly string[],
 ): Promise<void> {
   if (flags.all === names.length > 0) {
@@ -19,6 +20,9 @@ export async function deleteRules(
   const store = await openRules(context, flags);
   const present = await store.get(namespace);
   const options = changeOptionsOf(store, changeRequestOf(context, flags), present.ruleSet);
+  const { aggregationRules = [] } = definitionsOf(present.ruleSet);
+  const deleted = aggregationRules.filter(({ name }) => flags.all || names.includes(name));
+  await noteCutOver(context, flags, diffRules({ aggregationRules: deleted }, { aggregationRules: [] }));
   const changed = flags.all
     ? await store.deleteNamespace(namespace, options)
     : await store.change(

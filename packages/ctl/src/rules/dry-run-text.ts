@@ -21,6 +21,7 @@ export async function printDryRun(output: Output, result: DryRunResult): Promise
     colliding: colliding.ids,
     rules,
     warnings,
+    cutOverEffects: result.cutOverEffects,
     ...(report && { expressions: report }),
     unchecked: result.unchecked.map(uncheckedText),
   };
@@ -34,6 +35,7 @@ export async function printDryRun(output: Output, result: DryRunResult): Promise
       ...remarks(result).map((line) => `${line}\n`),
       ...examples("!", colliding).map((line) => output.paint("yellow", line)),
       ...warnings.map((line) => output.paint("yellow", `Warning: ${line}\n`)),
+      ...result.cutOverEffects.map(({ message }) => `${message}\n`),
       `\n${rulesText(result)}`,
       report === undefined ? "" : `\n${expressionText(report)}${delayText(report, result)}`,
     ].join(""),

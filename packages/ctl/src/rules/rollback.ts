@@ -1,10 +1,11 @@
 import { planRollback, rollBack } from "@quorate/operations/rules";
 import type { Context } from "../program/context.ts";
 import { changeRecords, changeText } from "./change-text.ts";
+import { type AlertFlags, noteCutOver } from "./cut-over-notes.ts";
 import { type ChangeFlags, changeRequestOf, noteVersion, openRules } from "./rule-access.ts";
 
 /** Flags of `quoratectl rules rollback`. */
-export interface RollbackFlags extends ChangeFlags {
+export interface RollbackFlags extends ChangeFlags, AlertFlags {
   readonly to: number | undefined;
   readonly "dry-run": boolean;
   readonly "if-version": number | undefined;
@@ -23,7 +24,9 @@ export async function rollback(
     ifVersion: flags["if-version"],
   });
   const { to: version, differences } = plan;
-  await output.print({ namespace, version, changes: changeRecords(differences) }, () =>
+  const cutOverEffects = await noteCutOver(context, flags, differences);
+  const effects = cutOverEffects.length > 0 && { cutOverEffects };
+  await output.print({ namespace, version, changes: changeRecords(differences), ...effects }, () =>
     changeText(output, differences),
   );
   if (flags["dry-run"]) return;

@@ -13,6 +13,7 @@ import {
   type Metric,
   type ValidationSettings,
 } from "@quorate/rules";
+import { type CutOverEffect, cutOverEffects } from "../rules/cut-over-effects.ts";
 import { lastCutover } from "../rules/cutover.ts";
 import type { StoredRules } from "../rules/namespaces.ts";
 import { changedRuleSet, planFile } from "../rules/planned-change.ts";
@@ -21,6 +22,7 @@ import { type SeriesSources, type SeriesSummary, streamSeries } from "../series/
 import { expressionSource } from "../text/index.ts";
 import { AggregatedInputs } from "./aggregated-inputs.ts";
 import type { AggregatorSettings } from "./aggregator-settings.ts";
+import { withConcernedAlerts } from "./concerned-alerts.ts";
 import { DoubtfulSums } from "./doubtful-sums.ts";
 import { loadedQueryOffset, loadedRules } from "./loaded-rules.ts";
 import type { FoundExpressions } from "./read-expressions.ts";
@@ -81,6 +83,7 @@ export interface DryRunResult {
   /** Output metrics that are counted as one series, but are sent as one series per bucket. */
   readonly bucketed: readonly string[];
   readonly warnings: readonly DryRunWarning[];
+  readonly cutOverEffects: readonly CutOverEffect[];
   /** The effect on dashboards and alerts; absent if none were given. */
   readonly expressions?: ExpressionReport;
   /** The reasons why the check is incomplete. */
@@ -100,21 +103,15 @@ export interface Unchecked {
  */
 export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
   const { files, settings, sources, expressions: found, scrapeIntervalMillis = 15_000 } = request;
-  const { before, after, atMillis } = rulesOf(request);
+  const { before, after, atMillis, effects } = rulesOf(request);
   const options = { ...settings, storagePolicies: [], atMillis };
   const loaded = await loadedRules(sources.prometheus, found?.expressions);
   const queryOffsetMillis =
     request.queryOffsetMillis ?? (await loadedQueryOffset(sources.prometheus));
   const rules = files.flatMap((file) => file.rules.aggregationRules ?? []);
-  const check =
-    found !== undefined || loaded.length > 0
-      ? new ExpressionCheck([...(found?.expressions ?? []), ...loaded], {
-          ...settings,
-          scrapeIntervalMillis,
-          queryOffsetMillis,
-          rules,
-        })
-      : undefined;
+  const all = found || loaded.length > 0 ? [...(found?.expressions ?? []), ...loaded] : undefined;
+  const checkOptions = { ...settings, scrapeIntervalMillis, queryOffsetMillis, rules };
+  const check = all && new ExpressionCheck(all, checkOptions);
   const tally = new EffectTally(request.maxIds);
   const counts = new RuleCounts(before, after, options);
   const doubts = new DoubtfulSums();
@@ -160,6 +157,7 @@ export async function dryRun(request: DryRunRequest): Promise<DryRunResult> {
       .filter((each) => namespaces.includes(each.namespace) || each.matches !== each.matched),
     bucketed: [...bucketed],
     warnings: [...doubts.warnings.values(), ...late, ...(found?.warnings ?? []).map(unreadWarning)],
+    cutOverEffects: all ? withConcernedAlerts(effects, all) : effects,
     ...(report && { expressions: report }),
     unchecked: uncheckedOf(summary, found, report, loaded.length > 0),
   };
@@ -204,6 +202,7 @@ function rulesOf(request: DryRunRequest): {
   before: Namespaces;
   after: Namespaces;
   atMillis: number;
+  effects: readonly CutOverEffect[];
 } {
   const { stored, files, nowMillis } = request;
   const before = compileStored(stored).rules;
@@ -217,7 +216,8 @@ function rulesOf(request: DryRunRequest): {
     const changed = changedRuleSet(ruleSet, changes, BigInt(atMillis) * 1_000_000n);
     after.set(file.namespace, new CompiledRules(changed));
   }
-  return { before, after, atMillis };
+  const effects = cutOverEffects(plans.flatMap(({ differences }) => differences));
+  return { before, after, atMillis, effects };
 }
 
 /**

@@ -10,6 +10,7 @@ import {
   changedRules,
   type ChangeRequest,
   checkNamespaceRules,
+  cutOverEffects,
   diffVersions,
   findNamespace,
   listNamespaces,
@@ -207,6 +208,7 @@ export const handlers: Readonly<Record<EndpointId, Handler>> = {
         ...after,
         isWritten: after.version !== before.version,
         changes: changedRules(plan.differences),
+        cutOverEffects: cutOverEffects(plan.differences),
       };
     },
   ),

@@ -6,6 +6,7 @@ import { HttpError } from "@quorate/http";
 import { z } from "zod";
 import type { DryRunResult } from "../advice/dry-run.ts";
 import type { AppliedFile } from "../rules/apply.ts";
+import type { CutOverEffect } from "../rules/cut-over-effects.ts";
 import type { ChangedRule } from "../rules/diff.ts";
 import type { HistoryEntry } from "../rules/history.ts";
 import type { NamespaceSummary } from "../rules/namespaces.ts";
@@ -136,6 +137,19 @@ export const validation: z.ZodType<Validation & { isValid: boolean }> = named(
   }),
 );
 
+const cutOverEffects = z
+  .array(
+    z.object({
+      kind: z.enum(["replaces-inputs", "restores-inputs"]),
+      message: z.string(),
+      selectors: strings.describe("The selectors of the rules concerned."),
+      alerts: strings
+        .describe("The alerts concerned, in a dry run with expressions.")
+        .exactOptional(),
+    }),
+  )
+  .describe("What queries see at the cut-over, where results keep the name of their inputs.");
+
 export const applied: z.ZodType<AppliedFile> = named(
   "Applied",
   z.object({
@@ -154,6 +168,7 @@ export const applied: z.ZodType<AppliedFile> = named(
         message: z.string(),
       }),
     ),
+    cutOverEffects,
   }),
 );
 
@@ -179,8 +194,12 @@ export const difference: z.ZodType<{ changes: readonly ChangedRule[] }> = named(
 );
 
 export const rolledBack: z.ZodType<
-  NamespaceVersion & { isWritten: boolean; changes: readonly ChangedRule[] }
-> = named("RolledBack", z.object({ ...namespaceVersion, isWritten, changes }));
+  NamespaceVersion & {
+    isWritten: boolean;
+    changes: readonly ChangedRule[];
+    cutOverEffects: readonly CutOverEffect[];
+  }
+> = named("RolledBack", z.object({ ...namespaceVersion, isWritten, changes, cutOverEffects }));
 
 /** The body of a dry run. It has no field for a URL or a path, and unknown fields are rejected. */
 export interface DryRunBody {
@@ -296,6 +315,7 @@ export const dryRunResult: z.ZodType<DryRunResult> = named(
         storagePolicies: strings,
       })
       .describe("The settings that the prediction is based on."),
+    cutOverEffects,
     queryOffsetSeconds: z
       .number()
       .describe("The `rule_query_offset` that alerts were judged under."),

@@ -1,6 +1,7 @@
 /** Makes the stored rules equal to those of a file, in two steps so that a caller can show the plan first. */
 import type { RuleStore, StoredRuleSet } from "@quorate/rule-store";
 import { allRules, mergeRules, planChanges } from "@quorate/rules";
+import { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
 import { changeOptionsOf, type ChangeRequest, toMillis } from "./cutover.ts";
 import { type ChangedRule, changedRules, diffFiles } from "./diff.ts";
 import { changedRuleSet, definitionsAfter, type PlannedChange } from "./planned-change.ts";
@@ -36,6 +37,7 @@ export interface AppliedRules {
 /** The result of {@link applyFile}. */
 export interface AppliedFile extends AppliedRules {
   readonly sideEffects: readonly SideEffect[];
+  readonly cutOverEffects: readonly CutOverEffect[];
 }
 
 /** Plans and applies the rules of one namespace. @throws The errors of both steps. */
@@ -49,7 +51,11 @@ export async function applyFile(
     sideEffects,
   } = await planApply(store, [file], options);
   if (plan === undefined) throw new Error("Every file has a plan");
-  return { ...(await applyPlan(store, plan, options)), sideEffects };
+  return {
+    ...(await applyPlan(store, plan, options)),
+    sideEffects,
+    cutOverEffects: cutOverEffects(plan.differences),
+  };
 }
 
 /**

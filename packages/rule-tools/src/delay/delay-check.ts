@@ -75,6 +75,21 @@ export class DelayCheck {
     return (namesOf(use) ?? []).flatMap((name) => this.#records.get(name) ?? []);
   }
 
+  /** The names of the alerts that have such a selector, or that read a recording rule with one. */
+  alertsReading(isConcerned: (use: Use) => boolean): readonly string[] {
+    const found = new Set<PlacedExpression>();
+    const reads = (use: Use): boolean =>
+      isConcerned(use) || this.recordsOf(use).some((record) => found.has(record));
+    for (let size = -1; size < found.size;) {
+      size = found.size;
+      for (const each of this.rules)
+        if ([...(this.#parsed.get(each.text)?.uses.values() ?? [])].some(reads)) found.add(each);
+    }
+    return [
+      ...new Set([...found].flatMap(({ rule }) => (rule?.kind === "alert" ? rule.name : []))),
+    ];
+  }
+
   /** Returns undefined if the expression reads no results, or is not PromQL. */
   judge(expression: PlacedExpression, settings: DelaySettings): Judgement | undefined {
     const { file, line, place, text, rule } = expression;

@@ -1,0 +1,30 @@
+import { admitsName, namesOf, type PlacedExpression, type Use } from "@quorate/rule-tools";
+import { DelayCheck } from "@quorate/rule-tools/internal";
+import { parseSelector } from "@quorate/rules";
+import type { CutOverEffect } from "../rules/cut-over-effects.ts";
+import { listed } from "../text/index.ts";
+
+/** Adds to each effect the alerts that read its metrics, directly or through recording rules. */
+export function withConcernedAlerts(
+  effects: readonly CutOverEffect[],
+  expressions: readonly PlacedExpression[],
+): readonly CutOverEffect[] {
+  if (effects.length === 0) return effects;
+  const check = new DelayCheck(expressions);
+  return effects.map((effect) => {
+    const selected = effect.selectors
+      .flatMap((text) => parseSelector(text).alternatives)
+      .map((matchers) => ({ matchers }));
+    const alerts = check.alertsReading((use) => selected.some((each) => mayShareName(each, use)));
+    const sentence =
+      alerts.length === 0
+        ? "No known alert reads these metrics."
+        : `Alerts that read these metrics: ${listed(alerts)}.`;
+    return { ...effect, alerts, message: `${effect.message} ${sentence}` };
+  });
+}
+
+function mayShareName(one: Pick<Use, "matchers">, other: Pick<Use, "matchers">): boolean {
+  const names = namesOf(one) ?? namesOf(other);
+  return names?.some((name) => admitsName(one, name) && admitsName(other, name)) ?? true;
+}

@@ -1,0 +1,61 @@
+/** Says what queries see at the cut-over of rules whose results keep the name of their inputs. */
+import {
+  type AggregationDefinition,
+  formatMillis,
+  type RuleDifference,
+  sameName,
+} from "@quorate/rules";
+import { listed } from "../text/index.ts";
+
+/** An error of queries at a cut-over, which the aggregator cannot prevent. */
+export interface CutOverEffect {
+  /** Whether results take the place of input series, or input series come back in the place of results. */
+  readonly kind: "replaces-inputs" | "restores-inputs";
+  readonly message: string;
+  /** The selectors of the rules concerned. */
+  readonly selectors: readonly string[];
+  /** The alerts that read the metrics concerned; absent if no expressions were given. */
+  readonly alerts?: readonly string[];
+}
+
+/** Returns one effect for all rules that begin to replace series, and one for all that cease to. */
+export function cutOverEffects(differences: readonly RuleDifference[]): readonly CutOverEffect[] {
+  const onlyIn = (one: "before" | "after", other: typeof one): AggregationDefinition[] =>
+    differences.flatMap((difference) => {
+      const rule = replacing(difference[one]);
+      return rule === undefined || rule.filter === replacing(difference[other])?.filter ? [] : rule;
+    });
+  return [
+    ...effectOf(
+      "replaces-inputs",
+      onlyIn("after", "before"),
+      (names, interval) =>
+        `At the cut-over, results of ${names} replace input series of the same name. ` +
+        `Sums and rates dip, or are absent, for up to ${interval} and the lateness.`,
+    ),
+    ...effectOf(
+      "restores-inputs",
+      onlyIn("before", "after"),
+      (names, interval) =>
+        `At the cut-over, the input series of ${names} come back under the name of the results. ` +
+        `Sums double for up to ${interval}, and rates are uneven for one range. increase() and rate() ` +
+        "count the whole time of the rule twice, for as long as their range spans that time.",
+    ),
+  ];
+}
+
+function replacing(rule: RuleDifference["after"]): AggregationDefinition | undefined {
+  if (rule === undefined || !("aggregate" in rule)) return undefined;
+  return rule.aggregate.record === sameName && rule.aggregate.outputs.length > 0 ? rule : undefined;
+}
+
+function effectOf(
+  kind: CutOverEffect["kind"],
+  rules: readonly AggregationDefinition[],
+  messageOf: (names: string, interval: string) => string,
+): readonly CutOverEffect[] {
+  if (rules.length === 0) return [];
+  const longest = rules.reduce((most, each) => Math.max(most, each.aggregate.intervalMillis), 0);
+  const message = messageOf(listed(rules.map(({ name }) => `"${name}"`)), formatMillis(longest));
+  return [{ kind, message, selectors: rules.map(({ filter }) => filter) }];
+}
