@@ -22,7 +22,11 @@ export async function deleteRules(
   const options = changeOptionsOf(store, changeRequestOf(context, flags), present.ruleSet);
   const { aggregationRules = [] } = definitionsOf(present.ruleSet);
   const deleted = aggregationRules.filter(({ name }) => flags.all || names.includes(name));
-  await noteCutOver(context, flags, diffRules({ aggregationRules: deleted }, { aggregationRules: [] }));
+  await noteCutOver(
+    context,
+    flags,
+    diffRules({ aggregationRules: deleted }, { aggregationRules: [] }),
+  );
   const changed = flags.all
     ? await store.deleteNamespace(namespace, options)
     : await store.change(
