@@ -61,6 +61,7 @@ export class Status {
       receivers: this.receivers(),
       warnings: [
         ...warnings,
+        ...this.receivers().flatMap((receiver) => receiver.warnings),
         ...(pipeline?.collisions ?? []),
         ...[pipeline?.diskProblem ?? []].flat(),
       ],

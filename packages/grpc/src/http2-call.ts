@@ -205,7 +205,7 @@ export class Http2Call
   }
 
   fail(status: RpcStatus): void {
-    if (this.#state === "open") this.#end(status.code, status.message);
+    if (this.#state === "open") this.#end(status.code, status.message, status.details);
   }
 
   onMessage(listener: (message: Uint8Array) => void): void {
@@ -385,9 +385,9 @@ export class Http2Call
     this.#end(StatusCode.INTERNAL, `cardinality violation: ${what}`);
   }
 
-  #end(code: StatusCode, message: string): void {
+  #end(code: StatusCode, message: string, details?: Uint8Array): void {
     this.#finish("ended", code);
-    this.#sendStatus(code, message);
+    this.#sendStatus(code, message, details);
   }
 
   /**
@@ -405,9 +405,9 @@ export class Http2Call
     if (listeners !== undefined) for (const listener of listeners) this.#run(listener);
   }
 
-  #sendStatus(code: StatusCode, message: string): void {
-    if (this.#hasBegun) this.#stream.end(trailersOf(code, message));
-    else this.#stream.respondWithHeaders(trailersOnly(code, message));
+  #sendStatus(code: StatusCode, message: string, details?: Uint8Array): void {
+    if (this.#hasBegun) this.#stream.end(trailersOf(code, message, details));
+    else this.#stream.respondWithHeaders(trailersOnly(code, message, details));
   }
 
   #finish(state: "ended" | "cancelled", code: StatusCode): void {

@@ -21,19 +21,31 @@ const okHead: readonly HeaderField[] = Object.freeze([...responseHead, ...okTrai
 const maxMessageCharacters = 7_936;
 
 /** The trailers of a call. */
-export function trailersOf(code: StatusCode, message: string): readonly HeaderField[] {
+export function trailersOf(
+  code: StatusCode,
+  message: string,
+  details?: Uint8Array,
+): readonly HeaderField[] {
   if (code === StatusCode.OK) return okTrailers;
   const fields = [new HeaderField("grpc-status", String(code))];
   if (message !== "") {
     const text = encodeStatusMessage(message, maxMessageCharacters);
     fields.push(new HeaderField("grpc-message", text));
   }
+  if (details !== undefined) {
+    const text = Buffer.from(details).toString("base64");
+    fields.push(new HeaderField("grpc-status-details-bin", text));
+  }
   return fields;
 }
 
 /** Headers and trailers in one, for a call that ends without a response message. */
-export function trailersOnly(code: StatusCode, message: string): readonly HeaderField[] {
-  return code === StatusCode.OK ? okHead : [...responseHead, ...trailersOf(code, message)];
+export function trailersOnly(
+  code: StatusCode,
+  message: string,
+  details?: Uint8Array,
+): readonly HeaderField[] {
+  return code === StatusCode.OK ? okHead : [...responseHead, ...trailersOf(code, message, details)];
 }
 
 /** The response headers for a request that is not a gRPC call. */

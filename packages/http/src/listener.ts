@@ -70,7 +70,7 @@ export class HttpListener {
     const connections = new BoundedConnections(limits);
     this.#port.on("connection", (socket: Socket) => {
       if (connections.admit(socket)) return;
-      const head = `HTTP/1.1 429 Too Many Requests\r\nContent-Length: ${refusal.length}`;
+      const head = `HTTP/1.1 429 Too Many Requests\r\nRetry-After: 1\r\nContent-Length: ${refusal.length}`;
       if (this.scheme === "http") socket.write(`${head}\r\nConnection: close\r\n\r\n${refusal}`);
       socket.destroy();
     });

@@ -7,6 +7,8 @@ export function respondWithText(
   text: string,
   type: string = "text/plain; charset=utf-8",
 ): void {
+  if ((status === 503 || status === 429) && !response.hasHeader("Retry-After"))
+    response.setHeader("Retry-After", "1");
   response.writeHead(status, { "Content-Type": type, "Content-Length": Buffer.byteLength(text) });
   response.end(text);
 }

@@ -73,6 +73,8 @@ export interface ReceiverStatus {
   readonly isFailing: boolean;
   readonly lastError?: { readonly atMillis: number; readonly reason: string } | undefined;
   readonly lastSuccessMillis?: number | undefined;
+  /** The receiver's version of remote write; absent until a request has been tried as 2.0. */
+  readonly protocol?: "1.0" | "2.0" | undefined;
   /** Number of requests that were sent again. */
   readonly retries?: number;
   /** Number of samples that the receiver has accepted. */

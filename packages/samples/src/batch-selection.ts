@@ -4,7 +4,7 @@ import { InputBudget } from "./input-limits.ts";
 import type { SeriesKey } from "./labels.ts";
 import { rereadBatch } from "./read-batch.ts";
 import { Scratch } from "./scratch.ts";
-import { type SeriesBatch, seriesLayout } from "./series-batch.ts";
+import { NotesReader, type SeriesBatch, seriesLayout } from "./series-batch.ts";
 import { staleMarker } from "./stale-marker.ts";
 
 /** Selects series and samples of a batch, and copies their bytes into a new remote write request. */
@@ -15,6 +15,7 @@ export class BatchSelection {
   #series: Uint8Array | undefined;
   #samples: Uint8Array | undefined;
   #sampleCount = 0;
+  #hasStartTimes = false;
   readonly #markers: (readonly [key: SeriesKey, timestampMillis: number])[] = [];
 
   constructor(batch: SeriesBatch, keepsMetadata: boolean) {
@@ -79,11 +80,13 @@ export class BatchSelection {
       writer.endSeries();
     }
     for (const { begin, end } of kept) writer.raw(bytes.subarray(begin, end));
-    return rereadBatch(writer.finish(), scratch);
+    const selected = rereadBatch(writer.finish(), scratch);
+    return this.#hasStartTimes ? { ...selected, hasStartTimes: true } : selected;
   }
 
   #copySeries(writer: BatchWriter): void {
     const { bytes, layout, seriesCount } = this.#batch;
+    const notes = new NotesReader(this.#batch);
     // Adjacent series that are selected completely are copied as one run of bytes.
     let [runBegin, runEnd] = [0, 0];
     for (let series = 0, sample = 0; series < seriesCount; series++) {
@@ -102,16 +105,18 @@ export class BatchSelection {
       if (runEnd > runBegin) writer.raw(bytes.subarray(runBegin, runEnd));
       runBegin = isWhole ? begin : end;
       runEnd = end;
-      if (!isWhole) this.#copyFields(writer, place, first);
+      if (isWhole) continue;
+      notes.read(layout[place + seriesLayout.notesBegin] ?? 0, end);
+      this.#copyFields(writer, place, first, notes.startMillis);
     }
     writer.raw(bytes.subarray(runBegin, runEnd));
   }
 
   /**
    * Copies one series field by field, leaving out the samples that are not selected and Quorate's own
-   * extra fields (notes), which receivers must not get.
+   * extra fields (notes), which receivers must not get. The start time moves from there into each sample.
    */
-  #copyFields(writer: BatchWriter, place: number, firstSample: number): void {
+  #copyFields(writer: BatchWriter, place: number, firstSample: number, startMillis: number): void {
     const { bytes, layout } = this.#batch;
     const reader = new Reader(
       bytes,
@@ -123,12 +128,20 @@ export class BatchSelection {
     for (let sample = firstSample; reader.offset < reader.end;) {
       const at = reader.offset;
       const tag = reader.tag();
-      reader.skip(tag);
-      if ((tag !== 0x12 && tag !== 0x22) || this.#samples?.[sample++] === 1) continue;
+      const isSample = tag === 0x12 || tag === 0x22;
+      const isKept = !isSample || this.#samples?.[sample++] === 1;
+      if (isKept && (!isSample || startMillis <= 0)) {
+        reader.skip(tag);
+        continue;
+      }
       writer.raw(bytes.subarray(begin, at));
+      const content = reader.view();
       begin = reader.offset;
+      if (!isKept) continue;
+      writer.withStart(tag, content, startMillis);
+      this.#hasStartTimes = true;
     }
-    writer.raw(bytes.subarray(begin, reader.end));
+    if (begin < reader.end) writer.raw(bytes.subarray(begin, reader.end));
     writer.endSeries();
   }
 }

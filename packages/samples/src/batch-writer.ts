@@ -6,7 +6,7 @@
  * ```text
  * WriteRequest  1 timeseries  1 labels      first, encoded as in a SeriesKey
  *                             2 samples     3 exemplars     4 histograms
- *                             11 to 15      notes: last, and never sent to receivers
+ *                             11 to 16      notes: last, and never sent to receivers
  *               3 metadata    1 type, 2 name of the family, 4 help, 5 unit
  * ```
  *
@@ -39,6 +39,12 @@ export interface SeriesNotes {
   readonly weight?: number;
   /** An id that distinguishes series with equal labels, such as those from two OTLP resources (processes). */
   readonly stream?: Uint8Array | undefined;
+  /**
+   * Tells apart and orders the OTLP deltas of a series that lie within one millisecond: 2^52, plus the
+   * nanoseconds within the millisecond times 2^32, plus the low 32 bits of the start time. It is 1 for a
+   * delta without a timestamp, which cannot be recognised when it comes again. @default 0
+   */
+  readonly deltaId?: number;
 }
 
 /** The protobuf tags of the extra fields in which {@link SeriesNotes} are encoded. */
@@ -48,6 +54,7 @@ export const noteTags = {
   stream: 0x6a,
   kind: 0x70,
   startMillis: 0x78,
+  deltaId: 0x81,
 } as const;
 
 /** The types of series. A type is encoded in protobuf as its index in this list, so do not reorder it. */
@@ -130,6 +137,15 @@ export class BatchWriter {
     this.raw(content);
   }
 
+  /** Appends an encoded sample (tag 0x12) or histogram, with a start time added as in remote write 2.0. */
+  withStart(tag: number, content: Uint8Array, startMillis: number): void {
+    const startTag = tag === 0x12 ? 0x18 : 0x88;
+    this.#reserve(content.length + 18);
+    this.#integer(tag, content.length + varintSize(startTag) + varintSize(startMillis));
+    this.raw(content);
+    this.#at = writeVarint(this.#bytes, writeVarint(this.#bytes, this.#at, startTag), startMillis);
+  }
+
   endSeries(notes?: SeriesNotes): void {
     if (notes !== undefined) this.#notes(notes);
     const begin = this.#seriesBegin;
@@ -157,8 +173,9 @@ export class BatchWriter {
     return this.#bytes.subarray(0, this.#at);
   }
 
-  #notes({ kind, isChange, startMillis = 0, weight = 1, stream }: SeriesNotes): void {
-    this.#reserve(24);
+  #notes(notes: SeriesNotes): void {
+    const { kind, isChange, startMillis = 0, weight = 1, stream, deltaId = 0 } = notes;
+    this.#reserve(36);
     if (kind !== undefined) this.#integer(noteTags.kind, noteKinds.indexOf(kind));
     if (isChange === true) this.#integer(noteTags.isChange, 1);
     if (startMillis > 0) this.#integer(noteTags.startMillis, startMillis);
@@ -166,6 +183,11 @@ export class BatchWriter {
       this.#bytes[this.#at] = noteTags.weight;
       this.#view.setFloat64(this.#at + 1, weight, true);
       this.#at += 9;
+    }
+    if (deltaId !== 0) {
+      this.#at = writeVarint(this.#bytes, this.#at, noteTags.deltaId);
+      this.#view.setFloat64(this.#at, deltaId, true);
+      this.#at += 8;
     }
     if (stream !== undefined) this.field(noteTags.stream, stream);
   }

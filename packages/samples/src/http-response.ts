@@ -11,6 +11,9 @@ export interface HttpResponse {
   readonly body: string | Uint8Array;
 }
 
+/** Windows wait for a sender only as long as the lateness, so it is asked to come back soon. */
+const retryAfterSeconds = 1;
+
 const text = { "content-type": "text/plain; charset=utf-8" };
 const json = { "content-type": "application/json" };
 const protobuf = { "content-type": "application/x-protobuf" };
@@ -63,7 +66,7 @@ export function responseToTaken(format: InputFormat, counts: InputCounts): HttpR
  * Builds the response to a request that failed as a whole.
  *
  * @param error - An {@link InputError} gives a 4xx status, which senders do not retry. Other errors give
- *   503.
+ *   503 with `Retry-After`.
  */
 export function responseToFailure(
   request: Pick<HttpRequest, "path" | "headers">,
@@ -72,18 +75,24 @@ export function responseToFailure(
   // Use 503, because OTLP senders retry after 503 but not after 500.
   const status = error instanceof InputError ? error.status : 503;
   const message = error instanceof Error ? error.message : String(error);
+  const retry = status === 503 && { "retry-after": String(retryAfterSeconds) };
+  const respond = (type: typeof text, body: HttpResponse["body"]): HttpResponse => ({
+    status,
+    headers: { ...type, ...retry },
+    body,
+  });
   switch (inputProtocol(request.path)) {
     case "otlp": {
       // The body is a google.rpc.Status with the code UNAVAILABLE (14) or INVALID_ARGUMENT (3).
       const code = status === 503 ? 14 : 3;
       return headerOf(request, "content-type").startsWith("application/json")
-        ? { status, headers: json, body: JSON.stringify({ code, message }) }
-        : { status, headers: protobuf, body: encode(code, message) };
+        ? respond(json, JSON.stringify({ code, message }))
+        : respond(protobuf, encode(code, message));
     }
     case "m3":
-      return { status, headers: json, body: JSON.stringify({ status: "error", error: message }) };
+      return respond(json, JSON.stringify({ status: "error", error: message }));
     default:
-      return { status, headers: text, body: `${message}\n` };
+      return respond(text, `${message}\n`);
   }
 }
 

@@ -69,6 +69,8 @@ export interface SeriesBatch {
   readonly metadata: readonly FamilyMetadata[];
   /** The parts of the request that were skipped, and so are not in this batch. */
   readonly skipped: readonly Skipped[];
+  /** Whether a `BatchSelection` has put start times into the samples, as remote write 2.0 has them. */
+  readonly hasStartTimes?: boolean;
 }
 
 /**
@@ -80,6 +82,7 @@ export class NotesReader implements SeriesNotes {
   isChange = false;
   startMillis = 0;
   weight = 1;
+  deltaId = 0;
   /**
    * The offsets, in the batch's bytes, of the id that tells apart series with equal labels (`stream`).
    * Both are 0 if the series has no such id.
@@ -102,7 +105,7 @@ export class NotesReader implements SeriesNotes {
     const reader = this.#reader;
     this.kind = undefined;
     this.isChange = false;
-    this.startMillis = this.streamBegin = this.streamEnd = 0;
+    this.startMillis = this.deltaId = this.streamBegin = this.streamEnd = 0;
     this.weight = 1;
     for (reader.offset = begin; reader.offset < end;) {
       const tag = reader.tag();
@@ -116,6 +119,7 @@ export class NotesReader implements SeriesNotes {
       } else {
         reader.skip(tag);
         if (tag === noteTags.weight) this.weight = this.#view.getFloat64(reader.offset - 8, true);
+        if (tag === noteTags.deltaId) this.deltaId = this.#view.getFloat64(reader.offset - 8, true);
       }
     }
   }

@@ -164,5 +164,6 @@ describe("responses", () => {
     assert.deepEqual([response.status, body(response.body)], [503, "\x08\x0e\x12\x04full"]);
     const m3 = responseToFailure(request("/api/v1/json/write", {}), busy);
     assert.equal(m3.body, '{"status":"error","error":"full"}');
+    assert.deepEqual([response.headers["retry-after"], m3.headers["retry-after"]], ["1", "1"]);
   });
 });

@@ -12,6 +12,7 @@ import {
   parseTenant,
   responseToTaken,
 } from "@quorate/samples";
+import { fieldOf } from "../model/write-request.ts";
 import type { SenderCredentials } from "./sender-credentials.ts";
 
 export interface OtlpGrpcDependencies {
@@ -124,9 +125,23 @@ export class OtlpGrpcListener {
       call.end();
     } catch (error) {
       // OTLP senders retry a request after UNAVAILABLE, but not after INVALID_ARGUMENT.
-      const code =
-        error instanceof InputError ? StatusCode.INVALID_ARGUMENT : StatusCode.UNAVAILABLE;
-      call.fail({ code, message: messageOf(error) });
+      const message = messageOf(error);
+      if (error instanceof InputError) call.fail({ code: StatusCode.INVALID_ARGUMENT, message });
+      else call.fail({ code: StatusCode.UNAVAILABLE, message, details: retryDetails(message) });
     }
   }
+}
+
+/** Encodes a `google.rpc.Status` with the code UNAVAILABLE and a `RetryInfo` of one second. */
+function retryDetails(message: string): Uint8Array {
+  const retryInfo = [
+    ...fieldOf(0x0a, [Buffer.from("type.googleapis.com/google.rpc.RetryInfo")]),
+    ...fieldOf(0x12, fieldOf(0x0a, [Uint8Array.of(0x08, 1)])),
+  ];
+  return Buffer.concat([
+    Uint8Array.of(0x08, StatusCode.UNAVAILABLE),
+    // Clients limit the size of trailers, which have the message twice.
+    ...fieldOf(0x12, [Buffer.from(message.slice(0, 500))]),
+    ...fieldOf(0x1a, retryInfo),
+  ]);
 }

@@ -28,12 +28,14 @@ export interface FlushBuilder {
    * @param value - May be a staleness marker.
    * @param destination - The tenant and the receivers that get the result. By default it has no tenant,
    *   and goes to the receivers that name no storage policy.
+   * @param startMillis - The time from which a total counts; 0 for other results, or if it is unknown.
    */
   add(
     key: SeriesKey,
     timestampMillis: number,
     value: number | NativeHistogram,
     destination?: Destination,
+    startMillis?: number,
   ): void;
   finish(): Flush;
 }

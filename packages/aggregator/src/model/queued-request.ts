@@ -13,7 +13,7 @@ import { Reader } from "@quorate/api";
 import { assert, varintSize, writeVarint } from "@quorate/encoding";
 import { compressSync, uncompressSync } from "snappy";
 import { defaultDestination, type Destination } from "./destination.ts";
-import { countSamples } from "./write-request.ts";
+import { countSamples, type Extras, findExtras } from "./write-request.ts";
 
 /** Facts about a queued request that can be read without decoding its body. */
 export interface Envelope {
@@ -28,6 +28,8 @@ export interface Envelope {
   readonly round?: number;
   /** Whether this pass-through request has a sample older than one that its series had earlier. */
   readonly isLate?: boolean;
+  /** What remote write 2.0 would add. If absent, a compressed body has none, and a plain one must be read. */
+  readonly extras?: Extras;
 }
 
 /** A decoded request of a flush: its envelope and its body. */
@@ -65,7 +67,7 @@ export function decodeQueued(bytes: Uint8Array): QueuedRequest {
   return request;
 }
 
-/** The uncompressed body of a request, in remote write 1.0. */
+/** The uncompressed body of a request, in remote write 1.0 with start times. */
 export function plainBody({ body, isCompressed }: QueuedRequest): Uint8Array {
   if (isCompressed !== true) return body;
   const plain = uncompressSync(bufferOf(body), { asBuffer: true });
@@ -82,6 +84,11 @@ export function samplesOf(request: QueuedRequest): number {
   return request.samples ?? countSamples(plainBody(request));
 }
 
+/** The parts of a request that need remote write 2.0. */
+export function extrasOf({ extras, isCompressed, body }: QueuedRequest): Extras {
+  return extras ?? (isCompressed === true ? {} : findExtras(body));
+}
+
 /** The uncompressed size of the body. Snappy data begins with it, so nothing is decompressed. */
 export function plainSizeOf({ body, isCompressed }: QueuedRequest): number {
   return isCompressed === true ? new Reader(body).uint32() : body.length;
@@ -95,14 +102,16 @@ export function joinQueued(requests: readonly [QueuedRequest, ...QueuedRequest[]
   if (requests.length === 1) return requests[0];
   let size = 0;
   let samples = 0;
+  const extras: Extras = {};
   const elements = requests.map((request) => {
     const reader = new Reader(compressedBody(request));
     size += reader.uint32();
     samples += samplesOf(request);
+    Object.assign(extras, extrasOf(request));
     return reader.bytes.subarray(reader.offset);
   });
   const body = Buffer.concat([varintOf(size), ...elements]);
-  return { ...requests[0], samples, isCompressed: true, body };
+  return { ...requests[0], samples, extras, isCompressed: true, body };
 }
 
 /** Parses an envelope. It is barely validated, because checksums protect the queue's files. */

@@ -9,6 +9,9 @@
  * Histogram      78 <milliseconds: varint>  <other fields>
  * ```
  *
+ * A sample may end with `18 <milliseconds>` and a histogram with `88 01 <milliseconds>`: its start time,
+ * as in remote write 2.0. Receivers of 1.0 do not get that field.
+ *
  * Any slice of a request that consists of whole series is a valid request, too. Other senders omit
  * fields that are 0, and put the fields after the labels in any order.
  */
@@ -27,6 +30,14 @@ export const requestSeriesMax = 2000;
 /** No series is added to a request that has reached this size. Many receivers reject several MiB. */
 export const requestBytesMax: number = 1024 * 1024;
 
+/** The parts of a request that remote write 2.0 delivers better than 1.0. */
+export interface Extras {
+  readonly hasStartTimes?: true;
+  readonly hasCustomBuckets?: true;
+  /** Whether it has metadata together with samples. Prometheus ignores the metadata of 1.0. */
+  readonly hasMetadata?: true;
+}
+
 /** The samples of one series, sorted by timestamp. */
 export class SeriesSamples {
   readonly timesMillis: number[] = [];
@@ -36,6 +47,8 @@ export class SeriesSamples {
   readonly histograms: Map<number, Uint8Array> = new Map();
   /** The timestamps of staleness markers. An array of numbers would not preserve their special NaN. */
   readonly markers: Set<number> = new Set();
+  /** The start time of the samples after that time; 0 if there is none. */
+  startMillis = 0;
 
   /**
    * Adds a sample. If its timestamp has a value already, the greater value is kept, so that replicas
@@ -79,7 +92,8 @@ export class SeriesSamples {
   }
 
   /** Adds all samples of another list. @returns How many of their timestamps are new. */
-  addAll({ timesMillis, values, histograms, markers }: SeriesSamples): number {
+  addAll({ timesMillis, values, histograms, markers, startMillis }: SeriesSamples): number {
+    this.startMillis = Math.max(this.startMillis, startMillis);
     let added = 0;
     for (const [at, time] of timesMillis.entries()) {
       const histogram = histograms.get(time);
@@ -97,6 +111,7 @@ export class SeriesSamples {
     if (this.markers.size > 0) this.markers.clear();
     this.timesMillis.length = 0;
     this.values.length = 0;
+    this.startMillis = 0;
   }
 }
 
@@ -116,13 +131,17 @@ export class SeriesWriter {
   }
 
   // Hot: once for each series of a window.
-  write(key: SeriesKey, { timesMillis, values, histograms, markers }: SeriesSamples): void {
+  write(key: SeriesKey, samples: SeriesSamples): void {
+    const { timesMillis, values, histograms, markers, startMillis } = samples;
     const hasHistograms = histograms.size > 0;
     let bytes = key.length;
     for (const time of timesMillis) {
-      if (!hasHistograms || !histograms.has(time)) bytes += 2 + sampleBytes(time);
+      if (!hasHistograms || !histograms.has(time)) bytes += 2 + sampleBytes(time, startMillis);
     }
-    for (const { length } of histograms.values()) bytes += 1 + varintSize(length) + length;
+    for (const [time, histogram] of histograms) {
+      const length = histogramBytes(histogram, time, startMillis);
+      bytes += 1 + varintSize(length) + length;
+    }
     this.#reserve(bytes + seriesHeadBytesMax);
     const buffer = this.#buffer;
     let at = this.#length;
@@ -134,18 +153,23 @@ export class SeriesWriter {
       const histogram = hasHistograms ? histograms.get(time) : undefined;
       if (histogram !== undefined) {
         buffer[at++] = histogramsTag;
-        at = writeVarint(buffer, at, histogram.length);
+        at = writeVarint(buffer, at, histogramBytes(histogram, time, startMillis));
         buffer.set(histogram, at);
         at += histogram.length;
+        if (hasStart(time, startMillis))
+          at = writeVarint(buffer, writeVarint(buffer, at, histogramStartTag), startMillis);
         continue;
       }
       buffer[at++] = samplesTag;
-      buffer[at++] = sampleBytes(time);
+      buffer[at++] = sampleBytes(time, startMillis);
       buffer[at++] = valueTag;
       if (markers.size > 0 && markers.has(time)) at += markerBytes.copy(buffer, at);
       else at = buffer.writeDoubleLE(values[i] ?? 0, at);
       buffer[at++] = timeTag;
       at = writeVarint(buffer, at, time);
+      if (!hasStart(time, startMillis)) continue;
+      buffer[at++] = startTag;
+      at = writeVarint(buffer, at, startMillis);
     }
     this.#length = at;
     this.#series += 1;
@@ -202,6 +226,30 @@ export class SeriesCursor {
   /** The bytes of the current field, without its tag and length. */
   get content(): Uint8Array {
     return this.#bytes.subarray(this.#contentBegin, this.fieldEnd);
+  }
+
+  /** The offset of the current field's content, after its tag and length. */
+  get contentBegin(): number {
+    return this.#contentBegin;
+  }
+
+  /** The offset of the start time with which the current sample or histogram ends; -1 if it has none. */
+  get startBegin(): number {
+    const wanted = this.fieldTag === samplesTag ? startTag : histogramStartTag;
+    let begin = -1;
+    for (let at = this.#contentBegin; at < this.fieldEnd;) {
+      const tag = this.#varint(at);
+      if (tag !== wanted) begin = -1;
+      else if (begin === -1) begin = at;
+      at = this.#skip(tag);
+    }
+    return begin;
+  }
+
+  /** Whether the current field is a native histogram with custom buckets. */
+  get hasCustomBuckets(): boolean {
+    const at = this.fieldTag === histogramsTag ? this.#find(schemaTag) : -1;
+    return at !== -1 && this.#bytes[at] === customSchema;
   }
 
   /** The timestamp of the current sample or native histogram. */
@@ -270,8 +318,16 @@ export class SeriesCursor {
     samples.clear();
     this.fieldEnd = this.labelsEnd;
     while (this.nextField()) {
-      if (this.fieldTag === histogramsTag) samples.addHistogram(this.timeMillis, this.content);
-      else if (this.fieldTag === samplesTag) {
+      if (!this.isSample) continue;
+      const { startBegin } = this;
+      if (startBegin !== -1) {
+        this.#varint(startBegin);
+        samples.startMillis = int64At(this.#bytes, this.#at);
+      }
+      if (this.fieldTag === histogramsTag) {
+        const end = startBegin === -1 ? this.fieldEnd : startBegin;
+        samples.addHistogram(this.timeMillis, this.#bytes.subarray(this.#contentBegin, end));
+      } else {
         const at = this.#find(valueTag);
         samples.add(this.timeMillis, at === -1 ? 0 : this.#bytes.readDoubleLE(at));
       }
@@ -329,6 +385,22 @@ export function countSamples(request: Uint8Array): number {
   return count;
 }
 
+/** Looks for start times and custom buckets in a request. */
+export function findExtras(request: Uint8Array): Extras {
+  const cursor = new SeriesCursor(request);
+  let [hasStartTimes, hasCustomBuckets] = [false, false];
+  while (cursor.next()) {
+    while (cursor.nextField()) {
+      hasStartTimes ||= cursor.isSample && cursor.startBegin !== -1;
+      hasCustomBuckets ||= cursor.hasCustomBuckets;
+    }
+  }
+  return {
+    ...(hasStartTimes && { hasStartTimes }),
+    ...(hasCustomBuckets && { hasCustomBuckets }),
+  };
+}
+
 /** Filters a request to the series for which `isWanted` is true. Metadata is kept. */
 export function withSeries(request: Uint8Array, isWanted: (key: SeriesKey) => boolean): Uint8Array {
   const cursor = new SeriesCursor(request);
@@ -372,11 +444,25 @@ function int64At(bytes: Uint8Array, begin: number): number {
 const valueTag = 0x09;
 const timeTag = 0x10;
 const histogramTimeTag = 0x78;
+const startTag = 0x18;
+const histogramStartTag = 0x88;
+const schemaTag = 0x20;
+/** The schema -53, which means custom buckets, in zigzag encoding. */
+const customSchema = 105;
 const markerBytes = Buffer.from("020000000000f07f", "hex");
 
 /** The most bytes that the tag and the length of a series need. */
 const seriesHeadBytesMax = 9;
 
-function sampleBytes(timeMillis: number): number {
-  return 10 + varintSize(timeMillis);
+function hasStart(timeMillis: number, startMillis: number): boolean {
+  return startMillis > 0 && startMillis < timeMillis;
+}
+
+function sampleBytes(timeMillis: number, startMillis: number): number {
+  const startBytes = hasStart(timeMillis, startMillis) ? 1 + varintSize(startMillis) : 0;
+  return 10 + varintSize(timeMillis) + startBytes;
+}
+
+function histogramBytes({ length }: Uint8Array, timeMillis: number, startMillis: number): number {
+  return length + (hasStart(timeMillis, startMillis) ? 2 + varintSize(startMillis) : 0);
 }

@@ -138,7 +138,8 @@ interface Access {
 
 function responseTo(request: http.ClientRequest, body: Uint8Array): Promise<ReceiverResponse> {
   return new Promise((resolve, reject) => {
-    request.once("error", reject);
+    let onError: (error: Error) => void = reject;
+    request.on("error", (error) => onError(error));
     request.once("response", (response) => {
       const chunks: Buffer[] = [];
       let bytes = 0;
@@ -154,8 +155,10 @@ function responseTo(request: http.ClientRequest, body: Uint8Array): Promise<Rece
         request.destroy();
       });
       response.once("end", finish);
-      response.once("error", reject);
-      response.once("close", () => reject(new Error("the connection broke during the response")));
+      // The status counts even if the text breaks off or never ends.
+      onError = finish;
+      response.once("error", finish);
+      response.once("close", finish);
     });
     request.end(body);
   });

@@ -1,6 +1,7 @@
 /** Reads the receivers from flags and from the configuration file. */
 import { messageOf, redactUrl } from "@quorate/platform";
 import {
+  choice,
   count,
   duration,
   list,
@@ -31,6 +32,7 @@ interface Shared extends Texts<
   | "tenantLabel"
 > {
   readonly headers: readonly string[];
+  readonly protocol: Receiver["protocol"];
 }
 
 /** One item of the list `remote-write` in the configuration file. */
@@ -87,6 +89,10 @@ const shared: Settings<Shared> = {
     placeholder: "LABEL",
     help: "label in which to send the tenant, for receivers that ignore X-Scope-OrgID",
   }),
+  protocol: choice(["auto", "1.0", "2.0"], {
+    flag: "protocol",
+    help: "version of remote write; by default it is found out for each receiver",
+  }),
 };
 
 const section: Settings<Section> = {
@@ -141,6 +147,7 @@ export const receiverSettings: Settings<ReceiverValues & FlagValues> = {
   "receiver.certFile": flagOf(shared.certFile),
   "receiver.keyFile": flagOf(shared.keyFile),
   "receiver.tenantLabel": flagOf(shared.tenantLabel),
+  "receiver.protocol": flagOf(shared.protocol),
   remoteWrite: sections(section, {
     help: "only in the configuration file: receivers, each with settings of its own",
   }),
@@ -170,6 +177,7 @@ export function withReceivers<Values extends ReceiverValues & FlagValues>(
     "receiver.certFile": certFile,
     "receiver.keyFile": keyFile,
     "receiver.tenantLabel": tenantLabel,
+    "receiver.protocol": protocol,
     ...rest
   } = values;
   const flags = {
@@ -183,6 +191,7 @@ export function withReceivers<Values extends ReceiverValues & FlagValues>(
     certFile,
     keyFile,
     tenantLabel,
+    protocol,
   };
   const urls = remoteWriteUrl.filter((url) => url !== "none");
   const given = [...urls.map((url) => ({ ...flags, url })), ...remoteWrite];
@@ -248,6 +257,7 @@ function toReceiver(given: Shared & Partial<Section>): Receiver {
     parallelRequests,
     originals,
     tenantLabel,
+    protocol,
   } = given;
   const receiver: Receiver = {
     url,
@@ -259,6 +269,7 @@ function toReceiver(given: Shared & Partial<Section>): Receiver {
       parallelRequests,
       originals,
       tenantLabel,
+      protocol,
     }),
     ...(headers.length > 0 && { headers: Object.fromEntries(headers) }),
     ...(user !== undefined && password !== undefined && { basicAuth: { user, password } }),

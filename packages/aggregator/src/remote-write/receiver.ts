@@ -35,6 +35,8 @@ export interface Receiver {
   readonly tenants?: readonly string[];
   /** If set, the tenant is sent in a label of this name instead of the header `X-Scope-OrgID`. */
   readonly tenantLabel?: string;
+  /** The version of remote write. With `auto`, 2.0 is used where it helps and works. @default "auto" */
+  readonly protocol?: "auto" | "1.0" | "2.0";
 }
 
 /** The header that names the tenant of a request, as in Mimir and Cortex. */

@@ -7,8 +7,7 @@
  *
  * A part that may not be split further gets a last chance: one of its samples is sent alone, and if that
  * is accepted, splitting resumes. The search may make one such attempt for each sample that it has
- * delivered. If the cause of the rejection is unknown, each eighth of the request gets one attempt in
- * any case. So a run of bad series does not lose the good ones elsewhere, and a receiver that rejects
+ * delivered, and each eighth of the request gets one attempt in any case. So a run of bad series does not lose the good ones elsewhere, and a receiver that rejects
  * everything gets about 32 requests.
  *
  * After a change of leader, the receiver already has the older samples and rejects them. The caller then
@@ -50,11 +49,6 @@ export async function searchRejected(
   const postponed: (readonly [readonly Group[], Rejected])[] = [];
   const tried = new Set<readonly Group[]>();
   let [failures, saved] = [0, 0];
-  /**
-   * The newest timestamp rejected as out of bounds. Prometheus rejects all samples up to it, in any
-   * series.
-   */
-  let outOfBoundsMillis = -Infinity;
 
   const sendPart = async (part: readonly Group[]): Promise<Rejected | undefined> => {
     const outcome = await send(part.flat());
@@ -66,8 +60,8 @@ export async function searchRejected(
   };
 
   /** Sends one sample of a part alone. @returns The rest of the part if that sample was accepted. */
-  const tryOne = async (groups: readonly Group[], { cause }: Rejected) => {
-    const isFree = cause === "other" && groups.length > all.length / (2 * partsPerSplit);
+  const tryOne = async (groups: readonly Group[]) => {
+    const isFree = groups.length > all.length / (2 * partsPerSplit);
     if (tried.has(groups) || (!isFree && tried.size >= saved)) return undefined;
     tried.add(groups);
     // Take the series of the middle sample by time, and send that series' oldest sample in this part.
@@ -83,16 +77,10 @@ export async function searchRejected(
    * the part.
    */
   const split = async (groups: readonly Group[], rejected: Rejected): Promise<boolean> => {
-    const lastMillis = groups.at(-1)?.[0].timeMillis ?? -Infinity;
-    if (rejected.cause === "out-of-bounds") {
-      if (groups.length === 1) outOfBoundsMillis = Math.max(outOfBoundsMillis, lastMillis);
-      if (lastMillis <= outOfBoundsMillis) return false;
-    }
     if (groups.length <= 1 || rejected.scope === "tenant") return false;
     let rest: readonly Group[] | undefined = groups;
     if (maySplit(rejected, failures)) failures += 1;
-    else if (!isRepeated || rejected.cause !== "out-of-order")
-      rest = await tryOne(groups, rejected);
+    else if (!isRepeated || rejected.cause !== "out-of-order") rest = await tryOne(groups);
     else if (!hasSeriesTwice(groups) && (await send(groups.at(-1) ?? [])) !== undefined) {
       count(samplesIn(groups), rejected);
       return true;

@@ -1,18 +1,17 @@
 import { onAbort, redactUrl } from "@quorate/platform";
 import { type Flush, passThroughWindow } from "../model/flush.ts";
 import {
-  compressedBody,
   decodeQueued,
   plainBody,
   plainSizeOf,
   type QueuedRequest,
-  samplesOf,
 } from "../model/queued-request.ts";
+import { Outgoing } from "./outgoing.ts";
 import { checkReceiver, isMeantFor, type Receiver, receiverName, shownName } from "./receiver.ts";
 import { searchRejected, splitsPerSearch } from "./rejection-search.ts";
-import { encodePoints, isSample, metadataOf, type Point, pointsOf } from "./request-points.ts";
+import { encodePoints, isSample, metadataOf, type Point } from "./request-points.ts";
 import {
-  type Outgoing,
+  type Delivery,
   type ReceiverHealth,
   RequestSender,
   type RequestSenderDependencies,
@@ -21,7 +20,6 @@ import { SizeLimit, splitRequest } from "./request-size.ts";
 import { isRepetition, type RefusalCause, type Rejected } from "./response.ts";
 import { withTenantLabel } from "./tenant-label.ts";
 import { histogramsTag } from "../model/write-request.ts";
-import { toVersion2 } from "./write-request-2.ts";
 
 export type RemoteWriterDependencies = RequestSenderDependencies;
 
@@ -41,6 +39,8 @@ export interface SendResult {
 export interface RemoteWriterStatus extends SendResult, ReceiverHealth {
   /** The receiver's URL without credentials, followed by its name if it has one. */
   readonly url: string;
+  /** Problems that need attention although requests succeed. */
+  readonly warnings: readonly string[];
 }
 
 /** The state of one call of {@link RemoteWriter.send}. */
@@ -58,7 +58,9 @@ interface Sending {
 /**
  * Sends flushes to one receiver, skipping the requests that are meant for other receivers.
  *
- * Prometheus stores nothing of a request if it rejects one sample. After a change of leader, it rejects
+ * A request goes out as remote write 2.0 if it has something that 1.0 lacks; see `protocol-choice.ts`.
+ *
+ * Prometheus stores nothing of a 1.0 request if it rejects one sample. After a change of leader, it rejects
  * the samples that the previous leader had sent. So a rejected request is resent as remote write 2.0, of
  * which the receiver stores the valid samples. If the receiver does not support 2.0, the request is
  * resent in parts; see `rejection-search.ts`. A request that is too large is split until it fits; see
@@ -82,6 +84,8 @@ export class RemoteWriter {
    */
   readonly #repeatSplits = new Allowance(2_500, 600_000);
   readonly #warnings = new Allowance(1, 60_000);
+  /** Until this monotonic time, the status warns that custom buckets went out as remote write 1.0. */
+  #customBucketsMillis = -Infinity;
   /** The only tenant sent so far; undefined before the first request, and null once there were two. */
   #onlyTenant: string | null | undefined;
 
@@ -106,7 +110,10 @@ export class RemoteWriter {
   }
 
   get status(): RemoteWriterStatus {
-    return { ...this.#total.result(), url: shownName(this.#receiver), ...this.#sender.health };
+    const url = shownName(this.#receiver);
+    const isRecent = this.#dependencies.clock.monotonicMillis() < this.#customBucketsMillis;
+    const warnings = isRecent ? [`${customBucketsWarning}: ${url}`] : [];
+    return { ...this.#total.result(), url, warnings, ...this.#sender.health };
   }
 
   /**
@@ -140,7 +147,7 @@ export class RemoteWriter {
     };
     const work = async (): Promise<void> => {
       for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
-        await this.#deliver(this.#addressed(next), sending);
+        await this.#deliver(new Outgoing(this.#addressed(next), isRepeated), sending);
       }
     };
     try {
@@ -181,95 +188,80 @@ export class RemoteWriter {
     return request;
   }
 
-  async #deliver(request: QueuedRequest, sending: Sending): Promise<void> {
-    const { destination } = request;
-    const { signal } = sending;
+  async #deliver(outgoing: Outgoing, sending: Sending): Promise<void> {
+    const { request } = outgoing;
     const parts = this.#sizeLimit.partsFor(plainSizeOf(request));
-    if (parts > 1 && (await this.#deliverInParts(request, parts, sending))) return;
-    const isAhead = (point: Point): boolean =>
-      point.timeMillis > this.#dependencies.clock.wallMillis() + aheadMillis;
-    const isInFuture = (): boolean =>
-      sending.isPassThrough && pointsOf(plainBody(request)).some(isAhead);
-    const rejected = await this.#sender.send({ ...outgoing(request, sending), isInFuture }, signal);
-    if (rejected === undefined || rejected.scope === "tenant") {
-      return this.#count(sending, samplesOf(request), rejected);
+    if (parts > 1 && (await this.#deliverInParts(outgoing, parts, sending))) return;
+    const delivery = await this.#sender.send(outgoing, sending.signal);
+    const { rejected } = delivery;
+    if (rejected === undefined || rejected.scope === "tenant" || rejected.counts !== undefined)
+      return await this.#finish(outgoing, delivery, sending);
+    if (rejected.scope === "size") return await this.#shrink(outgoing, rejected, sending);
+    const { points } = outgoing;
+    if (outgoing.samples > 1 && sending.mayTryVersion2 && delivery.protocol === "1.0") {
+      const second = await this.#sender.sendVersion2(outgoing, sending.signal);
+      if (second !== undefined) return await this.#finish(outgoing, second, sending);
+      sending.mayTryVersion2 = false;
     }
-    if (rejected.scope === "size") return await this.#shrink(request, rejected, sending);
-    const body = plainBody(request);
-    const points = pointsOf(body);
-    const metadata = metadataOf(body);
+    const metadata = metadataOf(plainBody(request));
     if (metadata.length > 0 && points.length > 0)
-      await this.#deliver({ destination, body: metadata }, sending);
-    const isLeftOut = rejected.scope === "future" ? isAhead : isHistogram;
-    const others =
-      rejected.scope === undefined ? points : points.filter((each) => !isLeftOut(each));
-    if (others.length === points.length)
-      return await this.#rescue(request, points, rejected, sending);
-    this.#count(sending, points.filter(isSample).length - others.filter(isSample).length, rejected);
-    if (others.length > 0)
-      await this.#deliver({ destination, body: encodePoints(others) }, sending);
+      await this.#deliver(outgoing.with(metadata), sending);
+    const kinds = byKind(points);
+    if (kinds.length < 2) return await this.#search(outgoing, rejected, sending);
+    for (const part of kinds) await this.#deliver(outgoing.with(encodePoints(part)), sending);
+  }
+
+  /** Counts a request that needs no search, and sends what its protocol could not carry. */
+  async #finish(outgoing: Outgoing, delivery: Delivery, sending: Sending): Promise<void> {
+    const { protocol, rejected } = delivery;
+    this.#count(sending, outgoing.samples, rejected);
+    if (protocol === "1.0") {
+      if (rejected === undefined && outgoing.extras.hasCustomBuckets === true)
+        this.#warnOfCustomBuckets();
+    } else if (outgoing.version2.rest.length > 0 && this.#receiver.protocol !== "2.0")
+      await this.#sender.sendRest(outgoing, sending.signal);
   }
 
   /** Splits a request and sends the parts. @returns False, with nothing sent, if it cannot be split. */
-  async #deliverInParts(request: QueuedRequest, count: number, sending: Sending): Promise<boolean> {
-    const { destination } = request;
-    const parts = splitRequest(plainBody(request), count);
+  async #deliverInParts(outgoing: Outgoing, count: number, sending: Sending): Promise<boolean> {
+    const parts = splitRequest(plainBody(outgoing.request), count);
     if (parts.length < 2) return false;
-    for (const body of parts) await this.#deliver({ destination, body }, sending);
+    for (const body of parts) await this.#deliver(outgoing.with(body), sending);
     return true;
   }
 
   /** Resends in halves a request that the receiver rejected as too large. */
-  async #shrink(request: QueuedRequest, rejected: Rejected, sending: Sending): Promise<void> {
-    const sizeBytes = plainSizeOf(request);
+  async #shrink(outgoing: Outgoing, rejected: Rejected, sending: Sending): Promise<void> {
+    const sizeBytes = plainSizeOf(outgoing.request);
     if (sending.smallRejections < smallRejectionsMax) {
       this.#sizeLimit.lower(sizeBytes);
-      if (await this.#deliverInParts(request, 2, sending)) return;
+      if (await this.#deliverInParts(outgoing, 2, sending)) return;
     }
     if (sizeBytes < smallBytes) sending.smallRejections += 1;
     this.#sizeLimit.forget();
-    this.#count(sending, samplesOf(request), rejected);
+    this.#count(sending, outgoing.samples, rejected);
   }
 
-  /** Delivers the valid samples of a rejected request: by remote write 2.0, or else by splitting it. */
-  async #rescue(
-    { destination }: QueuedRequest,
-    points: readonly Point[],
-    rejection: Rejected,
-    sending: Sending,
-  ): Promise<void> {
-    const { signal } = sending;
+  /** Delivers the valid samples of a rejected request by splitting it. */
+  async #search(outgoing: Outgoing, rejection: Rejected, sending: Sending): Promise<void> {
     const { clock } = this.#dependencies;
-    const samples = points.filter(isSample).length;
-    if (samples > 1 && sending.mayTryVersion2) {
-      const body = toVersion2(encodePoints(points));
-      const causes = await this.#sender.sendVersion2(
-        outgoing({ destination, body }, sending),
-        samples,
-        signal,
-      );
-      if (causes !== undefined) {
-        this.#add(sending, samples, causes);
-        if (causes.size > 0) this.#warn(rejection, sending);
-        return;
-      }
-      sending.mayTryVersion2 = false;
-    }
+    const { points, samples } = outgoing;
     const isPaused = (): boolean => clock.monotonicMillis() < this.#searchAgainMillis;
     const saved = await searchRejected(points, rejection, {
-      send: (part) =>
-        this.#sender.send(
-          outgoing({ destination, body: encodePoints(part) }, sending),
-          signal,
-          true,
-        ),
+      send: async (part) => {
+        const each = outgoing.with(encodePoints(part));
+        const { rejected } = await this.#sender.send(each, sending.signal, true);
+        // The search counts whole parts.
+        return rejected && { ...rejected, counts: undefined };
+      },
       isRepeated: sending.isRepeated,
       count: (count, rejected) => this.#count(sending, count, rejected),
-      maySplit: ({ cause }, failures) => {
+      maySplit: ({ cause, scope }, failures) => {
         const nowMillis = clock.monotonicMillis();
-        // For an unknown cause, allow one split less: the search tries single samples instead.
+        if (scope === "histograms" && points.some(isHistogram)) return false;
+        // The last split is left out: the search tries single samples instead.
         if (cause === "other") return !isPaused() && failures < splitsPerSearch - 1;
-        if (failures < splitsPerSearch) return true;
+        if (failures < splitsPerSearch - 1) return true;
         return sending.isRepeated && (!sending.isPassThrough || this.#repeatSplits.take(nowMillis));
       },
     });
@@ -278,7 +270,8 @@ export class RemoteWriter {
   }
 
   #count(sending: Sending, samples: number, rejected: Rejected | undefined): void {
-    const causes = new Map(rejected === undefined ? [] : [[rejected.cause, samples]]);
+    const causes =
+      rejected?.counts ?? new Map(rejected === undefined ? [] : [[rejected.cause, samples]]);
     this.#add(sending, samples, causes);
     if (rejected !== undefined) this.#warn(rejected, sending);
     else if (samples > 0) {
@@ -289,6 +282,14 @@ export class RemoteWriter {
 
   #add(sending: Sending, samples: number, causes: ReadonlyMap<RefusalCause, number>): void {
     for (const each of [sending.tally, this.#total]) each.add(samples, causes, sending.isRepeated);
+  }
+
+  #warnOfCustomBuckets(): void {
+    const { clock, logger } = this.#dependencies;
+    const nowMillis = clock.monotonicMillis();
+    if (nowMillis >= this.#customBucketsMillis)
+      logger.warn(customBucketsWarning, { url: shownName(this.#receiver) });
+    this.#customBucketsMillis = nowMillis + warningMillis;
   }
 
   #warn({ cause, reason }: Rejected, { isRepeated }: Sending): void {
@@ -303,16 +304,21 @@ export class RemoteWriter {
   }
 }
 
-function outgoing(request: QueuedRequest, { isRepeated }: Sending): Outgoing {
-  return { tenant: request.destination.tenant, body: compressedBody(request), isRepeated };
+/** Separates the series with native histograms from the others, since a receiver may lack only those. */
+function byKind(points: readonly Point[]): readonly (readonly Point[])[] {
+  const keys = new Set(points.filter(isHistogram).map(({ key }) => key));
+  const parts = [false, true].map((has) => points.filter(({ key }) => keys.has(key) === has));
+  return parts.filter((part) => part.some(isSample)).length < 2 ? [points] : parts;
 }
 
 function isHistogram({ tag }: Point): boolean {
   return tag === histogramsTag;
 }
 
-/** A pass-through sample rejected as too new is retried, unless it is this far ahead of our own clock. */
-const aheadMillis = 60_000;
+const customBucketsWarning =
+  "Histograms with custom buckets go to a receiver by remote write 1.0, and it may discard or misread them without an error. Upgrade it, or send classic histograms";
+/** How long the status keeps a warning after its last occasion. */
+const warningMillis = 600_000;
 
 const searchPauseMillis = 60_000;
 /**

@@ -8,15 +8,17 @@ import {
   systemReason,
   type Timers,
 } from "@quorate/platform";
+import type { Outgoing } from "./outgoing.ts";
+import { type Protocol, ProtocolChoice } from "./protocol-choice.ts";
 import { type Receiver, tenantHeader } from "./receiver.ts";
-import { ReceiverConnection } from "./receiver-connection.ts";
+import { ReceiverConnection, type ReceiverResponse } from "./receiver-connection.ts";
 import {
   classifyResponse,
-  countRejected,
   isRepetition,
   type Outcome,
-  type RefusalCause,
+  partialOutcome,
   type Rejected,
+  writtenOf,
 } from "./response.ts";
 
 export interface RequestSenderDependencies {
@@ -39,23 +41,20 @@ export interface ReceiverHealth {
   readonly isFailing: boolean;
   /** The wall time at which a request was last accepted. */
   readonly lastSuccessMillis: number | undefined;
+  /** The receiver's version of remote write; undefined as long as no request has been tried as 2.0. */
+  readonly protocol: Protocol | undefined;
   readonly lastError: { readonly atMillis: number; readonly reason: string } | undefined;
 }
 
-/** A request that is ready to be posted. */
-export interface Outgoing {
-  /** The value of `X-Scope-OrgID`; empty for no tenant. */
-  readonly tenant: string;
-  /** The body, compressed with Snappy. */
-  readonly body: Uint8Array;
-  /** Whether a previous leader may have sent these samples. Rejections as duplicates are then no error. */
-  readonly isRepeated?: boolean;
-  /**
-   * Whether the request has samples far ahead of our own clock. If the receiver finds those too new,
-   * they are given up, because retrying them would block all other samples.
-   */
-  readonly isInFuture?: () => boolean;
+/** How a request has ended. */
+export interface Delivery {
+  /** The version in which it was last sent. */
+  readonly protocol: Protocol;
+  /** Undefined if it was accepted. */
+  readonly rejected: Rejected | undefined;
 }
+
+type Attempt = readonly [Outcome, Protocol];
 
 /** Posts single requests to one receiver, and retries them with backoff. */
 export class RequestSender {
@@ -67,7 +66,11 @@ export class RequestSender {
     string,
     { readonly sinceMillis: number; readonly lastMillis: number }
   >();
-  #acceptedTenant: string | undefined;
+  readonly #protocol: ProtocolChoice;
+  /** The last request with samples that was accepted. */
+  #accepted: Outgoing | undefined;
+  /** The monotonic time at which a request last turned out to fail because of its own series. */
+  #badSeriesMillis = -Infinity;
   #retries = 0;
   #lastSuccessMillis: number | undefined;
   #lastError: ReceiverHealth["lastError"];
@@ -75,6 +78,7 @@ export class RequestSender {
   constructor(receiver: Receiver, dependencies: RequestSenderDependencies) {
     this.#url = redactUrl(receiver.url);
     this.#dependencies = dependencies;
+    this.#protocol = new ProtocolChoice(receiver, dependencies.clock);
     this.#connection = new ReceiverConnection(receiver, dependencies.clock, dependencies.timers);
   }
 
@@ -84,40 +88,39 @@ export class RequestSender {
       retries: this.#retries,
       isFailing: this.#failing.size > 0,
       lastSuccessMillis: this.#lastSuccessMillis,
+      protocol: this.#protocol.current,
       lastError: this.#lastError,
     };
   }
 
   /**
-   * Posts a remote-write 1.0 request, and retries until it is accepted or rejected for good.
+   * Posts a request, and retries until it is accepted or rejected for good.
    *
-   * @param hasSucceeded - Whether the receiver is known to accept requests of this tenant.
-   * @returns The rejection, or undefined if the request was accepted.
+   * @param isPart - Whether it is part of a rejected request, so that the receiver is known to work.
    * @throws The signal's reason when it aborts.
    */
-  async send(
-    request: Outgoing,
-    signal: AbortSignal,
-    hasSucceeded: boolean = false,
-  ): Promise<Rejected | undefined> {
-    const { tenant } = request;
-    const { random, timers } = this.#dependencies;
+  async send(request: Outgoing, signal: AbortSignal, isPart: boolean = false): Promise<Delivery> {
+    const { random, timers, clock } = this.#dependencies;
+    const beganMillis = clock.monotonicMillis();
     for (let attempt = 0; ; attempt += 1) {
-      let outcome = await this.#attempt(request, attempt, signal);
-      if (outcome.kind === "rejected" && outcome.cause === "other" && !hasSucceeded) {
-        // An empty request shows whether the receiver rejects these samples or every request.
-        const empty = await this.#probe(tenant, signal);
-        if (empty.kind === "rejected") outcome = { ...outcome, kind: "misconfigured" };
-        else if (empty.kind !== "accepted") outcome = empty;
-      }
-      if (outcome.kind === "failed" && outcome.isInFuture && request.isInFuture?.() === true) {
-        outcome = { ...outcome, kind: "rejected", cause: "out-of-bounds", scope: "future" };
+      const [first, protocol] = await this.#attempt(request, attempt, signal, !isPart);
+      let outcome = first;
+      if (outcome.kind === "rejected") {
+        if (this.#isClockBehind(request, outcome)) {
+          const reason = `${outcome.reason}; its clock is ten minutes or more behind`;
+          outcome = { kind: "failed", status: undefined, reason, waitMillis: 0 };
+        } else if (!isPart && outcome.cause === "other" && storedOf(request, outcome) === 0)
+          outcome = await this.#unlessAllFail(request, outcome, signal);
+      } else if (outcome.kind !== "accepted") {
+        const failingMillis = clock.monotonicMillis() - beganMillis;
+        outcome = await this.#examine(request, outcome, failingMillis, signal);
       }
       this.#note(request, outcome);
-      if (outcome.kind === "accepted") return undefined;
-      if (outcome.kind === "rejected") return outcome;
-      if (await this.#isTenantRejected(tenant, outcome.status, signal)) {
-        return { ...outcome, kind: "rejected", cause: "other", scope: "tenant" };
+      if (outcome.kind === "accepted") return { protocol, rejected: undefined };
+      if (outcome.kind === "rejected") return { protocol, rejected: outcome };
+      if (await this.#isTenantRejected(request.tenant, outcome.status, signal)) {
+        const rejected = { ...outcome, kind: "rejected", cause: "other", scope: "tenant" } as const;
+        return { protocol, rejected };
       }
       this.#retries += 1;
       const atLeast = outcome.kind === "failed" ? outcome.waitMillis : 0;
@@ -131,29 +134,25 @@ export class RequestSender {
   }
 
   /**
-   * Posts a remote-write 2.0 request without retrying.
+   * Posts a rejected request once as remote write 2.0, of which a receiver stores the valid samples.
    *
-   * @returns The numbers of rejected samples by cause; undefined if the request failed or the receiver
-   *   does not support 2.0.
+   * @returns Undefined if the request failed or the receiver does not support 2.0.
    */
-  async sendVersion2(
-    { tenant, body, isRepeated = false }: Outgoing,
-    samples: number,
-    signal: AbortSignal,
-  ): Promise<ReadonlyMap<RefusalCause, number> | undefined> {
-    try {
-      const response = await this.#connection.post(body, headersOfVersion2, tenant, signal);
-      const rejected = countRejected(response, samples);
-      // Record real losses: the response to the 1.0 request named only its first cause, maybe a harmless
-      // repeat.
-      const lost = [...(rejected?.keys() ?? [])].filter((cause) => !isRepetition(cause));
-      if (isRepeated && lost.length > 0)
-        this.#noteError(tenant, `it rejects samples, by cause: ${lost.join(", ")}`);
-      return rejected;
-    } catch {
-      signal.throwIfAborted();
-      return undefined;
-    }
+  async sendVersion2(request: Outgoing, signal: AbortSignal): Promise<Delivery | undefined> {
+    if (!this.#protocol.mayTryVersion2) return undefined;
+    const [outcome, written] = await this.#attemptVersion2(request, 0, signal);
+    if (written === undefined) return undefined;
+    this.#note(request, outcome);
+    return { protocol: "2.0", rejected: outcome.kind === "rejected" ? outcome : undefined };
+  }
+
+  /**
+   * Posts as 1.0 the exemplars and metadata that a 2.0 request could not carry. There is no retry,
+   * because the receiver may accept only 2.0, and samples must not wait for them.
+   */
+  async sendRest(request: Outgoing, signal: AbortSignal): Promise<void> {
+    const { version1, tenant } = request.with(request.version2.rest);
+    await this.#post(version1, requestHeaders, tenant, 0, signal);
   }
 
   close(): void {
@@ -176,7 +175,7 @@ export class RequestSender {
     const isLimited = status === 429;
     if (status === undefined || failingMillis < (isLimited ? limitedMillis : patienceMillis))
       return false;
-    const known = new Set([this.#acceptedTenant ?? tenant, ...(tenants?.() ?? [])]);
+    const known = new Set([this.#accepted?.tenant ?? tenant, ...(tenants?.() ?? [])]);
     const others = [...known].filter((each) => !this.#failing.has(each));
     if (others.length === 0) return false;
     // Probe a different tenant at each retry, since several of them may be rejected.
@@ -186,42 +185,167 @@ export class RequestSender {
     return isLimited || (await this.#probe(tenant, signal)).kind !== "accepted";
   }
 
-  #probe(tenant: string, signal: AbortSignal): Promise<Outcome> {
-    return this.#attempt({ tenant, body: emptyBody }, 0, signal);
+  /**
+   * Whether samples that are on time by our clock lie too far ahead of the receiver's. It will accept
+   * them later. Text and `Date` must agree on that, because the header may be a proxy's.
+   */
+  #isClockBehind(request: Outgoing, { cause, receiverMillis = NaN }: Rejected): boolean {
+    const latestMillis = this.#dependencies.clock.wallMillis() + skewMillis;
+    const limitMillis = receiverMillis + aheadMillis;
+    if (cause !== "out-of-bounds" || !(limitMillis < latestMillis)) return false;
+    return request.points.some(
+      ({ timeMillis }) => timeMillis > limitMillis && timeMillis <= latestMillis,
+    );
   }
 
-  async #attempt(
-    { tenant, body }: Outgoing,
-    attempt: number,
+  /** Returns the rejection, unless the receiver accepts no other request either. Then the samples wait. */
+  async #unlessAllFail(
+    request: Outgoing,
+    rejected: Rejected,
     signal: AbortSignal,
   ): Promise<Outcome> {
+    const empty = await this.#probe(request.tenant, signal);
+    // Some receivers take an empty request for a mistake.
+    if (empty.kind === "accepted" || (await this.#acceptsOthers(request, signal))) return rejected;
+    return empty.kind === "rejected" ? { ...rejected, kind: "misconfigured" } : empty;
+  }
+
+  /**
+   * Finds out whether a failure lies with the request's own series, as when a receiver responds with 500
+   * to a histogram, or a firewall with 403 to a label. That would block all other series for ever.
+   *
+   * @returns A rejection if so, and otherwise the outcome to go by.
+   */
+  async #examine(
+    request: Outgoing,
+    failure: Exclude<Outcome, Rejected | { kind: "accepted" }>,
+    failingMillis: number,
+    signal: AbortSignal,
+  ): Promise<Outcome> {
+    const { clock } = this.#dependencies;
+    const { status = 0, reason } = failure;
+    const acceptsEmpty = async (): Promise<boolean> =>
+      (await this.#probe(request.tenant, signal)).kind === "accepted";
+    if (failure.kind === "failed" && failure.suspected !== undefined)
+      return (await acceptsEmpty()) ? failure.suspected : failure;
+    // All other statuses of failures speak of the receiver or the path to it.
+    if (failure.kind === "failed" ? status !== 500 : status < 400) return failure;
+    const isExpected = clock.monotonicMillis() - this.#badSeriesMillis < badSeriesMillis;
+    if (failingMillis < patienceMillis && !isExpected) return failure;
+    // An empty request is weak evidence: Mimir accepts one while its ingesters are down.
+    const hasNoOther = this.#accepted === undefined && request.oneSeries(0) === undefined;
+    const works = hasNoOther
+      ? failingMillis >= limitedMillis && (await acceptsEmpty())
+      : await this.#acceptsOthers(request, signal);
+    if (!works) return failure;
+    // The request goes last, in case the receiver has only just recovered.
+    const [again] = await this.#attempt(request, 0, signal, false);
+    if (again.kind !== failure.kind || again.status !== status) return again;
+    this.#badSeriesMillis = clock.monotonicMillis();
+    return { kind: "rejected", cause: "other", status, reason };
+  }
+
+  /** Whether the receiver accepts one sample: one that it has accepted before, or one of the request. */
+  async #acceptsOthers(request: Outgoing, signal: AbortSignal): Promise<boolean> {
+    const known = this.#accepted?.tenant === request.tenant ? this.#accepted.newest() : undefined;
+    for (const sample of [known, request.oneSeries(this.#retries)]) {
+      if (sample === undefined) continue;
+      const [{ kind }] = await this.#attempt(sample, 0, signal, false);
+      if (kind === "accepted") return true;
+    }
+    return false;
+  }
+
+  async #probe(tenant: string, signal: AbortSignal): Promise<Outcome> {
+    const headers = this.#protocol.forced === "2.0" ? headersOfVersion2 : requestHeaders;
+    const [outcome] = await this.#post(emptyBody, headers, tenant, 0, signal);
+    return outcome;
+  }
+
+  /** Posts a request as 2.0 if it gains by that, and as 1.0 unless that has delivered it. */
+  async #attempt(
+    request: Outgoing,
+    attempt: number,
+    signal: AbortSignal,
+    wantsExtras: boolean,
+  ): Promise<Attempt> {
+    const protocol = this.#protocol;
+    if (protocol.forced === "2.0") {
+      const [outcome, written] = await this.#attemptVersion2(request, attempt, signal);
+      const isIgnored = outcome.kind === "accepted" && written === undefined && request.samples > 0;
+      const ignored = { kind: "misconfigured", status: undefined, reason: notVersion2 } as const;
+      return [isIgnored ? ignored : outcome, "2.0"];
+    }
+    let hasFailed = false;
+    if (wantsExtras && Object.keys(request.extras).length > 0 && protocol.mayTryVersion2) {
+      const [outcome, written] = await this.#attemptVersion2(request, attempt, signal);
+      if ((written ?? 0) > 0) return [outcome, "2.0"];
+      const isPatient = protocol.current === "2.0" && attempt < version2Attempts;
+      if (outcome.kind === "failed" && (isPatient || outcome.status === 429))
+        return [outcome, "2.0"];
+      hasFailed = true;
+    }
+    const { version1, tenant } = request;
+    const [outcome] = await this.#post(version1, requestHeaders, tenant, attempt, signal);
+    if (hasFailed && outcome.kind === "accepted") protocol.note("1.0");
+    return [outcome, "1.0"];
+  }
+
+  /** @returns The outcome, and how many samples were stored if the receiver has understood the request. */
+  async #attemptVersion2(
+    request: Outgoing,
+    attempt: number,
+    signal: AbortSignal,
+  ): Promise<readonly [Outcome, written: number | undefined]> {
+    const { version2, tenant } = request;
+    const [outcome, response] = await this.#post(
+      version2.body,
+      headersOfVersion2,
+      tenant,
+      attempt,
+      signal,
+    );
+    if (response === undefined) return [outcome, undefined];
+    const written = writtenOf(response);
+    if ((outcome.kind === "accepted" && (written ?? 0) === 0) || response.status === 415) {
+      this.#protocol.note("1.0");
+      if (this.#protocol.forced === undefined) return [outcome, undefined];
+    }
+    if (written === undefined) return [outcome, undefined];
+    if (written > 0) this.#protocol.note("2.0");
+    return [partialOutcome(response, request.samples - written), written];
+  }
+
+  async #post(
+    body: Uint8Array,
+    headers: Readonly<Record<string, string>>,
+    tenant: string,
+    attempt: number,
+    signal: AbortSignal,
+  ): Promise<readonly [Outcome, ReceiverResponse?]> {
     signal.throwIfAborted();
-    const headers =
-      attempt === 0 ? requestHeaders : { ...requestHeaders, "retry-attempt": `${attempt}` };
+    const all = attempt === 0 ? headers : { ...headers, "retry-attempt": `${attempt}` };
     try {
-      const response = await this.#connection.post(body, headers, tenant, signal);
-      return classifyResponse(response, this.#dependencies.clock.wallMillis());
+      const response = await this.#connection.post(body, all, tenant, signal);
+      return [classifyResponse(response, this.#dependencies.clock.wallMillis()), response];
     } catch (error) {
       signal.throwIfAborted();
-      return {
-        kind: "failed",
-        status: undefined,
-        reason: reasonOf(error),
-        waitMillis: 0,
-        isInFuture: false,
-      };
+      return [{ kind: "failed", status: undefined, reason: reasonOf(error), waitMillis: 0 }];
     }
   }
 
-  #note({ tenant, isRepeated = false }: Outgoing, outcome: Outcome): void {
+  #note(request: Outgoing, outcome: Outcome): void {
+    const { tenant, isRepeated } = request;
     const { clock, logger } = this.#dependencies;
     const fields = { url: this.#url, ...(tenant !== "" && { tenant }) };
     if (outcome.kind === "accepted") {
       this.#lastSuccessMillis = clock.wallMillis();
-      this.#acceptedTenant = tenant;
+      if (request.samples > 0) this.#accepted = request;
     } else if (!(isRepeated && outcome.kind === "rejected" && isRepetition(outcome.cause))) {
       this.#noteError(tenant, outcome.reason);
     }
+    if (outcome.kind === "rejected" && storedOf(request, outcome) > 0)
+      this.#lastSuccessMillis = clock.wallMillis();
     if (outcome.kind === "accepted" || outcome.kind === "rejected") {
       if (this.#failing.delete(tenant)) logger.info("The receiver accepts results again", fields);
       return;
@@ -250,6 +374,11 @@ export class RequestSender {
   }
 }
 
+/** How many samples of a rejected request the receiver has stored all the same. */
+function storedOf({ samples }: Outgoing, { counts }: Rejected): number {
+  return counts === undefined ? 0 : [...counts.values()].reduce((left, n) => left - n, samples);
+}
+
 function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   // If a host has several addresses, Node throws an `AggregateError` that has a code but no message.
@@ -270,13 +399,24 @@ const headersOfVersion2 = {
   "x-prometheus-remote-write-version": "2.0.0",
 };
 
+const notVersion2 =
+  'it does not confirm remote write 2.0 with the -Written headers; set its protocol to "auto"';
+/** The attempts with 2.0 alone, before a receiver that spoke it and now fails also gets 1.0. */
+const version2Attempts = 3;
+/** Prometheus and Mimir reject samples ten minutes ahead. This is a bit less, as `Date` is inexact. */
+const aheadMillis = 590_000;
+/** How far a sender's clock may be ahead of ours, for its samples to be worth waiting for. */
+const skewMillis = 60_000;
+/** After a series has made requests fail, further failures are examined at once for this long. */
+const badSeriesMillis = 600_000;
+
 /** An empty request, compressed with Snappy. */
 const emptyBody = Uint8Array.of(0);
 /** The range of the backoff between retries. */
 const delays = { firstMillis: 100, lastMillis: 10_000 };
 /** The backoff for a misconfigured receiver, which fails until somebody changes a setting. */
 const slowDelays = { firstMillis: 5_000, lastMillis: 60_000 };
-/** How long a failing tenant may block the others: after errors, and (`limitedMillis`) after 429s. */
+/** How long a failing tenant or series may block the others: after errors, and (`limitedMillis`) after 429s. */
 const patienceMillis = 60_000;
 const limitedMillis = 300_000;
 /** A tenant no longer counts as failing after this long without an attempt. It exceeds every backoff. */

@@ -1,3 +1,8 @@
+/**
+ * Interprets a receiver's responses. The status and the headers decide what happens to a request. The
+ * text may quote any label, so it only names the cause in statistics, and suggests which experiment to
+ * make first.
+ */
 import { redactUrl } from "@quorate/platform";
 import type { ReceiverResponse } from "./receiver-connection.ts";
 
@@ -25,10 +30,17 @@ export interface Rejected extends Problem {
   readonly kind: "rejected";
   readonly cause: RefusalCause;
   /**
-   * Which samples are rejected, if that is known: the native histograms, those from the future, or all
-   * of this tenant. `size` means that the request is too large, and its samples may be fine.
+   * `tenant`: all samples of this tenant are rejected. `size`: the request seems too large, and its
+   * samples may be fine. `histograms`: the receiver seems to accept no native histograms.
    */
-  readonly scope?: "histograms" | "future" | "tenant" | "size";
+  readonly scope?: "histograms" | "tenant" | "size";
+  /**
+   * The numbers of rejected samples by cause, if the receiver has stored the others, as remote write 2.0
+   * allows.
+   */
+  readonly counts?: ReadonlyMap<RefusalCause, number> | undefined;
+  /** The time of the receiver's clock, from the header `Date`. */
+  readonly receiverMillis?: number;
 }
 
 /** The meaning of a receiver's response. */
@@ -39,7 +51,8 @@ export type Outcome =
   | (Problem & {
       readonly kind: "failed";
       readonly waitMillis: number;
-      readonly isInFuture: boolean;
+      /** The rejection that the text describes, although the status asks for a retry. */
+      readonly suspected?: Rejected | undefined;
     })
   /** The receiver will accept no request until somebody changes a setting. */
   | (Problem & { readonly kind: "misconfigured" });
@@ -50,7 +63,7 @@ interface Problem {
   readonly reason: string;
 }
 
-/** Classifies a response by its status and text. `wallMillis` is needed if `Retry-After` is a date. */
+/** Classifies a response by its status. `wallMillis` is needed if `Retry-After` is a date. */
 export function classifyResponse(
   { status, headers, text }: ReceiverResponse,
   wallMillis: number,
@@ -58,24 +71,18 @@ export function classifyResponse(
   if (status >= 200 && status < 300) return { kind: "accepted" };
   const shown = text.length > 300 ? `${text.slice(0, 300)} ...` : text;
   const reason = `it responds with ${status}${shown === "" ? "" : `: ${shown}`}`;
-  const waitMillis = retryAfterMillis(headers["retry-after"], wallMillis);
-  if (isInFuture(text)) return { kind: "failed", status, reason, waitMillis, isInFuture: true };
-  // Some versions of Prometheus respond with 500 to a sample that is too old.
-  if (status <= 500) {
-    if (/native histograms are disabled/i.test(text)) {
-      return { kind: "rejected", status, cause: "other", reason, scope: "histograms" };
-    }
-    const cause = causeIn(text);
-    if (cause !== undefined) return { kind: "rejected", status, cause, reason };
-  }
-  if (status === 413 || (status >= 400 && status !== 429 && tooLarge.test(text))) {
-    return { kind: "rejected", status, cause: "other", reason, scope: "size" };
-  }
+  const receiverMillis = Date.parse(headers.date ?? "");
+  const rejected = { kind: "rejected", status, cause: "other", reason, receiverMillis } as const;
+  if (status === 413) return { ...rejected, scope: "size" };
+  const described = rejectionIn(withoutLabels(text));
+  if (status === 400 || status === 409 || status === 422) return { ...rejected, ...described };
   if (status >= 500 || status === 429 || status === 408) {
-    return { kind: "failed", status, reason, waitMillis, isInFuture: false };
-  }
-  if (status === 400 || status === 409 || status === 422) {
-    return { kind: "rejected", status, cause: "other", reason };
+    // Prometheus 2 responds with 500 to some samples that it will never accept, and gRPC backends with
+    // any 5xx to a request that is too large.
+    const isSuspect = status === 500 || (status > 500 && described?.scope === "size");
+    const suspected = isSuspect && described ? { ...rejected, ...described } : undefined;
+    const waitMillis = retryAfterMillis(headers["retry-after"], wallMillis);
+    return { kind: "failed", status, reason, waitMillis, suspected };
   }
   const { location } = headers;
   return {
@@ -86,35 +93,52 @@ export function classifyResponse(
 }
 
 /**
- * Counts the rejected samples in the response to a remote-write 2.0 request.
- *
- * @param samples - The number of samples that were sent.
- * @returns The counts by cause. Undefined if the receiver does not support 2.0, or if some of the
- *   samples may be accepted later.
+ * The number of samples and histograms that a receiver has stored of a remote-write 2.0 request;
+ * undefined if the response does not say so.
  */
-export function countRejected(
-  { status, headers, text }: ReceiverResponse,
-  samples: number,
-): ReadonlyMap<RefusalCause, number> | undefined {
-  const written = headers["x-prometheus-remote-write-samples-written"];
-  const histograms = headers["x-prometheus-remote-write-histograms-written"] ?? 0;
+export function writtenOf({ status, headers }: ReceiverResponse): number | undefined {
+  const counts = ["samples", "histograms", "exemplars"].map(
+    (kind) => headers[`x-prometheus-remote-write-${kind}-written`],
+  );
   const isRead = (status >= 200 && status < 300) || status === 400;
-  if (!isRead || typeof written !== "string" || isInFuture(text)) return undefined;
-  const rejected = new Map<RefusalCause, number>();
-  let left = samples - Number(written) - Number(histograms);
-  if (!Number.isInteger(left) || left > samples) return undefined;
-  // The response has one line for each rejected sample, and perhaps a few other lines.
-  for (const line of text.split("\n", samples + 100)) {
-    const cause = causeIn(line);
-    if (cause === undefined || left <= 0) continue;
-    rejected.set(cause, (rejected.get(cause) ?? 0) + 1);
-    left -= 1;
-  }
-  return left > 0 ? rejected.set("other", left) : rejected;
+  if (!isRead || counts.every((count) => count === undefined)) return undefined;
+  const written = Number(counts[0] ?? 0) + Number(counts[1] ?? 0);
+  return Number.isInteger(written) && written >= 0 ? written : undefined;
 }
 
-function isInFuture(text: string): boolean {
-  return /in the future|too.far.in.future/i.test(text);
+/** The outcome of a remote-write 2.0 request of which `missing` samples were not stored. */
+export function partialOutcome(response: ReceiverResponse, missing: number): Outcome {
+  if (missing <= 0) return { kind: "accepted" };
+  const counts = new Map<RefusalCause, number>();
+  let left = missing;
+  // The response has one line for each rejected sample, and perhaps a few other lines.
+  for (const line of response.text.split("\n", missing + 100)) {
+    const cause = causeIn(withoutLabels(line));
+    if (cause === undefined || left <= 0) continue;
+    counts.set(cause, (counts.get(cause) ?? 0) + 1);
+    left -= 1;
+  }
+  if (left > 0) counts.set("other", left);
+  // A real loss is reported before a harmless repeat.
+  const found = [...counts.keys()];
+  const cause = found.find((each) => !isRepetition(each)) ?? found[0] ?? "other";
+  const outcome = classifyResponse(response, 0);
+  if (outcome.kind === "rejected") return { ...outcome, cause, counts };
+  const { status } = response;
+  const reason = `it responds with ${status}, but has not stored ${missing} of the samples`;
+  return { kind: "rejected", status, reason, cause, counts };
+}
+
+/** Removes quoted series from a text, since their labels may have any words. */
+function withoutLabels(text: string): string {
+  return text.slice(0, 4096).replace(/\{("[^"]*"[,=]|\w+=).*/g, "");
+}
+
+function rejectionIn(text: string): Pick<Rejected, "cause" | "scope"> | undefined {
+  if (/native histograms are disabled/i.test(text)) return { cause: "other", scope: "histograms" };
+  const cause = causeIn(text);
+  if (cause !== undefined) return { cause };
+  return tooLarge.test(text) ? { cause: "other", scope: "size" } : undefined;
 }
 
 function causeIn(text: string): RefusalCause | undefined {
@@ -123,12 +147,11 @@ function causeIn(text: string): RefusalCause | undefined {
 
 /** Patterns for the error messages of Prometheus, Thanos and Mimir, with the cause that each indicates. */
 const causes: readonly (readonly [RefusalCause, RegExp])[] = [
-  ["duplicate", /duplicate sample|sample-duplicate|duplicate.timestamp/i],
-  ["out-of-order", /out.of.order/i],
-  ["out-of-bounds", /out of bounds/i],
-  ["too-old", /too.old/i],
-  // Prometheus 2 responds with 500 even to a histogram that it will never accept, so match the text.
-  ["other", /native histograms are disabled|histogram's observation count|histogram has a /i],
+  ["duplicate", /duplicate sample|sample-duplicate|duplicate[ -]timestamp/i],
+  ["out-of-order", /out[ -]of[ -]order/i],
+  ["out-of-bounds", /out of bounds|too[ -]far[ -]in[ -](the )?future/i],
+  ["too-old", /too[ -]old/i],
+  ["other", /histogram's observation count|histogram has a /i],
 ];
 
 /** Matches "request too large" as worded by nginx, Thanos, Mimir, VictoriaMetrics and gRPC backends (5xx). */

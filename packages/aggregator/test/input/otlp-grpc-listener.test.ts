@@ -73,9 +73,19 @@ async function call(address: string, bytes: Uint8Array, headers = {}): Promise<s
   const send = (request: Uint8Array): Buffer => Buffer.from(request);
   return new Promise<string>((resolve) =>
     client.makeUnaryRequest(path, send, decode, bytes, metadata, (error, response = "") =>
-      resolve(error === null ? response : `${status[error.code]} ${error.details}`),
+      resolve(
+        error === null
+          ? response
+          : `${status[error.code]} ${error.details}${retryOf(error.metadata)}`,
+      ),
     ),
   ).finally(() => client.close());
+}
+
+/** Describes the `RetryInfo` among the details of an error, if it asks for one second. */
+function retryOf(metadata: Metadata): string {
+  const [details = ""] = metadata.get("grpc-status-details-bin");
+  return details.includes("/google.rpc.RetryInfo\x12\x04\x0a\x02\x08\x01") ? ", retry in 1 s" : "";
 }
 
 test("the SDK's exporter delivers its metrics, with its tenant", async (context) => {
@@ -128,7 +138,7 @@ test("a response reports rejected data points, and whether to retry", async (con
   const { state, address } = await listen(context);
   const none = new Uint8Array();
   state.failures = 1;
-  assert.equal(await call(address, none), "UNAVAILABLE Not ready");
+  assert.equal(await call(address, none), "UNAVAILABLE Not ready, retry in 1 s");
   assert.equal(await call(address, none), "");
   assert.equal(await call(address, none, { authorization: "no" }), "UNAUTHENTICATED Who is it?");
   const tenant = { "x-scope-orgid": "a|b" };

@@ -51,7 +51,7 @@ test("native histograms and floats survive encoding in remote write 1.0 and 2.0"
       const { requests, samples } = builder.finish();
       const [request = new Uint8Array()] = requests;
       assert.deepEqual(read("prometheus-1", request), rows);
-      assert.deepEqual(read("prometheus-2", toVersion2(request)), rows);
+      assert.deepEqual(read("prometheus-2", toVersion2(request).body), rows);
       assert.deepEqual([samples, countSamples(request)], [rows.length, rows.length]);
       const parts = pointsOf(request).map((point) => encodePoints([point]));
       assert.deepEqual(
@@ -62,16 +62,15 @@ test("native histograms and floats survive encoding in remote write 1.0 and 2.0"
   );
 });
 
-test("remote write 2.0 encodes an exemplar's labels as symbols, and omits metadata", () => {
+test("remote write 2.0 encodes an exemplar's labels as symbols", () => {
   const labels = [{ name: "a", value: "b" }];
   const exemplars = [{ labels: [{ name: "c", value: "a" }], timestamp: 5 }];
   const request = encodeRequest({
     timeseries: [{ labels, samples: [{}], exemplars }],
-    metadata: [{ help: "h" }],
   });
   const [symbols, series] = ["2200 220161 220162 220163", "2a0e 0a020102 1200 2206 0a020301 1805"];
   assert.equal(
-    Buffer.from(toVersion2(request)).toString("hex"),
+    Buffer.from(toVersion2(request).body).toString("hex"),
     `${symbols}${series}`.replaceAll(" ", ""),
   );
 });

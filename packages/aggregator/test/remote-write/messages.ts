@@ -22,7 +22,7 @@ const type = protobuf
     message Request { repeated Series timeseries = 1; repeated Metadata metadata = 3; }
     message Metadata { string help = 4; }
     message Label { string name = 1; string value = 2; }
-    message Sample { fixed64 bits = 1; int64 timestamp = 2; }
+    message Sample { fixed64 bits = 1; int64 timestamp = 2; int64 start = 3; }
     message Exemplar { repeated Label labels = 1; int64 timestamp = 3; }
     message Histogram { sint32 schema = 4; int64 timestamp = 15; repeated double custom_values = 16; }
     message Series {

@@ -36,7 +36,7 @@ describe("RemoteWriter", () => {
     assert.match(writer.status.lastError?.reason ?? "", /^it responds with 400: /);
     assert.equal(writer.status.isFailing, false);
 
-    // One sample shows that a timestamp is out of bounds, so the other series are not tried one by one.
+    // If all samples are out of bounds, the series are not tried one by one.
     receiver.requests = 0;
     receiver.minValidMillis = end + 1;
     const second = await writer.send(flushOf(end, values(5000)), never);
@@ -129,16 +129,78 @@ describe("RemoteWriter", () => {
     }
   });
 
-  test("pass-through samples from the future do not block the others", async () => {
-    const writer = new RemoteWriter({ url }, dependencies());
-    receiver.intercept = (_request, response) =>
-      receiver.requests === 1 &&
-      Boolean(response.writeHead(400).end("out of bounds: timestamp is too far in the future"));
+  test("no word in a rejection and no single series holds up the other series", async () => {
+    const words = [
+      "too_far_in_future",
+      "in the future",
+      "out of bounds",
+      "out of order",
+      "too old",
+    ];
+    words.push("request too large", "native histograms are disabled", "none of these");
+    for (const status of [400, 403, 500]) {
+      for (const text of words.flatMap((word) => [word, `limit for series {reason="${word}"}`])) {
+        let nowMillis = 0;
+        const clock = { wallMillis: Date.now, monotonicMillis: () => (nowMillis += 1_000) };
+        const writer = new RemoteWriter({ url }, { ...dependencies(), clock });
+        receiver.series.clear();
+        // With status 400 the receiver also rejects empty requests.
+        receiver.judge = (rows) =>
+          rows.some(([series]) => series === key("m7")) || (rows.length === 0 && status === 400)
+            ? [status, text]
+            : undefined;
+        const sending = writer.send(flushOf(minute, values(20)), never);
+        const { accepted } = await within(60_000, `${status} ${text}`, sending);
+        assert.deepEqual([accepted, receiver.series.size], [19, 19], `${status} ${text}`);
+        writer.close();
+      }
+    }
+  });
+
+  test("nothing is dropped during an outage, whatever labels the responses quote", async () => {
+    for (const status of [401, 429, 500, 503]) {
+      let nowMillis = 0;
+      const clock = { wallMillis: () => end, monotonicMillis: () => nowMillis };
+      const writer = new RemoteWriter({ url }, { ...dependencies(), clock });
+      receiver.judge = ({ length }) =>
+        (nowMillis += 10_000) < 900_000 && length > 0
+          ? [status, 'cannot store {reason="too old, request too large"}']
+          : undefined;
+      assert.equal((await writer.send(flushOf(end, values(20)), never)).accepted, 20);
+      writer.close();
+    }
+  });
+
+  test("samples wait for a receiver whose clock is behind, but not if they are ahead of ours", async () => {
+    let receiverMillis = end - 15 * minute;
+    const clock = { wallMillis: () => end, monotonicMillis: () => 0 };
+    const writer = new RemoteWriter({ url }, { ...dependencies(), clock });
+    receiver.intercept = (_request, response) => {
+      receiverMillis += minute;
+      response.setHeader("date", new Date(receiverMillis).toUTCString());
+      return false;
+    };
+    receiver.judge = (rows) =>
+      rows.some(([, time]) => time > receiverMillis + 10 * minute)
+        ? [400, "out of bounds"]
+        : undefined;
+    assert.equal((await writer.send(flushOf(end, values(1)), never)).accepted, 1);
     const builder = new RemoteWriteFlushBuilder({ windowMillis: 0, endMillis: end });
     builder.add(key("ahead"), 2 * end, 1);
-    builder.add(key("right"), 1, 1);
+    builder.add(key("right"), end, 1);
     const { accepted, refused } = await writer.send(builder.finish(), never);
-    assert.deepEqual([accepted, refused["out-of-bounds"], receiver.series.size], [1, 1, 1]);
+    assert.deepEqual([accepted, refused["out-of-bounds"]], [1, 1]);
+    writer.close();
+  });
+
+  test("a rejection counts even if its text breaks off", async () => {
+    const writer = new RemoteWriter({ url }, dependencies());
+    receiver.intercept = ({ socket }, response) => {
+      response.writeHead(400).write("too old", () => socket.destroy());
+      return true;
+    };
+    const sending = writer.send(flushOf(end, values(1)), never);
+    assert.equal((await within(60_000, "the rejection", sending)).refused["too-old"], 1);
     writer.close();
   });
 
@@ -183,13 +245,10 @@ describe("RemoteWriter", () => {
 
   test("leaves out native histograms if the receiver has them disabled", async () => {
     const writer = new RemoteWriter({ url }, dependencies());
-    let isFirst = true;
-    receiver.intercept = (_request, response) => {
-      if (isFirst) response.writeHead(500).end("native histograms are disabled");
-      const isIntercepted = isFirst;
-      isFirst = false;
-      return isIntercepted;
-    };
+    receiver.judge = (rows) =>
+      rows.some(([series]) => series === key("a"))
+        ? [500, "native histograms are disabled"]
+        : undefined;
     const builder = new RemoteWriteFlushBuilder({ windowMillis: minute, endMillis: end });
     builder.add(key("a"), end, observe([1, 2]));
     builder.add(key("b"), end, 5);

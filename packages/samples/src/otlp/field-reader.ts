@@ -120,6 +120,11 @@ export class FieldReader {
     return high * 4_294 + Math.floor((high * 967_296 + this.#view.getUint32(at, true)) / 1e6);
   }
 
+  /** The low 32 bits of the timestamp that `millis` has just read. */
+  lowNanos(): number {
+    return this.#view.getUint32(this.wire.offset - 8, true);
+  }
+
   /** Appends the values of a repeated numeric field to `list`: a single number, or a packed list. */
   numbers(type: "double" | "fixed64" | "uint64", list: number[]): void {
     const { wire } = this;

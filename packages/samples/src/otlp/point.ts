@@ -29,6 +29,10 @@ export class Point {
   /** The buckets of an exponential histogram; undefined if a bucket index is out of range. */
   positive: Buckets | undefined = noBuckets;
   negative: Buckets | undefined = noBuckets;
+  /** The low 32 bits of the timestamp and of the start time, in nanoseconds. */
+  #lowNanos = 0;
+  #lowStartNanos = 0;
+  #isTimed = false;
   readonly #reader: FieldReader;
   readonly #attributes: AttributeReader;
   readonly #allowance: SeriesAllowance;
@@ -39,6 +43,13 @@ export class Point {
     this.#allowance = allowance;
   }
 
+  /** The identity of a delta within its millisecond; see `SeriesNotes.deltaId`. */
+  get deltaId(): number {
+    if (!this.#isTimed) return 1;
+    const nanos = (this.#lowNanos - Math.imul(this.timeMillis, 1e6)) >>> 0;
+    return 2 ** 52 + nanos * 2 ** 32 + this.#lowStartNanos;
+  }
+
   /** Reads the data point at the reader's position into this object, replacing the previous point. */
   read(message: schema.Message<schema.PointField>): void {
     const reader = this.#reader;
@@ -46,9 +57,14 @@ export class Point {
     const outerEnd = reader.enter();
     for (let field; (field = reader.next(message));) {
       if (field === "attributes") this.#attributes.read(this.attributes);
-      else if (field === "timeUnixNano") this.timeMillis = reader.millis();
-      else if (field === "startTimeUnixNano") this.startMillis = reader.millis();
-      else if (field === "asDouble") this.value = reader.double();
+      else if (field === "timeUnixNano") {
+        this.timeMillis = reader.millis();
+        this.#lowNanos = reader.lowNanos();
+        this.#isTimed = this.timeMillis > 0;
+      } else if (field === "startTimeUnixNano") {
+        this.startMillis = reader.millis();
+        this.#lowStartNanos = reader.lowNanos();
+      } else if (field === "asDouble") this.value = reader.double();
       else if (field === "asInt") this.value = reader.sfixed64();
       else if (field === "flags") this.isStale = (reader.wire.uint32() & 1) !== 0;
       else if (field === "count") this.count = reader.fixed64();
@@ -74,8 +90,8 @@ export class Point {
     if (this.bounds.length > 0) this.bounds = [];
     if (this.values.length > 0) this.values = [];
     this.timeMillis = this.startMillis = this.value = this.count = this.sum = 0;
-    this.scale = this.zeroCount = 0;
-    this.isStale = this.hasSum = false;
+    this.scale = this.zeroCount = this.#lowStartNanos = 0;
+    this.isStale = this.hasSum = this.#isTimed = false;
     this.positive = this.negative = noBuckets;
   }
 

@@ -50,9 +50,15 @@ export class SeriesWriter {
     summary: new Key(Text.of("quantile")),
   };
   readonly #bounds = { le: new Map<number, Uint8Array>(), quantile: new Map<number, Uint8Array>() };
-  readonly #notes: { kind: SeriesKind; startMillis: number; stream: Uint8Array | undefined } = {
+  readonly #notes: {
+    kind: SeriesKind;
+    startMillis: number;
+    deltaId: number;
+    stream: Uint8Array | undefined;
+  } = {
     kind: "gauge",
     startMillis: 0,
+    deltaId: 0,
     stream: undefined,
   };
 
@@ -76,6 +82,7 @@ export class SeriesWriter {
     const notes = this.#notes;
     notes.kind = kind;
     notes.stream = metric.stream;
+    notes.deltaId = kind === "delta" ? point.deltaId : 0;
     // Ignore a start time that is not before the data point's timestamp: in OTLP it means that the start
     // is unknown.
     const hasStart = kind !== "gauge" && point.startMillis < point.timeMillis;

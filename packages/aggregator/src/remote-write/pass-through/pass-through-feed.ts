@@ -15,6 +15,7 @@ import type { FlushQueue } from "../../storage/flush-queue.ts";
 import {
   decodeQueued,
   encodeQueued,
+  extrasOf,
   joinQueued,
   plainSizeOf,
   type QueuedRequest,
@@ -236,9 +237,10 @@ function joinSmall(round: readonly QueuedRequest[]): readonly QueuedRequest[] {
     [];
   const open = new Map<string, (typeof groups)[number]>();
   for (const request of round) {
-    const { tenant } = request.destination;
+    // Joining a request to one that goes out as remote write 2.0 would make it need a conversion too.
+    const kind = `${Object.keys(extrasOf(request)).length > 0} ${request.destination.tenant}`;
     const [samples, size] = [samplesOf(request), plainSizeOf(request)];
-    const group = open.get(tenant);
+    const group = open.get(kind);
     if (
       group !== undefined &&
       group.samples + samples <= joinedSamplesMax &&
@@ -250,7 +252,7 @@ function joinSmall(round: readonly QueuedRequest[]): readonly QueuedRequest[] {
     } else {
       const next: (typeof groups)[number] = { requests: [request], samples, size };
       groups.push(next);
-      open.set(tenant, next);
+      open.set(kind, next);
     }
   }
   return groups.map(({ requests }) => joinQueued(requests));

@@ -4,6 +4,7 @@ import { defaultDestination } from "../../model/destination.ts";
 import { passThroughWindow } from "../../model/flush.ts";
 import type { FlushQueue } from "../../storage/flush-queue.ts";
 import { compressedBody, encodeQueued } from "../../model/queued-request.ts";
+import { type Extras, findExtras } from "../../model/write-request.ts";
 import { SeriesOrder } from "./series-order.ts";
 
 export interface PassThroughWriterDependencies {
@@ -75,8 +76,9 @@ export class PassThroughWriter {
     const destination = { ...defaultDestination, tenant };
     const body = compressed ?? compressedBody({ destination, body: bytes });
     const round = this.#round;
+    const extras = extrasOfBatch(part);
     group.requests.push(
-      encodeQueued({ destination, samples, isCompressed: true, round, isLate, body }),
+      encodeQueued({ destination, samples, isCompressed: true, round, isLate, extras, body }),
     );
     group.samples += samples;
     return group.saved;
@@ -115,4 +117,16 @@ export class PassThroughWriter {
       );
     }
   }
+}
+
+/** What remote write 2.0 would add to a batch. Only a batch with native histograms has to be read again. */
+function extrasOfBatch(batch: SeriesBatch): Extras {
+  const { bytes, compressed, histograms, metadata, sampleCount, hasStartTimes } = batch;
+  // Senders of 1.0 put metadata into requests without samples.
+  const hasMetadata = compressed === undefined && metadata.length > 0 && sampleCount > 0;
+  return {
+    ...(histograms.size > 0 && findExtras(bytes)),
+    ...(hasStartTimes === true && { hasStartTimes }),
+    ...(hasMetadata && { hasMetadata }),
+  };
 }
