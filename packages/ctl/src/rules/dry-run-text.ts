@@ -37,7 +37,7 @@ export async function printDryRun(output: Output, result: DryRunResult): Promise
       ...warnings.map((line) => output.paint("yellow", `Warning: ${line}\n`)),
       ...result.cutOverEffects.map(({ message }) => `${message}\n`),
       `\n${rulesText(result)}`,
-      report === undefined ? "" : `\n${expressionText(report)}${delayText(report, result)}`,
+      report === undefined ? "" : `${delayText(report, result)}\n${expressionText(report)}`,
     ].join(""),
   );
 }
