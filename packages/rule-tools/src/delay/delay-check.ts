@@ -108,7 +108,10 @@ export class DelayCheck {
     const otherwise = isMendedByRange ? "needs-range" : faults.length > 0 ? "breaks" : "holds";
     const rangeStep = rangeMillis > 120_000 ? 60 : 5;
     const delay: ExpressionDelay = {
-      ...{ file, line, place, text },
+      file,
+      line,
+      place,
+      text,
       kind: rule?.kind ?? "panel",
       ...(rule && { name: rule.name }),
       verdict: isMendedByOffset ? "needs-offset" : otherwise,

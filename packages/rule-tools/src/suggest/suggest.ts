@@ -141,7 +141,11 @@ export function suggestRules(input: SuggestInput, options: SuggestOptions): Advi
     if (intervalMillis === undefined)
       return { metric, series, names, cause: "delay", reason: objection ?? "" };
     return {
-      ...{ metric, series, seriesAfter, names, readBy },
+      metric,
+      series,
+      seriesAfter,
+      names,
+      readBy,
       ...(objection !== undefined && { intervalReason: objection }),
       rule: ruleOf(names, { ...replacement, intervalMillis }, options),
     };
