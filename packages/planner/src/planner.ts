@@ -69,6 +69,8 @@ export interface Planned {
   readonly isUnfit: boolean;
   /** Whether an aggregation rule drops the input series, so that only the rule's outputs are sent. */
   readonly isReplaced: boolean;
+  /** Whether the input series reaches the receivers: unchanged, or converted if Prometheus cannot store it. */
+  readonly isKept: boolean;
 }
 
 type Source = AppliedPipeline | AggregationVersion;
@@ -123,6 +125,7 @@ export function planFor(
     isReplaced ||= aggregate.dropsInputs && specs.length === aggregate.outputs.length;
   }
   const mayPassThrough = options.passesOriginals && !isReplaced;
+  let isDownsampled = false;
   for (const pipeline of pipelinesOf(result.existing)) {
     const { ops, aggregations, storagePolicies } = pipeline;
     const type = effectiveType(pipeline, series.type);
@@ -140,7 +143,9 @@ export function planFor(
       isOwn = true;
     } else if (mayPassThrough && storagePolicies.length > 0) {
       const types = orDefault(aggregations, defaultAggregationsOf(type, true));
-      add(pipeline, m3Specs(key, type, types, ops, true));
+      const specs = m3Specs(key, type, types, ops, true);
+      add(pipeline, specs);
+      isDownsampled ||= specs.length > 0;
       isOwn = true;
     }
   }
@@ -152,7 +157,7 @@ export function planFor(
     }
   }
   const isUnfit = hasMatch && plans.length === 0;
-  const isKept = mayPassThrough && keepsSamples(result);
+  const isKept = mayPassThrough && keepsSamples(result, isDownsampled);
   const converted = isKept ? conversionSpecs(key, series.type) : [];
   for (const spec of converted) plans.push(planOf(spec.key, "", tenant, spec, convertedWindow));
   const isConverted = converted.length > 0;
@@ -162,6 +167,7 @@ export function planFor(
     isOwn: isOwn || isConverted,
     isUnfit,
     isReplaced,
+    isKept,
   };
 }
 
@@ -179,8 +185,13 @@ export function dropsSamples({
 /**
  * Whether M3's rules let the raw samples of a series pass through. They do not if a mapping rule drops
  * the series, or replaces it with a downsampled version.
+ *
+ * @param canDownsample - False if no mapping rule has an output for the series' type.
  */
-export function keepsSamples({ existing, keepOriginal }: MatchResult): boolean {
+export function keepsSamples(
+  { existing, keepOriginal }: MatchResult,
+  canDownsample = true,
+): boolean {
   const stage = existing.at(-1);
   if (stage === undefined || stage.tombstoned) return true;
   const { result, pipelines } = applyDropPolicies(stage.pipelines);
@@ -188,9 +199,12 @@ export function keepsSamples({ existing, keepOriginal }: MatchResult): boolean {
   // If a drop rule and another rule both match, drop the raw samples and keep only the other rule's
   // output, as M3's coordinator does. `keepOriginal` overrides the drop.
   if (result === "not_the_only_match" && !keepOriginal) return false;
-  return !pipelines.some(
-    ({ ops, storagePolicies }) =>
-      storagePolicies.length > 0 && !ops.some(({ type }) => type === "rollup"),
+  return (
+    !canDownsample ||
+    !pipelines.some(
+      ({ ops, storagePolicies }) =>
+        storagePolicies.length > 0 && !ops.some(({ type }) => type === "rollup"),
+    )
   );
 }
 
