@@ -9,7 +9,11 @@ import { InputError } from "../src/input-error.ts";
 import { readInput } from "../src/read-input.ts";
 import type { InputFormat } from "../src/sample-sink.ts";
 import { unpack } from "../src/unpack.ts";
-import { classifyResponse, countRejected } from "../../aggregator/src/remote-write/response.ts";
+import {
+  classifyResponse,
+  partialOutcome,
+  writtenOf,
+} from "../../aggregator/src/remote-write/response.ts";
 import { encode } from "./messages.ts";
 import { read } from "./read.ts";
 import { shapes } from "./shapes.ts";
@@ -206,7 +210,8 @@ fuzz(
   (response) => {
     const result = classifyResponse(response, 0);
     if (result.kind === "failed") assert.ok(result.waitMillis >= 0 && result.waitMillis <= 600_000);
-    const counts = [...(countRejected(response, 10)?.values() ?? [])];
+    const partial = partialOutcome(response, 10 - (writtenOf(response) ?? 10));
+    const counts = partial.kind === "rejected" ? [...(partial.counts?.values() ?? [])] : [];
     assert.ok(counts.every(Number.isInteger) && counts.reduce((a, b) => a + b, 0) <= 10);
   },
 );
@@ -222,7 +227,7 @@ growsLinearly("responses of receivers take linear time and memory", {
       headers: { "x-prometheus-remote-write-samples-written": "0" },
       text: body,
     };
-    return [classifyResponse(response, 0), countRejected(response, 2_000)];
+    return [classifyResponse(response, 0), partialOutcome(response, 2_000)];
   },
   isRefusal: () => false,
 });

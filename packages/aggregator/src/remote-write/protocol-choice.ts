@@ -24,7 +24,7 @@ export class ProtocolChoice {
     this.#clock = clock;
   }
 
-  /** Undefined until a request has been tried as 2.0. */
+  /** The protocol in use; undefined until a request has been tried as 2.0. */
   get current(): Protocol | undefined {
     return this.forced ?? this.#found;
   }

@@ -50,7 +50,7 @@ export interface ReceiverHealth {
 export interface Delivery {
   /** The version in which it was last sent. */
   readonly protocol: Protocol;
-  /** Undefined if it was accepted. */
+  /** The rejection; undefined if the request was accepted. */
   readonly rejected: Rejected | undefined;
 }
 
