@@ -17,6 +17,9 @@ jobs:
           - npm run test:nightly
           - npm run bad-day
           - npm run bad-day -- --scenario far-apart
+          - npm run bad-day -- --scenario metrics
+          - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario metrics
+          - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run test:interop -- interop/alerts
           - npm run soak
           - npm run mutants
           - npm run sim -- --seconds 7200
@@ -44,6 +47,18 @@ jobs:
           cd "$(go mod download -json github.com/VictoriaMetrics/VictoriaMetrics@v1.154.1 | jq -r .Dir)"
           go build -mod=readonly -o "$RUNNER_TEMP/vmagent" ./app/vmagent
           echo "VMAGENT_BINARY=$RUNNER_TEMP/vmagent" >> "$GITHUB_ENV"
+      - name: Build Prometheus 3, which judges alerts
+        if: contains(matrix.command, 'PROMETHEUS3_BINARY')
+        env:
+          CGO_ENABLED: "0"
+          GOFLAGS: -mod=mod
+          GOTOOLCHAIN: go1.27.3
+          GOWORK: "off"
+        run: |
+          cd "$RUNNER_TEMP"
+          cp -r --no-preserve=mode "$(go mod download -json github.com/prometheus/prometheus@v0.316.0 | jq -r .Dir)" prometheus
+          cd prometheus
+          go build -tags remove_all_sd -o /tmp/prometheus3 ./cmd/prometheus
       - name: Install the API server that judges deploy/kubernetes
         if: matrix.command == 'npm run test:nightly'
         run: |

@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { type Client, prefixEnd, toBytes } from "@quorate/client";
 import { issue, save } from "../support/certificates.ts";
-import { addressOf, type Hosts } from "./hosts.ts";
+import { addressOf, type Hosts, spareAggregator } from "./hosts.ts";
 
 const password = "secret";
 
@@ -51,7 +51,7 @@ export class Credentials {
   renew(): number {
     const { members, aggregators } = this.#hosts;
     const serial = Date.now();
-    for (const host of [...members, ...aggregators]) {
+    for (const host of [...members, ...aggregators, spareAggregator]) {
       const profile = { hosts: [addressOf(host)], serial };
       save(this.#folder, issue(host, { ...profile, issuer: this.clientCa }));
       save(this.#folder, issue(`${host}-peer`, { ...profile, issuer: this.peerCa }));

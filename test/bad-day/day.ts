@@ -66,6 +66,11 @@ export class Day {
     ]);
   }
 
+  /** Starts a further replica, and returns when it is ready. */
+  addAggregator(host: string): Promise<void> {
+    return this.#install(host, "aggregator", aggregatorCommand);
+  }
+
   /** The member, agent or aggregator of a host. */
   programOf(host: string): Program {
     const program = this.#programs.get(host);

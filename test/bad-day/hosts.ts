@@ -19,6 +19,18 @@ export function hostsOf(memberCount: number): Hosts {
   return { members, clients, aggregators, all: [...members, ...clients, ...aggregators] };
 }
 
+/** The host of the Prometheus that scrapes. */
+export const scraper = "p1";
+/** The host of a replica that is added during the day. */
+export const spareAggregator = "a3";
+
+/** The hosts of a day without agents, on which only metrics are judged. */
+export function metricHosts(): Hosts {
+  const { members, aggregators } = hostsOf(1);
+  const all = [...members, ...aggregators, spareAggregator, scraper];
+  return { members, clients: [], aggregators, all };
+}
+
 export function siteOf(host: string): string {
   return host.slice(-1);
 }

@@ -1,10 +1,13 @@
 /** What happens on a day. The seed decides everything but the moment of each packet. */
 import { SeededRandom } from "@quorate/platform/sim";
-import { type Hosts, hostsOf } from "./hosts.ts";
+import { type Hosts, hostsOf, metricHosts } from "./hosts.ts";
 import { distance } from "./troubles/distance.ts";
 import { harmless, troubles } from "./troubles/index.ts";
+import { troublesWithoutSamples, troublesWithSamples } from "./troubles/metrics.ts";
 import { loseDisk } from "./troubles/replacement.ts";
 import type { Episode } from "./troubles/trouble.ts";
+import { alerts } from "./witnesses/alerts.ts";
+import type { Witness } from "./witnesses/witness.ts";
 
 export interface PlanOptions {
   readonly seed: string;
@@ -23,6 +26,8 @@ interface Scenario {
   /** A state of the network that lasts from before the first start to the end. */
   readonly setting?: ReturnType<typeof distance>;
   readonly steps: readonly Step[];
+  /** @default those of `witnesses/index.ts` */
+  readonly witnesses?: Readonly<Record<string, Witness>>;
 }
 
 export interface Plan extends Scenario {
@@ -53,6 +58,17 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
     const steps = losers.map((who) => ({ "lost-disk": loseDisk(who, random.between(1, 15)) }));
     return { hosts, setting: distance(300, 10), steps };
   },
+  /** Each trouble of metrics once, while two Prometheus servers evaluate the same alerts. */
+  metrics: (random) => {
+    const hosts = metricHosts();
+    // Missing samples excuse recorded rates for a while. Mixed in, they would leave no rate to judge.
+    const steps = [troublesWithSamples, troublesWithoutSamples].flatMap((table) => {
+      return random.shuffle(Object.entries(table)).map(([name, draw]) => {
+        return { [name]: draw(random.split(name), hosts) };
+      });
+    });
+    return { hosts, steps, witnesses: { alerts } };
+  },
 };
 
 /** @throws Error for an unknown scenario or trouble, or a seed that is no number */
@@ -80,8 +96,8 @@ export function describePlan({ command, hosts, beginsWithRelease, setting, steps
   const release = beginsWithRelease === undefined ? "" : `, all of ${beginsWithRelease} at first`;
   return [
     `${command}\n`,
-    `Members on ${hosts.members.join(" ")}, aggregators on ${hosts.aggregators.join(" ")}, ` +
-      `agents and witnesses on ${hosts.clients.join(" ")}${release}.`,
+    `Members on ${hosts.members.join(" ")}, aggregators on ${hosts.aggregators.join(" ")}` +
+      `${hosts.clients.length === 0 ? "" : `, agents and witnesses on ${hosts.clients.join(" ")}`}${release}.`,
     ...(setting === undefined ? [] : [`All day, ${setting.says}.`]),
     ...steps.flatMap((step, index) => {
       return Object.entries(step).map(([name, { says }], at) => {

@@ -1,6 +1,6 @@
 /** How the members, agents and aggregators are started: the shipped settings, TLS and users. */
 import type { Day } from "./day.ts";
-import { addressOf, aggregatorUrlOf, clientUrlOf, operator, peerUrlOf } from "./hosts.ts";
+import { addressOf, aggregatorUrlOf, clientUrlOf, operator, peerUrlOf, scraper } from "./hosts.ts";
 import { currentRelease } from "./prepare.ts";
 
 /** The shipped quota of 2 GiB would take minutes to fill. */
@@ -60,6 +60,8 @@ export function aggregatorCommand(day: Day, host: string): string[] {
     `--data-dir=${day.diskOf(host).path}/data`,
     `--listen-url=${aggregatorUrlOf(host)}`,
     `--remote-write-url=http://${receiver.host}:${receiver.port}/api/v1/write`,
+    // The receiver of a scraping Prometheus needs the series that no rule names, too.
+    ...(day.hosts.all.includes(scraper) ? ["--originals=send"] : []),
     `--endpoints=${day.endpoints.join()}`,
     ...day.credentials.flagsOf("aggregator"),
     ...[`--tls-cert-file=${file(`${host}.crt`)}`, `--tls-key-file=${file(`${host}.key`)}`],

@@ -11,7 +11,7 @@ import { Network } from "./network.ts";
 import { describePlan, drawPlan, type PlanOptions, type Step } from "./plan.ts";
 import { cache, currentRelease } from "./prepare.ts";
 import { fullTimeline, shortTimeline } from "./timeline.ts";
-import { witnesses } from "./witnesses/index.ts";
+import { witnesses as usualWitnesses } from "./witnesses/index.ts";
 
 /** Times without trouble: before the first step, between two, and after the last. */
 const calmMillis = { first: 10_000, between: 3_000, last: 40_000 };
@@ -28,7 +28,7 @@ process.stdin.resume().once("end", () => {
   process.exit(1);
 });
 
-const { hosts, beginsWithRelease } = plan;
+const { hosts, beginsWithRelease, witnesses = usualWitnesses } = plan;
 const network = await Network.create(hosts.all);
 // Certificates, disks and backups go where they vanish with the mount namespace.
 mkdirSync((process.env["TMPDIR"] = "/run/day"));

@@ -33,10 +33,11 @@ const packages = {
   faketime: "faketime",
   curl: "curl",
   dig: "dnsutils",
+  prometheus: "prometheus",
 };
 
 /** @throws Error that says what is missing, and how to get it */
-export async function prepare({ beginsWithRelease }: Plan): Promise<void> {
+export async function prepare({ beginsWithRelease, hosts }: Plan): Promise<void> {
   if (process.platform !== "linux" || process.getuid?.() !== 0) {
     throw new Error("Cannot make namespaces: run it as root on Linux (sudo --preserve-env=PATH)");
   }
@@ -49,7 +50,7 @@ export async function prepare({ beginsWithRelease }: Plan): Promise<void> {
   if (!isInstalled("go")) {
     throw new Error("Cannot build the witnesses: Go is missing; see https://go.dev/doc/install");
   }
-  installConsul();
+  if (hosts.clients.length > 0) installConsul();
   console.log("Building etcd's clients, which takes minutes the first time ...");
   await promisify(execFile)(
     "go",

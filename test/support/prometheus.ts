@@ -19,6 +19,19 @@ export interface Steps {
   readonly stepMillis: number;
 }
 
+export interface PrometheusOptions {
+  /** @default prometheus */
+  readonly binary?: string;
+  readonly flags?: readonly string[];
+  /** The host and port to listen on. @default a free port of the loopback interface */
+  readonly address?: string;
+  /** A command that runs the program as the same process, such as `nsenter`. */
+  readonly wrapper?: readonly string[];
+}
+
+/** The installed Prometheus, and the Prometheus 3 that `PROMETHEUS3_BINARY` names, if any. */
+export const prometheusBinaries = ["prometheus", process.env["PROMETHEUS3_BINARY"] || []].flat();
+
 const waitMillis = 120_000;
 
 export class Prometheus implements AsyncDisposable {
@@ -33,9 +46,12 @@ export class Prometheus implements AsyncDisposable {
   }
 
   /** @param configuration - The content of `prometheus.yml`. */
-  static async start(configuration: object = {}): Promise<Prometheus> {
+  static async start(
+    configuration: object = {},
+    options: PrometheusOptions = {},
+  ): Promise<Prometheus> {
     const directory = await mkdtemp(join(tmpdir(), "quorate-prometheus-"));
-    const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+    const address = options.address ?? `127.0.0.1:${(await freePorts(1))[0]}`;
     // JSON is YAML, too.
     await writeFile(join(directory, "prometheus.yml"), JSON.stringify(configuration));
     const flags = [
@@ -43,10 +59,23 @@ export class Prometheus implements AsyncDisposable {
       `--storage.tsdb.path=${join(directory, "data")}`,
       `--web.listen-address=${address}`,
       "--web.enable-remote-write-receiver",
+      "--web.enable-lifecycle",
+      ...(options.flags ?? []),
     ];
-    const program = new ChildProgram("prometheus", flags, { timeoutMillis: waitMillis });
+    const [command, ...words] = [...(options.wrapper ?? []), options.binary ?? "prometheus"];
+    const program = new ChildProgram(command ?? "", [...words, ...flags], {
+      timeoutMillis: waitMillis,
+    });
     await program.errorOutput(/Server is ready/);
     return new Prometheus(`http://${address}`, program, directory);
+  }
+
+  /** Replaces the content of `prometheus.yml`, and returns when it is in force. */
+  async reload(configuration: object): Promise<void> {
+    await writeFile(join(this.#directory, "prometheus.yml"), JSON.stringify(configuration));
+    const signal = AbortSignal.timeout(waitMillis);
+    const response = await fetch(`${this.url}/-/reload`, { method: "POST", signal });
+    assert.ok(response.ok, await response.text());
   }
 
   /** Returns a text such as `3.5.0`. */

@@ -1,0 +1,138 @@
+/** Troubles on the way of a sample: at the targets, the sender, the replicas and the rules. */
+import { podCount } from "../../support/alerts/fleet.ts";
+import type { Day } from "../day.ts";
+import { aggregatorUrlOf, operator, scraper, spareAggregator } from "../hosts.ts";
+import { between, resetAll } from "../network.ts";
+import { judge } from "../witnesses/alerts.ts";
+import { restart, type Trouble, wait } from "./trouble.ts";
+
+/** Time for the next leader to send a few windows before another trouble begins. */
+const leadSeconds = 20;
+
+const killedLeader: Trouble = (random) => {
+  const seconds = random.between(5, 25);
+  return {
+    says: `the leading aggregator is killed for ${seconds} s`,
+    play: async (day) => {
+      await restart(day, [await leaderOf(day)], "SIGKILL", () => wait(seconds));
+      await wait(leadSeconds);
+    },
+  };
+};
+
+const resigningLeader: Trouble = () => ({
+  says: "the leading aggregator resigns",
+  play: async (day) => {
+    await resign(day);
+    await wait(leadSeconds);
+  },
+});
+
+/** The steps of "Adding a replica" in deploy/manual/aggregator.md. */
+const addedReplica: Trouble = (random, { aggregators }) => {
+  const [unfed, fed] = [random.between(20, 45), random.between(5, 25)];
+  return {
+    says: `${spareAggregator} starts, gets samples ${unfed} s later, and leads after ${fed} s more`,
+    play: async (day) => {
+      await day.addAggregator(spareAggregator);
+      await wait(unfed);
+      await judge().sendTo([...aggregators, spareAggregator].map(aggregatorUrlOf));
+      await wait(fed);
+      await day.until(`${spareAggregator} to lead`, async () => {
+        if ((await leaderOf(day)) !== spareAggregator) await resign(day);
+        if ((await leaderOf(day)) !== spareAggregator) throw new Error("another replica leads");
+      });
+      await wait(leadSeconds);
+    },
+  };
+};
+
+function unreachable(isAll: boolean): Trouble {
+  return (random) => {
+    const [count, seconds] = [random.between(2, podCount - 2), random.between(30, 50)];
+    return {
+      says: `${isAll ? "all" : count} of ${podCount} targets cannot be scraped for ${seconds} s`,
+      play: async () => {
+        using _away = judge().withoutSamples(["live rate"]);
+        judge().fleet.unreachable = isAll ? podCount : count;
+        await wait(seconds);
+        judge().fleet.unreachable = 0;
+      },
+    };
+  };
+}
+
+const delayedToOne: Trouble = (random) => {
+  const seconds = random.between(30, 50);
+  return {
+    says: `the sender does not reach the leading aggregator for ${seconds} s`,
+    play: async (day) => {
+      using _away = judge().withoutSamples(["live rate"]);
+      await delay(day, [await leaderOf(day)], seconds);
+    },
+  };
+};
+
+/** Alerts are excused as well: no aggregator can know what has not reached it. */
+const delayedToAll: Trouble = (random, { aggregators }) => {
+  const seconds = random.between(30, 60);
+  return {
+    says: `the sender reaches no aggregator for ${seconds} s`,
+    play: async (day) => {
+      using _away = judge().withoutSamples(["live rate", "alert"]);
+      await delay(day, [...aggregators, spareAggregator], seconds);
+    },
+  };
+};
+
+const changedRules: Trouble = (random) => {
+  const seconds = random.between(30, 50);
+  return {
+    says: `a rule is removed, and that is rolled back after ${seconds} s`,
+    play: async () => {
+      await judge().changeRules();
+      await wait(seconds);
+      await judge().rollBack();
+    },
+  };
+};
+
+/** The troubles in which the leader gets all samples on time, so that recorded rates must be right. */
+export const troublesWithSamples: Readonly<Record<string, Trouble>> = {
+  "killed-leader": killedLeader,
+  "resigning-leader": resigningLeader,
+  "added-replica": addedReplica,
+  "changed-rules": changedRules,
+};
+
+export const troublesWithoutSamples: Readonly<Record<string, Trouble>> = {
+  "some-unreachable": unreachable(false),
+  "all-unreachable": unreachable(true),
+  "delayed-to-one": delayedToOne,
+  "delayed-to-all": delayedToAll,
+};
+
+async function delay(day: Day, replicas: readonly string[], seconds: number): Promise<void> {
+  {
+    using _cut = day.network.shape(between([scraper], replicas), { loss: 1 });
+    await wait(seconds);
+  }
+  // TCP's back-off would prolong the trouble by an unknown time. Prometheus retries within five seconds.
+  await day.execute(scraper, [...resetAll, "dport", "7206"]);
+  await wait(5);
+}
+
+async function resign(day: Day): Promise<void> {
+  await day.quoratectl(["aggregator", "resign", `--url=${aggregatorUrlOf(await leaderOf(day))}`]);
+}
+
+function leaderOf(day: Day): Promise<string> {
+  const files = day.credentials.flagsOf("root").flatMap((flag) => flag.split("="));
+  return day.until("a leading aggregator", async () => {
+    const url = `${aggregatorUrlOf(day.hosts.aggregators[0] ?? "")}/status`;
+    const status = await day.execute(operator, ["curl", "--silent", "--fail", url, ...files]);
+    const { leader } = JSON.parse(status) as { leader: { id: string } | null };
+    if (leader === null) throw new Error("none leads");
+    return leader.id;
+  });
+}
