@@ -87,6 +87,27 @@ export const aggregatorCatalogue = {
     help: "How long the oldest unsent results are overdue, by window length; 0 if all are on time.",
     labels: { window: "text" },
   },
+  quorate_aggregator_left_out_increase_total: {
+    type: "counter",
+    help: "Increases of counters that were left out of outputs, by metric name, because they built up while a target was not scraped or its samples were delayed.",
+    labels: { metric: "text" },
+  },
+  quorate_aggregator_compared_flushes_total: {
+    type: "counter",
+    help: "Flushes that this instance has compared with those of the leader.",
+  },
+  quorate_aggregator_differing_flushes_total: {
+    type: "counter",
+    help: "Flushes in which this instance had other results than the leader: one of the two has missed samples.",
+  },
+  quorate_aggregator_adopted_totals_total: {
+    type: "counter",
+    help: "Totals that this instance has replaced by those of the leader, so that it can continue them.",
+  },
+  quorate_aggregator_restarted_totals_total: {
+    type: "counter",
+    help: "Totals that this instance has restarted from 0 as a new leader, because it could not learn what was last sent.",
+  },
   quorate_aggregator_receiver_is_failing: {
     type: "gauge",
     help: "1 if requests to this receiver are failing, otherwise 0. Only the leader sends requests.",

@@ -32,12 +32,15 @@ import { policyWarnings } from "./remote-write/policy-warnings.ts";
 import { latestContentType, renderLatest } from "./remote-write/render-latest.ts";
 import { RemoteWriter } from "./remote-write/remote-writer.ts";
 import { placementRoutes } from "./placement/http/placement-api.ts";
+import type { Pipeline } from "./pipeline/pipeline.ts";
 import { Replica } from "./replica/replica.ts";
 import type { ResultReceiver } from "./replica/shard-set.ts";
 import {
+  askToResign,
   encodeTransfer,
   fetchState,
   statePath,
+  totalsPath,
   transferSilenceMillis,
 } from "./storage/state-transfer.ts";
 import { Status } from "./status.ts";
@@ -115,7 +118,13 @@ export class AggregatorProcess {
       matcher: this.#matcher,
       taps: this.#taps,
       expectsDisorder: () => inputs.expectsDisorder,
-      fetchState: (url, signal) => this.#fetchState(url, signal),
+      fetchState: (url, signal) => this.#fetchState(url, statePath, signal),
+      fetchTotals: (url, { windowMillis, afterMillis }, signal) =>
+        this.#fetchState(url, `${totalsPath}?window=${windowMillis}&after=${afterMillis}`, signal),
+      askToResign: async (url, signal) => {
+        const ticket = await createTicket(client, this.#shardSetPrefix(), { signal });
+        await askToResign(url, signal, ticket, this.#listener.peerTls);
+      },
       receivers: this.#writers.length === 0 ? [nobody] : this.#writers,
     });
     const sources = {
@@ -246,7 +255,16 @@ export class AggregatorProcess {
         methods: ["GET"],
         path: statePath,
         access: writer,
-        handle: ({ response }) => this.#serveState(response),
+        handle: ({ response }) => this.#serveState(response, (pipeline) => pipeline.state()),
+      }),
+      route({
+        methods: ["GET"],
+        path: totalsPath,
+        access: writer,
+        handle: ({ response, query }) =>
+          this.#serveState(response, ({ totals }) =>
+            totals.serve(Number(query.get("window")), Number(query.get("after"))),
+          ),
       }),
     ];
     return {
@@ -264,20 +282,27 @@ export class AggregatorProcess {
     return shardSetPrefix(this.#options.prefix, this.#replica.shardSetNumber ?? 0);
   }
 
-  async #serveState(response: ServerResponse): Promise<void> {
+  async #serveState(
+    response: ServerResponse,
+    partsOf: (pipeline: Pipeline) => AsyncIterable<TransferredState>,
+  ): Promise<void> {
     const { pipeline } = this.#replica;
     if (pipeline?.isReady !== true) throw new HttpError(503, "this instance is starting");
     // No window is closed while the state is being read, so a replica that stops reading is
     // disconnected.
     response.setTimeout(transferSilenceMillis, () => response.destroy());
     response.writeHead(200, { "content-type": "application/octet-stream" });
-    await pipe(encodeTransfer(pipeline.state()), response);
+    await pipe(encodeTransfer(partsOf(pipeline)), response);
   }
 
-  async *#fetchState(url: string, signal: AbortSignal): AsyncGenerator<TransferredState> {
+  async *#fetchState(
+    url: string,
+    path: string,
+    signal: AbortSignal,
+  ): AsyncGenerator<TransferredState> {
     const { client } = this.#dependencies;
     const ticket = await createTicket(client, this.#shardSetPrefix(), { signal });
-    yield* fetchState(url, signal, ticket, this.#listener.peerTls);
+    yield* fetchState(url, signal, ticket, this.#listener.peerTls, path);
   }
 }
 

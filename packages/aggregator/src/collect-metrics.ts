@@ -50,6 +50,13 @@ export function collectMetrics(
     i.quorate_aggregator_source_samples_total.with({ source }).value = samples;
     i.quorate_aggregator_source_new_series_total.with({ source }).value = newSeries;
   }
+  for (const [metric, increase] of aggregation?.leftOut ?? [])
+    i.quorate_aggregator_left_out_increase_total.with({ metric }).value = increase;
+  const { comparison } = replica;
+  i.quorate_aggregator_compared_flushes_total.value = comparison.flushes;
+  i.quorate_aggregator_differing_flushes_total.value = comparison.differingFlushes;
+  i.quorate_aggregator_adopted_totals_total.value = comparison.adoptedTotals;
+  i.quorate_aggregator_restarted_totals_total.value = comparison.restartedTotals;
   i.quorate_aggregator_queued_samples.set(queue?.samples ?? 0);
   i.quorate_aggregator_queued_bytes.set(queue?.sizeBytes ?? 0);
   i.quorate_aggregator_queue_age_seconds.set((queue?.ageMillis ?? 0) / 1_000);

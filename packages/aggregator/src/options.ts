@@ -17,6 +17,7 @@ import {
   parsed,
   storeSettings,
   text,
+  toggle,
   url,
   withListenTls,
 } from "@quorate/program";
@@ -103,7 +104,11 @@ Let Prometheus write to all of them.
       flag: "lateness",
       default: "15s",
       range: ["100ms", "24h"],
-      help: "how long after its end a window waits for samples",
+      help: "how long after its end a window waits for samples at most",
+    }),
+    waitsFullLateness: toggle({
+      flag: "full-lateness",
+      help: "waits the whole --lateness, even when all known series have delivered their samples",
     }),
     maxSeries: count({
       default: "2000000",
@@ -144,6 +149,7 @@ Let Prometheus write to all of them.
       originals,
       dataDir,
       leaderTtl,
+      waitsFullLateness,
       ...rest
     } = withReceivers(values, problems);
     if (rest.statsdMappingFile !== undefined && rest.statsd === undefined) {
@@ -164,6 +170,7 @@ Let Prometheus write to all of them.
       advertisedHost: rest.advertiseUrl && new URL(rest.advertiseUrl).hostname,
       dataDirectory: dataDir ?? `${id}.aggregator`,
       ttlSeconds: Math.ceil(leaderTtl / 1_000),
+      closesEarly: !waitsFullLateness,
       passesOriginals: originals === "send",
     };
   },

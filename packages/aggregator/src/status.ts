@@ -58,6 +58,7 @@ export class Status {
         bytes: queue?.sizeBytes,
         ageSeconds: (queue?.ageMillis ?? 0) / 1_000,
       },
+      comparison: this.#sources.replica.comparison,
       receivers: this.receivers(),
       warnings: [
         ...warnings,

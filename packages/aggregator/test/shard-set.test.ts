@@ -4,6 +4,7 @@ import { SimFileSystem } from "@quorate/platform/sim";
 import { RecordingLogger } from "@quorate/platform/testing";
 import { SimulatedStore } from "../../rule-store/test/simulated-store.ts";
 import { FlushQueue } from "../src/storage/flush-queue.ts";
+import { Reconciler, type ReconcilerDependencies } from "../src/replica/reconciler.ts";
 import { ShardSet } from "../src/replica/shard-set.ts";
 
 test("a lasting failure of the election is logged once a minute", async (t) => {
@@ -20,6 +21,7 @@ test("a lasting failure of the election is logged once a minute", async (t) => {
       queue,
       logger,
       receivers: [],
+      reconciler: new Reconciler("a/", "", { client } as ReconcilerDependencies),
       windows: () => [],
       formerOwners: () => [],
       passThroughProgress: () => assert.fail("Only a leader forwards pass-through samples"),
@@ -54,6 +56,7 @@ test("another instance with the same id is reported, but a key left by a crash i
           queue,
           logger,
           receivers: [],
+          reconciler: new Reconciler("a/", "", { client } as ReconcilerDependencies),
           windows: () => [],
           formerOwners: () => [],
         },

@@ -42,9 +42,26 @@ export interface AggregatorStatus {
     readonly bytes?: number | undefined;
     readonly ageSeconds?: number;
   };
+  readonly comparison?: ComparisonStatus;
   readonly receivers: readonly ReceiverStatus[];
   readonly warnings?: readonly string[];
   readonly rules?: Partial<MatcherStatus>;
+}
+
+/** The outcome of an instance's comparisons of its flushes with the leader's. Counts are since it started. */
+export interface ComparisonStatus {
+  /** How many flushes were compared, and how many of them differed. */
+  flushes: number;
+  differingFlushes: number;
+  /** How many of the latest flushes have differed, without an equal one in between. */
+  differingInARow: number;
+  /** When a flush last differed, in Unix milliseconds. */
+  lastDifferedMillis?: number | undefined;
+  /** How many totals it has taken from the leader, and how many it has restarted from 0 as a new leader. */
+  adoptedTotals: number;
+  restartedTotals: number;
+  /** Why it cannot fetch the leader's totals, as long as that is so. */
+  problem?: string | undefined;
 }
 
 /** Whether an instance leads its shard set, follows, or cannot work yet. */

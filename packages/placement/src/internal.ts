@@ -1,2 +1,7 @@
 // For other packages and for tests. These names may change or go in any release.
-export type { AggregatorState, AggregatorStatus, ReceiverStatus } from "./aggregator-status.ts";
+export type {
+  AggregatorState,
+  AggregatorStatus,
+  ComparisonStatus,
+  ReceiverStatus,
+} from "./aggregator-status.ts";

@@ -159,6 +159,8 @@ export interface OutputSpec extends Collecting {
    * counted against one `maxSeries` limit.
    */
   readonly isShardedByName?: true | undefined;
+  /** Whether all that a counter has increased by in a gap counts at once, although `rate()` then shows a spike. */
+  readonly keepsTotal?: true | undefined;
 }
 
 /** M3's `Add` transformation, which turns the results of successive windows into a running total. */

@@ -57,7 +57,15 @@ export function planOf(
   key: SeriesKey,
   stream: string,
   tenant: string,
-  { kind, aggregations, typeLabel, steps, feeds, isShardedByName }: Omit<OutputSpec, "key">,
+  {
+    kind,
+    aggregations,
+    typeLabel,
+    steps,
+    feeds,
+    isShardedByName,
+    keepsTotal,
+  }: Omit<OutputSpec, "key">,
   { windowMillis, delayMillis, hold, storagePolicies, isFinest }: Timing,
 ): Plan {
   return {
@@ -73,6 +81,7 @@ export function planOf(
     steps,
     feeds,
     isShardedByName,
+    keepsTotal,
     storagePolicies,
     isFinest,
   };
@@ -204,6 +213,7 @@ function shapeOf(plan: Plan): string {
     destination,
     feeds,
     plan.isShardedByName,
+    plan.keepsTotal,
   ]);
 }
 

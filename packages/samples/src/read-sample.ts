@@ -10,7 +10,7 @@ export interface SampleConsumer {
   histogram(timestampMillis: number, histogram: NativeHistogram | OpaqueHistogram): void;
 }
 
-/** Reads a `Sample` message, which is the same in remote write 1.0 and 2.0. */
+/** Reads a `Sample` message of remote write 1.0: a value and a timestamp. */
 export function readSample(reader: Reader, view: DataView, consumer: SampleConsumer): void {
   if (readUsualSample(reader, view, consumer)) return;
   const outerEnd = reader.enter();

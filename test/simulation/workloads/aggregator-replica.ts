@@ -4,7 +4,10 @@ import { SimFileSystem, type SeededRandom } from "@quorate/platform/sim";
 import { Matcher, type RuleKeys } from "@quorate/rule-store";
 
 import type { TransferredState } from "../../../packages/aggregator/src/storage/saved-state.ts";
-import type { PipelineOptions } from "../../../packages/aggregator/src/pipeline/pipeline.ts";
+import type {
+  Pipeline,
+  PipelineOptions,
+} from "../../../packages/aggregator/src/pipeline/pipeline.ts";
 import { decodeState, encodeState } from "../../../packages/aggregator/src/storage/state-format.ts";
 import { Replica } from "../../../packages/aggregator/src/replica/replica.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
@@ -166,6 +169,12 @@ export class AggregatorReplica {
     });
   }
 
+  #named(name: string): AggregatorReplica {
+    const other = this.#options.replicas.find((each) => each.name === name);
+    if (other === undefined) throw new Error(`nobody is called "${name}"`);
+    return other;
+  }
+
   async #run(life: Life): Promise<void> {
     const { world } = this.#surroundings;
     const { aggregator, ruleKeys, prefix, ttlSeconds, receivers } = this.#options;
@@ -186,10 +195,21 @@ export class AggregatorReplica {
           },
         })),
         fetchState: (name) => {
-          const other = this.#options.replicas.find((each) => each.name === name);
-          if (other === undefined) throw new Error(`nobody is called "${name}"`);
-          return transfer(() => other.#life, life, this.#random);
+          return transfer(
+            () => this.#named(name).#life,
+            life,
+            this.#random,
+            (pipeline) => pipeline.state(),
+          );
         },
+        fetchTotals: (name, { windowMillis, afterMillis }) =>
+          transfer(
+            () => this.#named(name).#life,
+            life,
+            this.#random,
+            ({ totals }) => totals.serve(windowMillis, afterMillis),
+          ),
+        askToResign: (name) => Promise.resolve(this.#named(name).resign()),
       },
     );
     await life.replica.start(this.name);
@@ -201,6 +221,7 @@ async function* transfer(
   find: () => Life | undefined,
   to: Life,
   random: SeededRandom,
+  partsOf: (pipeline: Pipeline) => AsyncIterable<TransferredState>,
 ): AsyncGenerator<TransferredState> {
   const from = find();
   const aggregator = from?.replica?.pipeline;
@@ -209,7 +230,7 @@ async function* transfer(
   const millis = random.pick([0, 10, 1_000]);
   const parts: Uint8Array[] = [];
   const read = async (): Promise<void> => {
-    for await (const part of aggregator.state()) {
+    for await (const part of partsOf(aggregator)) {
       parts.push(encodeState(part));
       await pause(from.machine.timers, millis * random.nextFloat());
     }

@@ -20,6 +20,8 @@ import { BindingTable } from "./matching/binding.ts";
 import { Binder, type BinderOptions } from "./matching/binder.ts";
 import { absent } from "../series/interner.ts";
 import { SeriesTable } from "../series/series-table.ts";
+import { addHash, emptyDigest, hashWith } from "./digest.ts";
+import { checksumOfTotals } from "./totals.ts";
 import { admit } from "./feeds/cap-feeder.ts";
 import type { Output, Results, WindowGroup } from "./output.ts";
 import { endWith, OutputSet } from "./output-set.ts";
@@ -41,6 +43,10 @@ export type Emit = (
 
 /** How many outputs are closed before the event loop gets a turn. */
 const outputsPerSlice = 2_000;
+/** How many flushes back a replica can compare its results with the leader's. */
+const keptDigests = 256;
+/** Bounds the metric names for which left-out increases are counted. */
+const maxLeftOutNames = 10_000;
 
 /**
  * The state of all input series and outputs. `Ingester` adds samples to it. Long operations are
@@ -53,6 +59,8 @@ export class Aggregation {
   readonly outputs: OutputSet;
   readonly binder: Binder;
   readonly tracker: Tracker;
+  /** The increase that was left out of outputs because it built up in a gap, by their metric name. */
+  readonly leftOut: Map<string, number> = new Map();
 
   /** @param parts - The series table and outputs of a restored state, if there is one. */
   constructor(
@@ -89,10 +97,12 @@ export class Aggregation {
    * The oldest window that is due to be closed, of any length; undefined if none ends by
    * `closableMillis`.
    */
-  nextDue(closableMillis: number): FlushWindow | undefined {
+  nextDue(closableMillis: number | ((windowMillis: number) => number)): FlushWindow | undefined {
     let due: FlushWindow | undefined;
     for (const windowMillis of this.outputs.schedules.keys()) {
-      const lastEndMillis = Math.floor(closableMillis / windowMillis) * windowMillis;
+      const untilMillis =
+        typeof closableMillis === "number" ? closableMillis : closableMillis(windowMillis);
+      const lastEndMillis = Math.floor(untilMillis / windowMillis) * windowMillis;
       const endMillis = this.nextEnd(windowMillis, lastEndMillis) ?? Infinity;
       if (endMillis < (due?.endMillis ?? Infinity)) due = { windowMillis, endMillis };
     }
@@ -146,13 +156,16 @@ export class Aggregation {
     this.noteClosed();
     let left = outputsPerSlice;
     const ended: Ended[] = [];
+    const digest = { ...emptyDigest(endMillis) };
     for (const { group, end } of due.sort((a, b) => a.end - b.end)) {
       for (const [level, outputs] of group.levels.entries()) {
-        const results = this.#resultsOf(level, emit, (output, key) =>
+        const results = this.#resultsOf(level, emit, digest, (output, key) =>
           ended.push([output, key, end]),
         );
         admit(outputs, end);
         for (const output of outputs) {
+          const window = level === 0 ? output.windowEnding(end) : undefined;
+          if (window !== undefined) digest.inputs += window.liveSeries - window.silentSeries;
           output.close(end, results);
           left -=
             output.plan.kind.startsWith("histogram") || output.consumes === "series" ? 100 : 1;
@@ -166,6 +179,8 @@ export class Aggregation {
         emit(key, end, staleMarker, output.plan);
       if (--left <= 0) left = (yield) ?? outputsPerSlice;
     }
+    digest.totals = yield* checksumOfTotals(schedule, this.options.seriesTtlMillis);
+    schedule.digests = [...schedule.digests.slice(1 - keptDigests), digest];
   }
 
   /** Removes input series and outputs whose last sample is more than `--series-ttl` before `closedMillis`. */
@@ -185,7 +200,7 @@ export class Aggregation {
       this.table.remove(row);
       work += 20;
     }
-    yield* this.outputs.forget(beforeMillis);
+    yield* this.outputs.forget(beforeMillis, this.options.seriesTtlMillis);
   }
 
   /** Tells the tracker where the open windows begin. Call it after adding groups or closing windows. */
@@ -194,7 +209,7 @@ export class Aggregation {
     this.tracker.openMillis = ends.length === 0 ? -Infinity : Math.min(...ends);
   }
 
-  #resultsOf(level: number, emit: Emit, end: Results["end"]): Results {
+  #resultsOf(level: number, emit: Emit, digest: { results: number }, end: Results["end"]): Results {
     const { ownership, seriesTtlMillis } = this.options;
     // A window that began before the first sample ever ingested is not sent, since its result would be
     // partial.
@@ -203,7 +218,15 @@ export class Aggregation {
     return {
       ttlMillis: seriesTtlMillis,
       wants,
-      emit: ({ plan }, key, atMillis, value) => emit(key, atMillis, value, plan),
+      emit: ({ plan, hash }, key, atMillis, value) => {
+        digest.results = addHash(digest.results, hashWith(hashWith(hash, atMillis), value));
+        emit(key, atMillis, value, plan);
+      },
+      lastMillisOf: (row) => this.table.states.lastMillisAt(row),
+      leaveOut: ({ name }, increase) => {
+        if (this.leftOut.size < maxLeftOutNames || this.leftOut.has(name))
+          this.leftOut.set(name, (this.leftOut.get(name) ?? 0) + increase);
+      },
       begin: (output, endMillis) => {
         for (const other of this.outputs.overlapping(output)) output.succeed(other, endMillis);
       },

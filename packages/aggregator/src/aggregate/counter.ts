@@ -79,6 +79,15 @@ export function advanceCounter(state: CounterState, value: number, mayHaveBegun:
   state.baseline = value;
 }
 
+/**
+ * Whether a metric is one of the series of a classic histogram or summary. Those arrive in different
+ * requests, and their first values could be judged differently, which would invent observations in some
+ * buckets. So their first values count only by a start time, which they share.
+ */
+export function isHistogramPart(name: string): boolean {
+  return name.endsWith("_bucket") || name.endsWith("_count") || name.endsWith("_sum");
+}
+
 /** Records that the counter started from 0 after its last sample, as a start time has shown. */
 export function restartCounter(state: CounterState): void {
   state.baseline = 0;

@@ -46,6 +46,8 @@ export interface IngestResult {
   readonly newSeries: number;
   /** The newest timestamp in the batch, apart from those rejected as future; -Infinity if there is none. */
   readonly newestMillis: number;
+  /** The oldest timestamp of a sample that a rule aggregates; Infinity if there is none. */
+  readonly oldestMillis: number;
   /** Whether the batch changed no state, so that it need not be written to the journal. */
   readonly isWithoutEffect: boolean;
 }
@@ -66,6 +68,7 @@ export class Ingester {
   /** The next fields are scratch state for the batch and the series that are being ingested. */
   #rejected = new Map<Rejection, Rejected>();
   #isWithoutEffect = true;
+  #oldestMillis = Infinity;
   #row = absent;
   /** How many samples of the current series have not been rejected. Repeated ones count as accepted. */
   #notRejected = 0;
@@ -89,6 +92,7 @@ export class Ingester {
     const passThrough = new BatchSelection(batch, passesUntimed);
     const seriesBefore = table.index.size;
     this.#rejected = new Map();
+    this.#oldestMillis = Infinity;
     this.#isWithoutEffect = !binder.begin(tenant, batch.metadata);
     for (const fromMillis of this.#ended.keys())
       if (receivedMillis > fromMillis + 2 * lookbackMillis) this.#ended.delete(fromMillis);
@@ -143,7 +147,15 @@ export class Ingester {
     const newSeries = table.index.size - seriesBefore;
     // Drops the reference, so that the request's buffer can be freed.
     series.bytes = noBytes;
-    return { rejected, rejectedExemplars, passThrough, newSeries, newestMillis, isWithoutEffect };
+    return {
+      rejected,
+      rejectedExemplars,
+      passThrough,
+      newSeries,
+      newestMillis,
+      oldestMillis: this.#oldestMillis,
+      isWithoutEffect,
+    };
   }
 
   /**
@@ -214,7 +226,8 @@ export class Ingester {
     const { table, bindings, binder, tracker } = this.#aggregation;
     const sample = this.#sample;
     const { atMillis } = sample;
-    if (atMillis < tracker.beganMillis && tracker.openMillis === -Infinity) {
+    const mayBegin = tracker.openMillis === -Infinity || tracker.beganMillis === Infinity;
+    if (atMillis < tracker.beganMillis && mayBegin) {
       tracker.beganMillis = atMillis;
       this.#isWithoutEffect = false;
     }
@@ -275,6 +288,7 @@ export class Ingester {
     const mayBeEcho = !isNew && sample.atMillis <= (binding.outputs[0]?.group.closedMillis ?? 0);
     if (mayBeEcho && this.#isEcho(binding.name)) return;
     this.#isWithoutEffect = false;
+    if (sample.atMillis < this.#oldestMillis) this.#oldestMillis = sample.atMillis;
     const rejection = tracker.ingest(this.#row, binding, sample);
     if (rejection !== undefined) this.#reject(rejection, sample.histogram !== undefined);
   }
@@ -290,7 +304,8 @@ export class Ingester {
     if (!outputs.counts.has(name)) return false;
     const { atMillis } = this.#sample;
     const isOurTime = ({ windowMillis, closedMillis }: (typeof outputs.groups)[number]): boolean =>
-      atMillis <= closedMillis && (2 * atMillis) % windowMillis === 0;
+      atMillis <= closedMillis &&
+      ((2 * atMillis) % windowMillis === 0 || atMillis % windowMillis === 1);
     return outputs
       .sending(this.#series.key(), this.#series.tenant)
       .some(({ isRenamed, group }) => isRenamed || isOurTime(group));

@@ -7,6 +7,7 @@ import {
   type Plan,
 } from "@quorate/planner";
 import { decodeLabels, encodeLabels, type SeriesKey, withoutType } from "@quorate/samples";
+import type { Digest } from "../model/flush.ts";
 import { Output, type WindowGroup } from "./output.ts";
 
 /**
@@ -17,6 +18,8 @@ export interface FlushSchedule {
   readonly windowMillis: number;
   closedMillis: number;
   groups: WindowGroup[];
+  /** The digests of the last flushes, oldest first. */
+  digests: readonly Digest[];
 }
 
 /** All outputs, indexed by label set and grouped by when their windows close. */
@@ -43,7 +46,7 @@ export class OutputSet {
         ...[...this.schedules.values()].map(({ closedMillis }) => closedMillis),
       );
       const closedMillis = Math.floor(latest / windowMillis) * windowMillis;
-      schedule = { windowMillis, closedMillis, groups: [] };
+      schedule = { windowMillis, closedMillis, groups: [], digests: [] };
       this.schedules.set(windowMillis, schedule);
     }
     return schedule;
@@ -148,12 +151,18 @@ export class OutputSet {
   }
 
   /** Removes outputs that have been idle since `beforeMillis` and that no binding uses. */
-  *forget(beforeMillis: number): Generator<undefined> {
+  *forget(beforeMillis: number, ttlMillis: number): Generator<undefined> {
     let visited = 0;
     for (const outputs of this.groups.flatMap(({ levels }) => levels)) {
       for (const output of outputs) {
         if (++visited % 10_000 === 0) yield;
-        if (output.bindings > 0 || !output.isIdleSince(beforeMillis)) continue;
+        // A total stays as long as it is part of the digest, which goes by the output's own windows.
+        const idleMillis = Math.min(beforeMillis, output.group.closedMillis - ttlMillis);
+        if (
+          output.bindings > 0 ||
+          !output.isIdleSince(output.hasTotals ? idleMillis : beforeMillis)
+        )
+          continue;
         const place = placeOf(output.plan);
         const others = this.#byPlace.get(place)?.filter((each) => each !== output) ?? [];
         if (others.length > 0) this.#byPlace.set(place, others);

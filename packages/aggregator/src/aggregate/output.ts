@@ -1,8 +1,10 @@
 import { isAlike, lastKeyOf, type Plan, resultKeysOf } from "@quorate/planner";
 import { type NativeHistogram, type SeriesKey, sumOfHistograms } from "@quorate/samples";
 import { emptied } from "./counter.ts";
+import { addHash, hashOfText, hashWith } from "./digest.ts";
 import type { FeedContext, Feeder } from "./feeds/feeder.ts";
 import { feederOf } from "./feeds/index.ts";
+import { settleGaps } from "./gaps.ts";
 import type { OutputKind, Period, Window } from "./kinds/accumulator.ts";
 import { outputKinds } from "./kinds/index.ts";
 import { createMemory, type StepMemory, transform } from "./steps.ts";
@@ -41,16 +43,27 @@ export interface Results {
   nextOf(output: Output): Output;
   /** The context for the feeder of `output`, while it closes the window that ends at `endMillis`. */
   contextOf(output: Output, endMillis: number): FeedContext;
+  /** The timestamp of the newest sample of the input series in a row. */
+  lastMillisOf(row: number): number;
+  /** Reports an increase that was left out of the output, because it built up in a gap. */
+  leaveOut(output: Output, increase: number): void;
 }
 
-/** An {@link Output} as plain data. */
-export interface SavedOutput {
+/** The part of an output's state that its next results continue from. Followers adopt it from their leader. */
+export interface OutputTotals {
   readonly plan: Plan;
-  readonly windows: readonly SavedWindow[];
   readonly memories: StepMemory[];
   readonly histogramTotal: NativeHistogram | undefined;
   readonly activeMillis: number;
   readonly openResults: number;
+  /** The timestamp of the last result; absent in states of earlier releases. */
+  readonly resultMillis?: number | undefined;
+}
+
+/** An {@link Output} as plain data. */
+export interface SavedOutput extends OutputTotals {
+  readonly windows: readonly SavedWindow[];
+  readonly liveSeries?: number | undefined;
   readonly isLive: boolean;
   readonly isRenamed: boolean;
   readonly feeder?: unknown;
@@ -61,6 +74,20 @@ export interface SavedWindow {
   readonly endMillis: number;
   readonly liveSeries: number;
   readonly accumulator: unknown;
+  readonly silentSeries?: number | undefined;
+  readonly newestMillis?: number | undefined;
+  readonly gaps?: Window["gaps"];
+}
+
+/** How a window is closed. */
+interface Closing {
+  readonly startMillis: number;
+  /** The timestamp of its results. */
+  readonly atMillis: number;
+  /** Whether its increase includes that of a gap since the last result, which a starting value would make a spike. */
+  readonly resumes: boolean;
+  /** Whether all its input series are silent. */
+  readonly isSilent: boolean;
 }
 
 /** A placeholder whose period contains no time. */
@@ -68,6 +95,10 @@ const noWindow: Window = {
   period: { startMillis: Infinity, endMillis: -Infinity },
   accumulator: new outputKinds["growth-sum"]([]),
   liveSeries: 0,
+  silentSeries: 0,
+  newestMillis: -Infinity,
+  isIncomplete: false,
+  gaps: undefined,
 };
 
 /** The state of one output: its open windows, its running totals, and which of its series are not stale. */
@@ -105,8 +136,14 @@ export class Output {
   #activeMillis = -Infinity;
   /** A bit for each of `keys` that has had a result since its last staleness marker. */
   #openResults = 0;
-  /** Whether any input series was not stale at the end of the last closed window. */
-  #isLive = false;
+  /** How many input series were not stale at the end of the last closed window. */
+  #liveSeries = 0;
+  /** The timestamp of the last result; -Infinity if there is none that the next one continues. */
+  #resultMillis = -Infinity;
+  /** While a total has no results because its inputs are silent, `#resultMillis`; otherwise Infinity. */
+  #silentMillis = Infinity;
+  /** A hash of the labels; 0 until it is needed. */
+  #hash = 0;
   /**
    * Copy on write for checkpoints: true while a checkpoint still has to read this output, or the copy
    * made when it changed before that.
@@ -129,7 +166,37 @@ export class Output {
     return this.#isLive || this.#openResults !== 0 || this.feeder?.isActive === true;
   }
 
-  /** End of the oldest open window; Infinity if there is none. */
+  /** Whether it keeps a running total. */
+  get hasTotals(): boolean {
+    return this.plan.steps.some(isAdd);
+  }
+
+  /**
+   * The time from which increases count in their own windows. A total whose inputs are silent has sent
+   * nothing since its last result, so the windows after that one can still be filled in.
+   */
+  get openMillis(): number {
+    return Math.min(this.group.closedMillis, this.#silentMillis);
+  }
+
+  /** A hash that identifies the output on all replicas. */
+  get hash(): number {
+    const { key, tenant, stream } = this.plan;
+    return (this.#hash ||= hashOfText(tenant + key + stream));
+  }
+
+  get #isLive(): boolean {
+    return this.#liveSeries > 0;
+  }
+
+  /** Whether it sums counters into one total that it sends itself. */
+  get #isPlainTotal(): boolean {
+    const { steps } = this.plan;
+    const isTotal = steps.length === 1 && this.hasTotals;
+    return isTotal && this.consumes === "increase" && this.feeder === undefined;
+  }
+
+  /** The end of the oldest open window; Infinity if there is none. */
   get firstEndMillis(): number {
     return this.#windows[0]?.period.endMillis ?? Infinity;
   }
@@ -161,40 +228,11 @@ export class Output {
     return this.isWithinWindow(atMillis, atMillis) ? this.#current : this.#open(atMillis);
   }
 
-  /**
-   * Closes the window that ends at `endMillis`, even an empty one. Earlier windows must be closed
-   * already.
-   */
+  /** Closes the window that ends at `endMillis`, even an empty one, and those before it that were filled in. */
   close(endMillis: number, results: Results): void {
-    const window = this.firstEndMillis <= endMillis ? this.#windows.shift() : undefined;
-    if (window === undefined && !this.isActive) return;
-    this.#current = noWindow;
-    if (this.feeder !== undefined) {
-      this.#activeMillis = endMillis;
-      return this.feeder.close(window, endMillis, results.contextOf(this, endMillis));
-    }
-    if (this.#openResults === 0) results.begin(this, endMillis);
-    this.#isLive = window !== undefined && window.liveSeries > 0;
-    const startMillis = endMillis - this.plan.windowMillis;
-    const isWanted = results.wants(this, startMillis);
-    if (!isWanted || startMillis - this.#activeMillis > results.ttlMillis) {
-      this.#memories = [];
-      this.#histogramTotal = undefined;
-    }
-    if (window !== undefined) this.#activeMillis = endMillis;
-    if (!isWanted) {
-      // The shard's other owner sends this window. If the shard moves here, this instance may have to
-      // mark the series stale, so it counts them as open.
-      this.#openResults = window === undefined ? 0 : ~(-1 << this.keys.length);
-      return;
-    }
-    for (const [index, type] of this.plan.aggregations.entries()) {
-      const result = window?.accumulator.result(type, this.#isLive);
-      const total = this.#isLive ? this.#histogramTotal : undefined;
-      const sum = typeof result === "object" ? result : total && emptied(total);
-      if (sum !== undefined) this.#finishHistogram(sum, endMillis, results);
-      else if (typeof result !== "object") this.#finish(index, result, endMillis, results);
-    }
+    while (this.#silentMillis < Infinity && this.firstEndMillis < endMillis)
+      this.#close(this.firstEndMillis, results, true);
+    this.#close(endMillis, results, false);
   }
 
   /**
@@ -209,6 +247,7 @@ export class Output {
     this.#memories = goesOn ? structuredClone(other.#memories) : [];
     this.#histogramTotal = goesOn ? other.#histogramTotal : undefined;
     this.#activeMillis = other.#activeMillis;
+    this.#resultMillis = goesOn ? other.#resultMillis : -Infinity;
     const isSeamless = goesOn && other.#activeMillis === endMillis - this.plan.windowMillis;
     if (isSeamless) this.#openResults = ~(-1 << this.keys.length);
   }
@@ -222,6 +261,42 @@ export class Output {
     this.#current = noWindow;
   }
 
+  /** A copy of what the next results continue from. */
+  totals(): OutputTotals {
+    return {
+      plan: this.plan,
+      memories: this.#memories.map((memory) => ({ ...memory })),
+      histogramTotal: this.#histogramTotal,
+      activeMillis: this.#activeMillis,
+      openResults: this.#openResults,
+      resultMillis: this.#resultMillis,
+    };
+  }
+
+  /** Adds the totals to a checksum, unless they are too old for the window at `startMillis` to continue them. */
+  addTotalsTo(checksum: number, startMillis: number, ttlMillis: number): number {
+    const isEmpty = this.#memories.length === 0 && this.#histogramTotal === undefined;
+    if (isEmpty || startMillis - this.#activeMillis >= ttlMillis) return checksum;
+    let hash = hashWith(hashWith(this.hash, this.#resultMillis), this.#histogramTotal ?? 0);
+    // The array has holes, which `forEach` skips.
+    this.#memories.forEach(({ total }) => (hash = hashWith(hash, total)));
+    return addHash(checksum, hash);
+  }
+
+  /** Continues from the totals of another replica. */
+  adopt(totals: OutputTotals): void {
+    this.#memories = totals.memories;
+    this.#histogramTotal = totals.histogramTotal;
+    this.#activeMillis = totals.activeMillis;
+    this.#openResults = totals.openResults;
+    this.#resultMillis = totals.resultMillis ?? -Infinity;
+    // The other replica may have counted what was being filled in here.
+    const { closedMillis } = this.group;
+    this.#windows = this.#windows.filter(({ period }) => period.endMillis > closedMillis);
+    this.#current = noWindow;
+    this.#noteSilence(closedMillis);
+  }
+
   takeSaved(): SavedOutput {
     const saved = typeof this.#unsaved === "object" ? this.#unsaved : this.#save();
     this.#unsaved = false;
@@ -230,30 +305,29 @@ export class Output {
 
   /** Loads the state from a checkpoint. @throws TypeError if a window's data has the wrong shape. */
   restore(saved: SavedOutput): void {
-    this.#windows = saved.windows.map(({ endMillis, liveSeries, accumulator }) =>
-      this.#createWindow(endMillis, liveSeries, accumulator),
-    );
-    this.#memories = saved.memories;
-    this.#histogramTotal = saved.histogramTotal;
-    this.#activeMillis = saved.activeMillis;
-    this.#openResults = saved.openResults;
-    this.#isLive = saved.isLive;
+    this.adopt(saved);
+    this.#windows = saved.windows.map((window) => {
+      const { liveSeries, silentSeries = 0, newestMillis = -Infinity, gaps } = window;
+      const created = this.#createWindow(window.endMillis, window.accumulator);
+      return Object.assign(created, { liveSeries, silentSeries, newestMillis, gaps });
+    });
+    this.#liveSeries = saved.liveSeries ?? Number(saved.isLive);
     this.isRenamed = saved.isRenamed;
     this.feeder = feederOf(this.plan, saved.feeder);
   }
 
   #save(): SavedOutput {
     return {
-      plan: this.plan,
-      windows: this.#windows.map(({ period, liveSeries, accumulator }) => ({
-        endMillis: period.endMillis,
-        liveSeries,
-        accumulator: accumulator.save(),
+      ...this.totals(),
+      windows: this.#windows.map((window) => ({
+        endMillis: window.period.endMillis,
+        liveSeries: window.liveSeries,
+        accumulator: window.accumulator.save(),
+        silentSeries: window.silentSeries,
+        newestMillis: window.newestMillis,
+        gaps: window.gaps && new Map(window.gaps),
       })),
-      memories: this.#memories,
-      histogramTotal: this.#histogramTotal,
-      activeMillis: this.#activeMillis,
-      openResults: this.#openResults,
+      liveSeries: this.#liveSeries,
       isLive: this.#isLive,
       isRenamed: this.isRenamed,
       feeder: this.feeder?.save(),
@@ -268,7 +342,7 @@ export class Output {
     let window = at > 0 ? windows[at - 1] : undefined;
     if (window === undefined || window.period.endMillis <= atMillis) {
       const { windowMillis } = this.plan;
-      window = this.#createWindow((Math.floor(atMillis / windowMillis) + 1) * windowMillis, 0);
+      window = this.#createWindow((Math.floor(atMillis / windowMillis) + 1) * windowMillis);
       // `toSpliced` allocates exactly; V8 would reserve 17 slots for an array that grows in place.
       this.#windows = windows.toSpliced(at, 0, window);
     }
@@ -276,24 +350,110 @@ export class Output {
     return window;
   }
 
-  #createWindow(endMillis: number, liveSeries: number, saved?: unknown): Window {
+  #createWindow(endMillis: number, saved?: unknown): Window {
     const { kind, aggregations, windowMillis } = this.plan;
     const accumulator = new outputKinds[kind](aggregations, saved);
     let period = this.group.lastPeriod;
     if (period?.endMillis !== endMillis)
       period = this.group.lastPeriod = { startMillis: endMillis - windowMillis, endMillis };
-    return { period, accumulator, liveSeries };
+    return {
+      period,
+      accumulator,
+      liveSeries: 0,
+      silentSeries: 0,
+      newestMillis: -Infinity,
+      isIncomplete: false,
+      gaps: undefined,
+    };
+  }
+
+  /** @param isFilledIn - Whether the window was closed before, while the inputs were silent. */
+  #close(endMillis: number, results: Results, isFilledIn: boolean): void {
+    const window = this.firstEndMillis <= endMillis ? this.#windows.shift() : undefined;
+    if (window === undefined && !this.isActive) return;
+    this.#current = noWindow;
+    if (this.feeder !== undefined) {
+      this.#activeMillis = endMillis;
+      this.#settleGaps(window, endMillis, results);
+      return this.feeder.close(window, endMillis, results.contextOf(this, endMillis));
+    }
+    if (this.#openResults === 0) results.begin(this, endMillis);
+    const liveSeries = isFilledIn ? this.#liveSeries : (window?.liveSeries ?? 0);
+    const isUnchanged = liveSeries > 0 && liveSeries === this.#liveSeries && !hasSamples(window);
+    const isSilent = isUnchanged && (isFilledIn || window?.silentSeries === liveSeries);
+    this.#liveSeries = liveSeries;
+    const startMillis = endMillis - this.plan.windowMillis;
+    const isWanted = results.wants(this, startMillis);
+    if (!isWanted || startMillis - this.#activeMillis > results.ttlMillis) {
+      this.#memories = [];
+      this.#histogramTotal = undefined;
+      this.#resultMillis = -Infinity;
+    }
+    if (window !== undefined) this.#activeMillis = Math.max(this.#activeMillis, endMillis);
+    if (!isWanted) {
+      // The shard's other owner sends this window. If the shard moves here, this instance may have to
+      // mark the series stale, so it counts them as open.
+      this.#openResults = window === undefined ? 0 : ~(-1 << this.keys.length);
+    } else if (!isSilent || this.keys.length === 0) {
+      // Silent inputs give no result: repeating the last one would claim that nothing has happened.
+      const atMillis = this.#timestampOf(window, endMillis, isFilledIn);
+      const resumes = this.#settleGaps(window, atMillis, results);
+      this.#finishAll(window, { startMillis, atMillis, resumes, isSilent }, results);
+    }
+    if (!isFilledIn) this.#noteSilence(endMillis);
+  }
+
+  #noteSilence(closedMillis: number): void {
+    const hasResults = this.#openResults !== 0 && this.#resultMillis > -Infinity;
+    const isSilent = hasResults && this.#resultMillis < closedMillis && this.#isPlainTotal;
+    this.#silentMillis = isSilent ? this.#resultMillis : Infinity;
+  }
+
+  /**
+   * The timestamp of a window's result. That is its end, unless the samples of a total break off in the
+   * window: at the end, the total would show a dip, and a spike once the rest has arrived.
+   */
+  #timestampOf(window: Window | undefined, endMillis: number, isFilledIn: boolean): number {
+    if (window === undefined || !(isFilledIn || window.isIncomplete)) return endMillis;
+    if (!this.#isPlainTotal || !hasSamples(window) || this.#windows.some(hasSamples))
+      return endMillis;
+    return Math.min(endMillis, Math.max(window.newestMillis + 1, window.period.startMillis + 2));
+  }
+
+  /** @returns Whether a total continues across a gap, with the increase of that time. */
+  #settleGaps(window: Window | undefined, atMillis: number, results: Results): boolean {
+    if (window?.gaps === undefined || window.gaps.size === 0) return false;
+    const resumes = this.#resultMillis > -Infinity && this.hasTotals && this.keys.length > 0;
+    const leftOut = settleGaps(window, {
+      atMillis,
+      sinceResultMillis: atMillis - (resumes ? this.#resultMillis : window.period.startMillis),
+      isByRow: this.plan.kind === "growth-statistics",
+      lastMillisOf: results.lastMillisOf,
+    });
+    if (leftOut > 0) results.leaveOut(this, leftOut);
+    return resumes;
+  }
+
+  #finishAll(window: Window | undefined, closing: Closing, results: Results): void {
+    for (const [index, type] of this.plan.aggregations.entries()) {
+      const result = window?.accumulator.result(type, this.#isLive);
+      const total = this.#isLive ? this.#histogramTotal : undefined;
+      const sum = typeof result === "object" ? result : total && emptied(total);
+      if (sum !== undefined) this.#finishHistogram(sum, closing, results);
+      else if (typeof result !== "object") this.#finish(index, result, closing, results);
+    }
   }
 
   /** Applies the plan's steps to a window's value, then emits the result or hands it to the next rollup. */
-  #finish(index: number, result: number | undefined, endMillis: number, results: Results): void {
+  #finish(index: number, result: number | undefined, closing: Closing, results: Results): void {
     const { steps, kind, windowMillis } = this.plan;
+    const endMillis = closing.startMillis + windowMillis;
     let value = result;
     let totalBefore: number | undefined;
     let hasReset = false;
     let isFirst = false;
     for (const [place, step] of steps.entries()) {
-      if (step.type === "rollup") return this.#forward(value, endMillis, results);
+      if (step.type === "rollup") return this.#forward(value, closing, results);
       const { transformation } = step;
       // A total repeats its value in a window without samples, as long as an input series is not stale.
       const goesOn = this.#isLive && place === 0 && !kind.startsWith("histogram");
@@ -308,7 +468,7 @@ export class Output {
     }
     if (value === undefined) return this.#end(index, results);
     const isBeginning = isFirst || (this.#openResults & (1 << index)) === 0;
-    this.#emit(index, value, isBeginning ? totalBefore : undefined, endMillis, results);
+    this.#emit(index, value, isBeginning ? totalBefore : undefined, closing, results);
     // M3's `Reset` step writes a 0 between windows, so that each window counts by itself after a
     // failover.
     const resetMillis = endMillis + Math.max(1, Math.floor(windowMillis / 2));
@@ -316,18 +476,24 @@ export class Output {
   }
 
   /** Emits a native histogram. Its plan has one aggregation, and either no step or only `Add`. */
-  #finishHistogram(sum: NativeHistogram, endMillis: number, results: Results): void {
-    if (this.plan.steps.length === 0) return this.#emit(0, sum, undefined, endMillis, results);
+  #finishHistogram(sum: NativeHistogram, closing: Closing, results: Results): void {
+    if (this.plan.steps.length === 0) return this.#emit(0, sum, undefined, closing, results);
     const isBeginning = this.#histogramTotal === undefined || this.#openResults === 0;
     const before = this.#histogramTotal ?? { ...emptied(sum), kind: "counter" };
     this.#histogramTotal = sumOfHistograms([before, sum]);
-    this.#emit(0, this.#histogramTotal, isBeginning ? before : undefined, endMillis, results);
+    this.#emit(0, this.#histogramTotal, isBeginning ? before : undefined, closing, results);
   }
 
-  #forward(value: number | undefined, endMillis: number, results: Results): void {
+  #forward(
+    value: number | undefined,
+    { atMillis: endMillis, isSilent }: Closing,
+    results: Results,
+  ): void {
     if (value === undefined && !this.#isLive) return;
     const window = results.nextOf(this).windowAt(endMillis - 1);
     if (this.#isLive) window.liveSeries += 1;
+    if (isSilent) window.silentSeries += 1;
+    else window.newestMillis = endMillis;
     if (value !== undefined) window.accumulator.add(value, 1, 0, endMillis);
   }
 
@@ -335,17 +501,18 @@ export class Output {
     index: number,
     value: number | NativeHistogram,
     totalBefore: number | NativeHistogram | undefined,
-    endMillis: number,
+    { startMillis, atMillis, resumes }: Closing,
     results: Results,
   ): void {
     const key = this.keys[index] ?? "";
-    // `rate()` sees an increase only from a counter's second sample on, so a total that begins gets its
-    // starting value half a window earlier. An earlier total of the same series, as before a change of
-    // rules or shards, has its last sample at the window's start, so the two do not collide.
-    if (totalBefore !== undefined)
-      results.emit(this, key, endMillis - Math.ceil(this.plan.windowMillis / 2), totalBefore);
+    // `rate()` sees an increase only from a counter's second sample on, so a total that begins first gets
+    // its starting value. That lies just after the window's start, where an earlier total of the same series
+    // may have its last sample, as before a change of rules or shards.
+    if (totalBefore !== undefined && !resumes)
+      results.emit(this, key, startMillis + 1, totalBefore);
+    this.#resultMillis = atMillis;
     this.#openResults |= 1 << index;
-    results.emit(this, key, endMillis, value);
+    results.emit(this, key, atMillis, value);
   }
 
   /** Marks an output series stale, once all its input series are. */
@@ -354,4 +521,12 @@ export class Output {
     this.#openResults &= ~(1 << index);
     results.end(this, this.keys[index] ?? "");
   }
+}
+
+function hasSamples(window: Window | undefined): boolean {
+  return window !== undefined && window.newestMillis > -Infinity;
+}
+
+function isAdd(step: Plan["steps"][number]): boolean {
+  return step.type === "transformation" && step.transformation === "Add";
 }

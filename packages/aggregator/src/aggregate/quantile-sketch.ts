@@ -51,7 +51,8 @@ export function addToSketch(
 }
 
 /**
- * The smallest value that at least this share of all values does not exceed; NaN if there is none.
+ * The nearest-rank quantile: exact while the sketch holds its values, otherwise within 0.5 %. NaN if the
+ * sketch is empty.
  *
  * @param share - Between 0 and 1: 0.99 for the 99th percentile.
  */

@@ -13,10 +13,11 @@
 import type { Binding, BindingTable } from "./matching/binding.ts";
 import type { Binder } from "./matching/binder.ts";
 import { absent } from "../series/interner.ts";
-import { seriesFlags, SeriesState } from "../series/series-state.ts";
+import { isOverdue, noteInterval, seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { SeriesTable } from "../series/series-table.ts";
 import {
   advanceCounter,
+  isHistogramPart,
   forgetCounter,
   restartCounter,
   increaseOf,
@@ -25,6 +26,7 @@ import {
   plainIncreaseOf,
 } from "./counter.ts";
 import { seriesIdOf } from "./feeds/series-feeder.ts";
+import { addGap, isGap } from "./gaps.ts";
 import type { Output, WindowGroup } from "./output.ts";
 import { type Rejection, Sample } from "../model/sample.ts";
 
@@ -122,9 +124,14 @@ export class Tracker {
     for (let row = 0; row < this.#table.index.end; row++) {
       const binding = this.#liveBinding(row, endMillis);
       if (binding === undefined) continue;
+      const { lastMillis } = this.#state;
+      const isMissing =
+        isOverdue(this.#state, lastMillis, endMillis) &&
+        !isOverdue(this.#state, lastMillis, endMillis - group.windowMillis);
       for (const output of this.#bindingAt(row, binding, endMillis - 1).outputs) {
         if (output.group !== group) continue;
         this.#carry(row, output, this.#state, endMillis - 1, endMillis, 1);
+        if (isMissing) output.windowAt(endMillis - 1).isIncomplete = true;
       }
     }
   }
@@ -187,11 +194,13 @@ export class Tracker {
     const { atMillis, value } = sample;
     if (sample.canRepeat) this.#table.history.push(row, state, atMillis, this.openMillis);
     this.#bridge(row, binding, state, sample, 1);
+    if (hasInterval(binding, state, sample)) noteInterval(state, atMillis - state.lastMillis);
     state.lastMillis = atMillis;
     state.lastValue = sample.isMarker ? Number.NaN : value;
     state.flags = (state.flags & mayBeNew) | (sample.isMarker ? hasEnded : 0);
     if (!Number.isFinite(value)) return;
-    const isFirst = Number.isNaN(state.baseline) && !(sample.startMillis > 0);
+    const isFirst =
+      Number.isNaN(state.baseline) && !(sample.startMillis > 0) && !isHistogramPart(binding.name);
     advanceCounter(state, value, isFirst && this.isSettled(atMillis, binding.fromMillis));
   }
 
@@ -210,19 +219,41 @@ export class Tracker {
     this.#carryOn(row, binding, before, atMillis, weight);
     if (!Number.isFinite(value)) return;
     const isDelta = binding.type === "delta" || binding.type === "delta-histogram";
+    const { intervalMillis, isRegular } = before;
+    const wasStale = (before.flags & hasEnded) !== 0;
+    // A staleness marker takes the place of the first sample that is missing.
+    const fromMillis = before.lastMillis - (wasStale ? intervalMillis : 0);
+    const hasGap = (isRegular || wasStale) && isGap(atMillis - fromMillis, intervalMillis);
     for (const output of binding.outputs) {
       if (output.consumes !== "increase") continue;
       // An increase whose window is closed counts in the first open one.
-      const countedMillis = isDelta ? this.#countedMillis(output, atMillis) : atMillis;
-      const { accumulator } = output.windowAt(Math.max(countedMillis, output.group.closedMillis));
-      if (histogram === undefined) {
-        const increase = isDelta ? value : this.#increaseFor(output, binding, before, sample);
-        accumulator.add(increase, weight, row, atMillis);
-        continue;
-      }
-      const last = this.#table.histograms.get(row);
-      const increase = isDelta ? histogram : histogramIncreaseOf(before, histogram, last, atMillis);
-      accumulator.addHistogram?.(increase, this.#identityOf(row));
+      const ownMillis = isDelta ? this.#countedMillis(output, atMillis) : atMillis;
+      const countedMillis = Math.max(ownMillis, output.openMillis);
+      const window = output.windowAt(countedMillis);
+      if (countedMillis > window.newestMillis) window.newestMillis = countedMillis;
+      const increases =
+        histogram &&
+        (isDelta
+          ? histogram
+          : histogramIncreaseOf(before, histogram, this.#table.histograms.get(row), atMillis));
+      const increase =
+        increases?.count ?? (isDelta ? value : this.#increaseFor(output, binding, before, sample));
+      const isLate = countedMillis > atMillis && isRegular;
+      const isLong = isLate || (hasGap && fromMillis < window.period.startMillis);
+      const series = increases === undefined ? "" : this.#identityOf(row);
+      if (isLong && increase > 0 && output.plan.keepsTotal !== true) {
+        const gap = {
+          increase,
+          histogram: increases,
+          series,
+          fromMillis,
+          toMillis: atMillis,
+          intervalMillis,
+          isLate,
+        };
+        addGap(window, row, gap, weight);
+      } else if (increases === undefined) window.accumulator.add(increase, weight, row, atMillis);
+      else window.accumulator.addHistogram?.(increases, series);
     }
   }
 
@@ -276,11 +307,12 @@ export class Tracker {
   #carry(
     row: number,
     output: Output,
-    { lastMillis, lastValue, flags }: SeriesState,
+    state: SeriesState,
     fromMillis: number,
     toMillis: number,
     weight: 1 | -1,
   ): void {
+    const { lastMillis, lastValue, flags } = state;
     const { windowMillis, closedMillis } = output.group;
     const liveMillis = (flags & mayHaveEnded) === 0 ? this.#lookbackMillis : windowMillis;
     const untilMillis = Math.min(toMillis, lastMillis + liveMillis);
@@ -288,6 +320,8 @@ export class Tracker {
     for (let start = firstStart; start + windowMillis <= untilMillis; start += windowMillis) {
       const window = output.windowAt(start);
       window.liveSeries += weight;
+      if (lastMillis < start && isOverdue(state, lastMillis, start + windowMillis))
+        window.silentSeries += weight;
       if (output.consumes !== "latest") continue;
       window.accumulator.add(lastValue, weight, row, lastMillis);
       const histogram = this.#table.histograms.get(row);
@@ -320,10 +354,14 @@ export class Tracker {
         );
       } else if (output.consumes === "samples" && atMillis >= closedMillis && !isMarker) {
         const isTimer = binding.type === "timer";
-        const { accumulator } = output.windowAt(
-          isTimer ? this.#countedMillis(output, atMillis) : atMillis,
+        const window = output.windowAt(isTimer ? this.#countedMillis(output, atMillis) : atMillis);
+        if (atMillis > window.newestMillis) window.newestMillis = atMillis;
+        window.accumulator.add(
+          sample.value,
+          sample.weight,
+          row,
+          sample.isSuperseded ? 0 : atMillis,
         );
-        accumulator.add(sample.value, sample.weight, row, sample.isSuperseded ? 0 : atMillis);
       }
     }
     return isLate ? "late" : undefined;
@@ -407,6 +445,13 @@ export class Tracker {
     const series = this.#table.index.read(row);
     return series.key() + series.stream();
   }
+}
+
+/** Whether the time from a state to the next sample says how often the series is scraped. */
+function hasInterval({ type }: Binding, state: SeriesState, sample: Sample): boolean {
+  // Deltas and StatsD are sent only when something has happened.
+  if (!sample.canRepeat || type === "delta" || type === "delta-histogram") return false;
+  return !sample.isMarker && (state.flags & hasEnded) === 0 && state.lastMillis > -Infinity;
 }
 
 function isSame({ lastValue, flags }: SeriesState, { value, isMarker }: Sample): boolean {

@@ -53,3 +53,14 @@ export interface PassThroughProgress {
   /** The `endMillis` of the last flush of pass-through samples. */
   readonly lastEndMillis: number;
 }
+
+/** A summary of one flush and of the totals after it, by which replicas compare their results. */
+export interface Digest {
+  readonly endMillis: number;
+  /** A checksum of all running totals of this window length, including those without a result in the flush. */
+  readonly totals: number;
+  /** A checksum of the results in the flush. */
+  readonly results: number;
+  /** How many input series were neither stale nor silent, counted once for each of their outputs. */
+  readonly inputs: number;
+}

@@ -39,6 +39,11 @@ export function optional<T>({ write, read }: Codec<T>): Codec<T | undefined> {
   };
 }
 
+/** A field that earlier releases did not write, and that reads as `fallback` in their records. */
+export function orElse<T>({ write, read }: Codec<T>, fallback: T): Codec<T> {
+  return { write, read: (stored) => (stored === undefined ? fallback : read(stored)) };
+}
+
 /** A codec that writes a read-only collection and reads a mutable one. */
 export interface CollectionCodec<Written, Read extends Written> {
   readonly write: (value: Written) => unknown;

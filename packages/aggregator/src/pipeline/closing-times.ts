@@ -36,6 +36,10 @@ export class ClosingTimes {
   #closedMillis = -Infinity;
   /** When the previous process last ingested samples; Infinity if there was none. */
   #restoredMillis = Infinity;
+  /** The longest time that a sample took to arrive, in the present period of observation and the one before. */
+  #delays = { sinceMillis: -Infinity, presentMillis: 0, previousMillis: 0 };
+  /** The monotonic time at which the first aggregated sample arrived. */
+  #firstMillis = Infinity;
 
   /** @param clock - A clock whose wall time never jumps, such as `SteadyClock`. */
   constructor(latenessMillis: number, clock: Clock) {
@@ -106,6 +110,30 @@ export class ClosingTimes {
     return until - this.#latenessMillis;
   }
 
+  /** Reports the oldest timestamp in a batch, of the samples that rules aggregate. */
+  observeDelay(oldestMillis: number): void {
+    const now = this.#clock.monotonicMillis();
+    const { sinceMillis, presentMillis } = this.#delays;
+    if (now - sinceMillis > observedLatenesses * this.#latenessMillis)
+      this.#delays = { sinceMillis: now, presentMillis: 0, previousMillis: presentMillis };
+    const delayMillis = this.#clock.wallMillis() - oldestMillis;
+    this.#delays.presentMillis = Math.max(this.#delays.presentMillis, delayMillis);
+    this.#firstMillis = Math.min(this.#firstMillis, now);
+  }
+
+  /**
+   * The time up to which windows may be closed early, if their known series are complete. It leaves a new
+   * series somewhat more time than any recent sample has needed.
+   */
+  earlyMillis(): number {
+    const now = this.#clock.monotonicMillis();
+    const sinceMillis = Math.max(this.#firstMillis, this.#awakeMillis + this.#wakingMillis);
+    if (this.#behind.size > 0 || now - sinceMillis < 4 * this.#latenessMillis) return -Infinity;
+    const { presentMillis, previousMillis } = this.#delays;
+    const marginMillis = this.#latenessMillis / 20;
+    return this.nowMillis - 1.2 * Math.max(presentMillis, previousMillis) - marginMillis;
+  }
+
   #isInterrupted(now: number): boolean {
     return now - this.#seenMillis > this.#latenessMillis / 2;
   }
@@ -166,3 +194,5 @@ const patienceMillis = 600_000;
 const maxDrift = 0.1;
 /** The most lagging senders that are tracked at a time. */
 const maxSenders = 100_000;
+/** The length of a period in which the delays of samples are observed, in latenesses: five minutes by default. */
+const observedLatenesses = 20;

@@ -27,6 +27,8 @@ import {
   type SeriesKey,
 } from "@quorate/samples";
 import type { Aggregation, AggregationOptions } from "../aggregate/aggregation.ts";
+import { findIncomplete } from "../aggregate/completeness.ts";
+import { partsOfFlush, TotalsExchange } from "./totals-exchange.ts";
 import { ClosingTimes } from "./closing-times.ts";
 import { InputTally } from "./input-tally.ts";
 import type { MetricTypes } from "../aggregate/matching/series-type.ts";
@@ -46,6 +48,8 @@ export interface PipelineOptions extends Omit<AggregationOptions, "rules" | "own
    * sent.
    */
   readonly dataDirectory: string | undefined;
+  /** Whether a window is closed before its lateness is over, once all its samples have arrived. @default false */
+  readonly closesEarly?: boolean;
 }
 
 export interface PipelineDependencies extends Pick<AggregationOptions, "rules"> {
@@ -64,6 +68,8 @@ export interface PipelineDependencies extends Pick<AggregationOptions, "rules"> 
   hasCurrentRules(): boolean;
   /** Called when a write to the data directory starts failing. */
   readonly onDiskProblem?: () => void;
+  /** The end of the last window of a length that may be closed, while this instance follows. @default no limit */
+  readonly closingLimit?: (windowMillis: number) => number;
 }
 
 /** The instance cannot ingest a request now. The sender gets status 503, and retries. */
@@ -77,11 +83,14 @@ const passThroughStepMillis = 5_000;
 const tickMillis = 500;
 /** Interval between searches for colliding output series. */
 const searchMillis = 30_000;
+/** The longest that a window which is due waits for `closingLimit`. Open windows take memory. */
+const limitPatienceMillis = 60_000;
 
 /** Ingests requests, closes windows on time, and queues the results. */
 export class Pipeline {
   readonly tally: InputTally = new InputTally();
   readonly clock: SteadyClock;
+  readonly totals: TotalsExchange;
   readonly #options: PipelineOptions;
   readonly #dependencies: PipelineDependencies;
   readonly #durable: DurableAggregation;
@@ -91,6 +100,8 @@ export class Pipeline {
   readonly #scratch = new Scratch();
   readonly #finished = new Map<number, number>();
   readonly #latest = new Map<number, Flush>();
+  /** For each window length, the first row that was not complete in the window that ends at `endMillis`. */
+  readonly #incomplete = new Map<number, { readonly endMillis: number; readonly row: number }>();
   #passThroughProgress: PassThroughProgress = { untilMillis: -Infinity, lastEndMillis: -Infinity };
   /** The time up to which all samples are assumed to have arrived, as of the last tick. */
   #closableMillis = -Infinity;
@@ -122,6 +133,7 @@ export class Pipeline {
       { ...options, rules, ownership },
       { files, timers, logger, push },
     );
+    this.totals = new TotalsExchange(this.#durable, queue, this.#finished);
   }
 
   get isReady(): boolean {
@@ -235,6 +247,7 @@ export class Pipeline {
       if (canRepeat) this.clock.observe(ingested.newestMillis, batch.sampleCount);
       this.#closingTimes.received(source, ingested.newestMillis);
     }
+    if (ingested.oldestMillis < Infinity) this.#closingTimes.observeDelay(ingested.oldestMillis);
     const passThrough = ingested.passThrough.finish(this.#scratch);
     if (passThrough === undefined) return counts;
     const saved = this.#passThrough.add(tenant, passThrough);
@@ -261,12 +274,7 @@ export class Pipeline {
       await sleep(client.runtime.timers, tickMillis);
     }
     yield* this.#durable.parts();
-    for await (const { requests, ...results } of queue.all()) {
-      for (const [index, request] of requests.entries()) {
-        const hasMore = index < requests.length - 1;
-        yield { part: "results", results: { ...results, requests: [request] }, hasMore };
-      }
-    }
+    for await (const flush of queue.all()) yield* partsOfFlush(flush);
   }
 
   async close(): Promise<void> {
@@ -341,7 +349,7 @@ export class Pipeline {
   async *#queueResults(state: AsyncIterable<TransferredState>): AsyncGenerator<SavedState> {
     let requests: Uint8Array[] = [];
     for await (const part of state) {
-      if (part.part === "waiting") continue;
+      if (part.part === "waiting" || part.part === "totals") continue;
       if (part.part !== "results") {
         yield part;
         continue;
@@ -417,9 +425,34 @@ export class Pipeline {
       this.#dependencies.logger.warn("Results have the same labels", { problem });
   }
 
+  /** The windows that are complete before their lateness is over: the end of the next one, by length. */
+  async #completeWindows(closableMillis: number): Promise<ReadonlyMap<number, number>> {
+    const complete = new Map<number, number>();
+    if (this.#options.closesEarly !== true || closableMillis === -Infinity) return complete;
+    const earlyMillis = this.#closingTimes.earlyMillis();
+    for (const [windowMillis, closedMillis] of this.aggregation.closed) {
+      const endMillis = closedMillis + windowMillis;
+      if (endMillis <= closableMillis || endMillis > earlyMillis) continue;
+      const known = this.#incomplete.get(windowMillis);
+      const fromRow = known?.endMillis === endMillis ? known.row : 0;
+      const row = await this.#durable.exclusively((aggregation) =>
+        findIncomplete(aggregation, { windowMillis, endMillis }, fromRow),
+      );
+      if (row === undefined) complete.set(windowMillis, endMillis);
+      else this.#incomplete.set(windowMillis, { endMillis, row });
+    }
+    return complete;
+  }
+
   async #closeDue(closableMillis: number): Promise<void> {
     const { tracer } = this.#dependencies.client.runtime;
-    for (let due; !this.#isClosed && (due = this.aggregation.nextDue(closableMillis));) {
+    const complete = await this.#completeWindows(closableMillis);
+    const untilMillis = (windowMillis: number): number => {
+      const limitMillis = this.#dependencies.closingLimit?.(windowMillis) ?? Infinity;
+      const dueMillis = Math.min(complete.get(windowMillis) ?? closableMillis, limitMillis);
+      return Math.max(dueMillis, closableMillis - limitPatienceMillis);
+    };
+    for (let due; !this.#isClosed && (due = this.aggregation.nextDue(untilMillis));) {
       const { windowMillis, endMillis } = due;
       await inSpan(tracer, "close windows", { windowMillis, endMillis }, () =>
         this.#durable.closeWindows(windowMillis, endMillis),

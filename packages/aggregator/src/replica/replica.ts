@@ -21,6 +21,8 @@ import type { PassThroughDelays } from "../remote-write/pass-through/pass-throug
 import { SteadyClock } from "../pipeline/steady-clock.ts";
 import { warmUp } from "../pipeline/warm-up.ts";
 import { Ownership } from "../model/ownership.ts";
+import type { ComparisonStatus } from "@quorate/placement/internal";
+import { type Peers, Reconciler } from "./reconciler.ts";
 import { type ResultReceiver, ShardSet } from "./shard-set.ts";
 
 export interface ReplicaOptions extends PipelineOptions, PassThroughDelays {
@@ -33,7 +35,7 @@ export interface ReplicaOptions extends PipelineOptions, PassThroughDelays {
   readonly dataDirectory: string;
 }
 
-export interface ReplicaDependencies {
+export interface ReplicaDependencies extends Peers {
   readonly client: Client;
   readonly files: FileSystem;
   readonly logger: Logger;
@@ -84,6 +86,13 @@ const patienceMillis = 600_000;
  * set that the placement gives it, and takes part in that set's leader election.
  */
 export class Replica {
+  readonly comparison: ComparisonStatus = {
+    flushes: 0,
+    differingFlushes: 0,
+    differingInARow: 0,
+    adoptedTotals: 0,
+    restartedTotals: 0,
+  };
   readonly #options: ReplicaOptions;
   readonly #dependencies: ReplicaDependencies;
   readonly #ownership: Ownership;
@@ -190,6 +199,7 @@ export class Replica {
       ownership: this.#ownership,
       taps: this.#dependencies.taps,
       hasCurrentRules: () => this.#hasCurrentRules(),
+      closingLimit: (windowMillis) => this.#shardSet?.closingLimit(windowMillis) ?? Infinity,
       // Resigns, so that a replica with a working disk can send the results.
       onDiskProblem: () => void this.#shardSet?.resign().catch(() => undefined),
     });
@@ -330,6 +340,13 @@ export class Replica {
         queue,
         receivers,
         expectsDisorder,
+        reconciler: new Reconciler(options.prefix, this.#url, {
+          client,
+          logger,
+          totals: pipeline.totals,
+          peers: this.#dependencies,
+          comparison: this.comparison,
+        }),
         clock: this.#clock,
         windows: () => pipeline.finished,
         passThroughProgress: () => pipeline.passThroughProgress,

@@ -33,6 +33,7 @@ import {
   PassThroughFeed,
 } from "../remote-write/pass-through/pass-through-feed.ts";
 import { DuplicateIds } from "./duplicate-ids.ts";
+import type { Reconciler, Term } from "./reconciler.ts";
 import { Progress, progressId, type ProgressId } from "./progress.ts";
 
 export interface ShardSetDependencies {
@@ -56,6 +57,7 @@ export interface ShardSetDependencies {
   readonly expectsDisorder?: (() => boolean) | undefined;
   /** The receivers of results; at least one. */
   readonly receivers: readonly ResultReceiver[];
+  readonly reconciler: Reconciler;
 }
 
 /** The leader's state of sending pass-through samples to one receiver. */
@@ -126,6 +128,8 @@ export class ShardSet {
   #leadership: Leadership | undefined;
   /** The end of the last sent window for each receiver and window length, as far as this instance knows. */
   #sent: ReadonlyMap<ProgressId, number> = new Map();
+  /** Whether progress has been recorded while this instance followed. */
+  #hasFollowed = false;
   #tasks: readonly Promise<void>[] = [];
 
   constructor(options: ShardSetOptions, dependencies: ShardSetDependencies) {
@@ -165,6 +169,14 @@ export class ShardSet {
     return Math.min(...ends) || undefined;
   }
 
+  /** The end of the last window of a length that this instance may close. */
+  closingLimit(windowMillis: number): number {
+    return this.#dependencies.reconciler.closingLimit(
+      windowMillis,
+      this.#furthestMillis(windowMillis),
+    );
+  }
+
   /**
    * Finds the instance to copy the state from, which is the leader. If results were sent before and
    * nobody leads now, it waits for the next leader, since any other replica knows more than an empty
@@ -197,6 +209,8 @@ export class ShardSet {
     this.#tasks = [
       this.#keep(() => this.#campaign()),
       this.#keep(() => this.#follow()),
+      this.#keep(() => this.#dependencies.reconciler.watch(this.#closed.signal)),
+      this.#keep(() => this.#dependencies.reconciler.follow(this.#closed.signal)),
       this.#keep(() => this.#findDuplicateIds()),
     ];
   }
@@ -257,11 +271,15 @@ export class ShardSet {
     // Reads the previous leader's progress directly, since the watch on it may lag behind.
     const { ends } = await this.#progress.read(leadership.lost);
     await this.#note(ends);
+    // Without an announcement, the last leader was this instance, unless it has followed one of an earlier release.
+    using term = await this.#dependencies.reconciler.lead(leadership, (windowMillis, isAnnounced) =>
+      isAnnounced || this.#hasFollowed ? this.#furthestMillis(windowMillis) : 0,
+    );
     if (signal.aborted) return;
     this.#leadership = leadership;
     logger.info("Leading", { prefix: this.#options.prefix, fencingToken: leadership.token });
     try {
-      await this.#sendAll(leadership);
+      await this.#sendAll(leadership, term);
     } finally {
       this.#leadership = undefined;
       logger.info("Following", { prefix: this.#options.prefix });
@@ -272,7 +290,7 @@ export class ShardSet {
    * Sends the queued flushes to each receiver until the leadership is lost. Windows of the same length
    * are sent oldest first.
    */
-  async #sendAll(leadership: Leadership): Promise<void> {
+  async #sendAll(leadership: Leadership, term: Term): Promise<void> {
     const { client, windows, receivers } = this.#dependencies;
     const busy = new Map<ProgressId, Promise<void>>();
     const keepGoing = (id: ProgressId, send: () => Promise<void>): void => {
@@ -293,13 +311,17 @@ export class ShardSet {
       for (const [receiver, sending] of sendings) {
         const passThrough = progressId(passThroughWindow, receiver.name);
         keepGoing(passThrough, () => this.#sendPassThrough(leadership, receiver, sending));
-        for (const [windowMillis, endMillis] of windows()) {
-          const finished = { windowMillis, endMillis };
-          keepGoing(progressId(windowMillis, receiver.name), () =>
-            this.#sendNext(leadership, receiver, finished, continued),
-          );
+        for (const [windowMillis] of windows()) {
+          keepGoing(progressId(windowMillis, receiver.name), async () => {
+            const endMillis = await term.announce(windowMillis);
+            if (endMillis === undefined) return;
+            await this.#sendNext(leadership, receiver, { windowMillis, endMillis }, continued);
+          });
         }
       }
+      // Followers wait for announcements, even while no receiver accepts anything.
+      for (const [windowMillis] of windows())
+        keepGoing(String(windowMillis), async () => void (await term.announce(windowMillis)));
       await sleep(client.runtime.timers, pauseMillis, leadership.lost);
     }
     await Promise.allSettled(busy.values());
@@ -358,8 +380,8 @@ export class ShardSet {
   }
 
   /**
-   * Sends the queued windows of one length to a receiver. @param finished - The newest window that has
-   * been closed.
+   * Sends the queued windows of one length to a receiver. @param finished - The newest window that is
+   * announced.
    */
   async #sendNext(
     leadership: Leadership,
@@ -372,7 +394,8 @@ export class ShardSet {
     const id = progressId(windowMillis, receiver.name);
     for (;;) {
       const sentMillis = this.#sent.get(id) ?? 0;
-      const flush = await queue.next(windowMillis, sentMillis);
+      const next = await queue.next(windowMillis, sentMillis);
+      const flush = next !== undefined && next.endMillis <= finished.endMillis ? next : undefined;
       // Windows without results are recorded as sent before this shard set waits for any other, because
       // that set may itself be waiting for this record.
       const emptyMillis = (flush ?? finished).endMillis - (flush?.windowMillis ?? 0);
@@ -457,7 +480,19 @@ export class ShardSet {
     const { signal } = this.#closed;
     const { ends, revision } = await this.#progress.read(signal);
     await this.#note(ends);
-    for await (const news of this.#progress.watch(revision, signal)) await this.#note(news);
+    for await (const news of this.#progress.watch(revision, signal)) {
+      this.#hasFollowed ||= this.#leadership === undefined;
+      await this.#note(news);
+    }
+  }
+
+  /** The end of the last window of a length that any receiver has; 0 if there is none. */
+  #furthestMillis(windowMillis: number): number {
+    const { receivers } = this.#dependencies;
+    return Math.max(
+      0,
+      ...receivers.map(({ name }) => this.#sent.get(progressId(windowMillis, name)) ?? 0),
+    );
   }
 
   /** Adopts progress records, and drops the flushes that all receivers have from the queue. */

@@ -1,7 +1,7 @@
 import type { SeriesKey } from "@quorate/samples";
 import { viewOf } from "./interner.ts";
 
-/** The tag of a label in a {@link SeriesKey}. */
+/** The protobuf tag (field 1, length-delimited) that begins each label in a {@link SeriesKey}. */
 export const labelTag = 0x0a;
 
 /**

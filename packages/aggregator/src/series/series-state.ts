@@ -34,9 +34,46 @@ export class SeriesState {
   owner: number = absent;
   /** The index of the series' previous state in the ring buffer of `History`. */
   previous: number = absent;
+  /** The time between the series' last two samples, rounded by {@link noteInterval}; 0 if unknown. */
+  intervalMillis = 0;
+  /** Whether its last two intervals agree, as they do for a target that is scraped. */
+  isRegular = false;
+}
+
+/** The part of a series' state that says how often it is scraped. */
+export type Cadence = Pick<SeriesState, "intervalMillis" | "isRegular">;
+
+/** Records the time between a series' last two samples. It is rounded up by at most 6 %, to what can be stored. */
+export function noteInterval(cadence: Cadence, millis: number): void {
+  cadence.isRegular = Math.abs(millis - cadence.intervalMillis) < cadence.intervalMillis / 4;
+  cadence.intervalMillis = intervalOf(codeOf(millis));
+}
+
+/** Whether a regular series whose last sample is at `lastMillis` should have had another before `endMillis`. */
+export function isOverdue(
+  { intervalMillis, isRegular }: Cadence,
+  lastMillis: number,
+  endMillis: number,
+): boolean {
+  return isRegular && lastMillis + intervalMillis < endMillis;
 }
 
 const stateBytes = 32;
+/** The bits that an index in the history needs. The bits above them hold the cadence. */
+const historyBits = 21;
+
+/** Encodes an interval as a floating-point number of 9 bits, 4 of them the mantissa. 0 stays 0. */
+function codeOf(intervalMillis: number): number {
+  if (intervalMillis === 0) return 0;
+  const millis = Math.max(16, Math.min(intervalMillis, 2 ** 29)) | 0;
+  const shift = 27 - Math.clz32(millis);
+  return 1 + (shift << 4) + ((millis >> shift) & 15);
+}
+
+/** The longest interval with a code. */
+function intervalOf(code: number): number {
+  return code === 0 ? 0 : ((17 + ((code - 1) & 15)) << ((code - 1) >> 4)) - 1;
+}
 
 /** An array of {@link SeriesState}s, packed into one block of memory at 32 bytes each. */
 // Hot: test/bench/aggregator.
@@ -79,7 +116,11 @@ export class StateArray {
     into.baseline = numbers[4 * at + 2] ?? 0;
     into.flags = packed & 15;
     into.owner = packed >> 4;
-    into.previous = this.#integers[8 * at + 7] ?? 0;
+    const link = this.#integers[8 * at + 7] ?? 0;
+    const code = (link + 2) >> historyBits;
+    into.previous = link - (code << historyBits);
+    into.intervalMillis = intervalOf(code >> 1);
+    into.isRegular = (code & 1) === 1;
     return into;
   }
 
@@ -89,7 +130,8 @@ export class StateArray {
     numbers[4 * at + 1] = state.lastValue;
     numbers[4 * at + 2] = state.baseline;
     this.#integers[8 * at + 6] = (owner << 4) | state.flags;
-    this.#integers[8 * at + 7] = state.previous;
+    const code = 2 * codeOf(state.intervalMillis) + (state.isRegular ? 1 : 0);
+    this.#integers[8 * at + 7] = state.previous + (code << historyBits);
   }
 
   /** The bytes of the first `count` states, not copied. */

@@ -9,7 +9,7 @@ import { RemoteWriteFlushBuilder } from "./remote-write-flush-builder.ts";
 import { Journal } from "./journal.ts";
 import { Lock } from "./lock.ts";
 import { Restorer } from "./restorer.ts";
-import type { SavedState } from "./saved-state.ts";
+import type { SavedState, Totals } from "./saved-state.ts";
 import { snapshotOf } from "./snapshot.ts";
 import { type JournalEntry, StateFormatError, uncompress } from "./state-format.ts";
 
@@ -164,6 +164,20 @@ export class DurableAggregation {
     this.shardSet = undefined;
   }
 
+  /** Runs a long operation on the aggregation, during which no window is closed and no checkpoint made. */
+  async exclusively<Result>(
+    steps: (aggregation: Aggregation) => Iterator<undefined, Result>,
+  ): Promise<Result> {
+    using _ = await this.#lock.acquire();
+    return await this.#inSlices(steps(this.#aggregation));
+  }
+
+  /** Continues from other totals. Call it only within {@link DurableAggregation.exclusively}. */
+  adopt(totals: Totals): void {
+    this.#journal?.append({ kind: "totals", ...totals });
+    adoptTotals(this.#aggregation, totals);
+  }
+
   async close(): Promise<void> {
     using _ = await this.#lock.acquire();
     await this.#journal?.close();
@@ -214,6 +228,9 @@ export class DurableAggregation {
       case "close":
         await this.closeWindows(entry.windowMillis, entry.endMillis);
         break;
+      case "totals":
+        adoptTotals(this.#aggregation, entry);
+        break;
       case "forget":
         await this.forget(entry.closedMillis);
     }
@@ -227,4 +244,13 @@ export class DurableAggregation {
       await nextTurn(this.#dependencies.timers);
     }
   }
+}
+
+function adoptTotals(aggregation: Aggregation, totals: Totals): void {
+  const schedule = aggregation.outputs.scheduleOf(totals.windowMillis);
+  if (schedule.groups.length === 0) schedule.closedMillis = totals.closedMillis;
+  for (const { level, totals: each } of totals.outputs)
+    aggregation.outputs.obtain(each.plan, level).adopt(each);
+  schedule.digests = totals.digests ?? schedule.digests;
+  aggregation.noteClosed();
 }

@@ -212,7 +212,9 @@ export class FlushQueue {
     this.#add(item);
     await this.#change(async () => {
       await this.#save();
-      // A new file of results overwrote the old one, but an old record in the log must be released.
+      // A window's results have their own file, which saving has just overwritten. A pass-through flush,
+      // which has a `place`, was appended to the pass-through log, so its old record must still be
+      // freed.
       if (wasSaved && item.place !== undefined) await this.#removeSaved(before);
     });
   }

@@ -82,7 +82,9 @@ export class Journal {
       const onRest = (rest: Rest): never => damaged(statePath, rest);
       for await (const record of readRecords(this.#files, statePath, onRest)) {
         const state = decodeState(record);
-        if (state.part !== "results" && state.part !== "waiting") yield { kind: "state", state };
+        if (state.part === "results" || state.part === "waiting" || state.part === "totals")
+          continue;
+        yield { kind: "state", state };
       }
     }
     const numbers = numbersOf(await this.#files.list(this.#directory), "journal");

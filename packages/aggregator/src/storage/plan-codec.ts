@@ -70,6 +70,7 @@ const shape = shared(
     steps: ["steps", stepsCodec],
     feeds: ["feeds", optional<readonly Feed[]>(list(feed))],
     isShardedByName: ["isShardedByName", optional(plain("true", (value) => value === true))],
+    keepsTotal: ["keepsTotal", optional(plain("true", (value) => value === true))],
     storagePolicies: ["storagePolicies", list(text)],
     isFinest: ["isFinest", boolean],
   }),

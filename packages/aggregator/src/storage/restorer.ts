@@ -56,6 +56,8 @@ export class Restorer {
         this.#head = part;
         for (const [windowMillis, closedMillis] of part.closed)
           this.#outputSet.scheduleOf(windowMillis).closedMillis = closedMillis;
+        for (const [windowMillis, digests] of part.digests ?? [])
+          this.#outputSet.scheduleOf(windowMillis).digests = digests;
         break;
       case "outputs":
         for (const saved of part.outputs) {

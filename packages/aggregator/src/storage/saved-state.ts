@@ -1,6 +1,7 @@
 import type { NativeHistogram } from "@quorate/samples";
 import type { SavedOutput } from "../aggregate/output.ts";
-import type { Flush } from "../model/flush.ts";
+import type { PlacedTotals } from "../aggregate/totals.ts";
+import type { Digest, Flush } from "../model/flush.ts";
 import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import type { TypeException } from "../aggregate/matching/series-type.ts";
 import type { OldPart } from "./format-1.ts";
@@ -19,6 +20,8 @@ export type SavedState =
       readonly shardSet?: number | undefined;
       /** When the instance last ingested samples. */
       readonly receivedMillis?: number | undefined;
+      /** The digests of the last flushes, by window length; absent in states of earlier releases. */
+      readonly digests?: ReadonlyMap<number, readonly Digest[]> | undefined;
     }
   | { readonly part: "outputs"; readonly level: number; readonly outputs: readonly SavedOutput[] }
   | { readonly part: "routes"; readonly bindings: readonly SavedBinding[] }
@@ -38,9 +41,19 @@ export type SavedState =
   /** A record of the older checkpoint format 1. Such a checkpoint has only a head and these records. */
   | { readonly part: "format-1"; readonly old: OldPart };
 
+/** Some of the running totals of one window length. A sequence of these ends with the one that has digests. */
+export interface Totals {
+  readonly windowMillis: number;
+  /** The end of the last window that is part of the totals. */
+  readonly closedMillis: number;
+  readonly outputs: readonly PlacedTotals[];
+  readonly digests: readonly Digest[] | undefined;
+}
+
 /** One part of a state transfer to a replica: the saved state, and the results that are still queued. */
 export type TransferredState =
   | SavedState
+  | ({ readonly part: "totals" } & Totals)
   /** One request of a queued flush. `hasMore` says that further requests of the same flush follow. */
   | { readonly part: "results"; readonly results: Flush; readonly hasMore: boolean }
   /** A keep-alive, sent while the state is not ready, so that the replica does not time out. */

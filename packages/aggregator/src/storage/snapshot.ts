@@ -30,6 +30,9 @@ export function snapshotOf(
     closed,
     shardSet,
     receivedMillis,
+    digests: new Map(
+      [...aggregation.outputs.schedules].map(([length, { digests }]) => [length, digests]),
+    ),
   } as const;
   const levels = aggregation.outputs.groups.flatMap((group) =>
     group.levels.map((outputs, level) => ({ level, outputs: [...outputs] })),
@@ -95,7 +98,7 @@ function* tableParts({
 }
 
 /** Splits items into parts small enough to encode without blocking the event loop for long. */
-function* partsOf<T>(items: Iterable<T>): Generator<readonly T[]> {
+export function* partsOf<T>(items: Iterable<T>): Generator<readonly T[]> {
   let part: T[] = [];
   for (const item of items) {
     if (part.push(item) < partLength) continue;

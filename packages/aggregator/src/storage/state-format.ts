@@ -3,7 +3,8 @@
  *
  * The strings in this file are the stored format: a field may be renamed in the code, but its stored
  * name may not. Readers ignore unknown fields, so an optional field can be added. Any other change needs
- * a new version. Version 2 is written. Version 1, whose records have no `version`, is still read.
+ * a new version. Version 3 adds records of totals, and only those have it, so that a replica of version 2
+ * can still fetch a state. Version 1, whose records have no `version`, is still read.
  *
  * Records hold only objects, arrays, maps, numbers, strings, booleans and bytes, in the encoding of
  * `node:v8`, which all supported versions of Node share. The parts of a state are compressed with
@@ -14,8 +15,9 @@ import { messageOf } from "@quorate/platform";
 import { type Input, type NativeHistogram, type Scratch, unpack } from "@quorate/samples";
 import { compressSync } from "snappy";
 import type { Arrival } from "../aggregate/ingester.ts";
-import type { SavedOutput, SavedWindow } from "../aggregate/output.ts";
-import type { Flush } from "../model/flush.ts";
+import type { Gap } from "../aggregate/kinds/accumulator.ts";
+import type { OutputTotals, SavedOutput, SavedWindow } from "../aggregate/output.ts";
+import type { Digest, Flush } from "../model/flush.ts";
 import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import { seriesTypes } from "../aggregate/matching/series-type.ts";
 import { oldPartCodec } from "./format-1.ts";
@@ -25,6 +27,7 @@ import {
   bytes,
   type Codec,
   fieldOf,
+  type Fields,
   list,
   map,
   number,
@@ -37,7 +40,12 @@ import {
   text,
   union,
 } from "../model/record-codec.ts";
-import { blockNames, type TransferredState, type SavedBinding } from "./saved-state.ts";
+import {
+  blockNames,
+  type TransferredState,
+  type SavedBinding,
+  type Totals,
+} from "./saved-state.ts";
 import { histogramCodec, levelCodec, memoriesCodec } from "../aggregate/value-codecs.ts";
 
 /** One journaled change of the state: a batch ingested, a window closed, or old series forgotten. */
@@ -48,6 +56,8 @@ export type JournalEntry =
     } & Arrival)
   | { readonly kind: "close"; readonly windowMillis: number; readonly endMillis: number }
   | { readonly kind: "forget"; readonly closedMillis: number }
+  /** Totals that were adopted from the leader, or restarted from 0. */
+  | ({ readonly kind: "totals" } & Totals)
   /** A request as it was received. Only journals that earlier releases wrote (format 1) have such entries. */
   | { readonly kind: "input"; readonly input: OldInput };
 
@@ -70,11 +80,11 @@ export class StateFormatError extends Error {
   }
 }
 
-const version = 2;
+const version = 3;
 
 /** Encodes one part of a state. */
 export function encodeState(state: TransferredState): Uint8Array {
-  return compressSync(encode(statePart, state));
+  return compressSync(encode(statePart, state, state.part === "totals"));
 }
 
 /** Decodes the output of {@link encodeState}. @throws {@link StateFormatError} */
@@ -91,7 +101,7 @@ export function decodeState(encoded: Uint8Array): TransferredState {
 
 /** Encodes a journal entry as chunks. The samples of a batch are a second chunk, so they are not copied. */
 export function encodeEntry(entry: JournalEntry): readonly Uint8Array[] {
-  if (entry.kind !== "batch") return [encode(journalEntry, entry)];
+  if (entry.kind !== "batch") return [encode(journalEntry, entry, entry.kind === "totals")];
   const { compressed, ...arrival } = entry;
   return [encode(journalEntry, { ...arrival, sizeBytes: compressed.length }), compressed];
 }
@@ -109,8 +119,8 @@ export function uncompress(compressed: Uint8Array, scratch?: Scratch): Uint8Arra
   return unpack(compressed, "snappy", 22 * compressed.length, scratch);
 }
 
-function encode<T>(codec: Codec<T>, value: T): Buffer {
-  return serialize(Object.assign({ version }, codec.write(value)));
+function encode<T>(codec: Codec<T>, value: T, isOfTotals = false): Buffer {
+  return serialize(Object.assign({ version: isOfTotals ? version : 2 }, codec.write(value)));
 }
 
 function decode<T>(encoded: () => Uint8Array, read: (stored: unknown, version: number) => T): T {
@@ -118,13 +128,13 @@ function decode<T>(encoded: () => Uint8Array, read: (stored: unknown, version: n
   try {
     const stored: unknown = deserialize(encoded());
     found = number.read(fieldOf(stored, "version") ?? 1);
-    if (found === 1 || found === version) return read(stored, found);
+    if ([1, 2, version].includes(found)) return read(stored, found);
   } catch (cause) {
     const reason = messageOf(cause);
     throw new StateFormatError(`Cannot read a record of the state: ${reason}`, { cause });
   }
   throw new StateFormatError(
-    `Cannot read a record of the state: its format has version ${found}, expected 1 or ` +
+    `Cannot read a record of the state: its format has version ${found}, expected 1 to ` +
       `${version}; use the release that wrote it, or a later one`,
     { isLater: true },
   );
@@ -133,19 +143,62 @@ function decode<T>(encoded: () => Uint8Array, read: (stored: unknown, version: n
 /** A codec for opaque values, which the accumulator or feeder that restores them validates. */
 const checkedLater = plain("a value", (value): value is unknown => value !== undefined);
 
+const gap = record<Gap>({
+  increase: ["increase", number],
+  histogram: ["histogram", optional(histogramCodec)],
+  series: ["series", text],
+  fromMillis: ["fromMillis", number],
+  toMillis: ["toMillis", number],
+  intervalMillis: ["intervalMillis", number],
+  isLate: ["isLate", boolean],
+});
+
 const window = record<SavedWindow>({
   endMillis: ["endMillis", number],
   liveSeries: ["liveSeries", number],
   accumulator: ["accumulator", checkedLater],
+  silentSeries: ["silentSeries", optional(number)],
+  newestMillis: ["newestMillis", optional(number)],
+  gaps: ["gaps", optional<Map<number, Gap>>(map(number, gap))],
 });
 
-const output = record<SavedOutput>({
+const outputTotals: Fields<OutputTotals> = {
   plan: ["plan", planCodec],
-  windows: ["windows", list(window)],
   memories: ["memories", memoriesCodec],
   histogramTotal: ["histogramTotal", optional(histogramCodec)],
   activeMillis: ["activeMillis", number],
   openResults: ["openResults", number],
+  resultMillis: ["resultMillis", optional(number)],
+};
+
+const digests = list(
+  record<Digest>({
+    endMillis: ["endMillis", number],
+    totals: ["totals", number],
+    results: ["results", number],
+    inputs: ["inputs", number],
+  }),
+);
+
+const totals: Fields<Totals> = {
+  windowMillis: ["windowMillis", number],
+  closedMillis: ["closedMillis", number],
+  outputs: [
+    "outputs",
+    list(
+      record({
+        level: ["level", levelCodec],
+        totals: ["totals", record<OutputTotals>(outputTotals)],
+      }),
+    ),
+  ],
+  digests: ["digests", optional<readonly Digest[]>(digests)],
+};
+
+const output = record<SavedOutput>({
+  ...outputTotals,
+  windows: ["windows", list(window)],
+  liveSeries: ["liveSeries", optional(number)],
   isLive: ["isLive", boolean],
   isRenamed: ["isRenamed", boolean],
   feeder: ["feeder", optional(checkedLater)],
@@ -184,6 +237,12 @@ const statePart = union<"part", TransferredState>("part", {
     closed: ["closed", list(numbers<readonly [number, number]>(2))],
     shardSet: ["shardSet", optional(number)],
     receivedMillis: ["receivedMillis", optional(number)],
+    digests: [
+      "digests",
+      optional<ReadonlyMap<number, readonly Digest[]>>(
+        map<number, readonly Digest[]>(number, digests),
+      ),
+    ],
   }),
   outputs: record({
     part: ["part", oneOf("outputs")],
@@ -215,6 +274,7 @@ const statePart = union<"part", TransferredState>("part", {
     results: ["results", flush],
     hasMore: ["hasMore", boolean],
   }),
+  totals: record({ part: ["part", oneOf("totals")], ...totals }),
   waiting: record({ part: ["part", oneOf("waiting")] }),
 });
 
@@ -239,5 +299,6 @@ const journalEntry = union<"kind", EntryRecord>("kind", {
     endMillis: ["endMillis", number],
   }),
   forget: record({ kind: ["kind", oneOf("forget")], closedMillis: ["closedMillis", number] }),
+  totals: record({ kind: ["kind", oneOf("totals")], ...totals }),
   input: record({ kind: ["kind", oneOf("input")], input: ["input", oldInput] }),
 });

@@ -7,6 +7,7 @@
  *
  * The final 0 tells a complete state from a truncated one.
  */
+import { buffer } from "node:stream/consumers";
 import http from "node:http";
 import https from "node:https";
 import type { ConnectionOptions } from "node:tls";
@@ -15,6 +16,8 @@ import { decodeState, encodeState } from "./state-format.ts";
 
 /** The HTTP path at which an instance serves its state. */
 export const statePath = "/api/v1/state";
+/** The path at which an instance serves its totals, for `?window=MILLIS&after=MILLIS`. */
+export const totalsPath = "/api/v1/state/totals";
 
 /** A transfer fails if no bytes move for this long. */
 export const transferSilenceMillis = 30_000;
@@ -42,8 +45,9 @@ export async function* fetchState(
   signal: AbortSignal,
   authorization?: string,
   tls?: ConnectionOptions,
+  path: string = statePath,
 ): AsyncGenerator<TransferredState> {
-  const chunks = await open(new URL(statePath, url), signal, authorization, tls);
+  const chunks = await open(new URL(path, url), signal, authorization, tls);
   if (yield* decodeTransfer(chunks)) return;
   throw new Error(`Cannot take over the state of ${new URL(url).origin}: the response was cut`);
 }
@@ -78,20 +82,31 @@ export async function* decodeTransfer(
   return false;
 }
 
+/** Asks the replica at `url` to give up its leadership. @throws Error if it does not respond with 200. */
+export async function askToResign(
+  url: string,
+  signal: AbortSignal,
+  authorization?: string,
+  tls?: ConnectionOptions,
+): Promise<void> {
+  await buffer(await open(new URL("/resign", url), signal, authorization, tls, "POST"));
+}
+
 function open(
   url: URL,
   signal: AbortSignal,
   authorization?: string,
   tls?: ConnectionOptions,
+  method = "GET",
 ): Promise<AsyncIterable<Buffer>> {
   return new Promise((resolve, reject) => {
     const fail = (reason: string): Error =>
-      new Error(`Cannot take over the state of ${url.origin}: ${reason}`);
+      new Error(`The request for ${url.origin}${url.pathname} failed: ${reason}`);
     const headers = authorization === undefined ? {} : { authorization };
-    const { get } = url.protocol === "https:" ? https : http;
-    const request = get(
+    const { request: send } = url.protocol === "https:" ? https : http;
+    const request = send(
       url,
-      { ...tls, signal, headers, timeout: transferSilenceMillis },
+      { ...tls, method, signal, headers, timeout: transferSilenceMillis },
       (response) => {
         if (response.statusCode === 200) resolve(response);
         else {
@@ -101,7 +116,7 @@ function open(
       },
     );
     request.on("timeout", () => request.destroy(fail("it is silent")));
-    request.on("error", reject);
+    request.on("error", reject).end();
   });
 }
 

@@ -125,7 +125,7 @@ test("histogram_bucket outputs are totals that continue until their input is sta
   const [zero, one] = ["h{vmrange=0...1.000e-09}", "h{vmrange=8.799e-01...1.000e+00}"];
   assert.deepEqual(it.close(180), {
     [`${one} @120`]: 2,
-    [`${zero} @90`]: 0,
+    [`${zero} @60.001`]: 0,
     [`${zero} @120`]: 1,
     [`${one} @180`]: "stale",
     [`${zero} @180`]: "stale",

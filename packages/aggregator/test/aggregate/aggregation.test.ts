@@ -29,7 +29,7 @@ suite("sums of counters", () => {
     ]);
     // The total begins with a 0, because Prometheus counts an increase only from a series' first sample
     // on.
-    assert.deepEqual(it.close(60), at({ 30: 0, 60: 11 }));
+    assert.deepEqual(it.close(60), at({ 0.001: 0, 60: 11 }));
     it.add([
       [countA, 65, 4],
       [countA, 70, Infinity],
@@ -40,7 +40,7 @@ suite("sums of counters", () => {
       [countB, 70, "stale"],
       [countB, 100, 1_003],
     ]);
-    assert.deepEqual(it.close(120), at({ 120: 19 }));
+    assert.deepEqual(it.close(120), at({ 100.001: 19 }));
   });
 
   test("continue until all inputs are stale, and later resume from the same total", () => {
@@ -50,9 +50,9 @@ suite("sums of counters", () => {
       [countA, 20, 3],
       [countA, 130, "stale"],
     ]);
-    assert.deepEqual(it.close(600), at({ 30: 0, 60: 2, 120: 2, 180: "stale" }));
+    assert.deepEqual(it.close(600), at({ 0.001: 0, 60: 2, 120: 2, 180: "stale" }));
     it.add([[countA, 610, 4]]);
-    const totals = { 630: 2, 660: 3, 720: 3, 780: 3, 840: 3, 900: 3, 960: "stale" };
+    const totals = { 660: 3, 720: 3, 780: 3, 840: 3, 900: 3, 960: "stale" };
     assert.deepEqual(it.close(2_000), at(totals));
   });
 
@@ -91,8 +91,8 @@ suite("sums of counters", () => {
       ],
       { tenant: "shop" },
     );
-    const shop = at({ 30: 0, 60: 4 }, "shop by_route{route=/a}");
-    assert.deepEqual(it.close(60), { ...at({ 30: 0, 60: 3 }), ...shop });
+    const shop = at({ 0.001: 0, 60: 4 }, "shop by_route{route=/a}");
+    assert.deepEqual(it.close(60), { ...at({ 0.001: 0, 60: 3 }), ...shop });
   });
 
   test("add a late increase to the next window", () => {
@@ -120,7 +120,7 @@ suite("sums of counters", () => {
       ]),
       { outOfOrder: 1 },
     );
-    assert.deepEqual(it.close(60), at({ 30: 0, 60: 4 }));
+    assert.deepEqual(it.close(60), at({ 0.001: 0, 60: 4 }));
   });
 
   test("do not fall in a second rollup when one of its inputs goes stale", () => {
@@ -134,7 +134,7 @@ suite("sums of counters", () => {
       [other, 5, 0],
       [other, 70, 1],
     ]);
-    assert.deepEqual(it.close(120), at({ 30: 0, 60: 5, 120: 6 }, "in_all"));
+    assert.deepEqual(it.close(120), at({ 0.001: 0, 60: 5, 120: 6 }, "in_all"));
   });
 });
 
@@ -268,11 +268,11 @@ suite("StatsD's deltas, timers, sets and gauge changes", () => {
     assert.deepEqual(it.add([["hits", 13, 9, change]], { canRepeat: false }), { otherType: 1 });
     assert.deepEqual(it.passed, {});
     assert.deepEqual(it.close(20), {
-      ...at({ 5: 0, 10: 2, 20: 7 }, "hits"),
+      ...at({ 0.001: 0, 10: 2, 20: 7 }, "hits"),
       ...at({ 10: -5, 20: -3 }, "level"),
       "users @10": 2,
-      ...at({ 5: 0, 10: 5, 20: 5 }, "took_count"),
-      ...at({ 5: 0, 10: 0, 20: 0 }, "took_sum"),
+      ...at({ 0.001: 0, 10: 5, 20: 5 }, "took_count"),
+      ...at({ 0.001: 0, 10: 0, 20: 0 }, "took_sum"),
       ...Object.fromEntries([0.5, 0.9, 0.99].map((share) => [`took{quantile=${share}} @10`, 0])),
     });
   });
@@ -281,7 +281,7 @@ suite("StatsD's deltas, timers, sets and gauge changes", () => {
     const it = new Harness(rollup());
     it.aggregation.tracker.beganMillis = Infinity;
     it.add([[a, 5, 10, { kind: "delta" }]]);
-    assert.deepEqual(it.close(120), at({ 90: 0, 120: 10 }));
+    assert.deepEqual(it.close(120), at({ 60.001: 0, 120: 10 }));
   });
 
   test("are summed to one running total, with or without an Add step in the rule", () => {
@@ -290,7 +290,7 @@ suite("StatsD's deltas, timers, sets and gauge changes", () => {
       const it = new Harness(rollup({ after }));
       it.add(samples);
       assert.deepEqual(it.add(samples), { repeated: 2 });
-      assert.deepEqual(it.close(120), at({ 30: 0, 60: 10, 120: 20 }));
+      assert.deepEqual(it.close(120), at({ 0.001: 0, 60: 10, 120: 20 }));
     }
   });
 });
@@ -307,7 +307,7 @@ suite("native histograms", () => {
       [b, 21, observe([7, -3])],
     ]);
     const key = "by_route{agg=Sum,route=/a}";
-    const first = { 30: observe([], coarse), 60: observe([3, 0.0625, -3], coarse) };
+    const first = { 0.001: observe([], coarse), 60: observe([3, 0.0625, -3], coarse) };
     assert.deepEqual(it.close(60), at(first, key));
     // Pod 1 resets and goes stale. Pod 2 sends a late sample, and later observes a NaN.
     it.add([

@@ -245,16 +245,16 @@ function totalsUnder(...versions: readonly (readonly [seconds: number, rules: st
 test("a total continues, in order, when only the lateness of its rule changes", () => {
   const totals = totalsUnder([120, rollup({ more: "lateness: 3m" })], [420, rollup()]);
   const expected = Array.from({ length: 16 }, (_, index) => [60 * index + 60, 60 * index + 45]);
-  assert.deepEqual(totals, [[30, 0], ...expected]);
+  assert.deepEqual(totals, [[0.001, 0], ...expected]);
 });
 
 test("a total restarts from 0 when its rule comes back after another version", () => {
   const totals = totalsUnder([240, rollup().replace("1m:", "2m:")], [360, rollup()]);
   const expected = [
     [240, 225],
-    [300, 0],
+    [240.001, 0],
     [360, 120],
-    [390, 0],
+    [360.001, 0],
     [420, 60],
   ];
   assert.deepEqual(

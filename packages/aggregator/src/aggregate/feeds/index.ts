@@ -11,6 +11,6 @@ import { SeriesFeeder } from "./series-feeder.ts";
 export function feederOf(plan: Plan, saved?: unknown): Feeder | undefined {
   const feed = plan.feeds?.[0];
   if (feed === undefined) return undefined;
-  if (feed.type === "series") return new SeriesFeeder(feed, saved);
+  if (feed.type === "series") return new SeriesFeeder(plan, feed, saved);
   return feed.type === "cap" ? new CapFeeder(plan, feed, saved) : new BucketFeeder(plan, saved);
 }

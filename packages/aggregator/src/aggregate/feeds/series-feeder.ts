@@ -1,8 +1,24 @@
-import type { SeriesFeed } from "@quorate/planner";
+import { nameOfKey, type Plan, type SeriesFeed } from "@quorate/planner";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
-import { seriesFlags } from "../../series/series-state.ts";
-import { boolean, list, map, number, optional, record, text } from "../../model/record-codec.ts";
-import { advanceCounter, increaseOf, lookbackMillis, plainIncreaseOf } from "../counter.ts";
+import { type Cadence, isOverdue, noteInterval, seriesFlags } from "../../series/series-state.ts";
+import {
+  boolean,
+  list,
+  map,
+  number,
+  optional,
+  orElse,
+  record,
+  text,
+} from "../../model/record-codec.ts";
+import {
+  advanceCounter,
+  isHistogramPart,
+  increaseOf,
+  lookbackMillis,
+  plainIncreaseOf,
+} from "../counter.ts";
+import { addGap, isGap } from "../gaps.ts";
 import { outputKinds } from "../kinds/index.ts";
 import { SeriesSamples } from "../kinds/series-samples.ts";
 import type { Window } from "../kinds/accumulator.ts";
@@ -11,7 +27,7 @@ import { evaluateRange } from "./range-functions.ts";
 import { type Copy, mergeCopies, type Replicas } from "./replicas.ts";
 
 /** The state of one input series after deduplication, as of the last closed window. */
-interface Track {
+interface Track extends Cadence {
   readonly replicas: Replicas;
   /** The timestamps and values of the samples that a range function can still need. */
   readonly times: number[];
@@ -47,6 +63,8 @@ const codec = map(
     lastValue: ["lastValue", number],
     baseline: ["baseline", number],
     flags: ["flags", number],
+    intervalMillis: ["intervalMillis", orElse(number, 0)],
+    isRegular: ["isRegular", orElse(boolean, false)],
     replica: ["replica", text],
     wasLagging: ["wasLagging", boolean],
   }),
@@ -62,10 +80,12 @@ export function seriesIdOf(key: SeriesKey, stream: string): string {
  * a range function if the rule has one, and hands the values to the next output.
  */
 export class SeriesFeeder implements Feeder {
+  readonly #plan: Plan;
   readonly #feed: SeriesFeed;
   readonly #tracks: Map<string, Track>;
 
-  constructor(feed: SeriesFeed, saved?: unknown) {
+  constructor(plan: Plan, feed: SeriesFeed, saved?: unknown) {
+    this.#plan = plan;
     this.#feed = feed;
     this.#tracks = saved === undefined ? new Map() : codec.read(saved);
   }
@@ -92,8 +112,11 @@ export class SeriesFeeder implements Feeder {
       });
       const made = this.#follow(track, samples, endMillis, context);
       const value = rangeMillis > 0 ? this.#evaluate(track, startMillis, endMillis) : made;
-      if (rangeMillis > 0 ? isCovered && value !== undefined : isLive(track, endMillis))
+      if (rangeMillis > 0 ? isCovered && value !== undefined : isLive(track, endMillis)) {
+        const wasDue = rangeMillis === 0 && isOverdue(track, track.lastMillis, endMillis);
         context.target().liveSeries += 1;
+        if (wasDue && samples.length === 0) context.target().silentSeries += 1;
+      }
       if (isCovered && value !== undefined)
         context.target().accumulator.add(value, 1, 0, endMillis);
       if (endMillis - track.lastMillis > Math.max(rangeMillis, 2 * lookbackMillis))
@@ -168,8 +191,13 @@ export class SeriesFeeder implements Feeder {
         track.values.push(value);
       }
       if (consumes === "samples") context.target().accumulator.add(value, 1, 0, atMillis);
-      if (isCounter && Number.isFinite(value))
-        increase += this.#increase(track, value, atMillis, context);
+      if (isCounter && Number.isFinite(value)) {
+        const step = this.#increase(track, value, atMillis, context);
+        if (!this.#setAside(track, step, atMillis, context)) increase += step;
+      }
+      if (consumes === "increase") context.target().newestMillis = atMillis;
+      if (!isDelta && !hadEnded && track.lastMillis > -Infinity && atMillis > track.lastMillis)
+        noteInterval(track, atMillis - track.lastMillis);
       track.lastMillis = atMillis;
       track.lastValue = value;
     }
@@ -192,8 +220,33 @@ export class SeriesFeeder implements Feeder {
       firstValue === undefined
         ? increaseOf(track, value, atMillis)
         : plainIncreaseOf(track, value, firstValue, isSettled);
-    advanceCounter(track, value, isSettled);
+    advanceCounter(track, value, isSettled && !isHistogramPart(nameOfKey(this.#plan.key)));
     return increase;
+  }
+
+  /** Hands an increase that built up in a gap to `gaps.ts`. @returns False if there was no gap. */
+  #setAside(
+    { lastMillis: fromMillis, intervalMillis, isRegular }: Track,
+    increase: number,
+    toMillis: number,
+    context: FeedContext,
+  ): boolean {
+    const isTotal =
+      outputKinds[this.#feed.kind].consumes === "increase" && this.#plan.keepsTotal !== true;
+    if (!isTotal || !isRegular || !isGap(toMillis - fromMillis, intervalMillis)) return false;
+    const window = context.target();
+    if (fromMillis >= window.period.startMillis) return false;
+    const gap = {
+      increase,
+      histogram: undefined,
+      series: "",
+      fromMillis,
+      toMillis,
+      intervalMillis,
+      isLate: false,
+    };
+    addGap(window, window.gaps?.size ?? 0, gap, 1);
+    return true;
   }
 
   #evaluate(track: Track, startMillis: number, endMillis: number): number | undefined {
@@ -227,6 +280,8 @@ function createTrack(): Track {
     lastValue: Number.NaN,
     baseline: Number.NaN,
     flags: 0,
+    intervalMillis: 0,
+    isRegular: false,
     replica: "",
     wasLagging: false,
   };

@@ -53,4 +53,27 @@ export interface Window {
   readonly accumulator: Accumulator;
   /** The number of input series that are not stale at the window's end. */
   liveSeries: number;
+  /** How many of `liveSeries` have no sample in the window, although one was due. */
+  silentSeries: number;
+  /** The timestamp of the newest sample that has added an increase or a value; -Infinity if there is none. */
+  newestMillis: number;
+  /** Whether a sample that was due in the window has not arrived. Known only while the window is closed. */
+  isIncomplete: boolean;
+  /** The increases that may count only in part, by row; see `gaps.ts`. */
+  gaps: Map<number, Gap> | undefined;
+}
+
+/** An increase of one series that began to build up before its window. */
+export interface Gap {
+  readonly increase: number;
+  /** The increase of a native histogram, and the identity of its series; undefined and empty for a counter. */
+  readonly histogram: NativeHistogram | undefined;
+  readonly series: SeriesKey;
+  /** The timestamps of the two samples between which the counter has increased. */
+  readonly fromMillis: number;
+  readonly toMillis: number;
+  /** The series' usual interval. */
+  readonly intervalMillis: number;
+  /** Whether the second sample arrived after its own window was closed. */
+  readonly isLate: boolean;
 }

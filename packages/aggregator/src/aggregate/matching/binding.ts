@@ -51,6 +51,8 @@ export class Binding implements Disposition, BindingDefinition {
   /** The binding's id in the {@link BindingTable}, and the number of series that use it. */
   id: number = absent;
   rows = 0;
+  /** The usual interval of one of its series, which stands in for that of a new one; 0 if unknown. */
+  intervalMillis = 0;
 
   constructor(definition: BindingDefinition, outputs: readonly Output[]) {
     this.name = definition.name;

@@ -1,0 +1,92 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { findIncomplete } from "../../src/aggregate/completeness.ts";
+import { type Given, Harness } from "./harness.ts";
+
+const rules = "rules: [{ match: [x_total, g], without: [pod], interval: 20s }]";
+
+/** The samples of a counter that increases by 1 a second, scraped every 10 s between two times. */
+function scrapes(pod: string, from: number, to: number, name = "x_total"): Given[] {
+  const samples: Given[] = [];
+  for (let at = from; at <= to; at += 10) samples.push([`${name}{pod="${pod}"}`, at, 1_000 + at]);
+  return samples;
+}
+
+const totals = (values: Record<number, unknown>) =>
+  Object.fromEntries(Object.entries(values).map(([at, value]) => [`x_total @${at}`, value]));
+
+/** An aggregation whose pods were scraped from 5 s to 35 s, and whose windows are closed up to 40 s. */
+function begun(...pods: string[]): Harness {
+  const it = new Harness(rules);
+  for (const pod of pods) it.add(scrapes(pod, 5, 35));
+  it.close(40);
+  return it;
+}
+
+test("a pod that returns beside others adds one window's increase, and the rest is counted as left out", () => {
+  const it = begun("a", "b");
+  it.add([...scrapes("a", 45, 135), ['x_total{pod="b"}', 45, "stale"], ...scrapes("b", 105, 135)]);
+  it.restart();
+  assert.deepEqual(it.close(140), totals({ 60: 80, 80: 100, 100: 120, 120: 160, 140: 200 }));
+  assert.deepEqual([...it.aggregation.leftOut], [["x_total", 60]]);
+});
+
+test("if all pods were away, their increase goes into the hole, and nothing is left out", () => {
+  const it = begun("a");
+  it.add([['x_total{pod="a"}', 45, "stale"], ...scrapes("a", 105, 135)]);
+  assert.deepEqual(it.close(140), totals({ 60: "stale", 120: 110, 140: 130 }));
+  assert.equal(it.aggregation.leftOut.size, 0);
+});
+
+test("a silent sender gives no results, and its delayed samples fill in their own windows", () => {
+  const it = begun("a");
+  it.add(scrapes("a", 45, 45));
+  // The samples break off in the window, so its result has the time of the last one.
+  assert.deepEqual(it.close(100), totals({ 45.001: 40 }));
+  it.restart();
+  assert.deepEqual(it.add(scrapes("a", 55, 115)), {});
+  assert.deepEqual(it.close(120), totals({ 60: 50, 80: 70, 100: 90, 120: 110 }));
+});
+
+test("the backlog of one sender among others makes no spike", () => {
+  const it = begun("a", "b");
+  it.add(scrapes("a", 45, 115));
+  assert.deepEqual(it.close(100), totals({ 60: 80, 80: 100, 100: 120 }));
+  it.add(scrapes("b", 45, 115));
+  assert.deepEqual(it.close(120), totals({ 120: 160 }));
+  assert.deepEqual([...it.aggregation.leftOut], [["x_total", 60]]);
+});
+
+test("a sender that is always late loses nothing", () => {
+  const it = begun("a", "b");
+  let last;
+  for (let end = 60; end <= 200; end += 20) {
+    it.add([...scrapes("a", end - 15, end + 5), ...scrapes("b", Math.max(45, end - 35), end - 20)]);
+    last = it.close(end);
+  }
+  assert.deepEqual(last, totals({ 200: 190 + 170 }));
+});
+
+test("a sum of silent gauges has no results until it is stale", () => {
+  const it = new Harness(rules);
+  it.add(scrapes("a", 5, 35, "g"));
+  assert.deepEqual(it.close(400), { "g @20": 1_015, "g @40": 1_035, "g @340": "stale" });
+});
+
+test("a window is complete when each scraped series has delivered its last sample of it", () => {
+  const it = begun("a", "b");
+  const isComplete = (endMillis: number) =>
+    findIncomplete(it.aggregation, { windowMillis: 20_000, endMillis }, 0).next().value ===
+    undefined;
+  it.add([...scrapes("a", 45, 55), ...scrapes("b", 45, 45)]);
+  assert.equal(isComplete(60_000), false);
+  it.add(scrapes("b", 55, 55));
+  assert.equal(isComplete(60_000), true);
+  // A new pod is expected as often as the others, and one that has died is not waited for again.
+  it.add([...scrapes("a", 65, 115), ...scrapes("c", 105, 105)]);
+  assert.equal(isComplete(120_000), false);
+  it.add(scrapes("c", 115, 115));
+  assert.equal(isComplete(120_000), true);
+  it.add([['x_total{pod="d"}', 119, 1, { kind: "delta" }]]);
+  assert.equal(isComplete(120_000), false);
+});
