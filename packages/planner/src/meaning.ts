@@ -78,6 +78,7 @@ export function meaningOf(
     ...(feed?.dedupMillis
       ? [`deduplicated to one sample per ${formatMillis(feed.dedupMillis)}`]
       : []),
+    ...(first.keepsTotal ? ["with the whole increase over gaps"] : []),
     ...(cap === undefined ? [] : [`up to ${cap.maxSeries} series`]),
   ].join(", ");
   const output = outputs.get(statisticOf(main));

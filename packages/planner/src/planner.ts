@@ -108,9 +108,13 @@ export function planFor(
   let [isOwn, hasMatch] = [false, false];
   const add = (source: Source, specs: readonly OutputSpec[], stream = ""): void => {
     hasMatch = true;
+    const { keepsTotal } = ("snapshot" in source ? source.snapshot.options : source) ?? {};
     for (const each of timingsOf(source, options)) {
       const timing = withHold(each, series.scope, options);
-      for (const spec of specs) plans.push(planOf(spec.key, stream, tenant, spec, timing));
+      for (const spec of specs)
+        plans.push(
+          planOf(spec.key, stream, tenant, keepsTotal ? { ...spec, keepsTotal } : spec, timing),
+        );
     }
   };
   let isReplaced = false;

@@ -73,6 +73,8 @@ export interface RuleOptions {
   readonly inputType?: "counter" | "gauge";
   /** How long after their end the rule's windows wait for samples. */
   readonly latenessMillis?: number;
+  /** Whether a counter's whole increase over a gap counts at once, as `gaps: keep-total` says. */
+  readonly keepsTotal?: true;
 }
 
 /** One version of a {@link MappingRule}. */

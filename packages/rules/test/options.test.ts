@@ -177,3 +177,14 @@ test("options of a newer version are not overwritten, and damaged ones are not u
     assert.throws(() => decode(text), { name: "StoredFormError", place: "options" }, text);
   }
 });
+
+test("gaps is stored beside an aggregation rule, so that releases without it still apply the rule", () => {
+  const rule = (gaps: string): string => `rules: [{ name: a, match: a_total, gaps: ${gaps} }]`;
+  assert.throws(() => read(rule("keep")), /expected keep-rate or keep-total/);
+  assert.equal(read(rule("keep-rate")).aggregationRules?.[0]?.options, undefined);
+  const ruleSet = apply(apply(emptyRuleSet, rule("keep-total"), 60n), rule("keep-rate"), 120n);
+  const bytes = encodeRuleOptions(ruleSet);
+  assert.doesNotMatch(new TextDecoder().decode(bytes), /gaps/);
+  const stored = withRuleOptions(decodeRuleSet(encodeRuleSet(ruleSet)), bytes);
+  assert.deepEqual(stored.aggregationRules, ruleSet.aggregationRules);
+});

@@ -8,22 +8,30 @@ import { type ObjectReader } from "./object-reader.ts";
 export function readOptions(rule: ObjectReader): RuleOptions | undefined {
   const inputType = rule.parsed("type", parseInputType);
   const latenessMillis = rule.parsed("lateness", parseMillis);
+  const gaps = rule.parsed("gaps", parseGaps);
   const options = {
     ...(inputType !== undefined && { inputType }),
     ...(latenessMillis !== undefined && { latenessMillis }),
+    ...(gaps === "keep-total" && { keepsTotal: true as const }),
   };
   return Object.keys(options).length === 0 ? undefined : options;
 }
 
 /** Turns options into the keys that a rule has for them: `{ type: "gauge", lateness: "6m" }`. */
 export function plainRuleOptions(options: RuleOptions = {}): Readonly<Record<string, string>> {
-  const { inputType, latenessMillis } = options;
+  const { inputType, latenessMillis, keepsTotal } = options;
   return {
     ...(inputType !== undefined && { type: inputType }),
     ...(latenessMillis !== undefined && {
       lateness: formatMillis(latenessMillis),
     }),
+    ...(keepsTotal && { gaps: "keep-total" }),
   };
+}
+
+function parseGaps(text: string): "keep-rate" | "keep-total" {
+  if (text === "keep-rate" || text === "keep-total") return text;
+  throw new RuleTextError("gaps", text, "expected keep-rate or keep-total");
 }
 
 function parseInputType(text: string): "counter" | "gauge" {

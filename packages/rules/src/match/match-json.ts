@@ -46,6 +46,7 @@ export interface PipelineJson {
   readonly resend?: true;
   readonly type?: "counter" | "gauge";
   readonly lateness_ms?: number;
+  readonly gaps?: "keep-total";
 }
 
 /** Part of a {@link MatchJson}. */
@@ -133,7 +134,7 @@ export function stageJson({ fromMillis, tombstoned, pipelines }: Stage): StageJs
 
 function pipelineJson(pipeline: AppliedPipeline): PipelineJson {
   const { storagePolicies, aggregations, dropPolicy, ops, tags, resendEnabled } = pipeline;
-  const { inputType, latenessMillis } = pipeline;
+  const { inputType, latenessMillis, keepsTotal } = pipeline;
   return {
     policies: storagePolicies.map(formatStoragePolicy),
     aggregations,
@@ -143,6 +144,7 @@ function pipelineJson(pipeline: AppliedPipeline): PipelineJson {
     ...(resendEnabled && { resend: resendEnabled }),
     ...(inputType !== undefined && { type: inputType }),
     ...(latenessMillis !== undefined && { lateness_ms: latenessMillis }),
+    ...(keepsTotal && { gaps: "keep-total" }),
   };
 }
 

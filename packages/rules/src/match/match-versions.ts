@@ -190,6 +190,7 @@ function isRepeat(a: AppliedPipeline, b: AppliedPipeline): boolean {
       a.resendEnabled === b.resendEnabled &&
       a.inputType === b.inputType &&
       a.latenessMillis === b.latenessMillis &&
+      a.keepsTotal === b.keepsTotal &&
       isEqual(a.aggregations, b.aggregations) &&
       isEqual(a.storagePolicies, b.storagePolicies) &&
       isEqual(a.ops, b.ops))

@@ -10,12 +10,21 @@
  * it adds have no options, and the others keep theirs. If one change gives a rule several versions
  * with the same cut-over, only the last ever holds, and the entry is for that one.
  *
- * The same value holds the aggregation rules, under `rules`: see `stored-aggregations.ts`.
+ * The same value holds the aggregation rules, under `rules`: see `stored-aggregations.ts`. Their
+ * versions with `gaps: keep-total` are named under `keepTotal`, because a release that does not know
+ * a key of a rule skips the whole rule. Such a release keeps every total anyway.
  */
 import { ObjectReader } from "../document/object-reader.ts";
 import { plainRuleOptions, readOptions } from "../document/rule-options.ts";
 import { type Tree } from "../document/tree.ts";
-import { type NamespaceSnapshot, type Rule, type RuleSet, type RuleSnapshot } from "../model.ts";
+import {
+  type AggregationRule,
+  type AggregationSnapshot,
+  type NamespaceSnapshot,
+  type Rule,
+  type RuleSet,
+  type RuleSnapshot,
+} from "../model.ts";
 import { shorten } from "../problem.ts";
 import { plainAggregations, readAggregations } from "./stored-aggregations.ts";
 import { StoredFormError } from "./stored-form-error.ts";
@@ -26,7 +35,13 @@ const format = 1;
 /** Encodes what `encodeRuleSet` leaves out. @returns Undefined if there is nothing. */
 export function encodeRuleOptions(ruleSet: RuleSet): Uint8Array | undefined {
   const { mappingRules, rollupRules } = ruleSet;
-  const rules = plainAggregations(ruleSet);
+  const keepTotal: string[] = [];
+  const aggregationRules = mapAggregations(ruleSet.aggregationRules, (snapshot, name) => {
+    const { keepsTotal, ...options } = snapshot.options ?? {};
+    if (keepsTotal && name !== undefined) keepTotal.push(name);
+    return keepsTotal ? { ...snapshot, options } : snapshot;
+  });
+  const rules = plainAggregations({ ...ruleSet, ...(aggregationRules && { aggregationRules }) });
   const entries = [
     ...mappingRules.flatMap((rule) => [...namedVersions("mapping", rule)]),
     ...rollupRules.flatMap((rule) => [...namedVersions("rollup", rule)]),
@@ -34,7 +49,8 @@ export function encodeRuleOptions(ruleSet: RuleSet): Uint8Array | undefined {
     .map(([name, { options }]) => [name, plainRuleOptions(options)] as const)
     .filter(([, options]) => Object.keys(options).length > 0);
   if (entries.length === 0 && rules === undefined) return undefined;
-  return encodeUtf8(JSON.stringify({ format, versions: Object.fromEntries(entries), rules }));
+  const root = { format, versions: Object.fromEntries(entries), rules };
+  return encodeUtf8(JSON.stringify(keepTotal.length > 0 ? { ...root, keepTotal } : root));
 }
 
 /**
@@ -53,7 +69,7 @@ export function withRuleOptions(
 ): RuleSet {
   if (bytes === undefined) return ruleSet;
   const unsupported = new Set(ruleSet.unsupported);
-  const { entries, rules } = readRoot(bytes, unsupported);
+  const { entries, rules, keepTotal } = readRoot(bytes, unsupported);
   const attach = <Snapshot extends RuleSnapshot>(kind: string, rule: Rule<Snapshot>) => {
     const names = new Map([...namedVersions(kind, rule)].map(([name, each]) => [each, name]));
     const snapshots = rule.snapshots.map((snapshot) => {
@@ -71,7 +87,13 @@ export function withRuleOptions(
   };
   const mappingRules = ruleSet.mappingRules.map((rule) => attach("mapping", rule));
   const rollupRules = ruleSet.rollupRules.map((rule) => attach("rollup", rule));
-  const aggregationRules = readAggregations(rules, ruleSet, deletion, unsupported);
+  const aggregationRules = mapAggregations(
+    readAggregations(rules, ruleSet, deletion, unsupported),
+    (snapshot, name) =>
+      name !== undefined && keepTotal.has(name)
+        ? { ...snapshot, options: { ...snapshot.options, keepsTotal: true } }
+        : snapshot,
+  );
   return {
     ...ruleSet,
     mappingRules,
@@ -79,6 +101,18 @@ export function withRuleOptions(
     ...(aggregationRules && { aggregationRules }),
     ...(unsupported.size > 0 && { unsupported: [...unsupported] }),
   };
+}
+
+/** Replaces each version of aggregation rules. A version that never takes effect has no name. */
+function mapAggregations(
+  rules: readonly AggregationRule[] | undefined,
+  replace: (snapshot: AggregationSnapshot, name: string | undefined) => AggregationSnapshot,
+): readonly AggregationRule[] | undefined {
+  return rules?.map((rule) => {
+    const named = [...namedVersions("aggregation", rule)];
+    const names = new Map(named.map(([name, each]) => [each, name]));
+    return { ...rule, snapshots: rule.snapshots.map((each) => replace(each, names.get(each))) };
+  });
 }
 
 function namedVersions<Snapshot extends RuleSnapshot>(
@@ -96,7 +130,7 @@ function namedVersions<Snapshot extends RuleSnapshot>(
 function readRoot(
   bytes: Uint8Array,
   unsupported: Set<string>,
-): { entries: ReadonlyMap<string, Tree>; rules: Tree } {
+): { entries: ReadonlyMap<string, Tree>; rules: Tree; keepTotal: ReadonlySet<Tree> } {
   const fail = (problem: string): never => {
     throw new StoredFormError("options", problem);
   };
@@ -112,9 +146,11 @@ function readRoot(
   const versions = root.take("versions");
   if (!(versions instanceof Map)) return fail('expected "versions" with keys and values');
   for (const key of tree instanceof Map ? tree.keys() : [])
-    if (!["format", "versions", "rules"].includes(key))
+    if (!["format", "versions", "rules", "keepTotal"].includes(key))
       unsupported.add(`"${shorten(key)}" beside the options`);
-  return { entries: versions, rules: root.take("rules") };
+  const keepTotal = root.take("keepTotal") ?? [];
+  if (!Array.isArray(keepTotal)) return fail('expected a list under "keepTotal"');
+  return { entries: versions, rules: root.take("rules"), keepTotal: new Set<Tree>(keepTotal) };
 }
 
 function toTree(value: unknown): Tree {
