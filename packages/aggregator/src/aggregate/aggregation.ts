@@ -39,6 +39,7 @@ export type Emit = (
   timestampMillis: number,
   value: number | NativeHistogram,
   destination: Destination,
+  startMillis?: number,
 ) => void;
 
 /** How many outputs are closed before the event loop gets a turn. */
@@ -218,9 +219,9 @@ export class Aggregation {
     return {
       ttlMillis: seriesTtlMillis,
       wants,
-      emit: ({ plan, hash }, key, atMillis, value) => {
+      emit: ({ plan, hash, totalStartMillis }, key, atMillis, value) => {
         digest.results = addHash(digest.results, hashWith(hashWith(hash, atMillis), value));
-        emit(key, atMillis, value, plan);
+        emit(key, atMillis, value, plan, totalStartMillis);
       },
       lastMillisOf: (row) => this.table.states.lastMillisAt(row),
       leaveOut: ({ name }, increase) => {

@@ -173,6 +173,7 @@ export class Ingester {
     sample.isChange = notes.isChange;
     sample.startMillis = notes.startMillis;
     sample.weight = notes.weight;
+    sample.deltaId = notes.deltaId;
     const isShort = series.end - series.begin <= maxLabelBytes;
     this.#row = isShort ? this.#aggregation.table.index.find(series) : absent;
     return isShort;

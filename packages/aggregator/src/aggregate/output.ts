@@ -58,6 +58,8 @@ export interface OutputTotals {
   readonly openResults: number;
   /** The timestamp of the last result; absent in states of earlier releases. */
   readonly resultMillis?: number | undefined;
+  /** The time from which the total counts; absent or 0 if that is unknown. */
+  readonly totalStartMillis?: number | undefined;
 }
 
 /** An {@link Output} as plain data. */
@@ -125,6 +127,8 @@ export class Output {
   next: Output | undefined;
   /** Hands closed windows to other outputs; undefined if this output has results of its own. */
   feeder: Feeder | undefined;
+  /** The time from which its total counts, which receivers get as the start time; 0 if there is none. */
+  totalStartMillis = 0;
   /** The open windows, oldest first. */
   #windows: Window[] = [];
   /** The window that was used last, which the next sample most likely needs too. */
@@ -247,6 +251,7 @@ export class Output {
     this.#memories = goesOn ? structuredClone(other.#memories) : [];
     this.#histogramTotal = goesOn ? other.#histogramTotal : undefined;
     this.#activeMillis = other.#activeMillis;
+    this.totalStartMillis = goesOn ? other.totalStartMillis : 0;
     this.#resultMillis = goesOn ? other.#resultMillis : -Infinity;
     const isSeamless = goesOn && other.#activeMillis === endMillis - this.plan.windowMillis;
     if (isSeamless) this.#openResults = ~(-1 << this.keys.length);
@@ -270,6 +275,7 @@ export class Output {
       activeMillis: this.#activeMillis,
       openResults: this.#openResults,
       resultMillis: this.#resultMillis,
+      totalStartMillis: this.totalStartMillis,
     };
   }
 
@@ -289,6 +295,7 @@ export class Output {
     this.#histogramTotal = totals.histogramTotal;
     this.#activeMillis = totals.activeMillis;
     this.#openResults = totals.openResults;
+    this.totalStartMillis = totals.totalStartMillis ?? 0;
     this.#resultMillis = totals.resultMillis ?? -Infinity;
     // The other replica may have counted what was being filled in here.
     const { closedMillis } = this.group;
@@ -508,8 +515,12 @@ export class Output {
     // `rate()` sees an increase only from a counter's second sample on, so a total that begins first gets
     // its starting value. That lies just after the window's start, where an earlier total of the same series
     // may have its last sample, as before a change of rules or shards.
-    if (totalBefore !== undefined && !resumes)
+    if (totalBefore !== undefined && !resumes) {
+      const isZero = (typeof totalBefore === "number" ? totalBefore : totalBefore.count) === 0;
+      // The totals of several aggregations may begin at different times, and get no start time.
+      if (isZero && this.keys.length === 1) this.totalStartMillis = startMillis + 1;
       results.emit(this, key, startMillis + 1, totalBefore);
+    }
     this.#resultMillis = atMillis;
     this.#openResults |= 1 << index;
     results.emit(this, key, atMillis, value);

@@ -57,7 +57,7 @@ export function* differingTotals(
     const own = known.has(output) ? undefined : output.totals();
     if (own === undefined || valuesOf(own).length === 0) return;
     const restarted = { memories: [], histogramTotal: undefined, resultMillis: -Infinity };
-    changes.push({ level, totals: { ...own, ...restarted } });
+    changes.push({ level, totals: { ...own, ...restarted, totalStartMillis: 0 } });
   });
   return changes;
 }
@@ -79,7 +79,9 @@ function* visitTotals(
 
 function isSame(own: OutputTotals, leader: OutputTotals): boolean {
   return (
-    own.resultMillis === leader.resultMillis && valuesOf(own).join() === valuesOf(leader).join()
+    own.totalStartMillis === leader.totalStartMillis &&
+    own.resultMillis === leader.resultMillis &&
+    valuesOf(own).join() === valuesOf(leader).join()
   );
 }
 

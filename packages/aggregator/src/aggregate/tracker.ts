@@ -43,6 +43,9 @@ export interface TrackerOptions {
  */
 const maxReordered = 256;
 
+/** The lowest `deltaId` of a delta with a timestamp. The states of earlier releases hold no such id. */
+const deltaIdMin = 2 ** 52;
+
 const { hasEnded, hasRestarted, mayBeNew, mayHaveEnded } = seriesFlags;
 
 /** Applies each sample to the state of its series and to the windows of its outputs. */
@@ -72,7 +75,7 @@ export class Tracker {
     const { states, histograms } = this.#table;
     const state = states.read(row, this.#state);
     const { atMillis } = sample;
-    if (atMillis <= state.lastMillis && sample.canRepeat) {
+    if (atMillis <= state.lastMillis && sample.canRepeat && !isNewDelta(state, sample)) {
       // `mayHaveEnded` marks a state migrated from checkpoint format 1, which kept no earlier samples.
       // With nothing to compare it to, this sample is assumed to have been sent before.
       return (state.flags & mayHaveEnded) === 0 ? this.#insert(row, binding, sample) : "repeated";
@@ -173,11 +176,13 @@ export class Tracker {
    * Updates a counter's state before a sample is applied. After a gap longer than `--series-ttl` the
    * counter counts as new, and a start time after its last sample is a counter reset.
    */
-  #prepare(state: SeriesState, binding: Binding, { atMillis, startMillis }: Sample): void {
+  #prepare(state: SeriesState, binding: Binding, sample: Sample): void {
+    const { atMillis, startMillis } = sample;
     if (atMillis - state.lastMillis > this.#options.seriesTtlMillis) {
       state.lastValue = Number.NaN;
       forgetCounter(state);
     }
+    if (sample.deltaId !== 0) return;
     if (!(startMillis > 0 && startMillis > state.lastMillis && startMillis < atMillis)) return;
     // An unknown series with an old start time may have been counted under other labels, so it is not
     // taken as new.
@@ -198,7 +203,8 @@ export class Tracker {
     state.lastMillis = atMillis;
     state.lastValue = sample.isMarker ? Number.NaN : value;
     state.flags = (state.flags & mayBeNew) | (sample.isMarker ? hasEnded : 0);
-    if (!Number.isFinite(value)) return;
+    if (sample.deltaId !== 0) state.baseline = sample.deltaId;
+    if (sample.deltaId !== 0 || !Number.isFinite(value)) return;
     const isFirst =
       Number.isNaN(state.baseline) && !(sample.startMillis > 0) && !isHistogramPart(binding.name);
     advanceCounter(state, value, isFirst && this.isSettled(atMillis, binding.fromMillis));
@@ -383,14 +389,18 @@ export class Tracker {
    */
   #insert(row: number, binding: Binding, sample: Sample): Rejection | undefined {
     const { atMillis } = sample;
-    let states = this.#statesSince(row, atMillis);
-    const same = states[0]?.lastMillis === atMillis ? states[0] : undefined;
+    let states = this.#statesSince(row, atMillis, sample.deltaId);
+    const same =
+      states[0] && compare(states[0], atMillis, sample.deltaId) === 0 ? states[0] : undefined;
     if (same !== undefined) {
       // When a target moves between scrapers, one sends a staleness marker and the other a value for the
       // same time.
       if (sample.isMarker || isSame(same, sample)) return "repeated";
       if ((same.flags & hasEnded) === 0) return "duplicate";
-      states = this.#statesSince(row, atMillis - 1);
+      states =
+        sample.deltaId === 0
+          ? this.#statesSince(row, atMillis - 1, 0)
+          : this.#statesSince(row, atMillis, sample.deltaId - 1);
     }
     const [first] = states;
     const isLate = binding.outputs.some(({ group }) => atMillis < group.closedMillis);
@@ -426,7 +436,7 @@ export class Tracker {
    * The states that a series had after each of its samples, from the last one at or before `atMillis` to
    * the newest; empty if the kept samples do not reach back that far.
    */
-  #statesSince(row: number, atMillis: number): readonly SeriesState[] {
+  #statesSince(row: number, atMillis: number, deltaId: number): readonly SeriesState[] {
     const { states, history } = this.#table;
     const found: SeriesState[] = [];
     let state: SeriesState | undefined = states.read(row, new SeriesState());
@@ -436,7 +446,7 @@ export class Tracker {
       state = history.before(row, state)
     ) {
       found.unshift(state);
-      if (state.lastMillis <= atMillis) return found;
+      if (compare(state, atMillis, deltaId) <= 0) return found;
     }
     return [];
   }
@@ -454,6 +464,20 @@ function hasInterval({ type }: Binding, state: SeriesState, sample: Sample): boo
   return !sample.isMarker && (state.flags & hasEnded) === 0 && state.lastMillis > -Infinity;
 }
 
+/**
+ * Compares the time of a state's sample with another: negative if it is earlier, 0 if it is the same.
+ * Within a millisecond, only OTLP deltas have an order.
+ */
+function compare({ lastMillis, baseline }: SeriesState, atMillis: number, deltaId: number): number {
+  if (lastMillis !== atMillis) return lastMillis - atMillis;
+  return deltaId >= deltaIdMin && baseline >= deltaIdMin ? baseline - deltaId : 0;
+}
+
+/** Whether a sample is an OTLP delta that follows the state within its millisecond, or has no timestamp. */
+function isNewDelta(state: SeriesState, { atMillis, deltaId }: Sample): boolean {
+  return deltaId === 1 || compare(state, atMillis, deltaId) < 0;
+}
+
 function isSame({ lastValue, flags }: SeriesState, { value, isMarker }: Sample): boolean {
   if ((flags & mayHaveEnded) !== 0) return true;
   const isEqual = lastValue === value || (Number.isNaN(lastValue) && Number.isNaN(value));
@@ -464,12 +488,13 @@ function isSame({ lastValue, flags }: SeriesState, { value, isMarker }: Sample):
  * Rebuilds the sample that led to a state. @param other - Another sample of the series, for its start
  * time.
  */
-function sampleOf({ lastMillis, lastValue, flags }: SeriesState, other: Sample): Sample {
+function sampleOf({ lastMillis, lastValue, flags, baseline }: SeriesState, other: Sample): Sample {
   const sample = new Sample();
   sample.atMillis = lastMillis;
   sample.value = lastValue;
   sample.isMarker = (flags & hasEnded) !== 0;
   sample.startMillis = other.startMillis;
+  sample.deltaId = other.deltaId === 0 ? 0 : baseline || 0;
   return sample;
 }
 

@@ -16,6 +16,8 @@ export class Sample {
   isChange = false;
   startMillis: number = Number.NaN;
   weight: number = Number.NaN;
+  /** The identity of an OTLP delta within its millisecond, as in `SeriesNotes`; 0 for other samples. */
+  deltaId = 0;
 }
 
 /**

@@ -48,11 +48,15 @@ export class History {
   }
 
   /** The state that a series had before the given one; undefined if it has been overwritten. */
-  before(row: number, { previous, lastMillis }: SeriesState): SeriesState | undefined {
+  before(row: number, { previous, lastMillis, baseline }: SeriesState): SeriesState | undefined {
     if (previous === absent) return undefined;
     if (previous === blank) return new SeriesState();
     const state = this.#entries.read(previous, new SeriesState());
-    return state.owner === row && state.lastMillis < lastMillis ? state : undefined;
+    // Deltas of the same millisecond are ordered by their ids, which `baseline` holds.
+    const isEarlier =
+      state.lastMillis < lastMillis ||
+      (state.lastMillis === lastMillis && state.baseline < baseline);
+    return state.owner === row && isEarlier ? state : undefined;
   }
 
   /**

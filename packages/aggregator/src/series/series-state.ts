@@ -23,7 +23,10 @@ export class SeriesState {
   /** The timestamp of the last sample; -Infinity before the first one. */
   lastMillis: number = -Infinity;
   lastValue: number = Number.NaN;
-  /** The last finite value, from which a counter's next increase is measured; NaN if there is none. */
+  /**
+   * The last finite value, from which a counter's next increase is measured; NaN if there is none. A
+   * series of OTLP deltas needs none, and keeps the `deltaId` of its last sample here.
+   */
   baseline: number = Number.NaN;
   /** A combination of {@link seriesFlags}. */
   flags = 0;

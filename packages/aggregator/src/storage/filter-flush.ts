@@ -1,7 +1,13 @@
 import type { SeriesKey } from "@quorate/samples";
 import type { Destination } from "../model/destination.ts";
 import type { Flush } from "../model/flush.ts";
-import { compressedBody, decodeQueued, encodeQueued, plainBody } from "../model/queued-request.ts";
+import {
+  compressedBody,
+  decodeQueued,
+  encodeQueued,
+  extrasOf,
+  plainBody,
+} from "../model/queued-request.ts";
 import { countSamples, withSeries } from "../model/write-request.ts";
 
 /**
@@ -27,7 +33,8 @@ export function filterFlush(
     if (after === before) requests.push(bytes);
     else if (after.length > 0) {
       const body = compressedBody({ destination, body: after });
-      requests.push(encodeQueued({ ...request, samples: count, isCompressed: true, body }));
+      const extras = extrasOf(request);
+      requests.push(encodeQueued({ ...request, extras, samples: count, isCompressed: true, body }));
     }
   }
   return isChanged ? { ...flush, requests, samples } : flush;

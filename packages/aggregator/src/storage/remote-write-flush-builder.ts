@@ -40,8 +40,9 @@ export class RemoteWriteFlushBuilder implements FlushBuilder {
     timestampMillis: number,
     value: number | NativeHistogram,
     destination: Destination = defaultDestination,
+    startMillis: number = 0,
   ): void {
-    this.#builderOf(destination).add(key, timestampMillis, value);
+    this.#builderOf(destination).add(key, timestampMillis, value, startMillis);
   }
 
   /** Adds all samples of one series, with the default destination. */
@@ -88,18 +89,23 @@ class RequestsBuilder {
     this.destination = { tenant, storagePolicies, isFinest };
   }
 
-  add(key: SeriesKey, timestampMillis: number, value: number | NativeHistogram): void {
+  add(
+    key: SeriesKey,
+    timestampMillis: number,
+    value: number | NativeHistogram,
+    startMillis: number,
+  ): void {
     if (key !== this.#key) {
       if (this.#places.has(key)) {
         const late = this.#late.get(key) ?? new SeriesSamples();
-        addValue(late, timestampMillis, value);
+        addValue(late, timestampMillis, value, startMillis);
         this.#late.set(key, late);
         return;
       }
       this.#write();
       this.#key = key;
     }
-    if (addValue(this.#current, timestampMillis, value)) this.samples += 1;
+    if (addValue(this.#current, timestampMillis, value, startMillis)) this.samples += 1;
   }
 
   addSeries(key: SeriesKey, samples: SeriesSamples): void {
@@ -154,7 +160,13 @@ class RequestsBuilder {
 }
 
 /** Adds a float or a native histogram. @returns Whether the timestamp is new. */
-function addValue(to: SeriesSamples, timeMillis: number, value: number | NativeHistogram): boolean {
+function addValue(
+  to: SeriesSamples,
+  timeMillis: number,
+  value: number | NativeHistogram,
+  startMillis: number,
+): boolean {
+  if (startMillis > to.startMillis) to.startMillis = startMillis;
   return typeof value === "number"
     ? to.add(timeMillis, value)
     : to.addHistogram(timeMillis, encodeHistogram(value, timeMillis));

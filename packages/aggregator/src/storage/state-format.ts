@@ -169,6 +169,7 @@ const outputTotals: Fields<OutputTotals> = {
   activeMillis: ["activeMillis", number],
   openResults: ["openResults", number],
   resultMillis: ["resultMillis", optional(number)],
+  totalStartMillis: ["totalStartMillis", optional(number)],
 };
 
 const digests = list(
