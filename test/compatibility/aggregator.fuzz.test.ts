@@ -66,6 +66,16 @@ function restamped(results: string, earlier: string): string {
   });
 }
 
+/** Leaves out where the earlier release repeated a value while the inputs were silent, and this one sends nothing. */
+function withoutSilence(earlier: string, results: string): string {
+  const sent = new Set(results.split("\n"));
+  const valueOf = (line = ""): string => line.replace(/ \d+ /, " ");
+  return earlier
+    .split("\n")
+    .filter((line, at, all) => sent.has(line) || valueOf(line) !== valueOf(all[at - 1]))
+    .join("\n");
+}
+
 /** Cuts each series at the last window that bcf8506 sent: results now go on until their series end. */
 function asFarAs(results: string, name: string): string {
   const lines = (text: string) => text.split("\n").map((line) => line.split(" "));
@@ -97,7 +107,8 @@ test("from a directory or a replica of 6e51696a, the results are those that it w
   ] as const) {
     const results = await resume(folder, killedAt["6e51696a"], state);
     const earlier = read(`${name}.results`).toString();
-    assert.equal(restamped(results, earlier), earlier, name);
+    const now = restamped(results, earlier);
+    assert.equal(now, withoutSilence(earlier, now), name);
   }
 });
 

@@ -20,7 +20,7 @@ const startSeconds = 3_600;
 function samplesOf(lines: string, direction: "in" | "out"): readonly Given[] {
   return lines.split("\n").flatMap((line) => {
     const [word, series = ""] = line.split(/ +/);
-    return [...(word === direction ? line.matchAll(/(\d+)s: (\S+)/g) : [])].map(
+    return [...(word === direction ? line.matchAll(/([\d.]+)s: (\S+)/g) : [])].map(
       ([, seconds, value]): Given => [series, startSeconds + Number(seconds), Number(value)],
     );
   });
