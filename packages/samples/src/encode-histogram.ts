@@ -10,13 +10,14 @@ import type { Buckets, NativeHistogram } from "./native-histogram.ts";
  */
 export function encodeHistogram(histogram: NativeHistogram, timestampMillis: number): Uint8Array {
   const { kind, hasReset, count, sum, schema, zeroThreshold, zeroCount } = histogram;
-  const { positive, negative } = histogram;
+  const { positive, negative, customValues = [] } = histogram;
   const inBuckets = sumOf(negative.counts) + sumOf(positive.counts);
   const isExact = inBuckets + zeroCount === count && count <= 2 ** 52;
   const isWhole =
     isExact &&
     [[zeroCount], positive.counts, negative.counts].every((each) => each.every(Number.isInteger));
-  const writer = new FieldWriter(96 + 20 * (positive.counts.length + negative.counts.length));
+  const buckets = positive.counts.length + negative.counts.length;
+  const writer = new FieldWriter(104 + 20 * buckets + 8 * customValues.length);
   writer.varint(15, timestampMillis);
   if (isWhole) writer.varint(1, count);
   // Floating-point rounding can leave the count slightly below the sum of the buckets: use the larger.
@@ -29,6 +30,7 @@ export function encodeHistogram(histogram: NativeHistogram, timestampMillis: num
   writer.buckets(8, negative, isWhole);
   writer.buckets(11, positive, isWhole);
   writer.varint(14, kind === "counter" ? Number(hasReset) : gaugeHint);
+  writer.doubles(16, customValues);
   return writer.finish();
 }
 
@@ -66,14 +68,19 @@ class FieldWriter {
       this.varint(2, at - begin);
       end = index + at - begin;
     }
-    if (counts.length === 0) return;
-    const differences = isWhole
-      ? counts.map((count, at) => zigzag(count - (counts[at - 1] ?? 0)))
-      : [];
-    this.#write(((firstField + (isWhole ? 1 : 2)) << 3) | 2);
-    this.#write(isWhole ? sumOf(differences.map(varintSize)) : 8 * counts.length);
+    if (!isWhole || counts.length === 0) return this.doubles(firstField + 2, counts);
+    const differences = counts.map((count, at) => zigzag(count - (counts[at - 1] ?? 0)));
+    this.#write(((firstField + 1) << 3) | 2);
+    this.#write(sumOf(differences.map(varintSize)));
     for (const difference of differences) this.#write(difference);
-    if (!isWhole) for (const count of counts) this.#at = this.#bytes.writeDoubleLE(count, this.#at);
+  }
+
+  /** Writes a packed list of doubles, unless it is empty. */
+  doubles(field: number, values: readonly number[]): void {
+    if (values.length === 0) return;
+    this.#write((field << 3) | 2);
+    this.#write(8 * values.length);
+    for (const value of values) this.#at = this.#bytes.writeDoubleLE(value, this.#at);
   }
 
   finish(): Uint8Array {

@@ -1,6 +1,7 @@
 import { DecodeError, type Reader, WireType } from "@quorate/api";
 import {
   type Buckets,
+  customSchema,
   type NativeHistogram,
   schemaMax,
   schemaMin,
@@ -19,7 +20,7 @@ import { isStaleMarker, staleMarker } from "./stale-marker.ts";
  *            6 zero_count_int                    7 zero_count_float
  *            8 negative_spans 9 negative_deltas 10 negative_counts
  *           11 positive_spans 12 positive_deltas 13 positive_counts
- *           14 reset_hint     15 timestamp
+ *           14 reset_hint     15 timestamp       16 custom_values
  * ```
  *
  * A span is a gap followed by a number of consecutive buckets. Float counts are absolute, and integer
@@ -41,6 +42,7 @@ export function readHistogram(reader: Reader, view: DataView, consumer: SampleCo
   ];
   let [count, sum, schema, zeroThreshold, zeroCount] = [0, 0, 0, 0, 0];
   let [resetHint, timestampMillis] = [0, 0];
+  const customValues: number[] = [];
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === 0x08) count = reader.uint64();
@@ -52,6 +54,8 @@ export function readHistogram(reader: Reader, view: DataView, consumer: SampleCo
     else if (tag === 0x39) zeroCount = readDouble(reader, view);
     else if (tag === 0x70) resetHint = reader.uint32();
     else if (tag === 0x78) timestampMillis = reader.int64();
+    else if (tag === 0x81 || tag === 0x82)
+      readRepeated(reader, budget, tag & 7, customValues, () => readDouble(reader, view));
     else if (!negative.read(tag, 8) && !positive.read(tag, 11)) {
       reader.skipUnknown(tag, tag >>> 3 <= 15);
     }
@@ -71,6 +75,7 @@ export function readHistogram(reader: Reader, view: DataView, consumer: SampleCo
     zeroCount,
     positive: positive.buckets(),
     negative: negative.buckets(),
+    ...(schema === customSchema && { customValues }),
   });
 }
 
@@ -87,11 +92,11 @@ export function emitHistogram(
   },
 ): void {
   const { schema, count, zeroCount, zeroThreshold, positive, negative } = histogram;
-  if (schema < schemaMin || schema > finestSchema) {
-    const problem = schema === customSchema ? "custom buckets" : `schema ${schema}`;
+  const isCustom = histogram.customValues !== undefined;
+  if (!isCustom && (schema < schemaMin || schema > finestSchema)) {
     const right = `one with schema ${schemaMin} to ${schemaMax}`;
     consumer.histogram(timestampMillis, {
-      problem: `A native histogram has ${problem}, expected ${right}`,
+      problem: `A native histogram has schema ${schema}, expected ${right}`,
     });
   } else if (positive === undefined || negative === undefined) {
     const problem = "The buckets of a native histogram do not match its spans";
@@ -105,8 +110,24 @@ export function emitHistogram(
     });
   } else {
     const whole = { ...histogram, positive, negative };
+    const problem = isCustom ? problemOfCustomBuckets(whole) : undefined;
+    if (problem !== undefined) return consumer.histogram(timestampMillis, { problem });
     consumer.histogram(timestampMillis, schema > schemaMax ? toSchema(whole, schemaMax) : whole);
   }
+}
+
+/** Validates custom buckets as Prometheus does. @returns Undefined if they are valid. */
+function problemOfCustomBuckets(histogram: NativeHistogram): string | undefined {
+  const { customValues: bounds = [], positive, negative, zeroCount, zeroThreshold } = histogram;
+  const subject = "A native histogram with custom buckets has";
+  if (!bounds.every((bound, at) => bound < (bounds[at + 1] ?? Infinity)))
+    return `${subject} bounds that are out of order, expected ascending numbers below +Inf`;
+  if (negative.indexes.length > 0 || zeroCount !== 0 || zeroThreshold !== 0)
+    return `${subject} a zero bucket or negative buckets, expected only positive ones`;
+  const stray = positive.indexes.find((index) => index < 0 || index > bounds.length);
+  return stray === undefined
+    ? undefined
+    : `${subject} a bucket with index ${stray}, expected 0 to ${bounds.length}`;
 }
 
 /** Collects the non-empty buckets of a native histogram. `finish` returns undefined if any was invalid. */
@@ -157,9 +178,15 @@ class SideReader {
     const field = (tag >>> 3) - first;
     if (field === 0 && type === WireType.BYTES) this.#readSpan();
     else if (field === 1 && (type === WireType.BYTES || type === WireType.VARINT)) {
-      this.#readAll(type, () => (this.#last += fromZigzag(reader.uint64())));
+      readRepeated(
+        reader,
+        this.#budget,
+        type,
+        this.#counts,
+        () => (this.#last += fromZigzag(reader.uint64())),
+      );
     } else if (field === 2 && (type === WireType.BYTES || type === WireType.FIXED64)) {
-      this.#readAll(type, () => readDouble(reader, this.#view));
+      readRepeated(reader, this.#budget, type, this.#counts, () => readDouble(reader, this.#view));
     } else return false;
     return true;
   }
@@ -195,22 +222,27 @@ class SideReader {
     this.#spans.push(gap, length);
     reader.leave(outerEnd);
   }
+}
 
-  /** Appends the bucket counts of a repeated protobuf field: a single number, or a packed list. */
-  #readAll(type: number, read: () => number): void {
-    const reader = this.#reader;
-    if (type !== WireType.BYTES) {
-      this.#budget.spend(bucketLimit);
-      this.#counts.push(read());
-      return;
-    }
-    const outerEnd = reader.enterPacked();
-    const before = this.#counts.length;
-    const max = this.#budget.max(bucketLimit);
-    while (reader.offset < reader.end && this.#counts.length <= max) this.#counts.push(read());
-    this.#budget.spend(bucketLimit, this.#counts.length - before);
-    reader.leave(outerEnd);
+/** Appends the bucket counts or bounds of a repeated protobuf field: a single number, or a packed list. */
+function readRepeated(
+  reader: Reader,
+  budget: InputBudget,
+  type: number,
+  into: number[],
+  read: () => number,
+): void {
+  if (type !== WireType.BYTES) {
+    budget.spend(bucketLimit);
+    into.push(read());
+    return;
   }
+  const outerEnd = reader.enterPacked();
+  const before = into.length;
+  const max = budget.max(bucketLimit);
+  while (reader.offset < reader.end && into.length <= max) into.push(read());
+  budget.spend(bucketLimit, into.length - before);
+  reader.leave(outerEnd);
 }
 
 const bucketLimit = "buckets of native histograms";
@@ -220,9 +252,6 @@ const bucketLimit = "buckets of native histograms";
  * SDKs start with. Schemas above `schemaMax` are reduced to `schemaMax` on reading.
  */
 const finestSchema = 20;
-
-/** The schema number that marks a native histogram with custom bucket bounds. */
-const customSchema = -53;
 
 function isSize(value: number): boolean {
   return value >= 0 && value < Infinity;

@@ -8,7 +8,7 @@ export { decodeLabels, type SeriesKey } from "./labels.ts";
 export { answerFailure, answerTaken, type HttpAnswer } from "./http-response.ts";
 
 // The exports below are meant for Quorate's other packages, and stay here because earlier releases had
-// them. For new exports of that kind, create an internal.ts.
+// them. New ones go into internal.ts.
 export { inputPaths, parseTenant } from "./http-input.ts";
 export { InputError } from "./input-error.ts";
 export { type SkipReason, type InputCounts } from "./input-counts.ts";

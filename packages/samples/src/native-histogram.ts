@@ -1,5 +1,5 @@
 /**
- * A Prometheus native histogram: counts of observations in exponential buckets.
+ * A Prometheus native histogram: counts of observations in exponential or custom buckets.
  *
  * Bucket `i` of schema `s` covers `(b^(i-1), b^i]`, where `b` is `2^(2^-s)`. Two adjacent buckets
  * therefore form one bucket of the next lower schema, and histograms with different schemas can be added
@@ -12,6 +12,9 @@
  *
  * Values up to the zero threshold are counted in the zero bucket. A sum of histograms uses the largest
  * threshold, raised to the end of any bucket that it would split.
+ *
+ * A histogram with custom buckets lists its bounds instead, as a classic histogram does. A sum of such
+ * histograms keeps the bounds that all of them have. The two sorts cannot be added to each other.
  *
  * Histograms are immutable. The semantics are those of Prometheus' `model/histogram`.
  */
@@ -28,8 +31,13 @@ export interface NativeHistogram {
   readonly hasReset: boolean;
   readonly count: number;
   readonly sum: number;
-  /** The resolution of the buckets, from {@link schemaMin} to {@link schemaMax}. */
+  /** The resolution of the buckets, from {@link schemaMin} to {@link schemaMax}, or {@link customSchema}. */
   readonly schema: number;
+  /**
+   * The upper bounds of custom buckets, in ascending order and without +Inf; absent if the buckets are
+   * exponential. Custom buckets are all in `positive`, indexed from 0, and there is no zero bucket.
+   */
+  readonly customValues?: readonly number[] | undefined;
   readonly zeroThreshold: number;
   readonly zeroCount: number;
   readonly positive: Buckets;
@@ -51,19 +59,56 @@ export const noBuckets: Buckets = { indexes: [], counts: [] };
 export const schemaMin = -4;
 /** The finest schema that Prometheus stores: each bucket's upper bound is 1.0027 times its lower bound. */
 export const schemaMax = 8;
+/** The schema number that marks a native histogram with custom buckets. */
+export const customSchema = -53;
+
+/** Whether two histograms can be added: both have exponential buckets, or both custom ones. */
+export function canAddHistograms(one: NativeHistogram, other: NativeHistogram): boolean {
+  return (one.schema === customSchema) === (other.schema === customSchema);
+}
+
+/** Whether `one` has a bucket boundary that its sum with `other` would lose. They must be addable. */
+export function isFinerHistogram(one: NativeHistogram, other: NativeHistogram): boolean {
+  if (one.customValues !== undefined)
+    return commonBounds(one.customValues, other.customValues).length < one.customValues.length;
+  return one.schema > other.schema || one.zeroThreshold < other.zeroThreshold;
+}
 
 /**
- * Adds native histograms, using their lowest schema and widest zero bucket.
+ * Halves the resolution of a histogram until it has at most `maxBuckets` non-empty buckets.
+ *
+ * @param maxBuckets - At least 268, which the coarsest schema needs for all floats.
+ * @returns The same object if the histogram is within the limit.
+ */
+export function limitBuckets(histogram: NativeHistogram, maxBuckets: number): NativeHistogram {
+  const { schema, customValues, positive, negative } = histogram;
+  if (positive.indexes.length + negative.indexes.length <= maxBuckets) return histogram;
+  if (schema === schemaMin) {
+    // Only buckets beyond the range of floats can exceed the limit here.
+    const clamp = (index: number): number => Math.max(-68, Math.min(65, index));
+    return { ...histogram, positive: merged(positive, clamp), negative: merged(negative, clamp) };
+  }
+  const bounds = customValues?.filter((_, at) => at % 2 === 1);
+  const halved = bounds ? toBounds(histogram, bounds) : toSchema(histogram, schema - 1);
+  return limitBuckets(halved, maxBuckets);
+}
+
+/**
+ * Adds native histograms, using their lowest schema and widest zero bucket, or their common bounds.
  *
  * @param histograms - At least one, all of the same kind. Their order can affect the rounding of float
  *   counts.
+ * @throws RangeError if some have custom buckets and others exponential ones.
  */
 export function sumOfHistograms(histograms: readonly NativeHistogram[]): NativeHistogram {
   const [first] = histograms;
   if (first === undefined) throw new RangeError("Cannot add up histograms: there is none");
   if (histograms.length === 1) return first;
-  let { schema, zeroThreshold } = first;
+  let { schema, zeroThreshold, customValues: bounds } = first;
   for (const each of histograms) {
+    if (!canAddHistograms(first, each))
+      throw new RangeError("Cannot add up histograms: only some have custom buckets");
+    bounds &&= commonBounds(bounds, each.customValues);
     schema = Math.min(schema, each.schema);
     zeroThreshold = Math.max(zeroThreshold, each.zeroThreshold);
   }
@@ -75,14 +120,15 @@ export function sumOfHistograms(histograms: readonly NativeHistogram[]): NativeH
   let [count, sum, zeroCount] = [0, 0, 0];
   let [positive, negative] = [noBuckets, noBuckets];
   for (const each of histograms) {
-    const part = widen(each, schema, zeroThreshold);
+    const part = bounds ? toBounds(each, bounds) : widen(each, schema, zeroThreshold);
     count += each.count;
     sum += each.sum;
     zeroCount += part.zeroCount;
     positive = combine(positive, part.positive, 1);
     negative = combine(negative, part.negative, 1);
   }
-  return { ...first, count, sum, schema, zeroThreshold, zeroCount, positive, negative };
+  const layout = bounds ? { customValues: bounds } : { schema, zeroThreshold };
+  return { ...first, ...layout, count, sum, zeroCount, positive, negative };
 }
 
 /**
@@ -103,9 +149,20 @@ export function toSchema(histogram: NativeHistogram, schema: number): NativeHist
 
 /**
  * Subtracts `previous` from `current`. Returns undefined after a counter reset, which shows as a reset
- * hint, a decreased count or narrower buckets.
+ * hint, a decreased count, narrower exponential buckets, or a change to or from custom buckets. Custom
+ * buckets are compared at the bounds that both samples have.
  */
 function subtract(
+  current: NativeHistogram,
+  previous: NativeHistogram,
+): NativeHistogram | undefined {
+  if (!canAddHistograms(current, previous)) return undefined;
+  if (current.customValues === undefined) return subtractBuckets(current, previous);
+  const bounds = commonBounds(current.customValues, previous.customValues);
+  return subtractBuckets(toBounds(current, bounds), toBounds(previous, bounds));
+}
+
+function subtractBuckets(
   current: NativeHistogram,
   previous: NativeHistogram,
 ): NativeHistogram | undefined {
@@ -123,6 +180,50 @@ function subtract(
   if (hasDecreased || negative.counts.some(isLess)) return undefined;
   const sum = current.sum - previous.sum;
   return { ...current, count, sum, zeroCount, positive, negative };
+}
+
+/** The bounds that are in both lists. */
+function commonBounds(one: readonly number[], other: readonly number[] = []): readonly number[] {
+  if (one.every((bound, at) => bound === other[at])) return one;
+  const others = new Set(other);
+  return one.filter((bound) => others.has(bound));
+}
+
+/** Merges custom buckets so that only `bounds` remain, which must be among the histogram's own. */
+function toBounds(histogram: NativeHistogram, bounds: readonly number[]): NativeHistogram {
+  const { customValues = [] } = histogram;
+  if (bounds.length === customValues.length) return histogram;
+  let at = 0;
+  const positive = merged(histogram.positive, (index) => {
+    while ((bounds[at] ?? Infinity) < (customValues[index] ?? Infinity)) at += 1;
+    return at;
+  });
+  return { ...histogram, customValues: bounds, positive };
+}
+
+/**
+ * Moves each bucket to a new index, and merges those that get the same one.
+ *
+ * @param indexOf - Is called in ascending order and must keep that order. Undefined removes the bucket.
+ */
+function merged(
+  buckets: Buckets,
+  indexOf: (index: number, count: number) => number | undefined,
+): Buckets {
+  const indexes: number[] = [];
+  const counts: number[] = [];
+  for (const [at, before] of buckets.indexes.entries()) {
+    const count = buckets.counts[at] ?? 0;
+    const index = indexOf(before, count);
+    if (index === undefined) continue;
+    const last = counts.length - 1;
+    if (indexes[last] === index) counts[last] = (counts[last] ?? 0) + count;
+    else {
+      indexes.push(index);
+      counts.push(count);
+    }
+  }
+  return { indexes, counts };
 }
 
 /** Raises a zero threshold just enough that it splits no non-empty bucket of the histogram. */
@@ -147,24 +248,14 @@ function widen(
   if (schema === toLower && zeroThreshold === threshold) return { zeroCount, positive, negative };
   let zeros = zeroCount;
   const shift = schema - toLower;
-  const merge = (buckets: Buckets): Buckets => {
-    const indexes: number[] = [];
-    const counts: number[] = [];
-    for (const [at, index] of buckets.indexes.entries()) {
-      const count = buckets.counts[at] ?? 0;
-      const merged = ((index - 1) >> shift) + 1;
-      const last = counts.length - 1;
-      if (threshold > zeroThreshold && isWithin(index, schema, threshold)) zeros += count;
-      else if (indexes[last] === merged) counts[last] = (counts[last] ?? 0) + count;
-      else {
-        indexes.push(merged);
-        counts.push(count);
-      }
-    }
-    return { indexes, counts };
+  const indexOf = (index: number, count: number): number | undefined => {
+    if (threshold <= zeroThreshold || !isWithin(index, schema, threshold))
+      return ((index - 1) >> shift) + 1;
+    zeros += count;
+    return undefined;
   };
-  const merged = { positive: merge(positive), negative: merge(negative) };
-  return { zeroCount: zeros, ...merged };
+  const sides = { positive: merged(positive, indexOf), negative: merged(negative, indexOf) };
+  return { zeroCount: zeros, ...sides };
 }
 
 /** Returns the bucket counts `a + b` if `sign` is 1, or `a - b` if it is -1, without empty buckets. */

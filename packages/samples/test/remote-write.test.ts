@@ -148,9 +148,10 @@ describe("readInput of remote write", () => {
 
     test(`skips native histograms of ${format} that cannot be aggregated`, () => {
       const cases = [
+        [{ schema: -53, customValues: [2, 1] }, /custom buckets has bounds that are out of order/],
         [
-          { schema: -53, customValues: [1] },
-          /has custom buckets, expected one with schema -4 to 8$/,
+          { schema: -53, positiveSpans: [{ length: 2 }], positiveDeltas: [1, 0] },
+          /a bucket with index 1, expected 0 to 0$/,
         ],
         [{ schema: -5 }, /has schema -5, expected one with/],
         [{ positiveSpans: [{ length: 2 }], positiveDeltas: [1] }, /do not match its spans/],
