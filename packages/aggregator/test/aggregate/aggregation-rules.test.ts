@@ -165,6 +165,17 @@ suite("deduplication of two HA scrapers", () => {
     }
   });
 
+  test("counts no first value of a histogram's bucket, whatever the output is called", () => {
+    const rule =
+      "rules: [{ match: [x_bucket, x_total], by: [], record: r, replicaLabel: replica }]";
+    const totalOf = (name: string) => {
+      const it = new Harness(rule);
+      it.add(series(`${name}{replica="a"}`, { 370: 10, 390: 20 }));
+      return it.close(420)["r @420"];
+    };
+    assert.deepEqual(["x_total", "x_bucket"].map(totalOf), [20, 10]);
+  });
+
   test("marks a gauge stale only when both scrapers have", () => {
     const it = of("replicaLabel: replica, type: gauge");
     it.add([...series(a, { 10: 1, 50: "stale" }), ...series(b, { 15: 2, 65: 3, 125: "stale" })]);

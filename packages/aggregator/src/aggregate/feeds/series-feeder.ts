@@ -110,7 +110,7 @@ export class SeriesFeeder implements Feeder {
         endMillis,
         dedupMillis,
       });
-      const made = this.#follow(track, samples, endMillis, context);
+      const made = this.#follow(id, track, samples, endMillis, context);
       const value = rangeMillis > 0 ? this.#evaluate(track, startMillis, endMillis) : made;
       if (rangeMillis > 0 ? isCovered && value !== undefined : isLive(track, endMillis)) {
         const wasDue = rangeMillis === 0 && isOverdue(track, track.lastMillis, endMillis);
@@ -161,6 +161,7 @@ export class SeriesFeeder implements Feeder {
    * one.
    */
   #follow(
+    id: string,
     track: Track,
     samples: readonly Copy[],
     endMillis: number,
@@ -192,7 +193,7 @@ export class SeriesFeeder implements Feeder {
       }
       if (consumes === "samples") context.target().accumulator.add(value, 1, 0, atMillis);
       if (isCounter && Number.isFinite(value)) {
-        const step = this.#increase(track, value, atMillis, context);
+        const step = this.#increase(id, track, value, atMillis, context);
         if (!this.#setAside(track, step, atMillis, context)) increase += step;
       }
       if (consumes === "increase") context.target().newestMillis = atMillis;
@@ -211,7 +212,13 @@ export class SeriesFeeder implements Feeder {
   }
 
   /** Moves a counter's state on to a sample. @returns The increase. */
-  #increase(track: Track, value: number, atMillis: number, context: FeedContext): number {
+  #increase(
+    id: string,
+    track: Track,
+    value: number,
+    atMillis: number,
+    context: FeedContext,
+  ): number {
     const { kind, sinceMillis } = this.#feed;
     const { firstValue = kind === "growth-sum" ? undefined : "never" } = outputKinds[kind];
     const isFirst = Number.isNaN(track.baseline);
@@ -220,7 +227,7 @@ export class SeriesFeeder implements Feeder {
       firstValue === undefined
         ? increaseOf(track, value, atMillis)
         : plainIncreaseOf(track, value, firstValue, isSettled);
-    advanceCounter(track, value, isSettled && !isHistogramPart(nameOfKey(this.#plan.key)));
+    advanceCounter(track, value, isSettled && !isHistogramPart(nameOfKey(partsOf(id)[0])));
     return increase;
   }
 
@@ -287,15 +294,18 @@ function createTrack(): Track {
   };
 }
 
+/** The arguments from which {@link seriesIdOf} has made an id. */
+function partsOf(id: string): readonly [key: SeriesKey, stream: string] {
+  const begin = id.indexOf(" ") + 1;
+  const end = begin + Number.parseInt(id, 10);
+  return [id.slice(begin, end), id.slice(end)];
+}
+
 /** Splits an id from {@link seriesIdOf} into the id without the replica label and that label's value. */
 function splitReplica(series: string, label: string): readonly [id: string, replica: string] {
   if (label === "") return [series, ""];
-  const begin = series.indexOf(" ") + 1;
-  const end = begin + Number.parseInt(series, 10);
-  const labels = decodeLabels(series.slice(begin, end));
+  const [key, stream] = partsOf(series);
+  const labels = decodeLabels(key);
   const others = encodeLabels(labels.filter(({ name }) => name !== label));
-  return [
-    seriesIdOf(others, series.slice(end)),
-    labels.find(({ name }) => name === label)?.value ?? "",
-  ];
+  return [seriesIdOf(others, stream), labels.find(({ name }) => name === label)?.value ?? ""];
 }

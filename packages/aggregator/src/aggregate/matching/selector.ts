@@ -9,13 +9,7 @@
  *
  * If no rule can match its metric name, a series needs only the first step.
  */
-import {
-  dropsSamples,
-  keepsSamples,
-  type Matched,
-  planFor,
-  type PlanOptions,
-} from "@quorate/planner";
+import { dropsSamples, type Matched, planFor, type PlanOptions } from "@quorate/planner";
 import { prometheusMetric } from "@quorate/rules";
 import { decodeLabels } from "@quorate/samples";
 import { viewOf, withRoom } from "../../series/interner.ts";
@@ -261,17 +255,12 @@ export class Selector {
     const metric = prometheusMetric(decodeLabels(labels));
     // The type can default to gauge here, because a counter would differ only in its outputs.
     const planned = { metric, key: labels, stream: "", tenant: "", type: type ?? "gauge", scope };
-    const planOf = (matched: Matched) => {
-      const made = planFor(matched, planned, this.#options);
-      const isWanted = this.#options.passesOriginals && !made.isReplaced;
-      return { ...made, staysAsItIs: isWanted && keepsSamples(matched.result) };
-    };
+    const planOf = (matched: Matched) => planFor(matched, planned, this.#options);
     const matched = this.#rules.match(metric, atMillis);
-    const { plans, isPassedOn: isPassedThrough, isOwn, isUnfit, staysAsItIs } = planOf(matched);
+    const { plans, isPassedOn: isPassedThrough, isOwn, isUnfit, isKept } = planOf(matched);
     const { fromMillis } = scope;
-    const isDropped = this.#options.passesOriginals && !staysAsItIs;
-    const wasPassedThrough =
-      isDropped && planOf(this.#rules.match(metric, fromMillis - 1)).staysAsItIs;
+    const isDropped = this.#options.passesOriginals && !isKept;
+    const wasPassedThrough = isDropped && planOf(this.#rules.match(metric, fromMillis - 1)).isKept;
     return {
       id: ++this.#lastId,
       metric: rules,
