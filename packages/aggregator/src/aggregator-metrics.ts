@@ -92,6 +92,11 @@ export const aggregatorCatalogue = {
     help: "Increases of counters that were left out of outputs, by metric name, because they built up while a target was not scraped or its samples were delayed.",
     labels: { metric: "text" },
   },
+  quorate_aggregator_adjusted_histograms_total: {
+    type: "counter",
+    help: "Results that are not the plain sum of their native histograms, by cause: the resolution was lowered to keep the bucket limit, custom buckets were left out beside exponential ones, or the total restarted from 0 to change its buckets.",
+    labels: { cause: "text" },
+  },
   quorate_aggregator_compared_flushes_total: {
     type: "counter",
     help: "Flushes that this instance has compared with those of the leader.",

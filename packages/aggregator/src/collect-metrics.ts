@@ -52,6 +52,8 @@ export function collectMetrics(
   }
   for (const [metric, increase] of aggregation?.leftOut ?? [])
     i.quorate_aggregator_left_out_increase_total.with({ metric }).value = increase;
+  for (const [cause, count] of Object.entries(aggregation?.adjustedHistograms ?? {}))
+    i.quorate_aggregator_adjusted_histograms_total.with({ cause }).value = count;
   const { comparison } = replica;
   i.quorate_aggregator_compared_flushes_total.value = comparison.flushes;
   i.quorate_aggregator_differing_flushes_total.value = comparison.differingFlushes;

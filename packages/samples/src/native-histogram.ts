@@ -71,7 +71,9 @@ export function canAddHistograms(one: NativeHistogram, other: NativeHistogram): 
 export function isFinerHistogram(one: NativeHistogram, other: NativeHistogram): boolean {
   if (one.customValues !== undefined)
     return commonBounds(one.customValues, other.customValues).length < one.customValues.length;
-  return one.schema > other.schema || one.zeroThreshold < other.zeroThreshold;
+  // A sum may raise a zero threshold to the end of its bucket, so less than one bucket is no difference.
+  const raised = one.zeroThreshold * 2 ** (2 ** -other.schema);
+  return one.schema > other.schema || (other.zeroThreshold > 0 && raised <= other.zeroThreshold);
 }
 
 /**

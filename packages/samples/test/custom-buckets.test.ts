@@ -10,15 +10,7 @@ import {
 import { isFinerHistogram, limitBuckets } from "@quorate/samples/internal";
 import { BatchWriter } from "../src/batch-writer.ts";
 import { InputBudget } from "../src/input-limits.ts";
-import { observe } from "./observe.ts";
-
-/** The histogram of these values in custom buckets. */
-function custom(values: readonly number[], bounds: readonly number[]): NativeHistogram {
-  const all = values.map((value) => bounds.filter((bound) => bound < value).length);
-  const indexes = [...new Set(all)].sort((a, b) => a - b);
-  const counts = indexes.map((index) => all.filter((each) => each === index).length);
-  return { ...observe(values), schema: -53, customValues: bounds, positive: { indexes, counts } };
-}
+import { custom, observe } from "./observe.ts";
 
 test("a histogram with custom buckets is read as it was encoded", () => {
   const histogram = custom([1, 3, 3, 9], [1, 2, 4]);

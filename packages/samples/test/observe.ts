@@ -26,6 +26,14 @@ export function observe(
   };
 }
 
+/** The histogram of these values in custom buckets. */
+export function custom(values: readonly number[], bounds: readonly number[]): NativeHistogram {
+  const all = values.map((value) => bounds.filter((bound) => bound < value).length);
+  const indexes = [...new Set(all)].sort((a, b) => a - b);
+  const counts = indexes.map((index) => all.filter((each) => each === index).length);
+  return { ...observe(values), schema: -53, customValues: bounds, positive: { indexes, counts } };
+}
+
 /** Returns the index of the bucket that holds a positive value. */
 export function indexOf(size: number, schema: number): number {
   return Math.ceil(Math.log2(size) * 2 ** schema) + 0;

@@ -23,6 +23,7 @@ import { SeriesTable } from "../series/series-table.ts";
 import { addHash, emptyDigest, hashWith } from "./digest.ts";
 import { checksumOfTotals } from "./totals.ts";
 import { admit } from "./feeds/cap-feeder.ts";
+import type { HistogramAdjustment } from "./histogram-total.ts";
 import type { Output, Results, WindowGroup } from "./output.ts";
 import { endWith, OutputSet } from "./output-set.ts";
 import { Tracker, type TrackerOptions } from "./tracker.ts";
@@ -62,6 +63,12 @@ export class Aggregation {
   readonly tracker: Tracker;
   /** The increase that was left out of outputs because it built up in a gap, by their metric name. */
   readonly leftOut: Map<string, number> = new Map();
+  /** How many native histograms among the results were not the plain sum of their inputs, by cause. */
+  readonly adjustedHistograms: Record<HistogramAdjustment, number> = {
+    bucket_limit: 0,
+    mixed_buckets: 0,
+    restart: 0,
+  };
 
   /** @param parts - The series table and outputs of a restored state, if there is one. */
   constructor(
@@ -228,6 +235,7 @@ export class Aggregation {
         if (this.leftOut.size < maxLeftOutNames || this.leftOut.has(name))
           this.leftOut.set(name, (this.leftOut.get(name) ?? 0) + increase);
       },
+      adjustHistogram: (cause) => void (this.adjustedHistograms[cause] += 1),
       begin: (output, endMillis) => {
         for (const other of this.outputs.overlapping(output)) output.succeed(other, endMillis);
       },

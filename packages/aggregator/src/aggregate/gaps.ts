@@ -13,8 +13,9 @@
  * by itself        x                          x      no results meanwhile: 40 counts
  * ```
  */
-import { type Buckets, type NativeHistogram, sumOfHistograms } from "@quorate/samples";
+import type { Buckets, NativeHistogram } from "@quorate/samples";
 import { addTo, totalOf } from "./exact-sum.ts";
+import { sumOfActive } from "./histogram-total.ts";
 import type { Gap, Window } from "./kinds/accumulator.ts";
 
 /** A sample is overdue when the time since the one before it is this many of the series' usual intervals. */
@@ -42,7 +43,7 @@ export function addGap(window: Window, row: number, gap: Gap, weight: 1 | -1): v
     gaps.set(row, {
       ...gap,
       increase: Math.max(0, known.increase + weight * gap.increase),
-      histogram: histograms.length === 0 ? undefined : sumOfHistograms(histograms),
+      histogram: histograms.length === 0 ? undefined : sumOfActive(histograms),
       fromMillis: Math.min(known.fromMillis, gap.fromMillis),
       toMillis: Math.max(known.toMillis, gap.toMillis),
       isLate: known.isLate || gap.isLate,

@@ -1,10 +1,19 @@
 import { isAlike, lastKeyOf, type Plan, resultKeysOf } from "@quorate/planner";
-import { type NativeHistogram, type SeriesKey, sumOfHistograms } from "@quorate/samples";
+import type { NativeHistogram, SeriesKey } from "@quorate/samples";
+import { limitBuckets } from "@quorate/samples/internal";
 import { emptied } from "./counter.ts";
 import { addHash, hashOfText, hashWith } from "./digest.ts";
 import type { FeedContext, Feeder } from "./feeds/feeder.ts";
 import { feederOf } from "./feeds/index.ts";
 import { settleGaps } from "./gaps.ts";
+import {
+  addToTotal,
+  type HistogramAdjustment,
+  layoutOf,
+  maxBuckets,
+  needsRestart,
+  windowsBetweenRestarts,
+} from "./histogram-total.ts";
 import type { OutputKind, Period, Window } from "./kinds/accumulator.ts";
 import { outputKinds } from "./kinds/index.ts";
 import { createMemory, type StepMemory, transform } from "./steps.ts";
@@ -47,6 +56,8 @@ export interface Results {
   lastMillisOf(row: number): number;
   /** Reports an increase that was left out of the output, because it built up in a gap. */
   leaveOut(output: Output, increase: number): void;
+  /** Reports that a native histogram is not the plain sum of its inputs. */
+  adjustHistogram(cause: HistogramAdjustment): void;
 }
 
 /** The part of an output's state that its next results continue from. Followers adopt it from their leader. */
@@ -60,6 +71,8 @@ export interface OutputTotals {
   readonly resultMillis?: number | undefined;
   /** The time from which the total counts; absent or 0 if that is unknown. */
   readonly totalStartMillis?: number | undefined;
+  /** The start of the window in which `histogramTotal` last restarted to change its buckets, if it has. */
+  readonly restartMillis?: number | undefined;
 }
 
 /** An {@link Output} as plain data. */
@@ -136,6 +149,7 @@ export class Output {
   /** The state of each step, such as a running total, at index `aggregation * steps + step`. */
   #memories: StepMemory[] = [];
   #histogramTotal: NativeHistogram | undefined;
+  #restartMillis: number | undefined;
   /** The end of the last closed window that was not empty. */
   #activeMillis = -Infinity;
   /** A bit for each of `keys` that has had a result since its last staleness marker. */
@@ -276,6 +290,7 @@ export class Output {
       openResults: this.#openResults,
       resultMillis: this.#resultMillis,
       totalStartMillis: this.totalStartMillis,
+      restartMillis: this.#restartMillis,
     };
   }
 
@@ -284,6 +299,8 @@ export class Output {
     const isEmpty = this.#memories.length === 0 && this.#histogramTotal === undefined;
     if (isEmpty || startMillis - this.#activeMillis >= ttlMillis) return checksum;
     let hash = hashWith(hashWith(this.hash, this.#resultMillis), this.#histogramTotal ?? 0);
+    if (this.#histogramTotal !== undefined)
+      hash = layoutOf(this.#histogramTotal).reduce(hashWith, hash);
     // The array has holes, which `forEach` skips.
     this.#memories.forEach(({ total }) => (hash = hashWith(hash, total)));
     return addHash(checksum, hash);
@@ -293,6 +310,7 @@ export class Output {
   adopt(totals: OutputTotals): void {
     this.#memories = totals.memories;
     this.#histogramTotal = totals.histogramTotal;
+    this.#restartMillis = totals.restartMillis;
     this.#activeMillis = totals.activeMillis;
     this.#openResults = totals.openResults;
     this.totalStartMillis = totals.totalStartMillis ?? 0;
@@ -382,6 +400,7 @@ export class Output {
     if (this.feeder !== undefined) {
       this.#activeMillis = endMillis;
       this.#settleGaps(window, endMillis, results);
+      noteMixedBuckets(window, results);
       return this.feeder.close(window, endMillis, results.contextOf(this, endMillis));
     }
     if (this.#openResults === 0) results.begin(this, endMillis);
@@ -405,6 +424,7 @@ export class Output {
       // Silent inputs give no result: repeating the last one would claim that nothing has happened.
       const atMillis = this.#timestampOf(window, endMillis, isFilledIn);
       const resumes = this.#settleGaps(window, atMillis, results);
+      noteMixedBuckets(window, results);
       this.#finishAll(window, { startMillis, atMillis, resumes, isSilent }, results);
     }
     if (!isFilledIn) this.#noteSilence(endMillis);
@@ -484,11 +504,37 @@ export class Output {
 
   /** Emits a native histogram. Its plan has one aggregation, and either no step or only `Add`. */
   #finishHistogram(sum: NativeHistogram, closing: Closing, results: Results): void {
-    if (this.plan.steps.length === 0) return this.#emit(0, sum, undefined, closing, results);
+    const limited = limitBuckets(sum, maxBuckets);
+    if (this.plan.steps.length === 0) {
+      if (limited !== sum) results.adjustHistogram("bucket_limit");
+      return this.#emit(0, limited, undefined, closing, results);
+    }
+    const hasRestarted = this.#restartFor(limited, closing, results);
     const isBeginning = this.#histogramTotal === undefined || this.#openResults === 0;
-    const before = this.#histogramTotal ?? { ...emptied(sum), kind: "counter" };
-    this.#histogramTotal = sumOfHistograms([before, sum]);
-    this.#emit(0, this.#histogramTotal, isBeginning ? before : undefined, closing, results);
+    const before = this.#histogramTotal ?? { ...emptied(limited), kind: "counter" };
+    const after = addToTotal(before, limited);
+    this.#histogramTotal = limitBuckets(after, maxBuckets);
+    if (limited !== sum || this.#histogramTotal !== after) results.adjustHistogram("bucket_limit");
+    const hasStart = isBeginning && (!hasRestarted || this.#hasRoomForStart(closing));
+    this.#emit(0, this.#histogramTotal, hasStart ? before : undefined, closing, results);
+  }
+
+  /** Drops a histogram total whose buckets do not suit an increase. @returns Whether it did. */
+  #restartFor(increase: NativeHistogram, closing: Closing, results: Results): boolean {
+    const [total, { startMillis }] = [this.#histogramTotal, closing];
+    const windows = (startMillis - (this.#restartMillis ?? -Infinity)) / this.plan.windowMillis;
+    const mayRefine = windows >= windowsBetweenRestarts && this.#hasRoomForStart(closing);
+    if (total === undefined || !needsRestart(total, increase, mayRefine)) return false;
+    this.#histogramTotal = undefined;
+    this.#restartMillis = startMillis;
+    this.totalStartMillis = 0;
+    results.adjustHistogram("restart");
+    return true;
+  }
+
+  /** Whether a starting value can be sent: not after a gap, nor in a window that already has a result. */
+  #hasRoomForStart({ resumes, startMillis }: Closing): boolean {
+    return !resumes && this.#resultMillis <= startMillis;
   }
 
   #forward(
@@ -532,6 +578,10 @@ export class Output {
     this.#openResults &= ~(1 << index);
     results.end(this, this.keys[index] ?? "");
   }
+}
+
+function noteMixedBuckets(window: Window | undefined, results: Results): void {
+  if (window?.accumulator.hasMixedBuckets?.() === true) results.adjustHistogram("mixed_buckets");
 }
 
 function hasSamples(window: Window | undefined): boolean {

@@ -1,4 +1,5 @@
 /** The running totals of one window length as a whole: their checksum, and taking over those of another replica. */
+import { layoutOf } from "./histogram-total.ts";
 import type { Output, OutputTotals } from "./output.ts";
 import type { FlushSchedule, OutputSet } from "./output-set.ts";
 
@@ -81,6 +82,8 @@ function isSame(own: OutputTotals, leader: OutputTotals): boolean {
   return (
     own.totalStartMillis === leader.totalStartMillis &&
     own.resultMillis === leader.resultMillis &&
+    own.restartMillis === leader.restartMillis &&
+    layoutOf(own.histogramTotal).join() === layoutOf(leader.histogramTotal).join() &&
     valuesOf(own).join() === valuesOf(leader).join()
   );
 }

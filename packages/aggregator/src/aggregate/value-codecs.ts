@@ -33,17 +33,27 @@ const buckets = record<Buckets>({
   counts: ["counts", list(number)],
 });
 
-export const histogramCodec: Codec<NativeHistogram> = record<NativeHistogram>({
+const histogram = record<NativeHistogram>({
   kind: ["kind", oneOf("counter", "delta", "gauge")],
   hasReset: ["hasReset", boolean],
   count: ["count", number],
   sum: ["sum", number],
   schema: ["schema", number],
+  customValues: ["customValues", optional<readonly number[]>(list(number))],
   zeroThreshold: ["zeroThreshold", number],
   zeroCount: ["zeroCount", number],
   positive: ["positive", buckets],
   negative: ["negative", buckets],
 });
+
+/** The codec of a native histogram. Only one with custom buckets has the field `customValues`. */
+export const histogramCodec: Codec<NativeHistogram> = {
+  write: histogram.write,
+  read: (stored) => {
+    const { customValues, ...others } = histogram.read(stored);
+    return customValues === undefined ? others : { ...others, customValues };
+  },
+};
 
 const exactSum = record<ExactSum>({ high: ["high", number], low: ["low", number] });
 

@@ -34,7 +34,7 @@ export const rejections = {
   tooManySeries: "rules already aggregate as many series as --max-series allows",
   labelsTooLong: "its labels have more than 64 KiB",
   notSummed:
-    "a rule matches it, but rules can only sum native histograms with exponential buckets; narrow the filter, or send a classic histogram",
+    "a rule matches it, but rules can only sum native histograms, and only valid ones; narrow the filter, or send a classic histogram",
 } as const;
 
 /** The reason why a sample was not aggregated: a key of {@link rejections}. */

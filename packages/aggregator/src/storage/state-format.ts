@@ -166,6 +166,7 @@ const outputTotals: Fields<OutputTotals> = {
   plan: ["plan", planCodec],
   memories: ["memories", memoriesCodec],
   histogramTotal: ["histogramTotal", optional(histogramCodec)],
+  restartMillis: ["restartMillis", optional(number)],
   activeMillis: ["activeMillis", number],
   openResults: ["openResults", number],
   resultMillis: ["resultMillis", optional(number)],

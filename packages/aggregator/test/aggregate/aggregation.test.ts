@@ -344,13 +344,13 @@ suite("native histograms", () => {
     assert.deepEqual(resultsOf({ after: ", { transformation: PerSecond }" }, "counter"), [3]);
   });
 
-  test("with custom buckets pass through, unless a rule drops them", () => {
+  test("with an unknown schema pass through, unless a rule drops them", () => {
     const passedOf = (rule: string) => {
       const rules = `mappingRules: [{ name: r, filter: "name:requests*", ${rule} }]`;
       const it = new Harness(rules, { passesOriginals: true });
       const writer = new BatchWriter(new InputBudget("samples", false));
       writer.beginSeries(encodeLabels(parseMetric(a).labels));
-      writer.histogram(400_000, { ...observe([1]), schema: -53 });
+      writer.histogram(400_000, { ...observe([1]), schema: -9 });
       writer.endSeries();
       const arrival = { tenant: "", receivedMillis: 400_000, canRepeat: true };
       const { passThrough } = new Ingester(it.aggregation).ingest(

@@ -10,6 +10,8 @@ export interface Accumulator {
   add(value: number, weight: number, row: number, timestampMillis: number): void;
   /** @param series - The input series' identity, which unlike its row is the same on all replicas. */
   addHistogram?(histogram: NativeHistogram, series: SeriesKey): void;
+  /** Whether the result leaves out histograms with custom buckets, because others have exponential ones. */
+  hasMixedBuckets?(): boolean;
   /** @param series - The input series' id from `seriesIdOf`. */
   addSample?(series: string, atMillis: number, value: number, isMarker: boolean): void;
   /**

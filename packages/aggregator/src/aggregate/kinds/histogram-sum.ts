@@ -1,5 +1,6 @@
-import { type NativeHistogram, type SeriesKey, sumOfHistograms } from "@quorate/samples";
+import type { NativeHistogram, SeriesKey } from "@quorate/samples";
 import { map, text } from "../../model/record-codec.ts";
+import { hasMixedBuckets, sumOfActive } from "../histogram-total.ts";
 import { histogramCodec } from "../value-codecs.ts";
 import type { Accumulator, OutputKind } from "./accumulator.ts";
 
@@ -23,9 +24,15 @@ export function histogramSum(consumes: OutputKind["consumes"]): OutputKind {
     }
 
     addHistogram(histogram: NativeHistogram, series: SeriesKey): void {
-      const before = consumes === "increase" ? this.#bySeries.get(series) : undefined;
-      const sum = before === undefined ? histogram : sumOfHistograms([before, histogram]);
-      this.#bySeries.set(series, sum);
+      if (consumes !== "increase") return void this.#bySeries.set(series, histogram);
+      // A series can change to or from custom buckets within a window, so those are collected separately.
+      const id = histogram.customValues === undefined ? series : `${series}\0`;
+      const before = this.#bySeries.get(id);
+      this.#bySeries.set(id, before === undefined ? histogram : sumOfActive([before, histogram]));
+    }
+
+    hasMixedBuckets(): boolean {
+      return hasMixedBuckets([...this.#bySeries.values()]);
     }
 
     result(): NativeHistogram | undefined {
@@ -37,7 +44,7 @@ export function histogramSum(consumes: OutputKind["consumes"]): OutputKind {
       const known = inOrder.map(([, each]) =>
         consumes === "increase" && !Number.isFinite(each.sum) ? { ...each, sum: 0 } : each,
       );
-      return sumOfHistograms(known);
+      return sumOfActive(known);
     }
 
     save(): unknown {
