@@ -55,7 +55,11 @@ export function needsRestart(
   mayRefine: boolean,
 ): boolean {
   if (increase.count === 0 || total.count === 0) return false;
-  return !canAddHistograms(total, increase) || (mayRefine && isFinerHistogram(increase, total));
+  if (!canAddHistograms(total, increase)) return true;
+  // Observations of NaN are in no bucket, and gain nothing from finer ones.
+  const { zeroCount, positive, negative } = increase;
+  const isInBuckets = zeroCount > 0 || positive.indexes.length + negative.indexes.length > 0;
+  return mayRefine && isInBuckets && isFinerHistogram(increase, total);
 }
 
 /** Adds a window's increase to a total that needs no restart. */
