@@ -11,7 +11,7 @@ import { receiver } from "../platform.ts";
 import type { Witness } from "./witness.ts";
 
 /** Long enough for every alert to fire, and to resolve. */
-const incidentMillis = { during: 100_000, between: 140_000 };
+const incidentMillis = { during: 150_000, between: 110_000 };
 
 let started: Judge | undefined;
 
