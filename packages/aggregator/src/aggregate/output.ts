@@ -406,7 +406,10 @@ export class Output {
     if (this.#openResults === 0) results.begin(this, endMillis);
     const liveSeries = isFilledIn ? this.#liveSeries : (window?.liveSeries ?? 0);
     const isUnchanged = liveSeries > 0 && liveSeries === this.#liveSeries && !hasSamples(window);
-    const isSilent = isUnchanged && (isFilledIn || window?.silentSeries === liveSeries);
+    // A total of gauges adds their last values in every window, even if those are old.
+    const addsOldValues = this.consumes === "latest" && this.hasTotals;
+    const isSilent =
+      isUnchanged && !addsOldValues && (isFilledIn || window?.silentSeries === liveSeries);
     this.#liveSeries = liveSeries;
     const startMillis = endMillis - this.plan.windowMillis;
     const isWanted = results.wants(this, startMillis);
