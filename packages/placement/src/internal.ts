@@ -5,3 +5,4 @@ export type {
   ComparisonStatus,
   ReceiverStatus,
 } from "./aggregator-status.ts";
+export { announcedPart } from "./placement-store.ts";

@@ -82,6 +82,8 @@ export function shardSetPrefix(prefix: string, shardSet: number): string {
 
 /** The prefix, below a shard set's own, of the keys that record which windows it has sent. */
 export const sentPart = "sent/";
+/** The prefix, below a shard set's own, of the keys in which its leader announces what it is about to send. */
+export const announcedPart = "announced/";
 
 /**
  * Reads, changes and watches the placement in Quorate or etcd.
@@ -360,15 +362,17 @@ export class PlacementStore {
   }
 
   /**
-   * Copies the record of sent windows from shard set 0, which all instances formed before the first
-   * placement, to each new set. The new sets continue from there, and it shows a new instance that
-   * others have state.
+   * Copies the records of sent and announced windows from shard set 0, which all instances formed before
+   * the first placement, to each new set. The new sets continue from there, and it shows a new instance
+   * that others have state.
    */
   async #copyProgress({ instances }: Placement, options: CallOptions): Promise<void> {
-    const from = `${shardSetPrefix(this.prefix, 0)}${sentPart}`;
-    const { kvs } = await this.client.range({ prefix: from }, options);
+    const from = shardSetPrefix(this.prefix, 0);
+    const kvs = (await this.client.range({ prefix: from }, options)).kvs.filter((kv) =>
+      [sentPart, announcedPart].some((part) => kv.keyText().startsWith(from + part)),
+    );
     for (const shardSet of new Set(instances.map((instance) => instance.shardSet))) {
-      const to = `${shardSetPrefix(this.prefix, shardSet)}${sentPart}`;
+      const to = shardSetPrefix(this.prefix, shardSet);
       const copies = kvs.map((kv) => op.put(`${to}${kv.keyText().slice(from.length)}`, kv.value));
       await this.client
         .txn()

@@ -15,12 +15,12 @@
 import { type NativeHistogram, type SeriesKey, staleMarker } from "@quorate/samples";
 import type { Destination } from "../model/destination.ts";
 import type { FlushWindow } from "../model/flush.ts";
-import type { Ownership } from "../model/ownership.ts";
+import { allShards, type Ownership } from "../model/ownership.ts";
 import { BindingTable } from "./matching/binding.ts";
 import { Binder, type BinderOptions } from "./matching/binder.ts";
 import { absent } from "../series/interner.ts";
 import { SeriesTable } from "../series/series-table.ts";
-import { addHash, emptyDigest, hashWith } from "./digest.ts";
+import { addHash, emptyDigest, hashWith, placed } from "./digest.ts";
 import { checksumOfTotals } from "./totals.ts";
 import { admit } from "./feeds/cap-feeder.ts";
 import type { HistogramAdjustment } from "./histogram-total.ts";
@@ -187,7 +187,8 @@ export class Aggregation {
         emit(key, end, staleMarker, output.plan);
       if (--left <= 0) left = (yield) ?? outputsPerSlice;
     }
-    digest.totals = yield* checksumOfTotals(schedule, this.options.seriesTtlMillis);
+    const checksum = yield* checksumOfTotals(schedule, this.options.seriesTtlMillis);
+    digest.totals = this.options.ownership.signature === allShards ? checksum : placed(checksum);
     schedule.digests = [...schedule.digests.slice(1 - keptDigests), digest];
   }
 

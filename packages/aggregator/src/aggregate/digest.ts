@@ -40,6 +40,19 @@ export function addHash(checksum: number, hash: number): number {
   return (checksum + (hash >>> 0)) % 2 ** 48;
 }
 
+/** Marks a checksum of totals as made under a placement. That of no totals stays 0. */
+export function placed(checksum: number): number {
+  return checksum === 0 ? 0 : checksum + 2 ** 48;
+}
+
+/**
+ * Whether two checksums of totals cover the same shards. The first placement has no time at which it takes
+ * effect, so one replica may close a window before it, and another the same window after it.
+ */
+export function isComparable(one: number, other: number): boolean {
+  return one === 0 || other === 0 || one < 2 ** 48 === other < 2 ** 48;
+}
+
 function mix(hash: number, word: number): number {
   const once = Math.imul(hash ^ word ^ ((hash ^ word) >>> 16), 0x85eb_ca6b);
   const twice = Math.imul(once ^ (once >>> 13), 0xc2b2_ae35);

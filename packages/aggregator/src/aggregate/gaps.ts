@@ -26,6 +26,30 @@ export function isGap(millis: number, intervalMillis: number): boolean {
   return intervalMillis > 0 && millis > overdueIntervals * intervalMillis;
 }
 
+/** Notes that a series' samples in a window end before one that was due. Weight -1 takes that back. */
+export function addMissed(window: Window, dueMillis: number, weight: 1 | -1): void {
+  const missed = (window.missed ??= new Map<number, number>());
+  missed.set(dueMillis, (missed.get(dueMillis) ?? 0) + weight);
+}
+
+/** Whether a sample was due after the newest one of a window, and has not come. */
+export function breaksOffIn({ missed, newestMillis }: Window): boolean {
+  for (const [dueMillis, count] of missed ?? [])
+    if (count > 0 && dueMillis > newestMillis) return true;
+  return false;
+}
+
+/** Whether a gap reaches into a window from before it. A series that has returned in the window has no second one. */
+export function isFirstGap(
+  window: Window,
+  row: number,
+  fromMillis: number,
+  toMillis: number,
+): boolean {
+  const returnedMillis = window.gaps?.get(row)?.toMillis ?? toMillis;
+  return fromMillis < window.period.startMillis && returnedMillis >= toMillis;
+}
+
 /**
  * Keeps an increase aside until its window is closed.
  *

@@ -5,7 +5,7 @@ import { emptied } from "./counter.ts";
 import { addHash, hashOfText, hashWith } from "./digest.ts";
 import type { FeedContext, Feeder } from "./feeds/feeder.ts";
 import { feederOf } from "./feeds/index.ts";
-import { settleGaps } from "./gaps.ts";
+import { breaksOffIn, settleGaps } from "./gaps.ts";
 import {
   addToTotal,
   type HistogramAdjustment,
@@ -90,6 +90,7 @@ export interface SavedWindow {
   readonly liveSeries: number;
   readonly accumulator: unknown;
   readonly silentSeries?: number | undefined;
+  readonly missed?: Window["missed"];
   readonly newestMillis?: number | undefined;
   readonly gaps?: Window["gaps"];
 }
@@ -112,7 +113,7 @@ const noWindow: Window = {
   liveSeries: 0,
   silentSeries: 0,
   newestMillis: -Infinity,
-  isIncomplete: false,
+  missed: undefined,
   gaps: undefined,
 };
 
@@ -332,9 +333,9 @@ export class Output {
   restore(saved: SavedOutput): void {
     this.adopt(saved);
     this.#windows = saved.windows.map((window) => {
-      const { liveSeries, silentSeries = 0, newestMillis = -Infinity, gaps } = window;
+      const { liveSeries, silentSeries = 0, missed, newestMillis = -Infinity, gaps } = window;
       const created = this.#createWindow(window.endMillis, window.accumulator);
-      return Object.assign(created, { liveSeries, silentSeries, newestMillis, gaps });
+      return Object.assign(created, { liveSeries, silentSeries, missed, newestMillis, gaps });
     });
     this.#liveSeries = saved.liveSeries ?? Number(saved.isLive);
     this.isRenamed = saved.isRenamed;
@@ -349,6 +350,7 @@ export class Output {
         liveSeries: window.liveSeries,
         accumulator: window.accumulator.save(),
         silentSeries: window.silentSeries,
+        missed: window.missed && new Map(window.missed),
         newestMillis: window.newestMillis,
         gaps: window.gaps && new Map(window.gaps),
       })),
@@ -387,7 +389,7 @@ export class Output {
       liveSeries: 0,
       silentSeries: 0,
       newestMillis: -Infinity,
-      isIncomplete: false,
+      missed: undefined,
       gaps: undefined,
     };
   }
@@ -444,9 +446,10 @@ export class Output {
    * window: at the end, the total would show a dip, and a spike once the rest has arrived.
    */
   #timestampOf(window: Window | undefined, endMillis: number, isFilledIn: boolean): number {
-    if (window === undefined || !(isFilledIn || window.isIncomplete)) return endMillis;
-    if (!this.#isPlainTotal || !hasSamples(window) || this.#windows.some(hasSamples))
-      return endMillis;
+    if (window === undefined || !this.#isPlainTotal || !hasSamples(window)) return endMillis;
+    // Which later samples have arrived differs between replicas, so it decides only where samples were late.
+    const breaksOff = isFilledIn ? !this.#windows.some(hasSamples) : breaksOffIn(window);
+    if (!breaksOff) return endMillis;
     return Math.min(endMillis, Math.max(window.newestMillis + 1, window.period.startMillis + 2));
   }
 

@@ -26,7 +26,7 @@ import {
   plainIncreaseOf,
 } from "./counter.ts";
 import { seriesIdOf } from "./feeds/series-feeder.ts";
-import { addGap, isGap } from "./gaps.ts";
+import { addGap, addMissed, isFirstGap, isGap } from "./gaps.ts";
 import type { Output, WindowGroup } from "./output.ts";
 import { type Rejection, Sample } from "../model/sample.ts";
 
@@ -127,14 +127,9 @@ export class Tracker {
     for (let row = 0; row < this.#table.index.end; row++) {
       const binding = this.#liveBinding(row, endMillis);
       if (binding === undefined) continue;
-      const { lastMillis } = this.#state;
-      const isMissing =
-        isOverdue(this.#state, lastMillis, endMillis) &&
-        !isOverdue(this.#state, lastMillis, endMillis - group.windowMillis);
       for (const output of this.#bindingAt(row, binding, endMillis - 1).outputs) {
         if (output.group !== group) continue;
         this.#carry(row, output, this.#state, endMillis - 1, endMillis, 1);
-        if (isMissing) output.windowAt(endMillis - 1).isIncomplete = true;
       }
     }
   }
@@ -245,7 +240,7 @@ export class Tracker {
       const increase =
         increases?.count ?? (isDelta ? value : this.#increaseFor(output, binding, before, sample));
       const isLate = countedMillis > atMillis && isRegular;
-      const isLong = isLate || (hasGap && fromMillis < window.period.startMillis);
+      const isLong = isLate || (hasGap && isFirstGap(window, row, fromMillis, atMillis));
       const series = increases === undefined ? "" : this.#identityOf(row);
       if (isLong && increase > 0 && output.plan.keepsTotal !== true) {
         const gap = {
@@ -326,8 +321,12 @@ export class Tracker {
     for (let start = firstStart; start + windowMillis <= untilMillis; start += windowMillis) {
       const window = output.windowAt(start);
       window.liveSeries += weight;
-      if (lastMillis < start && isOverdue(state, lastMillis, start + windowMillis))
-        window.silentSeries += weight;
+      if (isOverdue(state, lastMillis, start + windowMillis)) {
+        if (lastMillis < start) window.silentSeries += weight;
+        const dueMillis = lastMillis + state.intervalMillis;
+        if (dueMillis >= start && output.consumes === "increase")
+          addMissed(window, dueMillis, weight);
+      }
       if (output.consumes !== "latest") continue;
       window.accumulator.add(lastValue, weight, row, lastMillis);
       const histogram = this.#table.histograms.get(row);
@@ -419,7 +418,8 @@ export class Tracker {
       next: sampleOf(after, sample),
       then: this.#bindingAt(row, binding, after.lastMillis),
     }));
-    for (const { before, next, then } of later) this.#bridge(row, then, before, next, -1);
+    for (const { before, next, then } of later.toReversed())
+      this.#bridge(row, then, before, next, -1);
     const state = first;
     this.#binder.revalidate(binding, atMillis);
     this.#prepare(state, binding, sample);

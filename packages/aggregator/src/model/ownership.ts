@@ -15,6 +15,9 @@ interface PassThroughPeriod {
   readonly former?: FormerOwner;
 }
 
+/** The {@link Ownership.signature} of an instance without a placement. */
+export const allShards = "all";
+
 const always: readonly PassThroughPeriod[] = [{ fromMillis: -Infinity, untilMillis: Infinity }];
 
 /**
@@ -45,7 +48,7 @@ export class Ownership {
 
   /** A text that changes whenever {@link Ownership.has} may give different results. */
   get signature(): string {
-    if (this.#shards === undefined) return "all";
+    if (this.#shards === undefined) return allShards;
     return `${[...this.#shards.keys()].sort((a, b) => a - b).join()} of ${this.#shardCount}`;
   }
 

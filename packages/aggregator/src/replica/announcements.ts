@@ -1,4 +1,5 @@
 import { type Client, compare, type KeyValue, op } from "@quorate/client";
+import { announcedPart } from "@quorate/placement/internal";
 import type { Leadership } from "@quorate/recipes";
 import type { Digest } from "../model/flush.ts";
 
@@ -23,7 +24,7 @@ export class Announcements {
   /** @param prefix - The prefix of the shard set's keys in the store. */
   constructor(client: Client, prefix: string) {
     this.#client = client;
-    this.#prefix = `${prefix}announced/`;
+    this.#prefix = `${prefix}${announcedPart}`;
   }
 
   /** Reads the announcement of each window length, with a linearizable read. */

@@ -19,7 +19,7 @@ import { type Client, EtcdError } from "@quorate/client";
 import { type Logger, messageOf, redactUrl, sleep } from "@quorate/platform";
 import type { ComparisonStatus } from "@quorate/placement/internal";
 import type { Leadership } from "@quorate/recipes";
-import { digestAt } from "../aggregate/digest.ts";
+import { digestAt, isComparable } from "../aggregate/digest.ts";
 import type { Digest } from "../model/flush.ts";
 import { readReference, type Reference, type TotalsExchange } from "../pipeline/totals-exchange.ts";
 import type { TransferredState } from "../storage/saved-state.ts";
@@ -231,7 +231,7 @@ export class Reconciler {
     track.compared = announced;
     const untilMillis = track.verified?.endMillis ?? -Infinity;
     const isNext = untilMillis === announced.endMillis - windowMillis;
-    if (own.totals !== announced.totals) {
+    if (own.totals !== announced.totals && isComparable(own.totals, announced.totals)) {
       // A follower that is ahead waits for the leader, which has nothing to adopt yet.
       if (closedMillis > announced.endMillis && !this.#isLeading && !track.reference)
         return "differs";
@@ -359,5 +359,7 @@ function isSame(one: Digest | undefined, other: Digest): boolean {
 /** Whether fetched totals are the announced ones, or later ones that continue them. */
 function continues(reference: Reference | undefined, announced: Announcement): boolean {
   if (reference === undefined || reference.closedMillis < announced.endMillis) return false;
+  // After the first placement, the announcer may have the totals of another shard set.
+  if (!isComparable(reference.digests.at(-1)?.totals ?? 0, announced.totals)) return false;
   return digestAt(reference.digests, announced.endMillis)?.totals === announced.totals;
 }

@@ -158,6 +158,7 @@ const window = record<SavedWindow>({
   liveSeries: ["liveSeries", number],
   accumulator: ["accumulator", checkedLater],
   silentSeries: ["silentSeries", optional(number)],
+  missed: ["missed", optional<Map<number, number>>(map(number, number))],
   newestMillis: ["newestMillis", optional(number)],
   gaps: ["gaps", optional<Map<number, Gap>>(map(number, gap))],
 });

@@ -90,3 +90,12 @@ test("a window is complete when each scraped series has delivered its last sampl
   it.add([['x_total{pod="d"}', 119, 1, { kind: "delta" }]]);
   assert.equal(isComplete(120_000), false);
 });
+
+test("the time of a result does not depend on which later samples a replica has already", () => {
+  for (const later of [[], scrapes("a", 65, 65)]) {
+    const it = begun("a");
+    it.add([...scrapes("a", 45, 45), ...later]);
+    it.restart();
+    assert.deepEqual(it.close(60), totals({ 45.001: 40 }));
+  }
+});

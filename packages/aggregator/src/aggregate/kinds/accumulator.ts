@@ -59,8 +59,8 @@ export interface Window {
   silentSeries: number;
   /** The timestamp of the newest sample that has added an increase or a value; -Infinity if there is none. */
   newestMillis: number;
-  /** Whether a sample that was due in the window has not arrived. Known only while the window is closed. */
-  isIncomplete: boolean;
+  /** How many series have missed a sample in the window and have no later one in it, by the time it was due. */
+  missed: Map<number, number> | undefined;
   /** The increases that may count only in part, by row; see `gaps.ts`. */
   gaps: Map<number, Gap> | undefined;
 }
