@@ -65,8 +65,9 @@ export function checkAggregator(
         const [before, rule] = [startMillis - 1, startMillis].map((atMillis) =>
           versions.findLast(({ cutoverMillis }) => cutoverMillis <= atMillis),
         );
-        const expected = rule === undefined ? "ended" : model.expected(rule, service, endMillis);
-        return { expected, isTotal: rule?.is === "Total", isCutover: rule?.is !== before?.is };
+        const isCutover = rule?.is !== before?.is;
+        const expected = rule ? model.expected(rule, service, endMillis, isCutover) : "ended";
+        return { expected, isTotal: rule?.is === "Total", isCutover };
       });
     }
   }
@@ -107,26 +108,32 @@ function checkResult(
   const stored: Stored = receiver.stored.get(series) ?? new Map();
   const lastMillis = Math.max(lastEndMillis, ...stored.keys());
   const firstMillis = (Math.ceil(beganMillis / windowMillis) + 1) * windowMillis;
-  let [judged, total, isShown] = [0, Number.NaN, false];
+  let [judged, total, totalMillis, isShown] = [0, Number.NaN, Number.NaN, false];
   for (let end = firstMillis; end <= lastMillis; end += windowMillis) {
     const { expected, isTotal, isCutover } = expectedAt(end);
-    const expect = (isRight: boolean, found: string): void => {
-      check(isRight, "R6", () => `"${series}" has ${found} at ${end}, expected ${expected}`);
+    const atMillis = typeof expected === "string" ? end : expected.atMillis;
+    const expect = (isRight: boolean, found: string, wanted: unknown): void => {
+      check(isRight, "R6", () => `"${series}" has ${found} at ${atMillis}, expected ${wanted}`);
     };
-    // A total that begins or resumes says first where it starts from.
-    const start = isTotal ? stored.get(end - windowMillis / 2) : undefined;
-    if (start !== undefined && typeof expected === "number") {
-      expect(start === 0 || start === total, `started from ${start} after ${total}`);
-      [judged, total] = [judged + 1, Number(start)];
-    }
-    const value = stored.get(end);
+    const value = stored.get(atMillis);
     if (value !== undefined) [judged, isShown] = [judged + 1, value !== "stale"];
-    if (expected === "silent" && !isCutover) expect(value === undefined, `${value}`);
-    else if (typeof expected === "string") expect(!isShown, `${value ?? "no staleness marker"}`);
-    else if (!isTotal) expect(Object.is(value, expected), `${value ?? "nothing"}`);
+    if (typeof expected === "string") {
+      if (expected === "silent" && !isCutover) expect(value === undefined, `${value}`, expected);
+      else expect(!isShown, `${value ?? "no staleness marker"}`, expected);
+      continue;
+    }
+    // A total that begins or resumes says first where it starts from.
+    const start = isTotal ? stored.get(end - windowMillis + 1) : undefined;
+    if (start !== undefined) {
+      expect(start === 0 || start === total, `started from ${start}`, `0 or ${total}`);
+      [judged, total, totalMillis] = [judged + 1, Number(start), end - windowMillis];
+    }
+    const wanted = expected.valueSince(totalMillis);
+    if (!isTotal) expect(Object.is(value, wanted), `${value ?? "nothing"}`, wanted);
     else {
-      expect(Number(value) - total === expected, `grown from ${total} to ${value ?? "nothing"}`);
-      total = Number(value);
+      const found = `grown from ${total} to ${value ?? "nothing"}`;
+      expect(Number(value) - total === wanted, found, wanted);
+      [total, totalMillis] = [Number(value), atMillis];
     }
   }
   return judged;
