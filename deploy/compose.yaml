@@ -1,4 +1,5 @@
-# Three members, an agent, the exporter, two aggregators and Prometheus: docker compose -f deploy/compose.yaml up --build
+# Three members, an agent, the exporter, two aggregators, a Prometheus that scrapes and one that stores:
+# docker compose -f deploy/compose.yaml up --build
 name: quorate
 
 x-member: &member
@@ -97,7 +98,8 @@ services:
       - --endpoints=one:2379,two:2379,three:2379
       - --listen-url=http://0.0.0.0:7206
       - --advertise-url=http://a1:7206
-      - --remote-write-url=http://prometheus:9090/api/v1/write
+      - --remote-write-url=http://storage:9090/api/v1/write
+      - --originals=send
       - --data-dir=/var/lib/quorate
     healthcheck:
       test: [CMD, node, /opt/quorate/deploy/healthcheck.mjs, "http://127.0.0.1:7206/ready"]
@@ -112,10 +114,12 @@ services:
       - --endpoints=one:2379,two:2379,three:2379
       - --listen-url=http://0.0.0.0:7206
       - --advertise-url=http://a2:7206
-      - --remote-write-url=http://prometheus:9090/api/v1/write
+      - --remote-write-url=http://storage:9090/api/v1/write
+      - --originals=send
       - --data-dir=/var/lib/quorate
     healthcheck:
       test: [CMD, node, /opt/quorate/deploy/healthcheck.mjs, "http://127.0.0.1:7206/ready"]
+  # Scrapes, writes to both aggregators, and runs the alerts about Quorate itself.
   prometheus:
     image: prom/prometheus:v2.53.2
     restart: always
@@ -124,12 +128,22 @@ services:
     command:
       - --config.file=/etc/prometheus/prometheus.yml
       - --storage.tsdb.path=/prometheus
-      # The results of the aggregators.
-      - --web.enable-remote-write-receiver
     volumes:
       - ./prometheus.yaml:/etc/prometheus/prometheus.yml:ro
       - ./alerts.yaml:/etc/prometheus/alerts.yaml:ro
       - prometheus:/prometheus
+  # Receives from the aggregators. Your dashboards and alerts read this one.
+  storage:
+    image: prom/prometheus:v2.53.2
+    restart: always
+    ports: ["127.0.0.1:9091:9090"]
+    command:
+      - --config.file=/etc/prometheus/prometheus.yml
+      - --storage.tsdb.path=/prometheus
+      - --web.enable-remote-write-receiver
+    volumes:
+      - ./storage.yaml:/etc/prometheus/prometheus.yml:ro
+      - storage:/prometheus
 
 volumes:
   one:
@@ -138,3 +152,4 @@ volumes:
   a1:
   a2:
   prometheus:
+  storage:

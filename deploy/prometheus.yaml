@@ -1,3 +1,4 @@
+# The Prometheus that scrapes. It also runs the alerts about Quorate, which must work without aggregators.
 global:
   scrape_interval: 15s
 

@@ -1,6 +1,7 @@
 /**
  * Metrics by pod become metrics by route, while everything runs: a shop with three pods, a Prometheus
- * that scrapes it, an aggregator, and a rule that is added, changed and rolled back.
+ * that scrapes it, two aggregators, a Prometheus that stores what they send, and a rule that is added,
+ * changed and rolled back.
  */
 import { spawn } from "node:child_process";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
@@ -27,19 +28,23 @@ try {
 process.exit(0);
 
 async function play(): Promise<void> {
-  say("Starting a store, three pods of a shop, an aggregator and a Prometheus.");
-  const ports = await freePorts(11);
-  const [prometheusPort, aggregatorPort, ...podPorts] = ports.slice(6);
+  say("Starting a store, three pods of a shop, two aggregators and two Prometheus servers.");
+  tell("shop -> the Prometheus that scrapes -> a1 and a2 -> the Prometheus that is queried");
+  const ports = await freePorts(13);
+  const [scraperPort = 0, storagePort = 0] = ports.slice(6);
+  const aggregatorUrls = ports.slice(8, 10).map((port) => `http://127.0.0.1:${port}`);
+  const podPorts = ports.slice(10);
   const members = await startMembers(directory, ports.slice(0, 6));
   const endpoints = members.map(({ endpoint }) => endpoint);
-  const prometheusUrl = `http://127.0.0.1:${prometheusPort}`;
-  const aggregatorUrl = `http://127.0.0.1:${aggregatorPort}`;
+  const storageUrl = `http://127.0.0.1:${storagePort}`;
   for (const [index, pod] of pods.entries()) {
     const program = Program.example("shop.ts", [pod, String(podPorts[index])], {});
     await program.line(/^serving/, 20_000);
   }
-  startAggregator(endpoints, aggregatorUrl, prometheusUrl);
-  await startPrometheus(prometheusPort ?? 0, aggregatorUrl, podPorts);
+  await startPrometheus("storage", storagePort, {}, "--web.enable-remote-write-receiver");
+  for (const [index, url] of aggregatorUrls.entries())
+    startAggregator(`a${index + 1}`, endpoints, url, storageUrl);
+  await startPrometheus("scraper", scraperPort, scraperSettings(aggregatorUrls, podPorts));
 
   await using client = connect({ endpoints });
   const rules = new RuleStore(client, { propagationDelayMillis: 1_000 });
@@ -52,7 +57,7 @@ async function play(): Promise<void> {
   };
 
   await show("http_requests_total", pods.length * 2);
-  say("Six series, and more with each pod. A rule aggregates them by route.");
+  say("Six series pass through, and more with each pod. A rule aggregates them by route.");
   const first = await change(["route"], "dashboards show routes, not pods");
   await show("requests_total:rollup", 2);
   say("Somebody changes the rule: one series for the whole shop.");
@@ -62,9 +67,9 @@ async function play(): Promise<void> {
   await rules.rollback("default", { version: first }, { author, reason: "routes are missed" });
   await show("requests_total:rollup", 2);
   for (const { version, reason } of await rules.history("default")) tell(`${version}: ${reason}`);
-  say("Done: the shop, Prometheus and the aggregator have run all the time.");
+  say("Done: the shop, Prometheus and the aggregators have run all the time.");
 
-  /** Waits until Prometheus has so many series that still get samples, and prints their rates. */
+  /** Waits until the storage has so many series that still get samples, and prints their rates. */
   async function show(metric: string, count: number): Promise<void> {
     // A rate is too low unless samples cover its whole range. So take only series that began
     // before the range, and end the range at the newest sample: results arrive seconds late.
@@ -72,8 +77,8 @@ async function play(): Promise<void> {
     const query = `rate(${series}[8s]) and count_over_time(${series}[2s] offset 10s)`;
     const end = performance.now() + waitMillis;
     for (;;) {
-      const [newest] = await ask(prometheusUrl, `max(timestamp(${series}))`);
-      const found = newest === undefined ? [] : await ask(prometheusUrl, query, newest.value);
+      const [newest] = await ask(storageUrl, `max(timestamp(${series}))`);
+      const found = newest === undefined ? [] : await ask(storageUrl, query, newest.value);
       if (found.length === count) {
         for (const { labels, value } of found)
           tell(`${metric}${labels} ${value.toFixed(0)} a second`);
@@ -97,30 +102,30 @@ rollupRules:
 `;
 }
 
-function startAggregator(endpoints: readonly string[], url: string, prometheusUrl: string): void {
+function startAggregator(
+  id: string,
+  endpoints: readonly string[],
+  url: string,
+  storageUrl: string,
+): void {
   const path = fileURLToPath(
     new URL("../packages/aggregator/bin/quorate-aggregator.js", import.meta.url),
   );
   const flags = {
-    ...{
-      id: "a1",
-      endpoints: endpoints.join(),
-      "listen-url": url,
-      "data-dir": join(directory, "a1"),
-    },
-    "remote-write-url": `${prometheusUrl}/api/v1/write`,
+    id,
+    endpoints: endpoints.join(),
+    "listen-url": url,
+    "data-dir": join(directory, id),
+    "remote-write-url": `${storageUrl}/api/v1/write`,
+    originals: "send",
     lateness: "3s",
   };
   const words = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
-  new Program("aggregator", [path, ...words], {});
+  new Program(id, [path, ...words], {});
 }
 
-async function startPrometheus(
-  port: number,
-  aggregatorUrl: string,
-  podPorts: readonly number[],
-): Promise<void> {
-  const settings = {
+function scraperSettings(aggregatorUrls: readonly string[], podPorts: readonly number[]): object {
+  return {
     global: { scrape_interval: "1s" },
     scrape_configs: [
       {
@@ -128,20 +133,29 @@ async function startPrometheus(
         static_configs: [{ targets: podPorts.map((each) => `127.0.0.1:${each}`) }],
       },
     ],
-    remote_write: [
-      { url: `${aggregatorUrl}/api/v1/write`, queue_config: { batch_send_deadline: "1s" } },
-    ],
+    remote_write: aggregatorUrls.map((url) => ({
+      url: `${url}/api/v1/write`,
+      queue_config: { batch_send_deadline: "1s" },
+    })),
   };
-  const file = join(directory, "prometheus.yml");
+}
+
+async function startPrometheus(
+  name: string,
+  port: number,
+  settings: object,
+  ...flags: readonly string[]
+): Promise<void> {
+  const file = join(directory, `${name}.yml`);
   // YAML takes JSON.
   await writeFile(file, JSON.stringify(settings));
   const child = spawn(
     "prometheus",
     [
       `--config.file=${file}`,
-      `--storage.tsdb.path=${join(directory, "tsdb")}`,
+      `--storage.tsdb.path=${join(directory, name)}`,
       `--web.listen-address=127.0.0.1:${port}`,
-      "--web.enable-remote-write-receiver",
+      ...flags,
     ],
     { stdio: "ignore" },
   );

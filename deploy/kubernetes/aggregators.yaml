@@ -60,8 +60,10 @@ spec:
           image: quorate
           command: [node, /opt/quorate/packages/aggregator/bin/quorate-aggregator.js]
           args:
-            # Where the results go: set it to your receiver.
-            - --remote-write-url=http://prometheus.monitoring.svc:9090/api/v1/write
+            # Set this to the store that dashboards and alerts read, not to the Prometheus that scrapes.
+            - --remote-write-url=http://storage.monitoring.svc:9090/api/v1/write
+            # Series that no rule replaces or drops go there, too.
+            - --originals=send
             - --id=$(POD_NAME)
             - --endpoints=quorate-0.quorate-members:2379,quorate-1.quorate-members:2379,quorate-2.quorate-members:2379
             - --listen-url=http://0.0.0.0:7206

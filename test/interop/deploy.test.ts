@@ -279,6 +279,9 @@ test("compose.yaml gives all programs flags that fit together", async () => {
     const { id, advertiseUrl, endpoints } = aggregator.options;
     assert.deepEqual([id, hostname, advertiseUrl], [name, name, `http://${name}:7206`]);
     assert.deepEqual(endpoints, parsed.options.endpoints);
+    const { passesOriginals, receivers } = aggregator.options;
+    const receiver = compose.services[new URL(receivers[0]?.url ?? "").hostname];
+    assert.ok(passesOriginals && receiver?.volumes?.[0]?.startsWith("./storage.yaml:"), name);
     assertProgram(entrypoint?.[1] ?? "");
   }
   for (const volume of Object.values(compose.services).flatMap(({ volumes = [] }) => volumes)) {

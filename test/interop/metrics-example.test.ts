@@ -12,5 +12,5 @@ test("npm run demo metrics: a rule is added, changed and rolled back while all r
     { timeoutMillis: 600_000 },
   );
   assert.equal(code, 0, stderr);
-  assert.match(stdout, /Done: the shop, Prometheus and the aggregator have run all the time\.$/m);
+  assert.match(stdout, /Done: the shop, Prometheus and the aggregators have run all the time\.$/m);
 });

@@ -60,6 +60,11 @@ export class AggregatorProgram implements AsyncDisposable {
     return this.#program.pid;
   }
 
+  /** Waits until the log matches. */
+  async logged(pattern: RegExp): Promise<void> {
+    await this.#program.errorOutput(pattern);
+  }
+
   /** Kills the process, and waits until the next one takes samples. */
   async restart(): Promise<void> {
     await this.#program[Symbol.asyncDispose]();

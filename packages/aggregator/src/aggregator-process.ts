@@ -15,8 +15,10 @@ import {
   healthRoutes,
 } from "@quorate/http";
 import { aggregationRuleRoutes } from "@quorate/operations/api";
+import { layoutWarnings } from "@quorate/operations/rules";
 import { type FileSystem, type Logger } from "@quorate/platform";
 import { Matcher, ruleRoutes, RuleStore, type RuleView } from "@quorate/rule-store";
+import type { RuleSet } from "@quorate/rules";
 import { createApp } from "@quorate/http/express";
 import { PlacementStore, shardSetPrefix, createTicket, shardSetWriter } from "@quorate/placement";
 import type { TransferredState } from "./storage/saved-state.ts";
@@ -28,7 +30,8 @@ import { OtlpGrpcListener } from "./input/otlp-grpc-listener.ts";
 import { SenderCredentials } from "./input/sender-credentials.ts";
 import { SeriesTaps } from "./input/series-taps.ts";
 import { StatsdListener } from "./input/statsd-listener.ts";
-import { policyWarnings } from "./remote-write/policy-warnings.ts";
+import { LayoutWatch } from "./remote-write/layout-watch.ts";
+import { newest, policyWarnings } from "./remote-write/policy-warnings.ts";
 import { latestContentType, renderLatest } from "./remote-write/render-latest.ts";
 import { RemoteWriter } from "./remote-write/remote-writer.ts";
 import { placementRoutes } from "./placement/http/placement-api.ts";
@@ -80,6 +83,8 @@ export class AggregatorProcess {
   readonly #status: Status;
   readonly #credentials: SenderCredentials;
   readonly #taps: SeriesTaps;
+  readonly #layout: LayoutWatch;
+  #ruleSets: readonly RuleSet[] | undefined;
   #warnings: readonly string[] = [];
 
   constructor(options: ProgramOptions, dependencies: ProcessDependencies) {
@@ -112,6 +117,7 @@ export class AggregatorProcess {
           tenants: () => inputs.tenants,
         }),
     );
+    this.#layout = new LayoutWatch(options, { clock, timers, onChange: () => this.#warn() });
     this.#matcher = new Matcher(client, { onChange: (view) => this.#onRules(view) });
     this.#replica = new Replica(options, {
       ...dependencies,
@@ -131,6 +137,7 @@ export class AggregatorProcess {
       clock,
       replica: this.#replica,
       matcher: this.#matcher,
+      layout: this.#layout,
       writers: this.#writers,
     };
     this.#status = new Status(options, sources);
@@ -145,6 +152,7 @@ export class AggregatorProcess {
       tracer,
       credentials: this.#credentials,
       write: (input) => this.#replica.write(input),
+      onPrometheus: (host, path) => this.#layout.noteRequest(host, path),
       onDelayed: (source) =>
         instruments.quorate_aggregator_delayed_requests_total.with({ source }).add(),
     });
@@ -180,6 +188,7 @@ export class AggregatorProcess {
     const address = await this.#listener.listen(listenHost, listenPort);
     const url = advertiseUrl ?? urlOf(this.#listener.scheme, address);
     await this.#otlpGrpc?.start();
+    this.#warn();
     // Logged beforehand, because the next step waits for as long as etcd or Quorate is unreachable.
     this.#dependencies.logger.info("Reading the rules in the store", { endpoints });
     await this.#replica.start(url);
@@ -190,6 +199,7 @@ export class AggregatorProcess {
   /** Resigns as leader, stops listening, and keeps the state for the next start. */
   async close(): Promise<void> {
     this.#taps.close();
+    this.#layout.close();
     await this.#statsd?.close();
     await this.#otlpGrpc?.close();
     await this.#replica.close();
@@ -199,13 +209,26 @@ export class AggregatorProcess {
 
   #onRules({ ruleSets }: RuleView): void {
     this.#replica.onRules();
+    this.#ruleSets = [...ruleSets.values()].map(({ rules }) => rules.ruleSet);
+    this.#warn();
+  }
+
+  /** Updates the warnings about rules, receivers and senders, and logs the new ones. */
+  #warn(): void {
+    const ruleSets = this.#ruleSets;
+    const rules = (ruleSets ?? []).flatMap(({ tombstoned, aggregationRules = [] }) =>
+      tombstoned ? [] : newest(aggregationRules),
+    );
+    const byMessage = {
+      "Rules and receivers have different storage policies":
+        ruleSets === undefined ? [] : policyWarnings(ruleSets, this.#options),
+      "Receivers do not get the right series": layoutWarnings(this.#layout.status, rules),
+    };
     const before = new Set(this.#warnings);
-    const all = [...ruleSets.values()].map(({ rules }) => rules.ruleSet);
-    this.#warnings = policyWarnings(all, this.#options);
-    for (const problem of this.#warnings.filter((each) => !before.has(each)))
-      this.#dependencies.logger.warn("Rules and receivers have different storage policies", {
-        problem,
-      });
+    this.#warnings = Object.values(byMessage).flat();
+    for (const [message, problems] of Object.entries(byMessage))
+      for (const problem of problems)
+        if (!before.has(problem)) this.#dependencies.logger.warn(message, { problem });
   }
 
   #ownRoutes(): RouteTable {

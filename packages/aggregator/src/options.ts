@@ -36,6 +36,8 @@ export interface ProgramOptions
   /** The URL at which other instances reach this one; by default the URL that it listens on. */
   readonly advertiseUrl: string | undefined;
   readonly receivers: readonly Receiver[];
+  /** Whether `--originals` was left unset, which the aggregator warns of. @default false */
+  readonly dropsByDefault?: boolean;
   /** The samples per second that each sender may write; 0 for no limit. */
   readonly maxSenderRate: number;
   readonly statsd: Address | undefined;
@@ -57,7 +59,8 @@ Let Prometheus write to all of them.
   examples: [
     [
       `--id a1 --endpoints 10.0.0.1:2379 --listen-url http://0.0.0.0:7206 \\
-    --advertise-url http://10.0.0.7:7206 --remote-write-url http://prometheus:9090/api/v1/write`,
+    --advertise-url http://10.0.0.7:7206 --originals send \\
+    --remote-write-url http://storage:9090/api/v1/write`,
       "one of several replicas",
     ],
   ],
@@ -75,8 +78,7 @@ Let Prometheus write to all of them.
     }),
     ...receiverSettings,
     originals: choice(["drop", "send"], {
-      default: "drop",
-      help: "send: also pass input samples through to the receivers, except those that a rule drops",
+      help: "send: also pass input samples through to the receivers, except those that a rule drops; drop: send only results (default drop)",
     }),
     originalsDelayMillis: duration({
       flag: "originals-delay",
@@ -172,6 +174,7 @@ Let Prometheus write to all of them.
       ttlSeconds: Math.ceil(leaderTtl / 1_000),
       closesEarly: !waitsFullLateness,
       passesOriginals: originals === "send",
+      dropsByDefault: originals === undefined,
     };
   },
 });

@@ -2,6 +2,7 @@ import type { AggregatorState, AggregatorStatus } from "@quorate/placement/inter
 import { type Clock, redactUrl } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import { formatDuration } from "@quorate/rules";
+import type { LayoutWatch } from "./remote-write/layout-watch.ts";
 import type { RemoteWriter, RemoteWriterStatus } from "./remote-write/remote-writer.ts";
 import type { Replica, ReplicaOptions } from "./replica/replica.ts";
 
@@ -10,6 +11,7 @@ export interface StatusSources {
   readonly clock: Clock;
   readonly replica: Replica;
   readonly matcher: Matcher;
+  readonly layout: LayoutWatch;
   readonly writers: readonly RemoteWriter[];
 }
 
@@ -42,6 +44,7 @@ export class Status {
         latenessSeconds: this.#options.latenessMillis / 1_000,
         storagePolicies: this.#options.storagePolicies ?? [],
       },
+      layout: this.#sources.layout.status,
       windows: aggregation?.closed.map(([windowMillis, closedMillis]) => ({
         window: durationOf(windowMillis),
         closedUntil: timeOf(closedMillis),

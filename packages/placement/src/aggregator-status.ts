@@ -25,6 +25,7 @@ export interface AggregatorStatus {
     readonly latenessSeconds: number;
     readonly storagePolicies: readonly string[];
   };
+  readonly layout?: LayoutStatus;
   readonly windows?: readonly WindowStatus[] | undefined;
   /** Number of input series that the instance tracks. */
   readonly series?: number | undefined;
@@ -46,6 +47,22 @@ export interface AggregatorStatus {
   readonly receivers: readonly ReceiverStatus[];
   readonly warnings?: readonly string[];
   readonly rules?: Partial<MatcherStatus>;
+}
+
+/** How an instance stands between its senders and receivers. */
+export interface LayoutStatus {
+  /** Whether a receiver lacks the series that no rule names, only because `--originals` is unset. */
+  readonly dropsByDefault: boolean;
+  readonly loops: readonly LoopStatus[];
+}
+
+/** A receiver that also writes to the instance, and therefore has the input series. */
+export interface LoopStatus {
+  /** The receiver's URL, without user and password. */
+  readonly url: string;
+  readonly getsPassThrough: boolean;
+  /** The windows of the receiver's storage policies; absent if it gets the results of all rules. */
+  readonly windowsMillis?: readonly number[] | undefined;
 }
 
 /** The outcome of an instance's comparisons of its flushes with the leader's. Counts are since it started. */

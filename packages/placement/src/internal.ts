@@ -3,6 +3,8 @@ export type {
   AggregatorState,
   AggregatorStatus,
   ComparisonStatus,
+  LayoutStatus,
+  LoopStatus,
   ReceiverStatus,
 } from "./aggregator-status.ts";
 export { announcedPart } from "./placement-store.ts";

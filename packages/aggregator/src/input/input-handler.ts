@@ -34,6 +34,8 @@ export interface InputHandlerDependencies {
   write(input: PackedInput): Promise<InputCounts>;
   /** Called for each request that must be retried because its sender exceeds the rate limit. */
   onDelayed(source: string): void;
+  /** Called for each request from a Prometheus, with its `Host` header and its path. */
+  onPrometheus?(host: string, path: string): void;
 }
 
 const commonHeaders = securityHeaders.flat();
@@ -118,6 +120,8 @@ export class InputHandler {
     const { headers, method = "" } = request;
     if (headers["user-agent"]?.startsWith("vmagent") === true)
       this.#vmagentMillis = this.#dependencies.clock.monotonicMillis();
+    if (headers["user-agent"]?.startsWith("Prometheus/") === true)
+      this.#dependencies.onPrometheus?.(headers.host ?? "", path);
     try {
       const body = await readHttpBody(request);
       const input = packedHttpInput({

@@ -76,7 +76,8 @@ function policyListsOf(
   ].map(({ name, storagePolicies }) => [`"${name}" in namespace "${namespace}"`, storagePolicies]);
 }
 
-function newest<Snapshot extends RuleSnapshot>(
+/** The latest version of each rule that is not deleted. */
+export function newest<Snapshot extends RuleSnapshot>(
   rules: readonly Rule<Snapshot>[],
 ): readonly Snapshot[] {
   return rules

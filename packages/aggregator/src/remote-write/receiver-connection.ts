@@ -34,7 +34,7 @@ export class ReceiverConnection {
     this.#clock = clock;
     this.#timers = timers;
     const { protocol, hostname, port, path } = urlToHttpOptions(withoutAuth(receiver.url));
-    this.#target = { protocol, hostname, port, path, method: "POST" };
+    this.#target = { protocol, hostname, port, path };
     this.#headers = Object.fromEntries(
       Object.entries(receiver.headers ?? {}).map(([name, value]) => [name.toLowerCase(), value]),
     );
@@ -46,7 +46,22 @@ export class ReceiverConnection {
    * @param tenant - Sent as `X-Scope-OrgID` in place of a configured header, unless it is empty.
    * @throws Error if a file with credentials cannot be read, or there was no response.
    */
-  async post(
+  post(
+    body: Uint8Array,
+    headers: Readonly<Record<string, string>>,
+    tenant: string,
+    signal: AbortSignal,
+  ): Promise<ReceiverResponse> {
+    return this.#request("POST", body, headers, tenant, signal);
+  }
+
+  /** Reads the URL, with the same credentials and errors as {@link post}. */
+  get(signal: AbortSignal): Promise<ReceiverResponse> {
+    return this.#request("GET", new Uint8Array(0), {}, "", signal);
+  }
+
+  async #request(
+    method: "GET" | "POST",
     body: Uint8Array,
     headers: Readonly<Record<string, string>>,
     tenant: string,
@@ -56,6 +71,7 @@ export class ReceiverConnection {
     const { url, timeoutMillis = 30_000 } = this.#receiver;
     const request = (url.startsWith("https:") ? https : http).request({
       ...this.#target,
+      method,
       agent,
       headers: {
         ...headers,

@@ -4,11 +4,12 @@ import { usualMaxRuleBytes } from "@quorate/rule-store";
 import type { Context } from "../program/context.ts";
 import { changeRecords, changeText } from "./change-text.ts";
 import { type AlertFlags, noteCutOver } from "./cut-over-notes.ts";
+import { type LayoutFlags, noteLayout } from "./layout-notes.ts";
 import { readRuleFile } from "./read-rule-file.ts";
 import { type ChangeFlags, changeRequestOf, noteVersion, openRules } from "./rule-access.ts";
 
 /** Flags of `quoratectl rules apply`. */
-export interface ApplyFlags extends ChangeFlags, AlertFlags {
+export interface ApplyFlags extends ChangeFlags, AlertFlags, LayoutFlags {
   readonly file: string | undefined;
   readonly namespace: string | undefined;
   readonly "dry-run": boolean;
@@ -33,6 +34,7 @@ export async function apply(context: Context, flags: ApplyFlags): Promise<void> 
   for (const plan of plans) {
     output.write(output.format === "table" ? describePlan(context, plan) : "");
     const cutOverEffects = await noteCutOver(context, flags, plan.differences);
+    await noteLayout(context, flags, plan.differences);
     const { namespace, version, kept, cutoverMillis, isWritten } = await applyPlan(
       store,
       plan,

@@ -2,10 +2,11 @@ import { planRollback, rollBack } from "@quorate/operations/rules";
 import type { Context } from "../program/context.ts";
 import { changeRecords, changeText } from "./change-text.ts";
 import { type AlertFlags, noteCutOver } from "./cut-over-notes.ts";
+import { type LayoutFlags, noteLayout } from "./layout-notes.ts";
 import { type ChangeFlags, changeRequestOf, noteVersion, openRules } from "./rule-access.ts";
 
 /** Flags of `quoratectl rules rollback`. */
-export interface RollbackFlags extends ChangeFlags, AlertFlags {
+export interface RollbackFlags extends ChangeFlags, AlertFlags, LayoutFlags {
   readonly to: number | undefined;
   readonly "dry-run": boolean;
   readonly "if-version": number | undefined;
@@ -25,6 +26,7 @@ export async function rollback(
   });
   const { to: version, differences } = plan;
   const cutOverEffects = await noteCutOver(context, flags, differences);
+  await noteLayout(context, flags, differences);
   const effects = cutOverEffects.length > 0 && { cutOverEffects };
   await output.print({ namespace, version, changes: changeRecords(differences), ...effects }, () =>
     changeText(output, differences),

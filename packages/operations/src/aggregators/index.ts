@@ -1,3 +1,3 @@
 export { findInstances, type FoundInstance } from "./find-instances.ts";
-export { type InstanceReport, readInstanceStatus } from "./instance-status.ts";
+export { type InstanceReport, readInstanceReports, readInstanceStatus } from "./instance-status.ts";
 export { flattenReport, instanceTimeoutMillis, readOverview } from "./overview.ts";

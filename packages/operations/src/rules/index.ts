@@ -11,6 +11,7 @@ export { changeOptionsOf, type ChangeRequest, toMillis } from "./cutover.ts";
 export { describeRule } from "./describe-rule.ts";
 export { type ChangedRule, changedRules, diffFiles, diffVersions } from "./diff.ts";
 export { type HistoryEntry, ruleHistory } from "./history.ts";
+export { layoutWarnings } from "./layout-warnings.ts";
 export {
   findNamespace,
   listNamespaces,

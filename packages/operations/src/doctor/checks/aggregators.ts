@@ -54,7 +54,7 @@ export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Fi
     ...findingIfAny(all.flatMap(problemsOf), {
       code: "aggregator-misconfigured",
       severity: "warning",
-      summary: "Aggregators report problems with their rules, placement or disk.",
+      summary: "Aggregators report problems with their settings, rules, placement or disk.",
       steps: [step("Their logs say more. For all that they report:", `${showStatus} -o json`)],
     }),
   ];

@@ -1,0 +1,113 @@
+/** The layout that `deploy` ships gives the right values, and the two wrong ones are objected to. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { after, describe, test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import { AggregatorProgram } from "../support/aggregator-program.ts";
+import { ChildProgram } from "../support/child-program.ts";
+import { until } from "../support/deadline.ts";
+import { Prometheus, prometheusBinaries } from "../support/prometheus.ts";
+
+const root = join(import.meta.dirname, "../..");
+const apply = ["rules", "apply", "-f", join(root, "examples/rules/without-pods.yaml")];
+const waitMillis = 120_000;
+
+const page =
+  'connections_open{service="cart",pod="a"} 3\nconnections_open{service="cart",pod="b"} 4\norders_total 9\n';
+const target = createServer((_request, response) => {
+  response.writeHead(200, { "content-type": "text/plain; version=0.0.4" }).end(page);
+}).listen(0, "127.0.0.1");
+await once(target, "listening");
+after(() => target.close());
+
+function scraping({ url }: AggregatorProgram): object {
+  const targets = [`127.0.0.1:${(target.address() as AddressInfo).port}`];
+  return {
+    global: { scrape_interval: "1s" },
+    scrape_configs: [{ job_name: "shop", static_configs: [{ targets }] }],
+    remote_write: [{ url: `${url}/api/v1/write`, queue_config: { batch_send_deadline: "200ms" } }],
+  };
+}
+
+function writingTo({ url }: Prometheus, ...flags: string[]): Promise<AggregatorProgram> {
+  const receiver = `--remote-write-url=${url}/api/v1/write`;
+  return AggregatorProgram.start({
+    rules: { rules: [] },
+    flags: [receiver, "--lateness=3s", ...flags],
+  });
+}
+
+function quoratectl({ endpoints }: AggregatorProgram, ...words: string[]) {
+  const main = join(root, "node_modules/.bin/quoratectl");
+  const flags = [`--endpoints=${endpoints.join()}`, "--command-timeout=1m"];
+  return ChildProgram.run(process.execPath, [main, ...flags, ...words], {
+    timeoutMillis: waitMillis,
+  });
+}
+
+/** The details of the doctor's finding on the aggregators' settings; empty if it has none. */
+async function objections(aggregator: AggregatorProgram): Promise<string> {
+  const { stdout } = await quoratectl(aggregator, "doctor", "--output=json");
+  const { findings } = JSON.parse(stdout) as { findings: { code: string; details: string[] }[] };
+  return findings.find(({ code }) => code === "aggregator-misconfigured")?.details.join() ?? "";
+}
+
+async function valuesOf(prometheus: Prometheus, query: string): Promise<readonly number[]> {
+  const now = Date.now();
+  const found = await prometheus.evaluate(query, {
+    firstMillis: now,
+    lastMillis: now,
+    stepMillis: 1,
+  });
+  return [...found.values()].flatMap((values) => [...values.values()]);
+}
+
+describe("layouts", () => {
+  test("with the shipped setting, a second store gets the same sum and every other series", async () => {
+    const shipped = await readFile(join(root, "deploy/aggregator.env"), "utf8");
+    const originals = /^QUORATE_AGGREGATOR_ORIGINALS=(.*)/m.exec(shipped)?.[1];
+    await using storage = await Prometheus.start();
+    await using aggregator = await writingTo(storage, `--originals=${originals}`);
+    await using _scraper = await Prometheus.start(scraping(aggregator));
+    const reaches = (query: string) =>
+      until(waitMillis, query, async () => (await pause(200, await valuesOf(storage, query)))[0]);
+    await reaches("count(connections_open) == 2");
+    const { code, stderr } = await quoratectl(aggregator, ...apply, "--propagation-delay=1s");
+    assert.equal(code, 0, stderr);
+    assert.doesNotMatch(stderr, /Warning/);
+    await reaches('connections_open{pod=""} unless on () connections_open{pod!=""}');
+    assert.deepEqual(await valuesOf(storage, "sum by (service) (connections_open)"), [7]);
+    assert.deepEqual(await valuesOf(storage, "orders_total"), [9]);
+    assert.equal(await objections(aggregator), "");
+  });
+
+  test("the log, apply and the doctor object to dropped series, unless drop was chosen", async () => {
+    const dropped = /no rule names are thrown away.*--originals send/;
+    await using storage = await Prometheus.start();
+    await using unset = await writingTo(storage);
+    await unset.logged(dropped);
+    assert.match((await quoratectl(unset, ...apply)).stderr, dropped);
+    assert.match(await objections(unset), dropped);
+    await using chosen = await writingTo(storage, "--originals=drop");
+    assert.doesNotMatch((await quoratectl(chosen, ...apply)).stderr, /Warning/);
+    assert.equal(await objections(chosen), "");
+  });
+
+  for (const binary of prometheusBinaries) {
+    test(`they object to results that keep their name in the ${binary} that scrapes`, async () => {
+      const doubled = /results of "connections_open" keep their name.*a second store/;
+      await using prometheus = await Prometheus.start({}, { binary });
+      await using aggregator = await writingTo(prometheus, "--originals=send");
+      await prometheus.reload(scraping(aggregator));
+      await aggregator.logged(/pass-through samples go round in a loop/);
+      assert.doesNotMatch(await objections(aggregator), doubled);
+      assert.match((await quoratectl(aggregator, ...apply)).stderr, doubled);
+      await aggregator.logged(/keep their name/);
+      assert.match(await objections(aggregator), doubled);
+    });
+  }
+});
