@@ -1,6 +1,8 @@
+import { readFile } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { pipeline as pipe } from "node:stream/promises";
+import type { ConnectionOptions } from "node:tls";
 import { type Client, EtcdError } from "@quorate/client";
 import { collectProcessMetrics, createMetricsHandler, MetricRegistry } from "@quorate/telemetry";
 import {
@@ -129,7 +131,7 @@ export class AggregatorProcess {
         this.#fetchState(url, `${totalsPath}?window=${windowMillis}&after=${afterMillis}`, signal),
       askToResign: async (url, signal) => {
         const ticket = await createTicket(client, this.#shardSetPrefix(), { signal });
-        await askToResign(url, signal, ticket, this.#listener.peerTls);
+        await askToResign(url, signal, ticket, await this.#replicaTls());
       },
       receivers: this.#writers.length === 0 ? [nobody] : this.#writers,
     });
@@ -325,7 +327,19 @@ export class AggregatorProcess {
   ): AsyncGenerator<TransferredState> {
     const { client } = this.#dependencies;
     const ticket = await createTicket(client, this.#shardSetPrefix(), { signal });
-    yield* fetchState(url, signal, ticket, this.#listener.peerTls, path);
+    yield* fetchState(url, signal, ticket, await this.#replicaTls(), path);
+  }
+
+  /**
+   * The TLS options for requests to other replicas. Their certificates may come from the CAs of
+   * `--cacert`, or from those of `--tls-client-ca-file` or else of Node.
+   */
+  async #replicaTls(): Promise<readonly ConnectionOptions[]> {
+    const { caFile } = this.#options;
+    const own = this.#listener.peerTls ?? {};
+    // The file is read each time, since it may be replaced. If it is missing meanwhile, the other CAs remain.
+    const ca = caFile && (await readFile(caFile).catch(() => undefined));
+    return ca ? [{ ...own, ca, allowPartialTrustChain: true }, own] : [own];
   }
 }
 

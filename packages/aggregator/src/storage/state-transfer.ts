@@ -38,13 +38,14 @@ export async function* encodeTransfer(
  *
  * @param url - The other instance's base URL.
  * @param authorization - The header that proves that the caller is a replica.
+ * @param tls - TLS options to try in turn, until one verifies the instance's certificate.
  * @throws Error if the instance does not respond, or the response is incomplete.
  */
 export async function* fetchState(
   url: string,
   signal: AbortSignal,
   authorization?: string,
-  tls?: ConnectionOptions,
+  tls: readonly ConnectionOptions[] = [],
   path: string = statePath,
 ): AsyncGenerator<TransferredState> {
   const chunks = await open(new URL(path, url), signal, authorization, tls);
@@ -87,7 +88,7 @@ export async function askToResign(
   url: string,
   signal: AbortSignal,
   authorization?: string,
-  tls?: ConnectionOptions,
+  tls: readonly ConnectionOptions[] = [],
 ): Promise<void> {
   await buffer(await open(new URL("/resign", url), signal, authorization, tls, "POST"));
 }
@@ -95,8 +96,8 @@ export async function askToResign(
 function open(
   url: URL,
   signal: AbortSignal,
-  authorization?: string,
-  tls?: ConnectionOptions,
+  authorization: string | undefined,
+  [tls, ...otherTls]: readonly ConnectionOptions[],
   method = "GET",
 ): Promise<AsyncIterable<Buffer>> {
   return new Promise((resolve, reject) => {
@@ -116,7 +117,13 @@ function open(
       },
     );
     request.on("timeout", () => request.destroy(fail("it is silent")));
-    request.on("error", reject).end();
+    request.on("error", (error) => {
+      if (!Reflect.get(request.socket ?? {}, "authorizationError")) reject(error);
+      // Nothing was sent to the unverified server, so the ticket is still unused.
+      else if (otherTls.length > 0) resolve(open(url, signal, authorization, otherTls, method));
+      else reject(fail(`${error.message}; expected a certificate for that host from a CA in --cacert`));
+    });
+    request.end();
   });
 }
 
