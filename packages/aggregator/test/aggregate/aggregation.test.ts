@@ -192,6 +192,14 @@ suite("gauges", () => {
     assert.equal(sumOf("requests", 1, "", ["requests_total", 1, 1]), 57);
   });
 
+  test("are distinguished by the names of their own tenant, also if another has sent those before", () => {
+    const it = new Harness(rollup());
+    const typeOf = (tenant: string) => it.aggregation.binder.types.typeOf(tenant, "x");
+    for (const tenant of ["a", "b", "c"]) it.add([], { tenant }, Buffer.of(8, 1, 0x12, 1, 0x78));
+    for (const tenant of ["b", "c"]) it.add([["x_total", 1, 1]], { tenant });
+    assert.deepEqual(["a", "b", "c"].map(typeOf), ["counter", "gauge", "gauge"]);
+  });
+
   test("are also recognized by the label __type__", () => {
     const it = new Harness(rollup());
     it.add([['requests_count{__type__="gauge",route="/a"}', 5, 50]]);

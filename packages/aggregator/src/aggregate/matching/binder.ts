@@ -161,6 +161,8 @@ export class Binder {
    */
   #scopeOf(binding: Binding, atMillis: number): Scope | undefined {
     const { name, hasNameLabel, tenant, statedType } = binding;
+    // The series of a restored binding never pass through the selector.
+    this.#notice(tenant, name);
     const scope = this.#current().selector.scopeAt(name, hasNameLabel, atMillis);
     if (scope.signature !== binding.signature) return undefined;
     return binding.type === (statedType ?? this.types.typeOf(tenant, name)) ? scope : undefined;
@@ -248,6 +250,10 @@ export class Binder {
     return plans;
   }
 
+  #notice(tenant: string, name: string): void {
+    if (this.types.notice(tenant, name)) this.#generation += 1;
+  }
+
   #current(): Caches {
     if (this.#caches !== undefined) return this.#caches;
     const { passesOriginals, latenessMillis, storagePolicies, ownership } = this.#options;
@@ -257,9 +263,9 @@ export class Binder {
   }
 
   #createCaches(rules: RuleIndex): Caches {
-    const selector = new Selector(rules, this.#index, this.#options, (name) => {
-      if (this.types.notice(name)) this.#generation += 1;
-    });
+    const selector = new Selector(rules, this.#index, this.#options, (tenant, name) =>
+      this.#notice(tenant, name),
+    );
     return { rules, selector, bindings: new ByteCache(), removedLabels: 0, templates: new Map() };
   }
 }

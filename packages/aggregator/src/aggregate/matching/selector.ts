@@ -67,6 +67,14 @@ export interface MetricRules {
   readonly scopes: NumberedScope[];
 }
 
+interface CachedName {
+  readonly name: string;
+  /** The rules for series without the label `name`, and for those with it. */
+  readonly metrics: MetricRules[];
+  /** The tenant that last sent this name. */
+  tenant: string | undefined;
+}
+
 interface NumberedScope {
   readonly id: number;
   readonly scope: Scope;
@@ -82,9 +90,9 @@ export class Selector {
   readonly #rules: RuleIndex;
   readonly #index: SeriesIndex;
   readonly #options: PlanOptions;
-  readonly #notice: (name: string) => void;
+  readonly #notice: (tenant: string, name: string) => void;
   readonly #asksForName: boolean;
-  readonly #names = new ByteCache<{ readonly name: string; metrics: MetricRules[] }>();
+  readonly #names = new ByteCache<CachedName>();
   readonly #metrics = new Map<string, MetricRules>();
   readonly #labelNames = new ByteCache<{ readonly id: number; readonly isRead: boolean }>();
   readonly #labelClasses = new ByteCache<number>();
@@ -95,12 +103,12 @@ export class Selector {
   #removedLabels = 0;
   #lastId = 0;
 
-  /** @param notice - Called once with each metric name that is seen. */
+  /** @param notice - Called at least once with each metric name that a tenant sends. */
   constructor(
     rules: RuleIndex,
     index: SeriesIndex,
     options: PlanOptions,
-    notice: (name: string) => void,
+    notice: (tenant: string, name: string) => void,
   ) {
     this.#rules = rules;
     this.#index = index;
@@ -195,7 +203,12 @@ export class Selector {
       this.#names.add(bytes, begin, nameEnd, {
         name: labelAt(bytes, begin, nameEnd).value,
         metrics: [],
+        tenant: undefined,
       });
+    if (named.tenant !== series.tenant) {
+      named.tenant = series.tenant;
+      this.#notice(series.tenant, named.name);
+    }
     // If no filter asks for the label `name`, its presence does not matter, and the search is skipped.
     let hasNameLabel = !this.#asksForName;
     for (let at = nameEnd; at < end && !hasNameLabel; at = fieldEnd(bytes, at))
@@ -207,7 +220,6 @@ export class Selector {
     const id = `${Number(hasNameLabel)}${name}`;
     let metric = this.#metrics.get(id);
     if (metric !== undefined) return metric;
-    this.#notice(name);
     const candidates = this.#rules.candidates(name, hasNameLabel);
     metric = { name, hasNameLabel, candidates, scopes: [] };
     this.#metrics.set(id, metric);
