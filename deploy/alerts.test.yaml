@@ -116,6 +116,22 @@ tests:
         values: "0+100x120"
       - series: 'quorate_aggregator_refused_samples_total{instance="a1", cause="future"}'
         values: "0+1x120"
+      - series: 'quorate_aggregator_compared_flushes_total{instance="a2"}'
+        values: "0+4x120"
+      - series: 'quorate_aggregator_differing_flushes_total{instance="a2"}'
+        values: "0+4x120"
+      - series: 'quorate_aggregator_compared_flushes_total{instance="b2"}'
+        values: "0+4x120"
+      - series: 'quorate_aggregator_differing_flushes_total{instance="b2"}'
+        values: "0+1x120"
+      - series: 'quorate_aggregator_totals_fetch_is_failing{instance="a2"}'
+        values: "1x120"
+      - series: 'quorate_aggregator_restarted_totals_total{instance="a1"}'
+        values: "0x100 7x20"
+      - series: 'quorate_aggregator_left_out_increase_total{instance="a1", metric="often"}'
+        values: "0+1x120"
+      - series: 'quorate_aggregator_left_out_increase_total{instance="a1", metric="once"}'
+        values: "0x100 9x20"
       - { series: 'quorate_aggregator_rules_silent_seconds{instance="a1"}', values: "9x120" }
       - { series: 'quorate_aggregator_rules_silent_seconds{instance="a2"}', values: "90x120" }
       - { series: 'quorate_aggregator_rules_are_lost{instance="a1"}', values: "0x120" }
@@ -126,7 +142,7 @@ tests:
           values: "2x100 3x20",
         }
     promql_expr_test:
-      - expr: count by (alertname, instance, shard_set, window, url, cause) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, instance, shard_set, window, url, cause, metric) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples:
           - { labels: '{alertname="QuorateMemberDown", instance="two"}', value: 1 }
@@ -149,6 +165,14 @@ tests:
           - labels: '{alertname="QuorateAggregatorSamplesRefused", instance="a1", cause="late"}'
             value: 1
           - { labels: '{alertname="QuorateAggregatorNoSamples", instance="a2"}', value: 1 }
+          - labels: '{alertname="QuorateAggregatorReplicasDiffer", instance="a2"}'
+            value: 1
+          - labels: '{alertname="QuorateAggregatorCannotFetchTotals", instance="a2"}'
+            value: 1
+          - labels: '{alertname="QuorateAggregatorTotalsRestarted", instance="a1"}'
+            value: 1
+          - labels: '{alertname="QuorateAggregatorIncreasesLeftOut", instance="a1", metric="often"}'
+            value: 1
           - { labels: '{alertname="QuorateAggregatorRulesUncertain", instance="a2"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorRulesLost", instance="a2"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorRulesLate", instance="a2"}', value: 1 }

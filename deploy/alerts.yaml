@@ -142,13 +142,44 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} takes no samples"
           description: Its results will lack them if it leads. Prometheus must write to all instances.
+      - alert: QuorateAggregatorReplicasDiffer
+        expr: >-
+          rate(quorate_aggregator_differing_flushes_total[5m])
+          > 0.5 * rate(quorate_aggregator_compared_flushes_total[5m])
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} computes other results than its leader"
+          description: One of them misses samples. Let every sender write to every replica, and give all the same flags.
+      - alert: QuorateAggregatorCannotFetchTotals
+        expr: quorate_aggregator_totals_fetch_is_failing == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot fetch the totals of its leader"
+          description: Its totals restart from 0 if it takes over. Check the leader's --advertise-url, and this replica's --cacert.
+      - alert: QuorateAggregatorTotalsRestarted
+        expr: increase(quorate_aggregator_restarted_totals_total[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has restarted totals from 0 as a new leader"
+          description: rate() and increase() treat that as a counter reset. If it recurs, check that replicas get the same samples and reach each other.
+      - alert: QuorateAggregatorIncreasesLeftOut
+        expr: >-
+          rate(quorate_aggregator_left_out_increase_total[5m]) > 0
+          and on (job, instance) quorate_aggregator_is_leader == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "Increases keep being left out of {{ $labels.metric }}"
+          description: "Scrapes fail or senders are delayed. Repair them, or give the rule `gaps: keep-total`."
       - alert: QuorateAggregatorRulesUncertain
         expr: quorate_aggregator_rules_silent_seconds > 60
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has not heard of the store for {{ $value | humanizeDuration }}"
-          description: It goes by the rules that it knows, and may have missed newer ones.
+          description: It asks senders to retry. After ten minutes it goes on with the rules that it has, and may miss newer ones.
       - alert: QuorateAggregatorRulesLost
         expr: quorate_aggregator_rules_are_lost == 1
         labels: { severity: critical }

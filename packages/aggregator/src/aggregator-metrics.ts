@@ -109,6 +109,10 @@ export const aggregatorCatalogue = {
     type: "counter",
     help: "Totals that this instance has replaced by those of the leader, so that it can continue them.",
   },
+  quorate_aggregator_totals_fetch_is_failing: {
+    type: "gauge",
+    help: "1 while this instance has other totals than the leader and cannot fetch the leader's, otherwise 0.",
+  },
   quorate_aggregator_restarted_totals_total: {
     type: "counter",
     help: "Totals that this instance has restarted from 0 as a new leader, because it could not learn what was last sent.",

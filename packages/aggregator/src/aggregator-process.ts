@@ -21,6 +21,7 @@ import { layoutWarnings } from "@quorate/operations/rules";
 import { type FileSystem, type Logger } from "@quorate/platform";
 import { Matcher, ruleRoutes, RuleStore, type RuleView } from "@quorate/rule-store";
 import type { RuleSet } from "@quorate/rules";
+import { presencePrefix } from "@quorate/placement/internal";
 import { createApp } from "@quorate/http/express";
 import { PlacementStore, shardSetPrefix, createTicket, shardSetWriter } from "@quorate/placement";
 import type { TransferredState } from "./storage/saved-state.ts";
@@ -38,6 +39,7 @@ import { latestContentType, renderLatest } from "./remote-write/render-latest.ts
 import { RemoteWriter } from "./remote-write/remote-writer.ts";
 import { placementRoutes } from "./placement/http/placement-api.ts";
 import type { Pipeline } from "./pipeline/pipeline.ts";
+import { keepPresent } from "./replica/presence.ts";
 import { Replica } from "./replica/replica.ts";
 import type { ResultReceiver } from "./replica/shard-set.ts";
 import {
@@ -49,6 +51,7 @@ import {
   transferSilenceMillis,
 } from "./storage/state-transfer.ts";
 import { Status } from "./status.ts";
+import { statusFor } from "./status-access.ts";
 
 export interface ProcessDependencies {
   /** The connection to etcd or Quorate. The caller must close it. */
@@ -87,6 +90,8 @@ export class AggregatorProcess {
   readonly #taps: SeriesTaps;
   readonly #layout: LayoutWatch;
   #ruleSets: readonly RuleSet[] | undefined;
+  readonly #closed = new AbortController();
+  #present: Promise<void> | undefined;
   #warnings: readonly string[] = [];
 
   constructor(options: ProgramOptions, dependencies: ProcessDependencies) {
@@ -186,13 +191,18 @@ export class AggregatorProcess {
    * @returns The URL at which the instance can be reached.
    */
   async start(): Promise<string> {
-    const { listenHost, listenPort, advertiseUrl, endpoints } = this.#options;
+    const { listenHost, listenPort, advertiseUrl, endpoints, id, prefix } = this.#options;
     const address = await this.#listener.listen(listenHost, listenPort);
     const url = advertiseUrl ?? urlOf(this.#listener.scheme, address);
     await this.#otlpGrpc?.start();
     this.#warn();
+    const { client, logger } = this.#dependencies;
+    const entry = { key: presencePrefix(prefix) + id, value: JSON.stringify({ id, url }) };
+    this.#present = keepPresent(client, entry, this.#closed.signal).catch((error: unknown) =>
+      logger.warn("Cannot register this instance for the doctor", { reason: String(error) }),
+    );
     // Logged beforehand, because the next step waits for as long as etcd or Quorate is unreachable.
-    this.#dependencies.logger.info("Reading the rules in the store", { endpoints });
+    logger.info("Reading the rules in the store", { endpoints });
     await this.#replica.start(url);
     await this.#statsd?.start();
     return url;
@@ -200,6 +210,7 @@ export class AggregatorProcess {
 
   /** Resigns as leader, stops listening, and keeps the state for the next start. */
   async close(): Promise<void> {
+    this.#closed.abort();
     this.#taps.close();
     this.#layout.close();
     await this.#statsd?.close();
@@ -207,6 +218,7 @@ export class AggregatorProcess {
     await this.#replica.close();
     this.#matcher.close();
     await this.#listener.close();
+    await this.#present;
   }
 
   #onRules({ ruleSets }: RuleView): void {
@@ -247,9 +259,18 @@ export class AggregatorProcess {
         access: anyone,
         handle: ({ request, response }) => serveMetrics(request, response),
       }),
-      get("/status", async (response) =>
-        respondWithJson(response, 200, await this.#status.report(this.#warnings)),
-      ),
+      route({
+        methods: ["GET"],
+        path: "/status",
+        access: anyone,
+        handle: async ({ request, response }) => {
+          const status = await this.#status.report(this.#warnings);
+          const { isStoreSilent } = this.#replica;
+          const { timers } = client.runtime;
+          const access = { writer, senders: this.#credentials, isStoreSilent, timers };
+          respondWithJson(response, 200, await statusFor(request, status, access));
+        },
+      }),
       get("/health", (response) => respondWithJson(response, 200, { state: "OK" })),
       get("/ready", (response) => {
         const { isReady } = this.#replica;

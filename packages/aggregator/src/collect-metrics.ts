@@ -58,6 +58,7 @@ export function collectMetrics(
   i.quorate_aggregator_compared_flushes_total.value = comparison.flushes;
   i.quorate_aggregator_differing_flushes_total.value = comparison.differingFlushes;
   i.quorate_aggregator_adopted_totals_total.value = comparison.adoptedTotals;
+  i.quorate_aggregator_totals_fetch_is_failing.set(comparison.problem === undefined ? 0 : 1);
   i.quorate_aggregator_restarted_totals_total.value = comparison.restartedTotals;
   i.quorate_aggregator_queued_samples.set(queue?.samples ?? 0);
   i.quorate_aggregator_queued_bytes.set(queue?.sizeBytes ?? 0);

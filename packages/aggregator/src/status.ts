@@ -15,6 +15,11 @@ export interface StatusSources {
   readonly writers: readonly RemoteWriter[];
 }
 
+/** How long `/status` waits for the store. The doctor waits five seconds for `/status`. */
+export const statusDeadlineMillis = 2_000;
+
+const maxLeftOutMetrics = 10;
+
 /** Builds an instance's report about itself, for `/status` and the metrics. */
 export class Status {
   readonly #options: ReplicaOptions;
@@ -29,13 +34,19 @@ export class Status {
   async report(warnings: readonly string[]): Promise<AggregatorStatus> {
     const { pipeline, shardSet, queue, shardSetNumber } = this.#sources.replica;
     const aggregation = pipeline?.aggregation;
-    const leader = await this.#sources.replica.leader().catch(() => undefined);
+    const { replica } = this.#sources;
+    const leader = replica.isStoreSilent
+      ? undefined
+      : await replica.leader({ deadlineMillis: statusDeadlineMillis }).catch(() => undefined);
+    const { oldRulesMillis } = replica;
     return {
       id: this.#options.id,
       shardSet: shardSetNumber ?? null,
       placementVersion: this.#sources.replica.placement?.version ?? null,
       state: this.state(),
       storeProblem: this.#sources.replica.storeProblem,
+      oldRulesSeconds: oldRulesMillis && Math.floor(oldRulesMillis / 1_000),
+      startProblem: replica.startProblem,
       sameIdAt: shardSet?.duplicateIds.urls ?? [],
       leader: leader === undefined ? null : { ...leader, url: redactUrl(leader.url) },
       fencingToken: shardSet?.fencingToken ?? null,
@@ -62,6 +73,14 @@ export class Status {
         ageSeconds: (queue?.ageMillis ?? 0) / 1_000,
       },
       comparison: this.#sources.replica.comparison,
+      leftOut: [...(aggregation?.leftOutMillis ?? [])]
+        .sort(([, one], [, other]) => other - one)
+        .slice(0, maxLeftOutMetrics)
+        .map(([metric, lastMillis]) => ({
+          metric,
+          increase: aggregation?.leftOut.get(metric) ?? 0,
+          lastMillis,
+        })),
       receivers: this.receivers(),
       warnings: [
         ...warnings,

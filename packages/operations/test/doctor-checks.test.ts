@@ -121,6 +121,15 @@ const rejecting = (ageMillis: number) =>
       },
     ],
   });
+const comparing = (fields: Partial<NonNullable<AggregatorStatus["comparison"]>>) => {
+  const counts = { flushes: 9, differingFlushes: 5, adoptedTotals: 0, restartedTotals: 2 };
+  return aggregator({
+    state: "follower",
+    comparison: { ...counts, differingInARow: 0, ...fields },
+  });
+};
+const leavingOut = (ageMillis: number) =>
+  aggregator({ leftOut: [{ metric: "x_total", increase: 60, lastMillis: now - ageMillis }] });
 const refusing = (cause: string, ageMillis: number) =>
   aggregator({ refusedSamples: { [cause]: 4 }, lastRefusedMillis: { [cause]: now - ageMillis } });
 
@@ -199,6 +208,18 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["rejected samples", refusing("tooManySeries", minute), "samples-rejected", /4 samples as too_many_series/],
   ["samples rejected yesterday", refusing("late", day), ""],
   ["repeated samples", refusing("repeated", minute), ""],
+  ["a starting aggregator", aggregator({ state: "starting" }), ""],
+  ["an aggregator without the leader's state", aggregator({ state: "starting", startProblem: "no CA" }), "aggregator-cannot-start", /no CA/],
+  ["an aggregator without permissions", aggregator({ state: "starting", storeProblem: "denied" }), "aggregator-cannot-start", /denied/],
+  ["old rules", aggregator({ oldRulesSeconds: 720 }), "aggregator-old-rules", /for 12m/],
+  ["differing replicas", comparing({ differingInARow: 3, lastDifferedMillis: now }), "replicas-differ"],
+  ["two differing flushes", comparing({ differingInARow: 2, lastDifferedMillis: now }), ""],
+  ["replicas that differed yesterday", comparing({ differingInARow: 3, lastDifferedMillis: now - day }), ""],
+  ["totals out of reach", comparing({ problem: "no route" }), "replica-cannot-fetch-totals", /no route/],
+  ["restarted totals", comparing({ lastRestartedMillis: now - minute }), "totals-restarted", /2 totals/],
+  ["totals restarted yesterday", comparing({ lastRestartedMillis: now - day }), ""],
+  ["increases left out", leavingOut(minute), "increases-left-out", /60 of x_total/],
+  ["increases left out yesterday", leavingOut(day), ""],
   ["lost rules", aggregator({ rules: { unreadable: [], lost: { namespaces: ["web"], sinceMillis: now } } }), "aggregator-misconfigured"],
 ];
 

@@ -17,6 +17,10 @@ export interface AggregatorStatus {
   readonly fencingToken?: number | null;
   /** Why the instance cannot use the store, and therefore accepts no samples. */
   readonly storeProblem?: string | undefined;
+  /** How long the store has been silent, while the instance accepts samples with the rules from before. */
+  readonly oldRulesSeconds?: number | undefined;
+  /** Why the instance cannot get the leader's state, without which it does not finish starting. */
+  readonly startProblem?: string | undefined;
   /** URLs of other instances that run with the same id. */
   readonly sameIdAt?: readonly string[];
   readonly settings?: {
@@ -44,9 +48,22 @@ export interface AggregatorStatus {
     readonly ageSeconds?: number;
   };
   readonly comparison?: ComparisonStatus;
+  /** The ten metrics from which increases were left out most recently. */
+  readonly leftOut?: readonly LeftOutStatus[];
   readonly receivers: readonly ReceiverStatus[];
   readonly warnings?: readonly string[];
   readonly rules?: Partial<MatcherStatus>;
+  /** Whether texts that may name tenants, metrics or rules were hidden from this caller. */
+  readonly isRedacted?: boolean;
+}
+
+/** The increases that were left out of a metric's outputs, because they built up in gaps. */
+export interface LeftOutStatus {
+  readonly metric: string;
+  /** The sum since the instance started. */
+  readonly increase: number;
+  /** The end of the last window that left some out, in Unix milliseconds. */
+  readonly lastMillis: number;
 }
 
 /** How an instance stands between its senders and receivers. */
@@ -77,6 +94,8 @@ export interface ComparisonStatus {
   /** How many totals it has taken from the leader, and how many it has restarted from 0 as a new leader. */
   adoptedTotals: number;
   restartedTotals: number;
+  /** When it last restarted totals, in Unix milliseconds. */
+  lastRestartedMillis?: number | undefined;
   /** Why it cannot fetch the leader's totals, as long as that is so. */
   problem?: string | undefined;
 }

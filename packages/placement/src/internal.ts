@@ -8,3 +8,4 @@ export type {
   ReceiverStatus,
 } from "./aggregator-status.ts";
 export { announcedPart } from "./placement-store.ts";
+export { presencePrefix } from "./presence.ts";

@@ -63,6 +63,8 @@ export class Aggregation {
   readonly tracker: Tracker;
   /** The increase that was left out of outputs because it built up in a gap, by their metric name. */
   readonly leftOut: Map<string, number> = new Map();
+  /** The end of the last window that left out an increase, for each name in `leftOut`. */
+  readonly leftOutMillis: Map<string, number> = new Map();
   /** How many native histograms among the results were not the plain sum of their inputs, by cause. */
   readonly adjustedHistograms: Record<HistogramAdjustment, number> = {
     bucket_limit: 0,
@@ -232,9 +234,10 @@ export class Aggregation {
         emit(key, atMillis, value, plan, totalStartMillis);
       },
       lastMillisOf: (row) => this.table.states.lastMillisAt(row),
-      leaveOut: ({ name }, increase) => {
-        if (this.leftOut.size < maxLeftOutNames || this.leftOut.has(name))
-          this.leftOut.set(name, (this.leftOut.get(name) ?? 0) + increase);
+      leaveOut: ({ name, group }, increase) => {
+        if (this.leftOut.size >= maxLeftOutNames && !this.leftOut.has(name)) return;
+        this.leftOut.set(name, (this.leftOut.get(name) ?? 0) + increase);
+        this.leftOutMillis.set(name, group.closedMillis);
       },
       adjustHistogram: (cause) => void (this.adjustedHistograms[cause] += 1),
       begin: (output, endMillis) => {

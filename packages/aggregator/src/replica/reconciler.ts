@@ -184,7 +184,7 @@ export class Reconciler {
     unannouncedMillis: number,
     { lost }: Leadership,
   ): Promise<boolean> {
-    const { totals, logger, comparison } = this.#dependencies;
+    const { client, totals, logger, comparison } = this.#dependencies;
     const track = this.#trackOf(windowMillis);
     await track.work;
     if (unannouncedMillis > (last?.endMillis ?? 0)) {
@@ -198,6 +198,7 @@ export class Reconciler {
     comparison.restartedTotals += restarted;
     comparison.problem = undefined;
     if (restarted > 0) {
+      comparison.lastRestartedMillis = client.runtime.clock.wallMillis();
       const reason =
         "what the previous leader has sent is not known; rate() and increase() stay right";
       logger.warn("Totals restart from 0", { windowMillis, totals: restarted, reason });

@@ -7,7 +7,7 @@
  *                                                 a3: drops what a4 has sent
  * ```
  */
-import { type Client, type WatchAge } from "@quorate/client";
+import { type CallOptions, type Client, type WatchAge } from "@quorate/client";
 import { type FileSystem, type Logger, messageOf, parseFields, sleep } from "@quorate/platform";
 import { type Matcher } from "@quorate/rule-store";
 import { PlacementStore, shardSetPrefix, type StoredPlacement } from "@quorate/placement";
@@ -109,6 +109,9 @@ export class Replica {
   #url = "";
   /** The error from the last attempt to watch the placement, if it failed. */
   #placementProblem: string | undefined;
+  #startProblem: string | undefined;
+  /** Whether the log's last word on the rules is that they may be outdated. */
+  #hasLoggedOldRules = false;
 
   constructor(options: ReplicaOptions, dependencies: ReplicaDependencies) {
     this.#options = options;
@@ -135,7 +138,18 @@ export class Replica {
     if (known?.endsWith("user name is empty") === true) {
       return "the store requires credentials, expected --user and --password-file, or --cert";
     }
-    return known ?? (this.#hasCurrentRules() ? undefined : "the store does not respond");
+    return known ?? (this.isStoreSilent ? "the store does not respond" : undefined);
+  }
+
+  /** How long the store has been silent, if the instance has stopped waiting and uses the rules that it has. */
+  get oldRulesMillis(): number | undefined {
+    const millis = this.#silentMillis();
+    return this.#pipeline !== undefined && millis > patienceMillis ? millis : undefined;
+  }
+
+  /** Why the last attempt to get the leader's state has failed, until one succeeds. */
+  get startProblem(): string | undefined {
+    return this.#startProblem;
   }
 
   /** The ingestion pipeline; undefined until the rules and the placement have been read. */
@@ -229,9 +243,14 @@ export class Replica {
     return await this.#pipeline.write(input);
   }
 
+  /** Whether the store has not confirmed the rules and the placement lately, so that a call may hang. */
+  get isStoreSilent(): boolean {
+    return this.#silentMillis() >= storeSilenceMaxMillis;
+  }
+
   /** The present leader of the shard set, if any. @throws EtcdError if the election cannot be read. */
-  async leader(): Promise<Candidate | undefined> {
-    const leader = await this.#shardSet?.election.leader();
+  async leader(options: CallOptions = {}): Promise<Candidate | undefined> {
+    const leader = await this.#shardSet?.election.leader(options);
     return leader === undefined ? undefined : parseCandidate(leader.value.text());
   }
 
@@ -250,9 +269,24 @@ export class Replica {
    * them recently, or has been silent for so long that the instance stops waiting.
    */
   #hasCurrentRules(): boolean {
-    const { silentMillis } = this.#dependencies.matcher;
-    const millis = Math.max(silentMillis, this.#placementAge?.millis ?? 0);
-    return millis < storeSilenceMaxMillis || millis > patienceMillis;
+    const millis = this.#silentMillis();
+    const areOld = this.#pipeline !== undefined && millis > patienceMillis;
+    if (areOld !== this.#hasLoggedOldRules) this.#logOldRules(areOld);
+    return millis < storeSilenceMaxMillis || areOld;
+  }
+
+  #silentMillis(): number {
+    return Math.max(this.#dependencies.matcher.silentMillis, this.#placementAge?.millis ?? 0);
+  }
+
+  #logOldRules(areOld: boolean): void {
+    const { logger } = this.#dependencies;
+    this.#hasLoggedOldRules = areOld;
+    if (areOld) {
+      logger.warn("Accepting samples with old rules: the store has been silent for ten minutes", {
+        consequence: "changes of rules and shards are missed until the store responds",
+      });
+    } else logger.info("The store has confirmed the rules again");
   }
 
   /**
@@ -313,9 +347,11 @@ export class Replica {
     while (!signal.aborted) {
       try {
         await pipeline.join(number, (hasOwn) => this.#stateOfLeader(shardSet, hasOwn));
+        this.#startProblem = undefined;
         shardSet?.start();
         return;
       } catch (error) {
+        this.#startProblem = messageOf(error);
         if (!signal.aborted) logger.warn("Cannot get the state", { reason: String(error) });
         await sleep(client.runtime.timers, retryMillis, signal);
       }

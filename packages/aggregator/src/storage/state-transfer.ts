@@ -121,7 +121,10 @@ function open(
       if (!Reflect.get(request.socket ?? {}, "authorizationError")) reject(error);
       // Nothing was sent to the unverified server, so the ticket is still unused.
       else if (otherTls.length > 0) resolve(open(url, signal, authorization, otherTls, method));
-      else reject(fail(`${error.message}; expected a certificate for that host from a CA in --cacert`));
+      else
+        reject(
+          fail(`${error.message}; expected a certificate for that host from a CA in --cacert`),
+        );
     });
     request.end();
   });

@@ -29,6 +29,7 @@ test("a pod that returns beside others adds one window's increase, and the rest 
   it.restart();
   assert.deepEqual(it.close(140), totals({ 60: 80, 80: 100, 100: 120, 120: 160, 140: 200 }));
   assert.deepEqual([...it.aggregation.leftOut], [["x_total", 60]]);
+  assert.ok(Number.isFinite(it.aggregation.leftOutMillis.get("x_total")));
 });
 
 test("if all pods were away, their increase goes into the hole, and nothing is left out", () => {

@@ -118,7 +118,11 @@ export class RuleRoutes {
       }),
       get("/aggregators", async ({ client }) => {
         const options = { tls: await this.#options.tls(), signal: this.#options.signal };
-        const { instances } = await readOverview(await findInstances(client), options);
+        const store = () => Promise.resolve({ client });
+        const { instances } = await readOverview(await findInstances(client), {
+          ...options,
+          store,
+        });
         return instances.map(flattenReport);
       }),
     ];

@@ -29,7 +29,10 @@ export async function status(context: Context, { url: urls, prefix }: StatusFlag
     context,
     targets.instances.map(({ url }) => url),
   );
-  const { instances, problems } = await readOverview(targets, options);
+  const { instances, problems } = await readOverview(targets, {
+    ...options,
+    store: async () => ({ client: await context.client(), prefix }),
+  });
   await output.print(instances.map(flattenReport), () =>
     instances.length === 0 ? "" : describe(instances),
   );

@@ -1,5 +1,6 @@
 import type { CallOptions, Client } from "@quorate/client";
 import { PlacementStore } from "@quorate/placement";
+import { presencePrefix } from "@quorate/placement/internal";
 import { parseFields } from "@quorate/platform";
 import { parseHttpUrl } from "@quorate/program";
 
@@ -41,11 +42,8 @@ export async function findInstances(
   ]);
   const instances = kvs.flatMap((kv) => {
     const [, shardSet] = /^(\d+)\/leader\//.exec(kv.keyText().slice(begin.length)) ?? [];
-    const { id, url } = shardSet === undefined ? {} : parseFields(kv.text());
-    // A value of any other form was written by another program.
-    const isOurs =
-      typeof id === "string" && typeof url === "string" && parseHttpUrl(url) !== undefined;
-    return isOurs ? [{ id, url, shardSet: Number(shardSet) }] : [];
+    const instance = shardSet === undefined ? undefined : parseInstance(kv.text());
+    return instance === undefined ? [] : [{ ...instance, shardSet: Number(shardSet) }];
   });
   const expected = new Map<number, string[]>(stored === undefined ? [[0, []]] : []);
   for (const { id, shardSet, shards } of stored?.placement.instances ?? []) {
@@ -60,4 +58,25 @@ export async function findInstances(
   const placedIds = [...expected.values()].flat();
   const isUsed = stored !== undefined || kvs.length > 0;
   return { prefix: store.prefix, instances, missing, placedIds, isUsed };
+}
+
+/**
+ * Finds the instances that have run in the last day and were not shut down. They include those that are
+ * starting or cut off from the store, which have no election key, and those that have crashed.
+ */
+export async function findRecentInstances(
+  client: Client,
+  prefix: string,
+  options: CallOptions = {},
+): Promise<readonly Omit<FoundInstance, "shardSet">[]> {
+  const { kvs } = await client.range({ prefix: presencePrefix(prefix) }, options);
+  return kvs.flatMap((kv) => parseInstance(kv.text()) ?? []);
+}
+
+/** Parses an instance's id and URL; undefined if another program wrote the value. */
+function parseInstance(text: string): Omit<FoundInstance, "shardSet"> | undefined {
+  const { id, url } = parseFields(text);
+  const isOurs =
+    typeof id === "string" && typeof url === "string" && parseHttpUrl(url) !== undefined;
+  return isOurs ? { id, url } : undefined;
 }

@@ -1,10 +1,10 @@
 import type { AggregatorStatus } from "@quorate/placement/internal";
-import type { RequestOptions } from "../io/remote-calls.ts";
 import type { FoundInstances } from "./find-instances.ts";
 import {
   type InstanceAddress,
   type InstanceReport,
   readInstanceReports,
+  type StatusOptions,
 } from "./instance-status.ts";
 
 /** The status of all instances, as `quoratectl aggregator status` and the console show it. */
@@ -26,7 +26,7 @@ export const instanceTimeoutMillis = 10_000;
 /** Asks all instances for their status. @throws Only the reason of `options.signal`. */
 export async function readOverview(
   { instances: targets, missing = [] }: OverviewTargets,
-  options: RequestOptions,
+  options: StatusOptions,
 ): Promise<Overview> {
   const { timeoutMillis = instanceTimeoutMillis } = options;
   const reports = await readInstanceReports(targets, { ...options, timeoutMillis });
@@ -55,7 +55,11 @@ function rankOf({ status, shardSet }: InstanceReport): number {
   return set * 2 + (status !== undefined && status.leader?.id === status.id ? 0 : 1);
 }
 
-function problemsOf({ id, shardSet, state, leader }: AggregatorStatus): readonly string[] {
+function problemsOf(status: AggregatorStatus): readonly string[] {
+  const { id, shardSet, state, leader, oldRulesSeconds, startProblem } = status;
+  if (startProblem !== undefined) return [`"${id}" cannot get the leader's state: ${startProblem}`];
+  if (oldRulesSeconds !== undefined)
+    return [`"${id}" uses old rules: it has not heard from the store for ${oldRulesSeconds}s`];
   if (shardSet === null) return [`"${id}" makes no metrics: the placement does not have its id`];
   if (state !== "follower" || leader !== null) return [];
   return [`"${id}" knows no leader of shard set ${shardSet}: try again, and look at the store`];

@@ -6,9 +6,8 @@ import type { AggregatorFacts } from "../facts/aggregators.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, step, findingIfAny } from "../finding.ts";
 import { roughDuration, timeOf } from "../wording.ts";
+import { checkReplicas, recentMillis } from "./replicas.ts";
 
-/** Rejections older than this are no longer reported. */
-const recentMillis = 10 * 60_000;
 const minLagSeconds = 30;
 
 const showStatus = "quoratectl aggregator status";
@@ -24,12 +23,15 @@ const remedies: Readonly<Record<string, string>> = {
 
 /** Findings about the instances of the aggregator. A cluster that never had one has none. */
 export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Finding[] {
-  if ("error" in aggregators || !aggregators.isUsed) return [];
+  if ("error" in aggregators) return [];
   const all = aggregators.instances.flatMap(({ status }) => status ?? []);
+  // The first instance may still be starting.
+  if (!aggregators.isUsed) return checkReplicas(all, nowMillis);
   const leaders = all.filter(({ state }) => state === "leader");
   return [
     ...checkLeaders(aggregators, all),
     ...checkReceivers(leaders, nowMillis),
+    ...checkReplicas(all, nowMillis),
     ...findingIfAny(leaders.flatMap(lagOf), {
       code: "aggregator-lagging",
       severity: "warning",
@@ -64,10 +66,12 @@ function checkLeaders(
   { instances, missing, placedIds, prefix }: AggregatorFacts,
   all: readonly AggregatorStatus[],
 ): readonly Finding[] {
+  // A follower that is cut off from the store knows no leader, although there may be one.
+  const led = new Set(all.flatMap(({ shardSet, state }) => (state === "leader" ? [shardSet] : [])));
   const leaderless = new Set([
     ...missing.map(({ shardSet }) => `shard set ${shardSet}: none of its instances runs`),
     ...all.flatMap(({ shardSet, state, leader }) =>
-      shardSet !== null && state !== "leader" && state !== "starting" && leader === null
+      shardSet !== null && !led.has(shardSet) && state !== "starting" && leader === null
         ? `shard set ${shardSet}: its instances know no leader`
         : [],
     ),
@@ -189,7 +193,9 @@ function problemsOf(status: AggregatorStatus): readonly string[] {
     ...lost.map(
       (name) => `the store has lost the rules of ${JSON.stringify(name)}; apply them again`,
     ),
-    ...(rules?.unreadable ?? []).map(({ problem }) => `it cannot read rules: ${problem}`),
+    ...(rules?.unreadable ?? []).map(
+      ({ key, problem }) => `it cannot read ${key === "" ? "rules" : key}: ${problem}`,
+    ),
     ...warnings,
   ].map((problem) => `${JSON.stringify(id)}: ${problem}`);
 }

@@ -1,6 +1,10 @@
 import type { Client } from "@quorate/client";
 import { PlacementStore } from "@quorate/placement";
-import { findInstances, type FoundInstances } from "../../aggregators/find-instances.ts";
+import {
+  findInstances,
+  findRecentInstances,
+  type FoundInstances,
+} from "../../aggregators/find-instances.ts";
 import { type InstanceReport, readInstanceReports } from "../../aggregators/instance-status.ts";
 import { callOptionsOf, type RequestOptions } from "../../io/remote-calls.ts";
 
@@ -32,5 +36,15 @@ export async function readAggregatorFacts(
           placedIds: [],
           isUsed: true,
         };
-  return { ...found, instances: await readInstanceReports(found.instances, options) };
+  const store = () => Promise.resolve({ client, prefix });
+  const recent =
+    urls.length === 0 ? await findRecentInstances(client, prefix, callOptionsOf(options)) : [];
+  const unelected = recent.filter(({ url }) => !found.instances.some((each) => each.url === url));
+  const [elected, others] = await Promise.all([
+    readInstanceReports(found.instances, { ...options, store }),
+    readInstanceReports(unelected, { ...options, store }),
+  ]);
+  // An instance without an election key that does not respond may have been retired.
+  const running = others.filter(({ id, status }) => status?.id === id);
+  return { ...found, instances: [...elected, ...running] };
 }

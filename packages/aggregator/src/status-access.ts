@@ -1,0 +1,76 @@
+/**
+ * Who may read which parts of `/status`. Anyone may read its numbers and states. Texts that may quote
+ * tenants, labels, rules or a receiver's response need the permission that the instance's state needs.
+ */
+import type { IncomingMessage } from "node:http";
+import type { Access } from "@quorate/http";
+import type { AggregatorStatus } from "@quorate/placement/internal";
+import { sleep, type Timers } from "@quorate/platform";
+import type { SenderCredentials } from "./input/sender-credentials.ts";
+import { statusDeadlineMillis } from "./status.ts";
+
+export interface StatusAccess {
+  /** Admits the callers who may write the shard set's keys. */
+  readonly writer: Access<unknown>;
+  readonly senders: Pick<SenderCredentials, "problemOf">;
+  readonly isStoreSilent: boolean;
+  readonly timers: Timers;
+}
+
+const hidden = "(hidden: needs credentials; see the instance's log)";
+
+/** The status as the caller may see it. If the store cannot say who the caller is, texts are hidden. */
+export async function statusFor(
+  request: IncomingMessage,
+  status: AggregatorStatus,
+  access: StatusAccess,
+): Promise<AggregatorStatus> {
+  const redacted = redact(status);
+  // Most of the time there is nothing to hide, and the store need not be asked.
+  if (JSON.stringify(redacted) === JSON.stringify(status)) return status;
+  return (await isAdmitted(request, access)) ? status : { ...redacted, isRedacted: true };
+}
+
+async function isAdmitted(request: IncomingMessage, access: StatusAccess): Promise<boolean> {
+  const { writer, senders, isStoreSilent, timers } = access;
+  const { authorization } = request.headers;
+  if (isStoreSilent) return false;
+  // A store without users admits everybody, so whoever may not read `/results` needs a ticket.
+  const hasTicket = authorization?.startsWith("Ticket ") === true;
+  if (!hasTicket && senders.problemOf(authorization) !== undefined) return false;
+  const done = new AbortController();
+  try {
+    return await Promise.race([
+      Promise.resolve(writer.admit(request, () => undefined)).then(() => true),
+      sleep(timers, statusDeadlineMillis, done.signal).then(() => false),
+    ]);
+  } catch {
+    return false;
+  } finally {
+    done.abort();
+  }
+}
+
+function redact(status: AggregatorStatus): AggregatorStatus {
+  const { receivers, warnings = [], leftOut = [], rules = {} } = status;
+  const { unreadable = [], lost, lastLateChange } = rules;
+  return {
+    ...status,
+    leftOut: leftOut.map((each) => ({ ...each, metric: hidden })),
+    receivers: receivers.map((each) =>
+      each.lastError === undefined
+        ? each
+        : { ...each, lastError: { ...each.lastError, reason: hidden } },
+    ),
+    warnings: warnings.map(() => hidden),
+    rules: {
+      ...rules,
+      // The entry with the empty key has the store's own error.
+      unreadable: unreadable.map((each) =>
+        each.key === "" ? each : { ...each, key: hidden, problem: hidden },
+      ),
+      lost: lost && { ...lost, namespaces: lost.namespaces.map(() => hidden) },
+      lastLateChange: lastLateChange && { ...lastLateChange, namespace: hidden },
+    },
+  };
+}
