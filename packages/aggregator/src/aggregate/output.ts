@@ -159,7 +159,10 @@ export class Output {
   #liveSeries = 0;
   /** The timestamp of the last result; -Infinity if there is none that the next one continues. */
   #resultMillis = -Infinity;
-  /** While a total has no results because its inputs are silent, `#resultMillis`; otherwise Infinity. */
+  /**
+   * The time of the last result, while a total has none because its inputs are silent; otherwise
+   * Infinity.
+   */
   #silentMillis = Infinity;
   /** A hash of the labels; 0 until it is needed. */
   #hash = 0;

@@ -15,7 +15,7 @@ import { partsOf } from "../storage/snapshot.ts";
 /** All totals of another replica after one of its flushes. */
 export interface Reference extends Totals {
   readonly digests: readonly Digest[];
-  /** Its queued flushes, up to the one at `closedMillis`. */
+  /** The flushes in that replica's queue, up to the one at `closedMillis`. */
   readonly flushes: readonly Flush[];
 }
 

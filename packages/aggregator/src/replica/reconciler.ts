@@ -49,7 +49,7 @@ interface Track {
   /** The announcement that was last compared, and the last one that this instance's totals continue. */
   compared?: Announcement;
   verified?: Announcement;
-  /** Since when each announcement was verified, without one in between that was not. */
+  /** The end of the first window in the current unbroken run of verified announcements. */
   sinceMillis: number;
   /** Fetched totals that wait until this instance has closed the same windows. */
   reference?: Reference | undefined;

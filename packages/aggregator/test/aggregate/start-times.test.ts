@@ -20,7 +20,7 @@ test("a total has the time of its 0 as start time, across checkpoints and until 
     return builder.finish().requests.flatMap((request) => {
       const { body } = toVersion2(plainBody(decodeQueued(request)));
       const { series } = normalForm("prometheus-2", body);
-      return series.map(({ samples, startMillis = 0 }) => `${samples} since ${startMillis}`);
+      return series.map(({ samples, startMillis }) => `${samples} since ${startMillis}`);
     });
   };
   assert.deepEqual(step(70), ["0@60001 since 0", "5@120000 since 60001"]);
