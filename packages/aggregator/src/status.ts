@@ -1,4 +1,8 @@
-import type { AggregatorState, AggregatorStatus } from "@quorate/placement/internal";
+import {
+  type AggregatorState,
+  type AggregatorStatus,
+  splitHistogramsWarning,
+} from "@quorate/placement/internal";
 import { type Clock, redactUrl } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import { formatDuration } from "@quorate/rules";
@@ -32,7 +36,7 @@ export class Status {
 
   /** The body of `/status`. @remarks Reads the current leader from etcd or Quorate. */
   async report(warnings: readonly string[]): Promise<AggregatorStatus> {
-    const { pipeline, shardSet, queue, shardSetNumber } = this.#sources.replica;
+    const { pipeline, shardSet, queue, shardSetNumber, placement } = this.#sources.replica;
     const aggregation = pipeline?.aggregation;
     const { replica } = this.#sources;
     const leader = replica.isStoreSilent
@@ -42,7 +46,7 @@ export class Status {
     return {
       id: this.#options.id,
       shardSet: shardSetNumber ?? null,
-      placementVersion: this.#sources.replica.placement?.version ?? null,
+      placementVersion: placement?.version ?? null,
       state: this.state(),
       storeProblem: this.#sources.replica.storeProblem,
       oldRulesSeconds: oldRulesMillis && Math.floor(oldRulesMillis / 1_000),
@@ -86,6 +90,7 @@ export class Status {
         ...warnings,
         ...this.receivers().flatMap((receiver) => receiver.warnings),
         ...(pipeline?.collisions ?? []),
+        ...[(placement && splitHistogramsWarning(placement.placement)) ?? []].flat(),
         ...[pipeline?.diskProblem ?? []].flat(),
       ],
       rules: this.#sources.matcher.status,

@@ -54,7 +54,7 @@ export function createPlacement(
   const doing = "create a placement";
   const problems = settingProblems(settings);
   if (problems.length > 0) throw new InvalidPlacementError(doing, problems);
-  const empty = { ...settings, lastShardSet: 0, instances: [] };
+  const empty = { ...settings, lastShardSet: 0, wholeHistogramsMillis: 0, instances: [] };
   return settle(addTo(draftOf(empty, 0), instances, doing), 0);
 }
 
@@ -142,6 +142,15 @@ export function replaceInstances(
   return settle(finish(draft, draft.planned.owners, doing), options.nowMillis);
 }
 
+/**
+ * Puts all series of a histogram into one shard from the next switch on, as in a new placement. Most
+ * series of histograms then change their shard. Does nothing if that is already planned or done.
+ */
+export function upgradePlacement(placement: Placement, options: SwitchOptions): Placement {
+  const draft = start(placement, options);
+  return { wholeHistogramsMillis: draft.atMillis, ...draft.placement };
+}
+
 function start(given: Placement, options: SwitchOptions): Draft {
   const { nowMillis, leadMillis = 10_000 } = options;
   const settled = settle(given, nowMillis);
@@ -149,7 +158,7 @@ function start(given: Placement, options: SwitchOptions): Draft {
     shards.some(({ cutoverMillis, cutoffMillis }) => cutoverMillis + (cutoffMillis ?? 0) > 0),
   );
   // Do not shorten the window while shards are moving: a former owner may still have to send a long one.
-  const leastMillis = hasMoves ? given.windowMillis : 0;
+  const leastMillis = hasMoves || (settled.wholeHistogramsMillis ?? 0) > 0 ? given.windowMillis : 0;
   const windowMillis = Math.max(leastMillis, options.windowMillis ?? given.windowMillis);
   const placement = { ...settled, windowMillis };
   const problems = settingProblems(placement);

@@ -9,3 +9,6 @@ export type {
 } from "./aggregator-status.ts";
 export { announcedPart } from "./placement-store.ts";
 export { presencePrefix } from "./presence.ts";
+export { encodeCandidate } from "./candidates.ts";
+export { upgradePlacement } from "./change-placement.ts";
+export { splitHistogramsWarning } from "./placement.ts";

@@ -13,6 +13,7 @@ import {
 import { RuleStore } from "@quorate/rule-store";
 import { type Clock, sleep } from "@quorate/platform";
 
+import { fitToCandidates } from "./candidates.ts";
 import { createPlacement, type PlacementOptions, type SwitchOptions } from "./change-placement.ts";
 import {
   PlacementChangeUnknownError,
@@ -210,7 +211,8 @@ export class PlacementStore {
     let present = await this.client.get(this.#key, callOptions);
     for (let attempt = 1; ; attempt += 1) {
       this.#checkVersion(present, options);
-      const placement = make(present && this.#read(present));
+      const before = present && this.#read(present);
+      const placement = await this.#fit(make(before), before?.placement, callOptions);
       const version = (present?.version ?? 0) + 1;
       if (isDryRun) return { placement, version, revision: present?.modRevision ?? 0 };
       const result = await this.#write(present, placement, callOptions);
@@ -277,6 +279,21 @@ export class PlacementStore {
     if (this.#times.windowMillis !== undefined) return this.#times;
     const longest = await new RuleStore(this.client).longestWindowMillis(callOptionsOf(options));
     return { ...this.#times, windowMillis: Math.max(defaultWindowMillis, longest) };
+  }
+
+  /** Consults the running instances if a placement begins to keep histograms whole. */
+  async #fit(
+    placement: Placement,
+    before: Placement | undefined,
+    options: CallOptions,
+  ): Promise<Placement> {
+    if (
+      placement.wholeHistogramsMillis === undefined ||
+      before?.wholeHistogramsMillis !== undefined
+    )
+      return placement;
+    const { kvs } = await this.client.range({ prefix: `${this.prefix}shard-sets/` }, options);
+    return fitToCandidates(placement, kvs, before === undefined);
   }
 
   #now(): number {

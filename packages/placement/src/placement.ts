@@ -21,6 +21,11 @@ export interface Placement {
   readonly windowMillis: number;
   /** The highest shard set number used so far. Numbers are never reused. */
   readonly lastShardSet: number;
+  /**
+   * The time from which all series of a classic histogram or summary are in one shard; 0 if they always
+   * were. Absent in a placement of an earlier release, where each series has a shard of its own.
+   */
+  readonly wholeHistogramsMillis?: number;
   /** All instances, including those that are leaving or have just left. */
   readonly instances: readonly Instance[];
 }
@@ -105,7 +110,18 @@ export function settle(placement: Placement, nowMillis: number): Placement {
       .map((shard) => settleShard(shard, nowMillis, forgottenMillis));
     return shards.length === 0 ? [] : [{ ...instance, shards }];
   });
-  return { ...placement, instances };
+  const isOver = (placement.wholeHistogramsMillis ?? Infinity) <= forgottenMillis;
+  return { ...placement, ...(isOver && { wholeHistogramsMillis: 0 }), instances };
+}
+
+/** A warning if the placement spreads the series of a histogram over several shard sets, with no end planned. */
+export function splitHistogramsWarning(placement: Placement): string | undefined {
+  const shardSets = new Set(placement.instances.map(({ shardSet }) => shardSet));
+  if (placement.wholeHistogramsMillis !== undefined || shardSets.size < 2) return undefined;
+  return (
+    "The placement spreads the buckets of a histogram over shard sets, so quantiles are wrong while one " +
+    'set is behind. Once all instances are upgraded, run "quoratectl aggregator placement upgrade"'
+  );
 }
 
 function settleShard(shard: Shard, nowMillis: number, forgottenMillis: number): Shard {

@@ -8,6 +8,10 @@
  * ```
  *
  * States are left out: they follow from the times.
+ *
+ * A placement that keeps histograms whole has `"sharding": { "shardCount": 8, "wholeHistogramsMillis": 0 }`
+ * instead of `shardCount`. Earlier releases would ignore a new field and compute the wrong shards; without
+ * `shardCount` they report the placement as unreadable.
  */
 import { z } from "zod";
 import { placementProblems } from "./check-placement.ts";
@@ -25,7 +29,9 @@ export function encodePlacement(placement: Placement): string {
     );
     return { ...instance, shards };
   });
-  return JSON.stringify({ ...placement, instances });
+  const { shardCount, wholeHistogramsMillis, ...rest } = { ...placement, instances };
+  if (wholeHistogramsMillis === undefined) return JSON.stringify({ shardCount, ...rest });
+  return JSON.stringify({ sharding: { shardCount, wholeHistogramsMillis }, ...rest });
 }
 
 /** A missing number becomes NaN, for which the placement's validation has a better message than zod. */
@@ -47,6 +53,9 @@ const instance = z.object({
 });
 const stored = z.object({
   shardCount: number,
+  sharding: z
+    .strictObject({ shardCount: number, wholeHistogramsMillis: z.int().min(0) })
+    .optional(),
   replicas: number,
   windowMillis: number,
   lastShardSet: number,
@@ -55,8 +64,10 @@ const stored = z.object({
 
 /** Parses and validates a stored placement. @throws `SyntaxError` that lists all problems. */
 export function decodePlacement(json: string): Placement {
-  const { data, error } = stored.safeParse(JSON.parse(json));
-  if (error !== undefined) throw new SyntaxError(z.prettifyError(error));
+  const parsed = stored.safeParse(JSON.parse(json));
+  if (parsed.error !== undefined) throw new SyntaxError(z.prettifyError(parsed.error));
+  const { sharding, ...fields } = parsed.data;
+  const data = { ...fields, ...sharding };
   const instances = data.instances.map((each) => {
     const shards = each.shards.flatMap(({ ids, ...times }) =>
       (parseRanges(ids, data.shardCount) ?? [Number.NaN]).map((id): Shard => ({

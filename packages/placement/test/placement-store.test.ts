@@ -8,6 +8,7 @@ import {
   removeInstances,
   type NewInstance,
 } from "@quorate/placement";
+import { encodeCandidate, upgradePlacement } from "@quorate/placement/internal";
 
 import { lossy, SimulatedStore } from "../../rule-store/test/simulated-store.ts";
 
@@ -42,6 +43,22 @@ test("concurrent changes all take effect", async () => {
   const late = store.change((present) => present, { version: 2 });
   await assert.rejects(world.settle(late), { code: "conflict", version: 4 });
   await assert.rejects(world.settle(store.create([a])), { code: "placement-exists" });
+});
+
+test("histograms are kept whole only when no instance of an earlier release may be running", async () => {
+  const world = new SimulatedStore();
+  const store = new PlacementStore(world.connect());
+  const campaign = (key: string, value: string) =>
+    world.settle(store.client.put(`${store.prefix}shard-sets/1/leader/${key}`, value));
+  const upgrade = () => world.settle(store.change(upgradePlacement));
+  await campaign("1", JSON.stringify({ id: a.id, url: a.url }));
+  const created = await world.settle(store.create([a, b], options));
+  assert.equal(created.placement.wholeHistogramsMillis, undefined);
+  await assert.rejects(upgrade(), /"a" runs an earlier release.*"b" is not running/);
+  await campaign("1", encodeCandidate(a.id, a.url));
+  await campaign("2", encodeCandidate(b.id, b.url));
+  const { placement, version } = await upgrade();
+  assert.deepEqual([version, (placement.wholeHistogramsMillis ?? 0) > 0], [2, true]);
 });
 
 for (const loss of ["request", "response"] as const) {

@@ -124,10 +124,10 @@ export interface CapFeed extends Collecting {
   readonly maxSeries: number;
   /**
    * Identifies the rule and its output. Series with the same `rule`, metric name and tenant share one
-   * limit.
+   * limit, and so do the parts of a histogram.
    */
   readonly rule: string;
-  /** The names of the labels that the overflow series keeps, in addition to `__name__` and `le`. */
+  /** The names of the labels that the overflow series keeps, besides `__name__` and those of buckets and quantiles. */
   readonly labels: readonly string[];
 }
 

@@ -1,6 +1,7 @@
 import { compareUtf8 } from "@quorate/encoding";
 import { overflowLabel, parseMetric, type Tag } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey, withType } from "@quorate/samples";
+import { partLabels } from "./histogram-family.ts";
 import { type CapFeed, type OutputSpec, shareOf } from "./output-spec.ts";
 
 /** The properties of a sample that decide which receivers get it. Destinations are compared by value. */
@@ -157,7 +158,7 @@ export function fedPlanOf(plan: Plan, key: SeriesKey = plan.key): Plan | undefin
 /** Returns the key of the overflow series, which collects the results that exceed a rule's `maxSeries`. */
 export function overflowKeyOf(key: SeriesKey, { labels }: CapFeed): SeriesKey {
   const kept = decodeLabels(key).filter(
-    ({ name }) => name === "__name__" || name === "le" || labels.includes(name),
+    ({ name }) => name === "__name__" || partLabels.includes(name) || labels.includes(name),
   );
   return withLabel(encodeLabels(kept), overflowLabel, "true");
 }

@@ -5,6 +5,7 @@ import {
   prometheusMetric,
 } from "@quorate/rules";
 import { decodeLabels, encodeLabels, kindOfName } from "@quorate/samples";
+import { familyKeyOf, familyNameOf } from "./histogram-family.ts";
 import { matchSeries } from "./match.ts";
 import { type Meaning, meaningOf } from "./meaning.ts";
 import { fedPlanOf, nextPlanOf, overflowKeyOf, type Plan, resultKeysOf } from "./plan.ts";
@@ -29,8 +30,8 @@ export interface PredictedResult {
   readonly meaning: Meaning;
   /**
    * Present if the rule has `maxSeries`. Once a `group` has that many output series, further ones are
-   * merged into the `overflow` series. Output series that differ only in `le` have the same `unit` and
-   * count once.
+   * merged into the `overflow` series. The series of one histogram or summary have the same `group` and
+   * `unit`, and count once.
    */
   readonly cap?: {
     readonly maxSeries: number;
@@ -99,8 +100,8 @@ function resultsOf(input: Metric, first: Plan): readonly PredictedResult[] {
     const metric = metricOf(key);
     const cap = feed?.type === "cap" && {
       maxSeries: feed.maxSeries,
-      group: `${feed.rule} ${metric.name}`,
-      unit: encodeLabels(metric.labels.filter(({ name }) => name !== "le")),
+      group: `${feed.rule} ${familyNameOf(metric.name)}`,
+      unit: familyKeyOf(key),
       overflow: metricOf(overflowKeyOf(key, feed)),
     };
     const statistic = last.aggregations[index] ?? "Unknown";

@@ -1,4 +1,5 @@
 import { isOwnedAt, type Instance, type Placement, type Shard, shardOf } from "@quorate/placement";
+import { familyKeyOf } from "@quorate/planner/internal";
 import { type SeriesKey, withoutType } from "@quorate/samples";
 
 /** A shard set that has handed shards over to this one. */
@@ -28,6 +29,8 @@ const always: readonly PassThroughPeriod[] = [{ fromMillis: -Infinity, untilMill
 export class Ownership {
   readonly #id: string;
   #shardCount = 0;
+  /** Windows that begin at or after this time are sharded by histogram, and earlier ones by series. */
+  #wholeHistogramsMillis = Infinity;
   /**
    * The shards of this instance's shard set, by shard id. An id has several entries if the shard was
    * given away and came back.
@@ -49,7 +52,9 @@ export class Ownership {
   /** A text that changes whenever {@link Ownership.has} may give different results. */
   get signature(): string {
     if (this.#shards === undefined) return allShards;
-    return `${[...this.#shards.keys()].sort((a, b) => a - b).join()} of ${this.#shardCount}`;
+    const shards = `${[...this.#shards.keys()].sort((a, b) => a - b).join()} of ${this.#shardCount}`;
+    const millis = this.#wholeHistogramsMillis;
+    return millis === Infinity ? shards : `${shards}, whole histograms from ${millis}`;
   }
 
   /**
@@ -68,6 +73,7 @@ export class Ownership {
   /** Adopts a new placement; undefined if there is none. */
   update(placement: Placement | undefined): void {
     this.#shardCount = placement?.shardCount ?? 0;
+    this.#wholeHistogramsMillis = placement?.wholeHistogramsMillis ?? Infinity;
     this.#formerOwners = [];
     this.#periods = always;
     this.#shards = undefined;
@@ -78,7 +84,10 @@ export class Ownership {
     const shards = instances
       .filter(({ shardSet }) => shardSet === this.#shardSet)
       .flatMap((instance) => instance.shards);
-    this.#formerOwners = formerOwnersOf(shards, this.#shardSet, instances);
+    this.#formerOwners = [
+      ...formerOwnersOf(shards, this.#shardSet, instances),
+      ...formerHistogramOwnersOf(shards, this.#shardSet, placement),
+    ];
     this.#periods = passThroughPeriodsOf(this.#shardSet, instances);
     const byId = new Map<number, Shard[]>();
     for (const shard of shards) byId.set(shard.id, [...(byId.get(shard.id) ?? []), shard]);
@@ -90,13 +99,17 @@ export class Ownership {
    * aggregate it.
    */
   has(key: SeriesKey): boolean {
-    return this.#shards?.has(this.#shardOf(key)) ?? true;
+    const shards = this.#shards;
+    if (shards === undefined) return true;
+    // While the placement is being upgraded, a series has one shard before the switch and one after it.
+    const times = [0, Number.MAX_SAFE_INTEGER];
+    return times.some((atMillis) => shards.has(this.#shardOf(key, atMillis)));
   }
 
   /** Whether this instance's shard set owns an output series for the window that begins at `startMillis`. */
   owns(key: SeriesKey, startMillis: number): boolean {
     if (this.#shards === undefined) return true;
-    const shards = this.#shards.get(this.#shardOf(key)) ?? [];
+    const shards = this.#shards.get(this.#shardOf(key, startMillis)) ?? [];
     return shards.some((shard) => isOwnedAt(shard, startMillis));
   }
 
@@ -108,9 +121,25 @@ export class Ownership {
     return this.#periods.some((each) => each.fromMillis <= atMillis && atMillis < each.untilMillis);
   }
 
-  #shardOf(key: SeriesKey): number {
-    return shardOf(withoutType(key), this.#shardCount);
+  #shardOf(key: SeriesKey, startMillis: number): number {
+    const isWhole = startMillis >= this.#wholeHistogramsMillis;
+    return shardOf(withoutType(isWhole ? familyKeyOf(key) : key), this.#shardCount);
   }
+}
+
+/** When a placement begins to keep histograms whole, a shard set may get series from any other. */
+function formerHistogramOwnersOf(
+  shards: readonly Shard[],
+  shardSet: number | undefined,
+  { instances, wholeHistogramsMillis: cutoverMillis = 0 }: Placement,
+): readonly FormerOwner[] {
+  if (cutoverMillis === 0 || !shards.some((each) => isOwnedAt(each, cutoverMillis))) return [];
+  const owners = instances
+    .filter((instance) => instance.shards.some((each) => isOwnedAt(each, cutoverMillis - 1)))
+    .map((instance) => instance.shardSet);
+  return [...new Set(owners)]
+    .filter((former) => former !== shardSet)
+    .map((former) => ({ shardSet: former, cutoverMillis }));
 }
 
 function formerOwnersOf(

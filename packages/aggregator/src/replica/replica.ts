@@ -21,7 +21,7 @@ import type { PassThroughDelays } from "../remote-write/pass-through/pass-throug
 import { SteadyClock } from "../pipeline/steady-clock.ts";
 import { warmUp } from "../pipeline/warm-up.ts";
 import { Ownership } from "../model/ownership.ts";
-import type { ComparisonStatus } from "@quorate/placement/internal";
+import { type ComparisonStatus, encodeCandidate } from "@quorate/placement/internal";
 import { type Peers, Reconciler } from "./reconciler.ts";
 import { type ResultReceiver, ShardSet } from "./shard-set.ts";
 
@@ -366,8 +366,10 @@ export class Replica {
       logger.warn("This instance makes no metrics: the placement does not have its id", { id });
       return undefined;
     }
-    const self: Candidate = { id, url: this.#url };
-    const options = { prefix: shardSetPrefix(prefix, shardSet), self: JSON.stringify(self) };
+    const options = {
+      prefix: shardSetPrefix(prefix, shardSet),
+      self: encodeCandidate(id, this.#url),
+    };
     return new ShardSet(
       { ...options, id, ttlSeconds, latenessMillis, originalsDelayMillis },
       {

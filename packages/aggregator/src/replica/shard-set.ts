@@ -19,7 +19,15 @@
  */
 import { EtcdError, type Client } from "@quorate/client";
 import { Election, openSession, type Leadership } from "@quorate/recipes";
-import { type Clock, type Logger, messageOf, nextTurn, redactUrl, sleep } from "@quorate/platform";
+import {
+  type Clock,
+  type Logger,
+  messageOf,
+  nextTurn,
+  redactUrl,
+  sleep,
+  parseFields,
+} from "@quorate/platform";
 import { inSpan } from "@quorate/platform/tracing";
 import type { FlushQueue } from "../storage/flush-queue.ts";
 import {
@@ -194,7 +202,7 @@ export class ShardSet {
     for (let isWaiting = false; ; isWaiting = true) {
       const leader = (await this.election.leader({ signal }))?.value.text();
       // The leader's key may be this instance's own, from before it lost its disk.
-      if (leader !== undefined && leader !== this.#options.self) return leader;
+      if (leader !== undefined && !isSameInstance(leader, this.#options.self)) return leader;
       if (leader === undefined && hasOwn) return undefined;
       const { ends } = await this.#progress.read(signal);
       const waitedMillis = clock.monotonicMillis() - beganMillis;
@@ -508,4 +516,10 @@ export class ShardSet {
       await this.#dependencies.queue.drop(windowMillis, sentMillis);
     }
   }
+}
+
+/** Whether two values of election keys name one instance, perhaps before and after its upgrade. */
+function isSameInstance(one: string, other: string): boolean {
+  const [a, b] = [parseFields(one), parseFields(other)];
+  return a["id"] === b["id"] && a["url"] === b["url"];
 }

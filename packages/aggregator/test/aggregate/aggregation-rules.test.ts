@@ -206,6 +206,16 @@ suite("deduplication of two HA scrapers", () => {
   });
 });
 
+test("maxSeries admits a histogram's count together with its buckets", () => {
+  const it = new Harness("rules: [{ match: [x_bucket, x_count], without: [pod], maxSeries: 1 }]");
+  const names = ['x_bucket{le="1",user="b"}', 'x_count{user="b"}', 'x_count{user="a"}'];
+  it.add(names.slice(0, 1).flatMap((name) => series(name, { 1: 1, 9: 2 })));
+  it.close(60);
+  it.add(names.flatMap((name) => series(name, { 61: 3, 69: 4 })));
+  const counts = Object.keys(it.close(120)).filter((key) => /^x_count.*@120$/.test(key));
+  assert.deepEqual(counts.sort(), ["x_count{quorate_overflow=true} @120", "x_count{user=b} @120"]);
+});
+
 test("beyond maxSeries a rule adds to an overflow series, keeping a histogram's buckets together", () => {
   const it = of("without: [pod], maxSeries: 1");
   const buckets = (user: string, values: Record<number, number | "stale">) =>

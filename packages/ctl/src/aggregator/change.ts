@@ -6,6 +6,7 @@ import {
   type PlacementEdit,
   type StoredPlacement,
 } from "@quorate/placement";
+import { upgradePlacement } from "@quorate/placement/internal";
 import type { Context } from "../program/context.ts";
 import { movesOf, moveTable } from "./moves.ts";
 import { openPlacement, readInstances, type PlacementFlags } from "./placement-access.ts";
@@ -63,6 +64,23 @@ export async function replace(
   const instances = readInstances(flags.with);
   await change(context, flags, (present, times) =>
     replaceInstances(present, ids, instances, times),
+  );
+}
+
+/** Makes a placement of an earlier release keep the series of each histogram in one shard. */
+export async function upgrade(context: Context, flags: ChangeFlags): Promise<void> {
+  const store = await openPlacement(context, flags);
+  const { placement, version } = await store.change(upgradePlacement, toOptions(context, flags));
+  const { wholeHistogramsMillis = 0 } = placement;
+  const when =
+    wholeHistogramsMillis === 0
+      ? "already"
+      : `from ${new Date(wholeHistogramsMillis).toISOString()}`;
+  await context.output.print({ version, wholeHistogramsMillis }, () => "");
+  context.output.note(
+    flags["dry-run"]
+      ? `Nothing was changed. Each histogram would be in one shard ${when}.`
+      : `The placement is at version ${version}. Each histogram is in one shard ${when}.`,
   );
 }
 

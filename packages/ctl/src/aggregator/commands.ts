@@ -130,6 +130,17 @@ export const aggregatorCommands: Group<Context> = {
           load: async () => (await import("./change.ts")).replace,
         }),
         command({
+          name: "upgrade",
+          summary: "keep all series of a histogram in one shard, as new placements do",
+          details:
+            "All instances must be running and upgraded: earlier releases cannot read the placement afterwards.",
+          examples: [
+            ["aggregator placement upgrade", "takes effect at a window boundary, like a move"],
+          ],
+          flags: change,
+          load: async () => (await import("./change.ts")).upgrade,
+        }),
+        command({
           name: "delete",
           summary: "delete the placement, so that every instance aggregates all series",
           examples: [["aggregator placement delete", "takes effect at once"]],

@@ -1,5 +1,6 @@
 import { counted } from "@quorate/operations/text";
 import { groupShards, shardsAt, type StoredPlacement } from "@quorate/placement";
+import { splitHistogramsWarning } from "@quorate/placement/internal";
 import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { formatTable } from "../program/table.ts";
@@ -29,6 +30,13 @@ export async function show(
   await context.output.print({ version: stored.version, ...placement, instances }, () =>
     describe(stored, context.now()),
   );
+  const warning = splitHistogramsWarning(placement);
+  if (warning !== undefined) context.output.note(`${warning}.`);
+  const { wholeHistogramsMillis = 0 } = placement;
+  if (wholeHistogramsMillis > context.now())
+    context.output.note(
+      `Each histogram is in one shard from ${new Date(wholeHistogramsMillis).toISOString()}.`,
+    );
 }
 
 function describe({ placement, version }: StoredPlacement, nowMillis: number): string {

@@ -1,5 +1,6 @@
-import { type CapFeed, overflowKeyOf, type Plan } from "@quorate/planner";
-import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
+import { type CapFeed, nameOfKey, overflowKeyOf, type Plan } from "@quorate/planner";
+import { familyKeyOf, familyNameOf } from "@quorate/planner/internal";
+import type { SeriesKey } from "@quorate/samples";
 import type { Accumulator, Window } from "../kinds/accumulator.ts";
 import type { FeedContext, Feeder } from "./feeder.ts";
 
@@ -9,16 +10,20 @@ import type { FeedContext, Feeder } from "./feeder.ts";
  */
 export class CapFeeder implements Feeder {
   readonly feed: CapFeed;
-  /** The label set without `le`, so that all buckets of a histogram are admitted together. */
+  /** The label set that all series of a histogram or summary share, so that they are admitted together. */
   readonly unit: SeriesKey;
   /** Whether the output series is within the cap. {@link admit} sets it before each window is closed. */
   isAdmitted: boolean;
+  /** Identifies the output series that share one limit. */
+  readonly group: string;
   readonly #plan: Plan;
 
   constructor(plan: Plan, feed: CapFeed, saved?: unknown) {
     this.#plan = plan;
     this.feed = feed;
-    this.unit = encodeLabels(decodeLabels(plan.key).filter(({ name }) => name !== "le"));
+    this.unit = familyKeyOf(plan.key);
+    const family = familyNameOf(nameOfKey(plan.key));
+    this.group = JSON.stringify([feed.rule, feed.maxSeries, family, plan.tenant]);
     this.isAdmitted = saved === true;
   }
 
@@ -53,7 +58,6 @@ function resultOf(
 /** The part of an output that {@link admit} reads. */
 interface Candidate {
   readonly feeder: Feeder | undefined;
-  readonly name: string;
   readonly plan: Plan;
   windowEnding(endMillis: number): Window | undefined;
 }
@@ -66,7 +70,7 @@ interface Candidate {
 export function admit(outputs: Iterable<Candidate>, endMillis: number): void {
   const groups = new Map<string, CapFeeder[]>();
   for (const output of outputs) {
-    const { feeder, name, plan } = output;
+    const { feeder, plan } = output;
     if (!(feeder instanceof CapFeeder)) continue;
     // Undoing a sample, to insert an older one before it, can leave an empty window that other replicas
     // lack. So an empty window is treated as absent.
@@ -75,9 +79,8 @@ export function admit(outputs: Iterable<Candidate>, endMillis: number): void {
       feeder.isAdmitted = false;
       continue;
     }
-    const id = JSON.stringify([feeder.feed.rule, feeder.feed.maxSeries, name, plan.tenant]);
-    const group = groups.get(id);
-    if (group === undefined) groups.set(id, [feeder]);
+    const group = groups.get(feeder.group);
+    if (group === undefined) groups.set(feeder.group, [feeder]);
     else group.push(feeder);
   }
   for (const group of groups.values()) {

@@ -219,7 +219,10 @@ async function set({ store, isDryRun, zone, body }: ApiCall): Promise<object> {
   const stored = await store.put(
     (present) => {
       const { windowMillis = 60_000 } = present?.placement ?? {};
-      const placement = { ...given, windowMillis };
+      // M3's form does not say how series are hashed, so a placement that exists keeps its way.
+      const { wholeHistogramsMillis } = present?.placement ?? { wholeHistogramsMillis: 0 };
+      const hashing = wholeHistogramsMillis !== undefined && { wholeHistogramsMillis };
+      const placement = { ...given, windowMillis, ...hashing };
       const problems = placementProblems(placement);
       if (problems.length > 0) throw new InvalidPlacementError("set the placement", problems);
       return settle(placement, store.client.runtime.clock.wallMillis());

@@ -1,0 +1,48 @@
+/**
+ * Keeps a placement readable for the instances that run. Instances of earlier releases cannot read one that
+ * keeps histograms whole, and would go on with the shards that they had. Each running instance is a
+ * candidate in its shard set's election, and marks the value of its key if it can read such a placement.
+ */
+import type { KeyValue } from "@quorate/client";
+import { parseFields } from "@quorate/platform";
+import { InvalidPlacementError } from "./errors.ts";
+import type { Placement } from "./placement.ts";
+
+/** The value of an instance's key in the election of its shard set. */
+export function encodeCandidate(id: string, url: string): string {
+  return JSON.stringify({ id, url, wholeHistograms: true });
+}
+
+/**
+ * Checks a placement that begins to keep histograms whole against the running instances.
+ *
+ * @param keys - The keys of all shard sets.
+ * @param isNew - Whether the placement is being created.
+ * @returns The placement; a new one is sharded by series while an instance of an earlier release runs.
+ * @throws {@link InvalidPlacementError} if an existing placement has an instance that may be of an earlier release.
+ */
+export function fitToCandidates(
+  placement: Placement,
+  keys: readonly KeyValue[],
+  isNew: boolean,
+): Placement {
+  const candidates = keys
+    .filter((kv) => /\/leader\/[^/]+$/.test(kv.keyText()))
+    .map((kv) => parseFields(kv.text()));
+  const earlier = candidates.filter((each) => each["wholeHistograms"] !== true);
+  if (isNew) {
+    const { wholeHistogramsMillis: _, ...bySeries } = placement;
+    return earlier.length === 0 ? placement : bySeries;
+  }
+  const absent = placement.instances.filter(
+    ({ id, shards }) =>
+      shards.some(({ cutoffMillis }) => cutoffMillis === undefined) &&
+      !candidates.some((each) => each["id"] === id),
+  );
+  const problems = [
+    ...earlier.map(({ id }) => `"${String(id)}" runs an earlier release, upgrade it first`),
+    ...absent.map(({ id }) => `"${id}" is not running, so its release is unknown: start it first`),
+  ];
+  if (problems.length > 0) throw new InvalidPlacementError("upgrade the placement", problems);
+  return placement;
+}
