@@ -75,6 +75,18 @@ export function addGap(window: Window, row: number, gap: Gap, weight: 1 | -1): v
   }
 }
 
+/** Adds a closed window to a bit mask that says which of the last 16 windows had late samples. */
+export function noteLateness(mask: number, window: Window | undefined): number {
+  const hasLate =
+    window?.gaps !== undefined && [...window.gaps.values()].some(({ isLate }) => isLate);
+  return ((mask << 1) | Number(hasLate)) & 0xffff;
+}
+
+/** Whether at least three windows in such a mask had late samples. */
+export function isOftenLate(mask: number): boolean {
+  return mask.toString(2).replaceAll("0", "").length >= 3;
+}
+
 /** What {@link settleGaps} needs to know of a window's output. */
 export interface GapContext {
   /** The timestamp of the window's result, and the time since the result before it. */
@@ -82,6 +94,8 @@ export interface GapContext {
   readonly sinceResultMillis: number;
   /** Whether the accumulator needs the increase of each series by itself, and not only their sum. */
   readonly isByRow: boolean;
+  /** Whether several recent windows of the output had late samples, so that those are no backlog. */
+  readonly isOftenLate: boolean;
   /** The timestamp of the newest sample of the series in a row. */
   lastMillisOf(row: number): number;
 }
@@ -114,8 +128,9 @@ function shareOf(gap: Gap, row: number, context: GapContext): number {
     ? Math.max(toMillis, Math.min(context.lastMillisOf(row), atMillis))
     : toMillis + Math.floor((atMillis - toMillis) / intervalMillis) * intervalMillis;
   const allowedMillis = Math.max(sinceResultMillis, intervalMillis);
-  // A sender that is always late delivers a sample more in one window and one less in the next.
-  const toleranceMillis = (isLate ? overdueIntervals : overdueIntervals - 1) * intervalMillis;
+  // A sender that is often late delivers a sample more in one window and one less in the next.
+  const isUsual = isLate && context.isOftenLate;
+  const toleranceMillis = (isUsual ? overdueIntervals : overdueIntervals - 1) * intervalMillis;
   if (lastMillis - fromMillis <= allowedMillis + toleranceMillis) return 1;
   return Math.max(0, (toMillis - (lastMillis - allowedMillis)) / (toMillis - fromMillis));
 }

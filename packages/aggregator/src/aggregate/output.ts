@@ -5,7 +5,7 @@ import { emptied } from "./counter.ts";
 import { addHash, hashOfText, hashWith } from "./digest.ts";
 import type { FeedContext, Feeder } from "./feeds/feeder.ts";
 import { feederOf } from "./feeds/index.ts";
-import { breaksOffIn, settleGaps } from "./gaps.ts";
+import { isOftenLate, noteLateness, breaksOffIn, settleGaps } from "./gaps.ts";
 import {
   addToTotal,
   type HistogramAdjustment,
@@ -79,6 +79,7 @@ export interface OutputTotals {
 export interface SavedOutput extends OutputTotals {
   readonly windows: readonly SavedWindow[];
   readonly liveSeries?: number | undefined;
+  readonly lateWindows?: number | undefined;
   readonly isLive: boolean;
   readonly isRenamed: boolean;
   readonly feeder?: unknown;
@@ -164,6 +165,8 @@ export class Output {
    * Infinity.
    */
   #silentMillis = Infinity;
+  /** A bit for each of the last windows that had late samples. */
+  #lateWindows = 0;
   /** A hash of the labels; 0 until it is needed. */
   #hash = 0;
   /**
@@ -340,6 +343,7 @@ export class Output {
       const created = this.#createWindow(window.endMillis, window.accumulator);
       return Object.assign(created, { liveSeries, silentSeries, missed, newestMillis, gaps });
     });
+    this.#lateWindows = saved.lateWindows ?? 0;
     this.#liveSeries = saved.liveSeries ?? Number(saved.isLive);
     this.isRenamed = saved.isRenamed;
     this.feeder = feederOf(this.plan, saved.feeder);
@@ -358,6 +362,7 @@ export class Output {
         gaps: window.gaps && new Map(window.gaps),
       })),
       liveSeries: this.#liveSeries,
+      lateWindows: this.#lateWindows,
       isLive: this.#isLive,
       isRenamed: this.isRenamed,
       feeder: this.feeder?.save(),
@@ -402,6 +407,7 @@ export class Output {
     const window = this.firstEndMillis <= endMillis ? this.#windows.shift() : undefined;
     if (window === undefined && !this.isActive) return;
     this.#current = noWindow;
+    this.#lateWindows = noteLateness(this.#lateWindows, window);
     if (this.feeder !== undefined) {
       this.#activeMillis = endMillis;
       this.#settleGaps(window, endMillis, results);
@@ -464,6 +470,7 @@ export class Output {
       atMillis,
       sinceResultMillis: atMillis - (resumes ? this.#resultMillis : window.period.startMillis),
       isByRow: this.plan.kind === "growth-statistics",
+      isOftenLate: isOftenLate(this.#lateWindows),
       lastMillisOf: results.lastMillisOf,
     });
     if (leftOut > 0) results.leaveOut(this, leftOut);

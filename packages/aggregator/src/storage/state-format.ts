@@ -202,6 +202,7 @@ const output = record<SavedOutput>({
   ...outputTotals,
   windows: ["windows", list(window)],
   liveSeries: ["liveSeries", optional(number)],
+  lateWindows: ["lateWindows", optional(number)],
   isLive: ["isLive", boolean],
   isRenamed: ["isRenamed", boolean],
   feeder: ["feeder", optional(checkedLater)],

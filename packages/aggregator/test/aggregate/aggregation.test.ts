@@ -40,7 +40,7 @@ suite("sums of counters", () => {
       [countB, 70, "stale"],
       [countB, 100, 1_003],
     ]);
-    assert.deepEqual(it.close(120), at({ 100.001: 19 }));
+    assert.deepEqual(it.close(120), at({ 120: 19 }));
   });
 
   test("continue until all inputs are stale, and later resume from the same total", () => {

@@ -58,6 +58,14 @@ test("the backlog of one sender among others makes no spike", () => {
   assert.deepEqual([...it.aggregation.leftOut], [["x_total", 60]]);
 });
 
+test("a backlog of a single scrape makes no spike either", () => {
+  const it = begun("a", "b");
+  it.add([...scrapes("a", 45, 45), ...scrapes("a", 57, 87), ...scrapes("b", 45, 45)]);
+  assert.deepEqual(it.close(60), totals({ 60: 92 }));
+  it.add(scrapes("b", 55, 75));
+  assert.deepEqual(it.close(80), totals({ 80: 132 }));
+});
+
 test("a sender that is always late loses nothing", () => {
   const it = begun("a", "b");
   let last;
