@@ -45,6 +45,7 @@ async function start(id: string): Promise<{ program: ChildProgram; url: string }
     endpoints: store.endpoints.join(),
     "listen-url": "http://127.0.0.1:0",
     "remote-write-url": `${urlOf(other)}/api/v1/write`,
+    originals: "drop",
     "data-dir": join(scratch, id),
     // This is how long a starting replica waits for its state.
     lateness: "100ms",
