@@ -5,6 +5,9 @@
 import type { NativeHistogram } from "@quorate/samples";
 import type { Digest } from "../model/flush.ts";
 
+/** How many flushes {@link trailAt} covers: half as many as a replica keeps digests of. */
+const trailFlushes = 128;
+
 /** The digest of a flush without results, from an instance without totals. */
 export function emptyDigest(endMillis: number): Digest {
   return { endMillis, totals: 0, results: 0, inputs: 0 };
@@ -16,6 +19,25 @@ export function digestAt(digests: readonly Digest[], endMillis: number): Digest 
   if (found === undefined || found.endMillis === endMillis) return found;
   // Windows without results are skipped, and leave the totals as they are.
   return { ...emptyDigest(endMillis), totals: found.totals };
+}
+
+/**
+ * A checksum of the totals after each of the flushes before `endMillis`; 0 if the first placement came in
+ * that time. A replica that has caught up agrees now, but its earlier flushes are lower, and may be unsent.
+ */
+export function trailAt(
+  digests: readonly Digest[],
+  windowMillis: number,
+  endMillis: number,
+): number {
+  const last = digestAt(digests, endMillis)?.totals ?? 0;
+  let hash = 0;
+  for (let back = 1; back <= trailFlushes; back++) {
+    const totals = digestAt(digests, endMillis - back * windowMillis)?.totals ?? 0;
+    if (!isComparable(totals, last)) return 0;
+    hash = hashWith(hash, totals);
+  }
+  return addHash(1, hash);
 }
 
 /** A hash of a label set or another text, the same in every process. */

@@ -3,7 +3,7 @@
  * that some receiver has not got yet. `replica/reconciler.ts` decides when.
  */
 import type { Aggregation } from "../aggregate/aggregation.ts";
-import { digestAt, emptyDigest } from "../aggregate/digest.ts";
+import { digestAt, emptyDigest, trailAt } from "../aggregate/digest.ts";
 import { copyTotals, differingTotals, type PlacedTotals } from "../aggregate/totals.ts";
 import type { Digest, Flush } from "../model/flush.ts";
 import type { DurableAggregation } from "../storage/durable-aggregation.ts";
@@ -38,8 +38,11 @@ export class TotalsExchange {
   }
 
   digestAt(windowMillis: number, endMillis: number): Digest {
-    const schedule = this.#durable.aggregation.outputs.schedules.get(windowMillis);
-    return digestAt(schedule?.digests ?? [], endMillis) ?? emptyDigest(endMillis);
+    return digestAt(this.#digests(windowMillis), endMillis) ?? emptyDigest(endMillis);
+  }
+
+  trailAt(windowMillis: number, endMillis: number): number {
+    return trailAt(this.#digests(windowMillis), windowMillis, endMillis);
   }
 
   /** Streams the totals, and the queued flushes that end after `afterMillis`, for {@link readReference}. */
@@ -111,6 +114,10 @@ export class TotalsExchange {
       if (restarted !== undefined) return restarted;
       doneMillis = Math.max(doneMillis, closedMillis);
     }
+  }
+
+  #digests(windowMillis: number): readonly Digest[] {
+    return this.#durable.aggregation.outputs.schedules.get(windowMillis)?.digests ?? [];
   }
 
   *#adoptTotals(

@@ -5,16 +5,18 @@ import type { Digest } from "../model/flush.ts";
 
 /** The digest of a leader's last flush of one window length. Receivers may have that flush, but no later one. */
 export interface Announcement extends Digest {
+  /** The checksum of its totals after the flushes before that one; 0 if there is none. */
+  readonly trail: number;
   /** Where that leader listens. */
   readonly url: string;
 }
 
 /**
  * The announcements of a shard set in the store, one key for each window length. The value has the leader's
- * fencing token, the end of the flush, the digest and the leader's URL:
+ * fencing token, the end of the flush, the digest, the trail and the leader's URL:
  *
  * ```text
- * quorate-aggregator/shard-sets/0/announced/60000    0000000000000042 1800000000000 7719 310 52 http://a1:7206
+ * quorate-aggregator/shard-sets/0/announced/60000    0000000000000042 1800000000000 7719 310 52 8841 http://a1:7206
  * ```
  */
 export class Announcements {
@@ -51,10 +53,10 @@ export class Announcements {
     windowMillis: number,
     announcement: Announcement,
   ): Promise<boolean> {
-    const { endMillis, totals, results, inputs, url } = announcement;
+    const { endMillis, totals, results, inputs, trail, url } = announcement;
     const key = `${this.#prefix}${windowMillis}`;
     const token = String(leadership.token).padStart(16, "0");
-    const value = [token, endMillis, totals, results, inputs, url].join(" ");
+    const value = [token, endMillis, totals, results, inputs, trail, url].join(" ");
     // An abandoned attempt may reach the store after later ones. Values sort by token and end.
     const advance = this.#client
       .txn()
@@ -70,11 +72,14 @@ export class Announcements {
   /** Gives nothing for a key that another program has written. */
   #parse(kv: KeyValue): readonly (readonly [number, Announcement])[] {
     const windowMillis = Number(kv.keyText().slice(this.#prefix.length));
-    const [, end, ...fields] = /^\d+ (\d+) (\d+) (\d+) (-?\d+) (.*)$/.exec(kv.text()) ?? [];
+    const [, end, ...fields] = /^\d+ (\d+) (\d+) (\d+) (-?\d+) (\d+) (.*)$/.exec(kv.text()) ?? [];
     if (end === undefined || !(windowMillis > 0)) return [];
-    const [totals = 0, results = 0, inputs = 0] = fields.map(Number);
+    const [totals = 0, results = 0, inputs = 0, trail = 0] = fields.map(Number);
     return [
-      [windowMillis, { endMillis: Number(end), totals, results, inputs, url: fields[3] ?? "" }],
+      [
+        windowMillis,
+        { endMillis: Number(end), totals, results, inputs, trail, url: fields[4] ?? "" },
+      ],
     ];
   }
 }

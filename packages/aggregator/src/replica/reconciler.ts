@@ -153,7 +153,8 @@ export class Reconciler {
       const { totals } = this.#dependencies;
       const endMillis = totals.closedMillis(windowMillis) ?? -Infinity;
       if (endMillis > (announcedMillis.get(windowMillis) ?? -Infinity)) {
-        const announcement = { ...totals.digestAt(windowMillis, endMillis), url: this.#url };
+        const trail = totals.trailAt(windowMillis, endMillis);
+        const announcement = { ...totals.digestAt(windowMillis, endMillis), trail, url: this.#url };
         if (!(await this.#write(leadership, windowMillis, announcement))) return undefined;
         announcedMillis.set(windowMillis, endMillis);
         Object.assign(this.#trackOf(windowMillis), {
@@ -232,7 +233,12 @@ export class Reconciler {
     track.compared = announced;
     const untilMillis = track.verified?.endMillis ?? -Infinity;
     const isNext = untilMillis === announced.endMillis - windowMillis;
-    if (own.totals !== announced.totals && isComparable(own.totals, announced.totals)) {
+    const trail = totals.trailAt(windowMillis, announced.endMillis);
+    const hasDiffered = trail !== announced.trail && trail !== 0 && announced.trail !== 0;
+    if (
+      (own.totals !== announced.totals || hasDiffered) &&
+      isComparable(own.totals, announced.totals)
+    ) {
       // A follower that is ahead waits for the leader, which has nothing to adopt yet.
       if (closedMillis > announced.endMillis && !this.#isLeading && !track.reference)
         return "differs";
