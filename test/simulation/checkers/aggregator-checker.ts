@@ -152,7 +152,11 @@ function haveMoved(truth: Truth, placementKey: string): boolean {
  *
  * @throws CheckFailure
  */
-function checkProgress(truth: Truth, progressKey: string, windows: readonly SentWindow[]): void {
+export function checkProgress(
+  truth: Truth,
+  progressKey: string,
+  windows: readonly SentWindow[],
+): void {
   const records = truth.revisions.flatMap(({ events, atMillis }) =>
     events
       .filter(({ key }) => key === progressKey)

@@ -26,13 +26,14 @@ export interface Result {
 }
 
 /** A sample, with what follows from the earlier ones of its series. */
-interface Point extends Pick<Sample, "atMillis" | "value"> {
+export interface Point extends Pick<Sample, "atMillis" | "value"> {
   /** The last time between two values without a marker in between; 0 if there is none. */
   readonly intervalMillis: number;
   /** Whether the last two intervals agree. */
   readonly isRegular: boolean;
   /** What a counter has grown by. A fall is a reset, also across markers. */
   readonly growth: number;
+  readonly sample: Sample;
 }
 
 /** The samples of one series, oldest first. */
@@ -107,6 +108,12 @@ export class AggregatorModel {
     };
   }
 
+  /** The finite values of each counter of a total. */
+  counters(metric: string, service: string): readonly Series[] {
+    const all = this.#groups.get(`${metric} ${service}`) ?? [];
+    return all.map((series) => series.filter(({ value }) => Number.isFinite(value)));
+  }
+
   #pointsOf(samples: readonly Sample[]): Series {
     const { beganMillis, settlingMillis } = this.#timing;
     const finite = samples.filter(({ value }) => Number.isFinite(value));
@@ -129,7 +136,7 @@ export class AggregatorModel {
         const mayBeNew = place === 1 && before.atMillis - beganMillis >= settlingMillis;
         growth = to < from || (mayBeNew && from <= 3 * (to - from)) ? to : to - from;
       }
-      return { atMillis, value, intervalMillis, isRegular, growth };
+      return { atMillis, value, intervalMillis, isRegular, growth, sample };
     });
   }
 }

@@ -296,6 +296,38 @@ export const serviceMutants: readonly Mutant[] = [
     replace: "&& this.#isFollowed(monotonicMillis) && false)",
   },
   {
+    name: "totals-not-adopted",
+    needsSeeds: true,
+    focus: "aggregator",
+    row: "R7",
+    fault: "fetches the leader's totals, and goes on with its own",
+    file: "packages/aggregator/src/replica/reconciler.ts",
+    find: "await totals.adopt(reference, { sinceMillis, untilMillis });",
+    replace: "0;",
+  },
+  {
+    name: "unknown-totals-continued",
+    needsSeeds: true,
+    focus: "aggregator",
+    row: "R7",
+    fault:
+      "leads with its own totals though they differ from the announced ones, which it cannot fetch",
+    file: "packages/aggregator/src/replica/reconciler.ts",
+    find: 'if (outcome !== "differs") return outcome !== "behind";',
+    replace: 'return outcome !== "behind";',
+  },
+  {
+    name: "sent-before-announced",
+    needsSeeds: true,
+    focus: "aggregator",
+    row: "R7",
+    fault: "announces a window only after it has sent it, when the next one is closed",
+    file: "packages/aggregator/src/replica/reconciler.ts",
+    find: "this.#write(leadership, windowMillis, announcement))",
+    replace:
+      "this.#write(leadership, windowMillis, this.#trackOf(windowMillis).verified ?? announcement))",
+  },
+  {
     name: "abandoned-lock-kept",
     focus: "leases",
     row: "K1",

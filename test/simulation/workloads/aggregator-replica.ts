@@ -202,12 +202,13 @@ export class AggregatorReplica {
             (pipeline) => pipeline.state(),
           );
         },
-        fetchTotals: (name, { windowMillis, afterMillis }) =>
+        fetchTotals: (name, { windowMillis, afterMillis }, signal) =>
           transfer(
             () => this.#named(name).#life,
             life,
             this.#random,
             ({ totals }) => totals.serve(windowMillis, afterMillis),
+            signal,
           ),
         askToResign: (name) => Promise.resolve(this.#named(name).resign()),
       },
@@ -222,6 +223,7 @@ async function* transfer(
   to: Life,
   random: SeededRandom,
   partsOf: (pipeline: Pipeline) => AsyncIterable<TransferredState>,
+  signal?: AbortSignal,
 ): AsyncGenerator<TransferredState> {
   const from = find();
   const aggregator = from?.replica?.pipeline;
@@ -239,6 +241,7 @@ async function* transfer(
     read(),
     new Promise((_, reject) => {
       from.callers.add(() => reject(new Error("the leader has ended")));
+      signal?.addEventListener("abort", () => reject(new Error("the request was aborted")));
     }),
   ]);
   await pause(to.machine.timers, 1);

@@ -5,6 +5,7 @@ import { Outbox } from "../../support/traffic/outbox.ts";
 import { metricTypes } from "../../support/traffic/pod.ts";
 import { Scraper } from "../../support/traffic/scraper.ts";
 import { encodeMetadata, encodeSamples, type Sample } from "../../support/traffic/write-request.ts";
+import { Losses } from "./aggregator-losses.ts";
 import type { AggregatorReplica } from "./aggregator-replica.ts";
 import { pause } from "./pacing.ts";
 import type { Surroundings } from "./workload.ts";
@@ -23,6 +24,8 @@ export interface SenderOptions {
   readonly beganMillis: number;
   /** The longest that a sample is kept, so that others may overtake it. */
   readonly delayMillis: number;
+  /** Gets the samples that are lost on the way to any replica; undefined if none are to be lost. */
+  readonly lost: Set<Sample> | undefined;
 }
 
 const tickMillis = 400;
@@ -46,7 +49,7 @@ export class AggregatorSender {
   /** Scrapes until the run is to end. @param samples - Gets everything that is sent */
   async run(samples: Sample[]): Promise<void> {
     const { signal, world } = this.#surroundings;
-    const { replicas, beganMillis, delayMillis } = this.#options;
+    const { replicas, beganMillis, delayMillis, lost } = this.#options;
     const [cluster, random] = [this.#name, this.#random];
     const scraper = new Scraper(
       {
@@ -64,13 +67,14 @@ export class AggregatorSender {
     const outboxes = replicas.map((replica) => {
       const outbox = new Outbox(random.split(`outbox ${replica.name}`), delayMillis);
       this.#deliver(replica, greeting, outbox).catch((error: unknown) => world.fail(error));
-      return outbox;
+      return { outbox, losses: lost && new Losses(random.split(`losses ${replica.name}`), lost) };
     });
     while (!signal.aborted) {
       await pause(world.outsideTimers, tickMillis, signal);
       const scraped = scraper.scrapeUntil(this.#clock.wallMillis());
       samples.push(...scraped);
-      for (const outbox of outboxes) outbox.push(scraped);
+      for (const { outbox, losses } of outboxes)
+        outbox.push(scraped.filter((sample) => losses?.passes(sample) ?? true));
     }
   }
 

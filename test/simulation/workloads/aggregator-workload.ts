@@ -1,6 +1,6 @@
 /**
- * Replicas of the aggregator that get the same samples, fail and take over from each other; judged
- * by R6.
+ * Replicas of the aggregator that fail and take over from each other. If they get the same samples, they
+ * are judged by R6; if some are lost on the way, by R7 and R8.
  */
 import {
   addInstances,
@@ -20,6 +20,7 @@ import { parseRules, planChanges, RuleChangeError } from "@quorate/rules";
 import { layoutAt } from "../../../packages/placement/src/layout.ts";
 import type { Sample } from "../../support/traffic/write-request.ts";
 import { checkAggregator } from "../checkers/aggregator-checker.ts";
+import { checkTotals } from "../checkers/aggregator-totals-checker.ts";
 import { seriesOf } from "../history/aggregator-history.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
 import { AggregatorReceiver } from "./aggregator-receiver.ts";
@@ -47,7 +48,8 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
   const receivers = ["r1", "r2"]
     .slice(0, random.between(1, 2))
     .map((name) => new AggregatorReceiver(name, world, random.split(name), delayMillis > 0));
-  const passesOriginals = random.split("originals").chance(0.3);
+  const isLossy = random.split("losses").chance(0.4);
+  const passesOriginals = !isLossy && random.split("originals").chance(0.3);
   const settlingMillis = random.pick([10_000, 300_000]);
   const replicas: AggregatorReplica[] = [];
   const options = {
@@ -58,7 +60,7 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
     },
   };
   await makeRules(operator);
-  const hasPlacement = random.chance(0.5);
+  const hasPlacement = random.chance(0.5) && !isLossy;
   const count = hasPlacement ? random.between(4, 5) : random.between(2, 3);
   for (let place = 1; place <= count; place += 1)
     replicas.push(new AggregatorReplica(`a${place}`, options, surroundings));
@@ -66,8 +68,9 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
   const clock = new SimClock(world.scheduler);
   const beganMillis = Math.floor(clock.wallMillis());
   const samples: Sample[] = [];
+  const lost = isLossy ? new Set<Sample>() : undefined;
   const senders = ["p1", "p2"].map((name) => {
-    return new AggregatorSender(name, { replicas, beganMillis, delayMillis }, surroundings);
+    return new AggregatorSender(name, { replicas, beganMillis, delayMillis, lost }, surroundings);
   });
   await Promise.all([
     ...senders.map((sender) => sender.run(samples)),
@@ -90,7 +93,8 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
       const isStarting = replicas.some(({ isReady }) => !isReady);
       return isStarting || replicas.some(isBehind) || (passesOriginals && samples.some(isAbsent));
     });
-  const end = nowMillis() + servedMillis(operator.client) + catchUpMillis;
+  // A replica waits for a sender that is behind, and one whose last samples were lost never catches up.
+  const end = nowMillis() + servedMillis(operator.client) + (isLossy ? 3 : 1) * catchUpMillis;
   while (isMissing() && nowMillis() < end) await pause(world.outsideTimers, 100);
   for (const replica of replicas) replica.kill();
   for (const sender of senders) sender.stop();
@@ -101,8 +105,11 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
     };
     const timing = { windowMillis, settlingMillis, beganMillis };
     const history = { samples, passesOriginals, timing, lastEndMillis, keys };
-    for (const receiver of receivers)
-      checkAggregator({ ...history, receiver }, truth, world.coverage);
+    const shardSet = shardSetPrefix(prefix, 0);
+    for (const receiver of receivers) {
+      if (lost) checkTotals({ ...history, receiver, lost, shardSet }, truth, world.coverage);
+      else checkAggregator({ ...history, receiver }, truth, world.coverage);
+    }
   };
 };
 
