@@ -249,7 +249,7 @@ export const serviceMutants: readonly Mutant[] = [
     row: "C52",
     fault: "takes samples though it may have missed a change of rules or shards",
     file: "packages/aggregator/src/replica/replica.ts",
-    find: "    return millis < storeSilenceMaxMillis || millis > patienceMillis;\n",
+    find: "    return millis < storeSilenceMaxMillis || areOld;\n",
     replace: "    return millis < Infinity;\n",
   },
   {
