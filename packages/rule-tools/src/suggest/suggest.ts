@@ -197,7 +197,7 @@ const unfitRoles: Readonly<Partial<Record<NonNullable<Family["role"]>, string>>>
   mixed: "its senders disagree on its type",
   events: "a timer or set of StatsD has no series to replace",
   "gauge-histogram": "it is a gauge histogram",
-  "native-histogram": "a native histogram may have custom buckets, which cannot be summed",
+  "native-histogram": "it is a native histogram, whose sum takes a rule of your own",
 };
 
 function adviseOn(family: Family, input: SuggestInput, options: SuggestOptions): Verdict {
