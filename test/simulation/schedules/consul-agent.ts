@@ -69,6 +69,7 @@ function responseTo(req: IncomingMessage, onEnd: (reply: Reply) => void): Server
   let [status, index] = [0, 0];
   const response = {
     req,
+    hasHeader: () => false,
     setHeader: () => response,
     writeHead: (code: number, headers: unknown) => {
       status = code;
