@@ -69,6 +69,8 @@ export function judgedRules(
       return {
         name: newName,
         ...options,
+        // Increases are compared exactly. What the default leaves out of a gap is judged by alerts.
+        ...(is === "Total" && { gaps: "keep-total" }),
         filter: [`__name__:${metric}`, ...(by ?? []).map((label) => `${label}:*`)].join(" "),
         targets: [{ pipeline: [{ rollup: step }], storagePolicies: [`${windowMillis}ms:2d`] }],
       };

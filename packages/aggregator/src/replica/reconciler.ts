@@ -201,7 +201,7 @@ export class Reconciler {
     if (restarted > 0) {
       comparison.lastRestartedMillis = client.runtime.clock.wallMillis();
       const reason =
-        "what the previous leader has sent is not known; rate() and increase() stay right";
+        "what the previous leader has sent is not known; receivers see a counter reset, and may lack one window";
       logger.warn("Totals restart from 0", { windowMillis, totals: restarted, reason });
     }
     return true;
