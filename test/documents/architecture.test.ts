@@ -49,7 +49,7 @@ test("a folder of the aggregator imports only from the folders before it", () =>
     .filter((name) => name.endsWith(".ts"))
     .flatMap((name) => {
       const file = join(source, name);
-      return [...readFileSync(file, "utf8").matchAll(/(?<=from "|import\(")\.[^"]+/g)]
+      return [...readFileSync(file, "utf8").matchAll(/(?<=from "|import[ (]")\.[^"]+/g)]
         .filter(([path]) => layerOf(join(dirname(file), path)) > layerOf(file))
         .map(([path]) => `${name} imports ${path}`);
     });

@@ -297,7 +297,7 @@ export class Ingester {
   /**
    * Whether the current sample is one of the aggregator's own results, sent back by a receiver that
    * forwards what it stores. If a rule keeps the metric name, an input series can have the same labels
-   * as the output; then the timestamp decides, since results lie at the end or middle of a closed
+   * as the output; then the timestamp decides, since results lie at the start, middle or end of a closed
    * window.
    */
   #isEcho(name: string): boolean {

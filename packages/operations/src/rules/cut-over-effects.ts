@@ -31,7 +31,7 @@ export function cutOverEffects(differences: readonly RuleDifference[]): readonly
       onlyIn("after", "before"),
       (names, interval) =>
         `At the cut-over, results of ${names} replace input series of the same name. ` +
-        `Sums and rates dip, or are absent, for up to ${interval} and the lateness.`,
+        `Sums dip, or are absent, for up to ${interval} and the lateness, and rates are too low for one range.`,
     ),
     ...effectOf(
       "restores-inputs",
