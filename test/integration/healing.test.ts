@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { cp, readdir, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { connect } from "@quorate/client";
 import { LmdbBackend } from "@quorate/mvcc";
 import { NodeTimers } from "@quorate/platform";
@@ -12,6 +12,17 @@ import { until } from "../support/deadline.ts";
 import type { MemberProcess } from "../support/member-process.ts";
 
 const waitMillis = 120_000;
+
+/** Runs subtests that share a cluster. After a failure it may be broken, so the rest are skipped. */
+function stepsOf(t: TestContext): (name: string, body: () => Promise<void>) => Promise<void> {
+  let skip: string | false = false;
+  return (name, body) =>
+    t.test(name, { skip }, async () => {
+      skip = `"${name}" failed`;
+      await body();
+      skip = false;
+    });
+}
 
 async function use<Result>(
   member: MemberProcess,
@@ -66,11 +77,12 @@ async function changeOwner({ dataDirectory }: MemberProcess): Promise<void> {
 }
 
 test("with --join, a member returns by itself", async (t) => {
+  const step = stepsOf(t);
   await using cluster = await ClusterProcesses.start(3, { isJoining: true });
   const [first, second, third] = [cluster.member(0), cluster.member(1), cluster.member(2)];
   await use(first, (client) => client.put("owner", "ann"));
 
-  await t.test("from a lost disk, but only with the right token", async () => {
+  await step("from a lost disk, but only with the right token", async () => {
     const id = await idOf(first);
     await first.kill();
     await rm(first.dataDirectory, { recursive: true });
@@ -82,7 +94,7 @@ test("with --join, a member returns by itself", async (t) => {
     await expectReplaced(first, id);
   });
 
-  await t.test("while a newcomer that never started has a place", async () => {
+  await step("while a newcomer that never started has a place", async () => {
     const id = await idOf(third);
     const peerUrls = ["http://127.0.0.1:1"];
     const { member } = await use(first, ({ cluster }) => cluster.memberAdd({ peerUrls }));
@@ -93,7 +105,7 @@ test("with --join, a member returns by itself", async (t) => {
     await expectReplaced(third, id);
   });
 
-  await t.test("from quarantine, and keeps its old data", async () => {
+  await step("from quarantine, and keeps its old data", async () => {
     const id = await idOf(second);
     await second.stop();
     await changeOwner(second);
@@ -102,7 +114,7 @@ test("with --join, a member returns by itself", async (t) => {
     assert.equal(await copiesOf(second), 1);
   });
 
-  await t.test("from a directory that cannot be opened", async () => {
+  await step("from a directory that cannot be opened", async () => {
     for (const damage of [
       () => rm(join(third.dataDirectory, "member/wal"), { recursive: true }),
       () => truncate(join(third.dataDirectory, "member/snap/db"), 5_000),
@@ -115,7 +127,18 @@ test("with --join, a member returns by itself", async (t) => {
     }
   });
 
-  await t.test("from an old copy of its directory", async () => {
+  await step("once the others have a majority again", async () => {
+    const id = await idOf(third);
+    await third.kill();
+    await rm(join(third.dataDirectory, "member/wal"), { recursive: true });
+    await second.kill();
+    third.launch();
+    await third.logged(/waiting for a majority of the other members/);
+    await second.start();
+    await expectReplaced(third, id);
+  });
+
+  await step("from an old copy of its directory", async () => {
     const id = await idOf(first);
     const copy = join(cluster.directory, "copy");
     await first.stop();
@@ -132,7 +155,7 @@ test("with --join, a member returns by itself", async (t) => {
     await expectReplaced(first, id);
   });
 
-  await t.test("but not under another name and address", async () => {
+  await step("but not under another name and address", async () => {
     await first.stop();
     first.launch({ flags: ["--name=copy", "--initial-advertise-peer-urls=http://127.0.0.2:2380"] });
     await first.logged(/holds the data of member .*m0/);
@@ -140,7 +163,7 @@ test("with --join, a member returns by itself", async (t) => {
     await first.start();
   });
 
-  await t.test("but not after an operator has removed it", async () => {
+  await step("but not after an operator has removed it", async () => {
     const remove = ["member", "remove", "m2", "--endpoints", first.endpoint];
     await until(waitMillis, "the removal", async () => {
       return (await quoratectl(remove)).code === 0 || !third.isRunning || undefined;
@@ -149,18 +172,19 @@ test("with --join, a member returns by itself", async (t) => {
     third.launch();
     await third.logged(/was removed from the cluster/);
     await third.ended();
-    assert.equal(await copiesOf(third), 2);
+    assert.equal(await copiesOf(third), 3);
   });
 });
 
 test("member replace needs no other settings", async (t) => {
+  const step = stepsOf(t);
   await using cluster = await ClusterProcesses.start(3);
   const [first, second, third] = [cluster.member(0), cluster.member(1), cluster.member(2)];
   await use(first, (client) => client.put("owner", "ann"));
   const replace = (...words: string[]): ReturnType<typeof quoratectl> =>
     quoratectl(["member", "replace", ...words, "--endpoints", cluster.endpoints.join()]);
 
-  await t.test("for a lost disk, while no other member can be replaced", async () => {
+  await step("for a lost disk, while no other member can be replaced", async () => {
     const id = await idOf(third);
     await third.kill();
     await rm(third.dataDirectory, { recursive: true });
@@ -170,7 +194,7 @@ test("member replace needs no other settings", async (t) => {
     await expectReplaced(third, id);
   });
 
-  await t.test("for a quarantined member, whose alarm ends", async () => {
+  await step("for a quarantined member, whose alarm ends", async () => {
     const id = await idOf(second);
     await second.stop();
     await changeOwner(second);

@@ -275,6 +275,21 @@ test("a member has joined once it has its cluster's state; after a restart, from
   assert.equal(restarted.hasJoined, true, "what it has is as good as before");
 });
 
+test("a new voter has joined only once it votes", async () => {
+  const cluster = await SimCluster.started(5);
+  const { leader } = cluster.roles();
+  await cluster.advance(6_000);
+  assert.equal(await change(cluster, leader, { ...learner, isLearner: false }), "changed");
+  const [id = 0n] = leader.state.members.awaitedVoters;
+  const member = (await cluster.join(id)).member ?? assert.fail("it does not run");
+  while (!member.hasJoined) {
+    assert.ok(cluster.scheduler.nowMillis < 120_000, "it never joins");
+    cluster.publishAll();
+    await cluster.advance(5);
+  }
+  assert.ok(member.status().configuration.voters.includes(member.memberId));
+});
+
 test("a new voter counts in a majority once it has answered at its address", async () => {
   const cluster = await SimCluster.started(6);
   const { leader, leaderNode } = cluster.roles();

@@ -219,8 +219,14 @@ async function checkNotSeen(
   const id = memberId.toString(16);
   for (const description of found.filter((each) => each.clusterId === clusterId)) {
     if (description.removedIds.includes(memberId)) {
-      const fresh = await requestFreshDescription(others.flat(), dependencies);
-      const isOurs = fresh !== undefined && fresh.clusterId === clusterId;
+      const fresh = await waitForFreshDescription(others.flat(), dependencies);
+      if (fresh === undefined) {
+        throw new JoinError(
+          `Cannot start as member ${id}: it was removed from the cluster, and no majority of the ` +
+            "members responds to tell whether it was replaced; start them first",
+        );
+      }
+      const isOurs = fresh.clusterId === clusterId;
       const successor = isOurs ? findSuccessor(fresh, memberId, advertisePeerUrls) : undefined;
       if (successor?.name === "")
         return { memberId: successor.id, clusterId, initialCluster: undefined };
@@ -234,6 +240,19 @@ async function checkNotSeen(
     if (own !== undefined && own.name !== "") throw startedBefore(own);
   }
   return bootstrap;
+}
+
+/** Repeats {@link requestFreshDescription}, so that an election does not fail the start. */
+async function waitForFreshDescription(
+  urls: readonly string[],
+  dependencies: JoinDependencies,
+): Promise<ClusterDescription | undefined> {
+  for (let attempt = 1; ; attempt += 1) {
+    const fresh = await requestFreshDescription(urls, dependencies);
+    if (fresh !== undefined || attempt === maxAttempts) return fresh;
+    dependencies.logger.info("joining waits for the cluster", { reason: "no majority responds" });
+    await sleep(dependencies.timers, retryMillis);
+  }
 }
 
 async function join(

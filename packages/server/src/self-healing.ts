@@ -47,6 +47,14 @@ interface Cause {
   readonly known: KnownCluster | undefined;
 }
 
+/** How long the other members are asked for a place. */
+interface Patience {
+  /** The time to wait for a successor while a majority responds. @default 0 */
+  readonly successorMillis?: number;
+  /** The time to wait for a majority that responds. */
+  readonly majorityMillis: number;
+}
+
 /** Events of a {@link SelfHealingServer}. */
 export interface SelfHealingEvents extends ServerEvents {
   /** A server has started: the first one, or one after a rebuild. */
@@ -56,6 +64,10 @@ export interface SelfHealingEvents extends ServerEvents {
 const checkMillis = 1_000;
 /** A rebuild that was not possible is tried again after this time. */
 const retryMillis = 60_000;
+/** A member that would otherwise end waits this long for an election or a restart of the others. */
+const majorityMillis = 60_000;
+/** Interval at which the log repeats that the member waits for a majority. */
+const reminderMillis = 10_000;
 
 /** One member after another on the same data directory, for the lifetime of a process. */
 export class SelfHealingServer {
@@ -83,7 +95,10 @@ export class SelfHealingServer {
       const isRemoved = error instanceof RemovedMemberError;
       if (!isRemoved && !isUnusableData(error)) throw error;
       const known = isRemoved ? error.known : undefined;
-      if (!(await this.#rebuild({ isRemoved, reason: messageOf(error), known }, 0))) throw error;
+      const cause = { isRemoved, reason: messageOf(error), known };
+      // Without `--join` an operator has to act, and needs the error at once.
+      const patience = { majorityMillis: this.#options.member.join ? majorityMillis : 0 };
+      if (!(await this.#rebuild(cause, patience))) throw error;
       await this.#startServer(checkMillis);
     }
   }
@@ -127,8 +142,10 @@ export class SelfHealingServer {
     const known = knownClusterOf(server.member);
     await server.close();
     // `quoratectl member replace` adds the successor right after the removal.
-    const waitMillis = 2_000 + 2 * this.#options.cluster.electionTimeoutMillis;
-    if (await this.#rebuild({ isRemoved: true, reason, known }, waitMillis)) {
+    const successorMillis = 2_000 + 2 * this.#options.cluster.electionTimeoutMillis;
+    if (
+      await this.#rebuild({ isRemoved: true, reason, known }, { successorMillis, majorityMillis })
+    ) {
       await this.#startServer(checkMillis);
     } else {
       this.#events.onRemoved();
@@ -140,7 +157,8 @@ export class SelfHealingServer {
     // First, so that the member sends nothing more while its clients are disconnected.
     await server.member.close();
     await server.close();
-    if (!(await this.#rebuild({ isRemoved: false, reason: error.message, known }, 0))) throw error;
+    const cause = { isRemoved: false, reason: error.message, known };
+    if (!(await this.#rebuild(cause, { majorityMillis }))) throw error;
     await this.#startServer(checkMillis);
   }
 
@@ -148,15 +166,16 @@ export class SelfHealingServer {
     const reason = "its data differ from those of the majority";
     const known = knownClusterOf(server.member);
     await server.close();
-    await this.#rebuild({ isRemoved: false, reason, known }, 0);
+    // No waiting: the others may lack a majority because this member has stopped voting.
+    await this.#rebuild({ isRemoved: false, reason, known }, { majorityMillis: 0 });
     // If the data are still in place, the member stays quarantined and keeps voting.
     await this.#startServer(retryMillis);
   }
 
   /** Moves the data aside if the cluster has a place for a new member. @returns Whether it did */
-  async #rebuild(cause: Cause, waitMillis: number): Promise<boolean> {
+  async #rebuild(cause: Cause, patience: Patience): Promise<boolean> {
     const { dataDirectory, walDirectory, join } = this.#options.member;
-    const place = await this.#findPlace(cause, waitMillis);
+    const place = await this.#findPlace(cause, patience);
     if (place === undefined || this.#isClosed) return false;
     try {
       await checkRoomAside(this.#files, dataDirectory);
@@ -183,7 +202,7 @@ export class SelfHealingServer {
   /** Asks the others. The member is not running, so a quorum that confirms is one without it. */
   async #findPlace(
     cause: Cause,
-    waitMillis: number,
+    { successorMillis = 0, majorityMillis }: Patience,
   ): Promise<{ readonly clusterId: bigint; readonly memberId: bigint } | undefined> {
     const { cluster, member } = this.#options;
     const all = [
@@ -195,23 +214,33 @@ export class SelfHealingServer {
     const logger = this.#logger;
     const certificates = member.peerTls && openCertificates(member.peerTls, logger);
     const peerSockets = new PeerSockets(certificates);
-    const endMillis = this.#clock.monotonicMillis() + waitMillis;
+    const dependencies = { timers: this.#timers, logger, peerSockets };
+    const endMillis = this.#clock.monotonicMillis() + Math.max(successorMillis, majorityMillis);
+    let successorEndMillis: number | undefined;
+    let reminderAtMillis = 0;
     try {
-      for (;;) {
-        const found = await requestFreshDescription(urls, {
-          timers: this.#timers,
-          logger,
-          peerSockets,
-        });
-        const memberId = found && this.#placeIn(found, cause);
-        if (found && memberId) return { clusterId: found.clusterId, memberId };
-        if (this.#clock.monotonicMillis() < endMillis) await sleep(this.#timers, 250);
-        else {
-          if (!found && member.join)
+      while (urls.length > 0 && !this.#isClosed) {
+        const found = await requestFreshDescription(urls, dependencies);
+        const nowMillis = this.#clock.monotonicMillis();
+        if (found !== undefined) {
+          const memberId = this.#placeIn(found, cause);
+          if (memberId !== undefined) return { clusterId: found.clusterId, memberId };
+          successorEndMillis ??= nowMillis + successorMillis;
+          if (nowMillis >= successorEndMillis) break;
+        } else if (nowMillis >= endMillis) {
+          if (member.join)
             logger.warn("the data stay in place: no majority of the other members responds");
-          return undefined;
+          break;
+        } else if (nowMillis >= reminderAtMillis) {
+          reminderAtMillis = nowMillis + reminderMillis;
+          logger.warn("waiting for a majority of the other members before the data are replaced", {
+            reason: cause.reason,
+            "seconds-left": Math.ceil((endMillis - nowMillis) / 1_000),
+          });
         }
+        await sleep(this.#timers, 250);
       }
+      return undefined;
     } finally {
       peerSockets.close();
     }

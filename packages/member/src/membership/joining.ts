@@ -11,6 +11,9 @@ import type { ReadListener } from "../reads/read-queue.ts";
  * state has that name, D asks a quorum how far the log is committed, and has joined once it has
  * applied all of that. The name stays in the state, so a member that restarts with its data has
  * joined from the start.
+ *
+ * If D was added as a voter, it also waits until the leader has promoted it. An operator who sees
+ * that D is ready may stop the next member, and the majority then needs D's vote.
  */
 export class Joining implements MemberPart {
   /** Resolves when the member has joined. */
@@ -31,7 +34,7 @@ export class Joining implements MemberPart {
     this.#memberId = memberId;
     this.#state = state;
     this.#readIndex = readIndex;
-    this.#isDone = this.#isPublished();
+    this.#isDone = this.#isAdmitted();
     this.done = new Promise((resolve) => {
       if (this.#isDone) resolve();
       else this.#resolve = resolve;
@@ -45,7 +48,7 @@ export class Joining implements MemberPart {
 
   /** Checks again; called when time has passed or entries were applied. */
   tick(): void {
-    if (this.#isDone || this.#isConfirming || !this.#isPublished()) return;
+    if (this.#isDone || this.#isConfirming || !this.#isAdmitted()) return;
     this.#isConfirming = true;
     this.#readIndex((failure) => {
       this.#isConfirming = false;
@@ -55,8 +58,9 @@ export class Joining implements MemberPart {
     });
   }
 
-  #isPublished(): boolean {
-    const own = this.#state.members.get(this.#memberId);
-    return own !== undefined && own.name !== "";
+  #isAdmitted(): boolean {
+    const { members } = this.#state;
+    const own = members.get(this.#memberId);
+    return own !== undefined && own.name !== "" && !members.awaitedVoters.has(this.#memberId);
   }
 }
