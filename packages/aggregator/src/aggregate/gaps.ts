@@ -70,6 +70,7 @@ export function addGap(window: Window, row: number, gap: Gap, weight: 1 | -1): v
       histogram: histograms.length === 0 ? undefined : sumOfActive(histograms),
       fromMillis: Math.min(known.fromMillis, gap.fromMillis),
       toMillis: Math.max(known.toMillis, gap.toMillis),
+      intervalMillis: gap.intervalMillis || known.intervalMillis,
       isLate: known.isLate || gap.isLate,
     });
   }
@@ -96,6 +97,8 @@ export interface GapContext {
   readonly isByRow: boolean;
   /** Whether several recent windows of the output had late samples, so that those are no backlog. */
   readonly isOftenLate: boolean;
+  /** Late samples from before this time were counted by the replica whose total was adopted. */
+  readonly adoptedMillis: number;
   /** The timestamp of the newest sample of the series in a row. */
   lastMillisOf(row: number): number;
 }
@@ -105,7 +108,8 @@ export function settleGaps({ gaps, accumulator }: Window, context: GapContext): 
   const counted = { high: 0, low: 0 };
   let [all, isWhole] = [0, true];
   for (const [row, gap] of gaps ?? []) {
-    const share = shareOf(gap, row, context);
+    if (gap.isLate && gap.toMillis < context.adoptedMillis) continue;
+    const share = gap.intervalMillis === 0 ? 1 : shareOf(gap, row, context);
     all += gap.increase;
     isWhole &&= Number.isInteger(gap.increase);
     addTo(counted, share * gap.increase);

@@ -73,13 +73,15 @@ export interface OutputTotals {
   readonly totalStartMillis?: number | undefined;
   /** The start of the window in which `histogramTotal` last restarted to change its buckets, if it has. */
   readonly restartMillis?: number | undefined;
+  /** A bit for each of the last windows that had late samples. */
+  readonly lateWindows?: number | undefined;
 }
 
 /** An {@link Output} as plain data. */
 export interface SavedOutput extends OutputTotals {
   readonly windows: readonly SavedWindow[];
   readonly liveSeries?: number | undefined;
-  readonly lateWindows?: number | undefined;
+  readonly adoptedMillis?: number | undefined;
   readonly isLive: boolean;
   readonly isRenamed: boolean;
   readonly feeder?: unknown;
@@ -167,6 +169,8 @@ export class Output {
   #silentMillis = Infinity;
   /** A bit for each of the last windows that had late samples. */
   #lateWindows = 0;
+  /** Increases from before this time are part of the total that was adopted from another replica. */
+  #adoptedMillis = 0;
   /** A hash of the labels; 0 until it is needed. */
   #hash = 0;
   /**
@@ -298,6 +302,7 @@ export class Output {
       resultMillis: this.#resultMillis,
       totalStartMillis: this.totalStartMillis,
       restartMillis: this.#restartMillis,
+      lateWindows: this.#lateWindows,
     };
   }
 
@@ -327,6 +332,8 @@ export class Output {
     this.#windows = this.#windows.filter(({ period }) => period.endMillis > closedMillis);
     this.#current = noWindow;
     this.#noteSilence(closedMillis);
+    // A sender that is often late there is late here too, and neither replica has counted its samples yet.
+    if (!isOftenLate(totals.lateWindows ?? 0)) this.#adoptedMillis = closedMillis;
   }
 
   takeSaved(): SavedOutput {
@@ -344,6 +351,7 @@ export class Output {
       return Object.assign(created, { liveSeries, silentSeries, missed, newestMillis, gaps });
     });
     this.#lateWindows = saved.lateWindows ?? 0;
+    this.#adoptedMillis = saved.adoptedMillis ?? 0;
     this.#liveSeries = saved.liveSeries ?? Number(saved.isLive);
     this.isRenamed = saved.isRenamed;
     this.feeder = feederOf(this.plan, saved.feeder);
@@ -362,7 +370,7 @@ export class Output {
         gaps: window.gaps && new Map(window.gaps),
       })),
       liveSeries: this.#liveSeries,
-      lateWindows: this.#lateWindows,
+      adoptedMillis: this.#adoptedMillis,
       isLive: this.#isLive,
       isRenamed: this.isRenamed,
       feeder: this.feeder?.save(),
@@ -471,6 +479,7 @@ export class Output {
       sinceResultMillis: atMillis - (resumes ? this.#resultMillis : window.period.startMillis),
       isByRow: this.plan.kind === "growth-statistics",
       isOftenLate: isOftenLate(this.#lateWindows),
+      adoptedMillis: this.#adoptedMillis,
       lastMillisOf: results.lastMillisOf,
     });
     if (leftOut > 0) results.leaveOut(this, leftOut);

@@ -58,7 +58,7 @@ export function* differingTotals(
     const own = known.has(output) ? undefined : output.totals();
     if (own === undefined || valuesOf(own).length === 0) return;
     const restarted = { memories: [], histogramTotal: undefined, resultMillis: -Infinity };
-    changes.push({ level, totals: { ...own, ...restarted, totalStartMillis: 0 } });
+    changes.push({ level, totals: { ...own, ...restarted, totalStartMillis: 0, lateWindows: 0 } });
   });
   return changes;
 }

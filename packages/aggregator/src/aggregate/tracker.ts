@@ -239,17 +239,20 @@ export class Tracker {
           : histogramIncreaseOf(before, histogram, this.#table.histograms.get(row), atMillis));
       const increase =
         increases?.count ?? (isDelta ? value : this.#increaseFor(output, binding, before, sample));
-      const isLate = countedMillis > atMillis && isRegular;
-      const isLong = isLate || (hasGap && isFirstGap(window, row, fromMillis, atMillis));
+      const isLate = countedMillis > ownMillis;
+      const isLong =
+        (isLate && isRegular) || (hasGap && isFirstGap(window, row, fromMillis, atMillis));
+      const isProrated = isLong && output.plan.keepsTotal !== true;
       const series = increases === undefined ? "" : this.#identityOf(row);
-      if (isLong && increase > 0 && output.plan.keepsTotal !== true) {
+      // Every late increase is kept aside, because the totals of another replica may already have it.
+      if (increase > 0 && (isProrated || (isLate && weight === 1 && output.hasTotals))) {
         const gap = {
           increase,
           histogram: increases,
           series,
           fromMillis,
           toMillis: atMillis,
-          intervalMillis,
+          intervalMillis: isProrated ? intervalMillis : 0,
           isLate,
         };
         addGap(window, row, gap, weight);

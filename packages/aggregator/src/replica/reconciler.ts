@@ -53,6 +53,8 @@ interface Track {
   sinceMillis: number;
   /** Fetched totals that wait until this instance has closed the same windows. */
   reference?: Reference | undefined;
+  /** The announcement that this instance lags behind, and the monotonic time at which it fetches its totals. */
+  lag?: { readonly announced: Announcement; fetchMillis: number };
   /** The attempt that is under way. */
   work?: Promise<Outcome> | undefined;
   /** The monotonic time before which a follower does not fetch again. */
@@ -65,6 +67,8 @@ type Outcome = "verified" | "behind" | "differs";
 const pauseMillis = 100;
 /** The pause after a failed fetch. */
 const retryMillis = 1_000;
+/** A follower that lags behind an announcement for this long fetches the totals, in case the leader dies. */
+const lagMillis = 1_000;
 /** A replica that sends nothing for this long is not waited for. */
 const silenceMillis = 5_000;
 /** A follower with this many times the leader's active input series asks it to resign, at most once a minute. */
@@ -225,7 +229,7 @@ export class Reconciler {
     if (isSame(track.verified, announced)) return "verified";
     const closedMillis = totals.closedMillis(windowMillis) ?? announced.endMillis;
     if (closedMillis < announced.endMillis) {
-      track.reference = undefined;
+      await this.#fetchAhead(windowMillis, track, announced, signal);
       return "behind";
     }
     const own = totals.digestAt(windowMillis, announced.endMillis);
@@ -258,6 +262,26 @@ export class Reconciler {
     return "verified";
   }
 
+  /** Fetches the totals of a window that is not closed here yet, once, because the leader may be gone by then. */
+  async #fetchAhead(
+    windowMillis: number,
+    track: Track,
+    announced: Announcement,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (continues(track.reference, announced)) return;
+    track.reference = undefined;
+    const nowMillis = this.#dependencies.client.runtime.clock.monotonicMillis();
+    if (track.lag === undefined || !isSame(track.lag.announced, announced))
+      track.lag = { announced, fetchMillis: nowMillis + lagMillis };
+    const { lag } = track;
+    if (lag.fetchMillis === Infinity || (nowMillis < lag.fetchMillis && !this.#isLeading)) return;
+    lag.fetchMillis = Infinity;
+    track.reference = await this.#read(windowMillis, track, announced, signal).catch(
+      () => undefined,
+    );
+  }
+
   /** Fetches the totals from the replica that has announced them; undefined if that fails. */
   async #fetch(
     windowMillis: number,
@@ -265,10 +289,31 @@ export class Reconciler {
     announced: Announcement,
     signal: AbortSignal,
   ): Promise<Reference | undefined> {
-    const { client, logger, peers, comparison } = this.#dependencies;
-    const { clock, timers } = client.runtime;
-    if (announced.url === this.#url) return undefined;
+    const { client, logger, comparison } = this.#dependencies;
+    const { clock } = client.runtime;
     if (!this.#isLeading && clock.monotonicMillis() < track.retryMillis) return undefined;
+    try {
+      return await this.#read(windowMillis, track, announced, signal);
+    } catch (error) {
+      const problem = `Cannot fetch the totals of ${redactUrl(announced.url)}: ${messageOf(error)}`;
+      if (comparison.problem === undefined && !signal.aborted)
+        logger.warn("This replica's totals differ from the leader's", { problem });
+      comparison.problem = problem;
+      track.retryMillis = clock.monotonicMillis() + retryMillis;
+      return undefined;
+    }
+  }
+
+  /** @returns Undefined if the announcement is this instance's own. @throws Error with the reason. */
+  async #read(
+    windowMillis: number,
+    track: Track,
+    announced: Announcement,
+    signal: AbortSignal,
+  ): Promise<Reference | undefined> {
+    const { client, peers } = this.#dependencies;
+    const { timers } = client.runtime;
+    if (announced.url === this.#url) return undefined;
     const silence = new AbortController();
     const abort = (): void => silence.abort(new Error("it does not respond"));
     let timer = timers.setTimer(silenceMillis, abort);
@@ -289,13 +334,7 @@ export class Reconciler {
       if (!continues(reference, announced)) throw new Error("it no longer has the announced ones");
       return reference;
     } catch (error) {
-      const reason = messageOf(silence.signal.aborted ? silence.signal.reason : error);
-      const problem = `Cannot fetch the totals of ${redactUrl(announced.url)}: ${reason}`;
-      if (comparison.problem === undefined && !signal.aborted)
-        logger.warn("This replica's totals differ from the leader's", { problem });
-      comparison.problem = problem;
-      track.retryMillis = clock.monotonicMillis() + retryMillis;
-      return undefined;
+      throw silence.signal.aborted ? silence.signal.reason : error;
     } finally {
       timer.cancel();
     }

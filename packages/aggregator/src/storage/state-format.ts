@@ -172,6 +172,7 @@ const outputTotals: Fields<OutputTotals> = {
   openResults: ["openResults", number],
   resultMillis: ["resultMillis", optional(number)],
   totalStartMillis: ["totalStartMillis", optional(number)],
+  lateWindows: ["lateWindows", optional(number)],
 };
 
 const digests = list(
@@ -202,7 +203,7 @@ const output = record<SavedOutput>({
   ...outputTotals,
   windows: ["windows", list(window)],
   liveSeries: ["liveSeries", optional(number)],
-  lateWindows: ["lateWindows", optional(number)],
+  adoptedMillis: ["adoptedMillis", optional(number)],
   isLive: ["isLive", boolean],
   isRenamed: ["isRenamed", boolean],
   feeder: ["feeder", optional(checkedLater)],

@@ -66,6 +66,28 @@ test("a backlog of a single scrape makes no spike either", () => {
   assert.deepEqual(it.close(80), totals({ 80: 132 }));
 });
 
+test("a replica that has adopted a total does not count its own backlog again", () => {
+  for (const arrivesFirst of [true, false]) {
+    const [leader, follower] = [begun("a"), begun("a")];
+    const backlog: Given[] = [
+      ['x_total{pod="job"}', 42, 0],
+      ['x_total{pod="job"}', 51, 16],
+    ];
+    leader.add(backlog);
+    for (const it of [leader, follower]) it.add(scrapes("a", 45, 75));
+    assert.deepEqual(
+      [leader.close(60), follower.close(60)],
+      [totals({ 60: 66 }), totals({ 60: 50 })],
+    );
+    const outputOf = (it: Harness) => [...it.aggregation.outputs.groups[0]!.levels[0]!][0]!;
+    if (arrivesFirst) follower.add(backlog);
+    outputOf(follower).adopt(outputOf(leader).totals());
+    follower.restart();
+    follower.add(backlog);
+    assert.deepEqual(follower.close(80), totals({ 80: 86 }));
+  }
+});
+
 test("a sender that is always late loses nothing", () => {
   const it = begun("a", "b");
   let last;

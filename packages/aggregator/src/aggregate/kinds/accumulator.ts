@@ -74,7 +74,7 @@ export interface Gap {
   /** The timestamps of the two samples between which the counter has increased. */
   readonly fromMillis: number;
   readonly toMillis: number;
-  /** The series' usual interval. */
+  /** The series' usual interval; 0 if the increase counts in full. */
   readonly intervalMillis: number;
   /** Whether the second sample arrived after its own window was closed. */
   readonly isLate: boolean;
