@@ -20,6 +20,7 @@ import type { SeriesKey } from "./labels.ts";
 import type { NativeHistogram } from "./native-histogram.ts";
 import type { SeriesKind } from "./sample-sink.ts";
 import { isStaleMarker } from "./stale-marker.ts";
+import type { Text } from "./text.ts";
 
 /**
  * Properties of a series that remote write 1.0 cannot express. They apply to all samples of one
@@ -85,14 +86,14 @@ export class BatchWriter {
   /**
    * Starts a series.
    *
-   * @param labels - Encoded, valid and sorted labels. {@link raw} can append further labels.
+   * @param labels - Encoded, valid and sorted labels. {@link raw} and {@link text} can append further labels.
    */
-  beginSeries(labels: SeriesKey | Uint8Array): void {
+  beginSeries(labels?: SeriesKey | Uint8Array): void {
     this.#reserve(3);
     this.#bytes[this.#at] = 0x0a;
     this.#at += 3;
     this.#seriesBegin = this.#at;
-    this.raw(labels);
+    if (labels !== undefined) this.raw(labels);
   }
 
   /**
@@ -104,6 +105,12 @@ export class BatchWriter {
     if (typeof fields === "string") this.#bytes.write(fields, this.#at, "latin1");
     else this.#bytes.set(fields, this.#at);
     this.#at += fields.length;
+  }
+
+  /** Like {@link raw}, for a range of bytes. */
+  text(fields: Text): void {
+    this.#reserve(fields.length);
+    this.#at = fields.copyTo(this.#view, this.#at);
   }
 
   sample(timestampMillis: number, value: number): void {

@@ -40,15 +40,15 @@ export class MessageBuffer {
     }
     // Fast path: the label is so short that each of its three lengths fits in one byte.
     view.setInt32(at, 0x0a000a | ((size + 4) << 8) | (name.length << 24), true);
-    const valueAt = copy(name, view, at + 4);
+    const valueAt = name.copyTo(view, at + 4);
     view.setUint16(valueAt, 0x12 | (value.length << 8), true);
-    this.length = copy(value, view, valueAt + 2);
+    this.length = value.copyTo(view, valueAt + 2);
   }
 
   text(tag: number, text: Text): void {
     this.integer(tag, text.length);
     this.#reserve(text.length);
-    this.length = copy(text, this.#view, this.length);
+    this.length = text.copyTo(this.#view, this.length);
   }
 
   /** Appends a copy of this buffer's own bytes from `begin` to `end`. */
@@ -56,7 +56,7 @@ export class MessageBuffer {
     if (begin === end) return;
     this.#reserve(end - begin);
     if (end - begin >= longBytes) this.#bytes.copyWithin(this.length, begin, end);
-    else copy(new Text(this.#view, begin, end - begin), this.#view, this.length);
+    else this.part(begin, end).copyTo(this.#view, this.length);
     this.length += end - begin;
   }
 
@@ -114,6 +114,11 @@ export class MessageBuffer {
     return new Uint8Array(this.#buffer, begin, end - begin);
   }
 
+  /** Like {@link bytes}, but cheaper to make. */
+  part(begin: number, end: number): Text {
+    return new Text(this.#view, begin, end - begin);
+  }
+
   /** Appends a tag and reserves eight bytes for a fixed-size value. @returns The offset of those bytes. */
   #fixed(tag: number): number {
     this.#reserve(9);
@@ -130,20 +135,4 @@ export class MessageBuffer {
     this.#view = new DataView(this.#buffer);
     this.#bytes.set(before);
   }
-}
-
-/**
- * Copies a text to offset `to`, and returns the end offset. Several times faster than `set` for short
- * texts.
- */
-function copy({ view, begin, length }: Text, target: DataView, to: number): number {
-  if (length < 4) {
-    for (let at = 0; at < length; at++) target.setUint8(to + at, view.getUint8(begin + at));
-    return to + length;
-  }
-  const last = length - 4;
-  for (let at = 0; at < last; at += 4)
-    target.setInt32(to + at, view.getInt32(begin + at, true), true);
-  target.setInt32(to + last, view.getInt32(begin + last, true), true);
-  return to + length;
 }

@@ -16,8 +16,8 @@ export class Text {
     this.length = length;
   }
 
-  static of(text: string): Text {
-    const { buffer, byteOffset, length } = Buffer.from(text);
+  static of(text: string, encoding: "utf8" | "latin1" = "utf8"): Text {
+    const { buffer, byteOffset, length } = Buffer.from(text, encoding);
     return new Text(new DataView(buffer), byteOffset, length);
   }
 
@@ -59,6 +59,20 @@ export class Text {
       if (difference !== 0) return difference;
     }
     return this.length - other.length;
+  }
+
+  /** Copies the text to offset `to`, faster than `set` for short texts. @returns The end offset. */
+  copyTo(target: DataView, to: number): number {
+    const { view, begin, length } = this;
+    if (length < 4) {
+      for (let at = 0; at < length; at++) target.setUint8(to + at, view.getUint8(begin + at));
+      return to + length;
+    }
+    const last = length - 4;
+    for (let at = 0; at < last; at += 4)
+      target.setInt32(to + at, view.getInt32(begin + at, true), true);
+    target.setInt32(to + last, view.getInt32(begin + last, true), true);
+    return to + length;
   }
 
   /** Returns the text's bytes as a view of the underlying buffer, not as a copy. */

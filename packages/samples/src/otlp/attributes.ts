@@ -67,6 +67,7 @@ export class AttributeReader {
   read(list: Attribute[]): void {
     const reader = this.#reader;
     if (list.length >= this.#maxCount) reader.budget.check("labels in one series", Infinity);
+    if (this.#readUsual(list)) return;
     let key = reader.empty;
     let value = reader.empty;
     const outerEnd = reader.enter();
@@ -78,6 +79,35 @@ export class AttributeReader {
     list.push({ key: this.#key(key), value, rank: ranks.own });
   }
 
+  /**
+   * Fast path for an attribute of under 128 bytes whose value is a string. Returns false for others.
+   *
+   * ```text
+   * 0a | 0a 03 job | 12 03 | 0a 01 a
+   * ```
+   */
+  #readUsual(list: Attribute[]): boolean {
+    const reader = this.#reader;
+    const { wire, view } = reader;
+    const { offset } = wire;
+    if (offset + 7 > wire.end) return false;
+    const head = view.getInt32(offset, true);
+    const end = offset + 1 + (head & 0xff);
+    const keyLength = (head >>> 16) & 0xff;
+    const valueAt = offset + 7 + keyLength;
+    const length = end - valueAt;
+    if ((head & 0xff80) !== 0x0a00 || end > wire.end || length < 0) return false;
+    if (view.getInt32(valueAt - 4, true) !== (0x0a0012 | ((length + 2) << 8) | (length << 24)))
+      return false;
+    // The attribute and its value are a message each.
+    reader.spend();
+    reader.spend();
+    wire.offset = end;
+    const value = reader.checked(new Text(view, valueAt, length));
+    list.push({ key: this.#key(new Text(view, offset + 3, keyLength)), value, rank: ranks.own });
+    return true;
+  }
+
   #key(text: Text): Key {
     const { view, begin, length } = text;
     const ends = length < 4 ? 0 : view.getInt32(begin) * 3 + view.getInt32(begin + length - 4);
@@ -86,7 +116,7 @@ export class AttributeReader {
     // Linear probing: a cached key is in its own slot or in one of the next three.
     let at = slot;
     for (let known; (known = this.#keys[at]) !== undefined; at++) {
-      if (known.text.compare(text) === 0) return known;
+      if (known.text.length === length && known.text.isAt(view, begin)) return known;
       if (at === slot + 3) break;
     }
     return (this.#keys[at] = new Key(this.#reader.checked(text)));

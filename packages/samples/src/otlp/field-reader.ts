@@ -18,7 +18,7 @@ export class FieldReader {
   /** The underlying protobuf reader, which holds the current offset. */
   readonly wire: Reader;
   readonly empty: Text;
-  readonly #view: DataView;
+  readonly view: DataView;
   readonly #items: Allowance;
   readonly #maxTextBytes: number;
   /** The protobuf tag of the current field. */
@@ -28,8 +28,8 @@ export class FieldReader {
   constructor(bytes: Uint8Array, budget: InputBudget) {
     this.budget = budget;
     this.wire = new Reader(bytes);
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    this.empty = new Text(this.#view, 0, 0);
+    this.view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.empty = new Text(this.view, 0, 0);
     this.#items = new Allowance(budget, "protobuf messages and numbers");
     this.#maxTextBytes = budget.max("bytes in one string");
   }
@@ -73,7 +73,7 @@ export class FieldReader {
     const length = wire.length();
     if (length > this.#maxTextBytes) this.budget.check("bytes in one string", length);
     wire.offset += length;
-    return new Text(this.#view, wire.offset - length, length);
+    return new Text(this.view, wire.offset - length, length);
   }
 
   text(): Text {
@@ -97,17 +97,17 @@ export class FieldReader {
   }
 
   double(): number {
-    return this.#view.getFloat64(this.#fixed(), true);
+    return this.view.getFloat64(this.#fixed(), true);
   }
 
   fixed64(): number {
     const at = this.#fixed();
-    return this.#view.getUint32(at + 4, true) * 2 ** 32 + this.#view.getUint32(at, true);
+    return this.view.getUint32(at + 4, true) * 2 ** 32 + this.view.getUint32(at, true);
   }
 
   sfixed64(): number {
     const at = this.#fixed();
-    return this.#view.getInt32(at + 4, true) * 2 ** 32 + this.#view.getUint32(at, true);
+    return this.view.getInt32(at + 4, true) * 2 ** 32 + this.view.getUint32(at, true);
   }
 
   /**
@@ -116,13 +116,13 @@ export class FieldReader {
    */
   millis(): number {
     const at = this.#fixed();
-    const high = this.#view.getUint32(at + 4, true);
-    return high * 4_294 + Math.floor((high * 967_296 + this.#view.getUint32(at, true)) / 1e6);
+    const high = this.view.getUint32(at + 4, true);
+    return high * 4_294 + Math.floor((high * 967_296 + this.view.getUint32(at, true)) / 1e6);
   }
 
   /** The low 32 bits of the timestamp that `millis` has just read. */
   lowNanos(): number {
-    return this.#view.getUint32(this.wire.offset - 8, true);
+    return this.view.getUint32(this.wire.offset - 8, true);
   }
 
   /** Appends the values of a repeated numeric field to `list`: a single number, or a packed list. */

@@ -39,7 +39,8 @@ export function listOtlpResources({ format, bytes, otlp }: Input): readonly Otlp
     const { labels, digest } = resources.resource();
     reader.leave(outerEnd);
     parts.encode([...labels], undefined);
-    found.push({ labels: Buffer.concat([parts.head, parts.middle]).toString("latin1"), digest });
+    const sorted = Buffer.concat([parts.head.bytes(), parts.middle.bytes()]);
+    found.push({ labels: sorted.toString("latin1"), digest });
   }
   return found;
 }

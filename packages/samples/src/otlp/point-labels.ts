@@ -19,17 +19,17 @@ export class PointLabels {
    * The encoded labels that sort before `__name__`. The next call of `encode` overwrites these bytes,
    * and those of `middle`, `displaced` and `tail`.
    */
-  head: Uint8Array;
-  middle: Uint8Array;
+  head: Text;
+  middle: Text;
   /**
    * The encoded label for an attribute that the sender itself named `le` (on a histogram) or `quantile`
    * (on a summary). The generated label replaces it on bucket and quantile series; `_sum` and `_count`
    * keep it.
    */
-  displaced: Uint8Array;
-  tail: Uint8Array;
+  displaced: Text;
+  tail: Text;
   readonly #message = new MessageBuffer();
-  readonly #none = new Uint8Array();
+  readonly #none = Text.of("");
   readonly #nameKey = new Key(Text.of("__name__"));
 
   constructor() {
@@ -45,7 +45,9 @@ export class PointLabels {
     sortAttributes(attributes, compareLabels);
     message.length = 0;
     this.hasNameless = false;
-    let [nameAt, gapAt, gapEnd] = [-1, -1, -1];
+    let nameAt = -1;
+    let gapAt = -1;
+    let gapEnd = -1;
     for (let at = 0, end = 0; at < attributes.length; at = end) {
       const first = attributes[at];
       if (first === undefined) break;
@@ -74,8 +76,8 @@ export class PointLabels {
     this.tail = this.#part(gapEnd, message.length);
   }
 
-  #part(begin: number, end: number): Uint8Array {
-    return begin === end ? this.#none : this.#message.bytes(begin, end);
+  #part(begin: number, end: number): Text {
+    return begin === end ? this.#none : this.#message.part(begin, end);
   }
 }
 

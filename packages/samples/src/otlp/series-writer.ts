@@ -16,13 +16,13 @@ import type { MetricType } from "./schema.ts";
 /** Caches the encoded `__name__` labels of a metric's series: plain, `_sum`, `_count` and `_bucket`. */
 export class SeriesNames {
   readonly family: string;
-  readonly #labels: Partial<Record<Suffix, Uint8Array>> = {};
+  readonly #labels: Partial<Record<Suffix, Text>> = {};
 
   constructor(family: string) {
     this.family = family;
   }
 
-  label(suffix: Suffix): Uint8Array {
+  label(suffix: Suffix): Text {
     return (this.#labels[suffix] ??= encodeLabel("__name__", this.family + suffix));
   }
 }
@@ -49,7 +49,7 @@ export class SeriesWriter {
     histogram: new Key(Text.of("le")),
     summary: new Key(Text.of("quantile")),
   };
-  readonly #bounds = { le: new Map<number, Uint8Array>(), quantile: new Map<number, Uint8Array>() };
+  readonly #bounds = { le: new Map<number, Text>(), quantile: new Map<number, Text>() };
   readonly #notes: {
     kind: SeriesKind;
     startMillis: number;
@@ -182,8 +182,8 @@ export class SeriesWriter {
 
   #series(
     point: Point,
-    name: Uint8Array,
-    bound: Uint8Array | undefined,
+    name: Text,
+    bound: Text | undefined,
     value: number,
     exemplars: readonly Exemplar[],
   ): void {
@@ -192,14 +192,15 @@ export class SeriesWriter {
     this.#endSeries(point, exemplars);
   }
 
-  #beginSeries(name: Uint8Array, bound: Uint8Array | undefined): void {
+  #beginSeries(name: Text, bound: Text | undefined): void {
     const writer = this.#writer;
     const { head, middle, displaced, tail } = this.#labels;
-    writer.beginSeries(head.length === 0 ? name : head);
-    if (head.length > 0) writer.raw(name);
-    if (middle.length > 0) writer.raw(middle);
-    if (bound !== undefined || displaced.length > 0) writer.raw(bound ?? displaced);
-    if (tail.length > 0) writer.raw(tail);
+    writer.beginSeries();
+    if (head.length > 0) writer.text(head);
+    writer.text(name);
+    if (middle.length > 0) writer.text(middle);
+    if (bound !== undefined || displaced.length > 0) writer.text(bound ?? displaced);
+    if (tail.length > 0) writer.text(tail);
   }
 
   #endSeries({ timeMillis }: Point, exemplars: readonly Exemplar[]): void {
@@ -210,7 +211,7 @@ export class SeriesWriter {
     this.#writer.endSeries(this.#notes);
   }
 
-  #bound(name: "le" | "quantile", value: number): Uint8Array {
+  #bound(name: "le" | "quantile", value: number): Text {
     const known = this.#bounds[name];
     let label = known.get(value);
     if (label === undefined) known.set(value, (label = encodeLabel(name, printBound(value))));
@@ -234,6 +235,6 @@ function sizeOf(exemplar: Exemplar | undefined): number {
   return exemplar === undefined || Number.isNaN(exemplar.value) ? Infinity : exemplar.value;
 }
 
-function encodeLabel(name: string, value: string): Uint8Array {
-  return Buffer.from(encodeLabels([{ name, value }]), "latin1");
+function encodeLabel(name: string, value: string): Text {
+  return Text.of(encodeLabels([{ name, value }]), "latin1");
 }
