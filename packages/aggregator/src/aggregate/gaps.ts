@@ -28,6 +28,8 @@ export function isGap(millis: number, intervalMillis: number): boolean {
 
 /** Notes that a series' samples in a window end before one that was due. Weight -1 takes that back. */
 export function addMissed(window: Window, dueMillis: number, weight: 1 | -1): void {
+  // Only times after the newest sample matter, and that never moves back.
+  if (dueMillis <= window.newestMillis) return;
   const missed = (window.missed ??= new Map<number, number>());
   missed.set(dueMillis, (missed.get(dueMillis) ?? 0) + weight);
 }

@@ -358,8 +358,8 @@ export class Output {
   }
 
   #save(): SavedOutput {
-    return {
-      ...this.totals(),
+    // V8 takes microseconds for each field that follows a spread.
+    return Object.assign(this.totals(), {
       windows: this.#windows.map((window) => ({
         endMillis: window.period.endMillis,
         liveSeries: window.liveSeries,
@@ -374,7 +374,7 @@ export class Output {
       isLive: this.#isLive,
       isRenamed: this.isRenamed,
       feeder: this.feeder?.save(),
-    };
+    });
   }
 
   #open(atMillis: number): Window {

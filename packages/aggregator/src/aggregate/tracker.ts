@@ -229,7 +229,8 @@ export class Tracker {
       if (output.consumes !== "increase") continue;
       // An increase whose window is closed counts in the first open one.
       const ownMillis = isDelta ? this.#countedMillis(output, atMillis) : atMillis;
-      const countedMillis = Math.max(ownMillis, output.openMillis);
+      const isOpen = ownMillis >= output.group.closedMillis;
+      const countedMillis = isOpen ? ownMillis : Math.max(ownMillis, output.openMillis);
       const window = output.windowAt(countedMillis);
       if (countedMillis > window.newestMillis) window.newestMillis = countedMillis;
       const increases =

@@ -99,16 +99,20 @@ export function map<K, V>(
 
 /** The codec of an object. After a change to the fields of `T`, it compiles only once `fields` matches. */
 export function record<T extends object>(fields: NoInfer<Fields<T>>): Codec<T> {
-  const all = toEntries<T>(fields);
+  const all = toEntries<T>(fields).map(([key, [name, codec]]) => ({ key, name, codec }));
   return {
     write: (value) => {
       const stored: Record<string, unknown> = {};
-      for (const [key, [name, codec]] of all) stored[name] = codec.write(value[key]);
+      for (const { key, name, codec } of all) {
+        // A field that is absent reads as undefined.
+        const field = codec.write(value[key]);
+        if (field !== undefined) stored[name] = field;
+      }
       return stored;
     },
     read: (stored) => {
       const value: Partial<T> = {};
-      for (const [key, [name, codec]] of all) value[key] = codec.read(fieldOf(stored, name));
+      for (const { key, name, codec } of all) value[key] = codec.read(fieldOf(stored, name));
       return toComplete(value);
     },
   };
@@ -128,20 +132,27 @@ export function union<Tag extends string, T extends Readonly<Record<Tag, string>
 }
 
 /**
- * Wraps the codec of an object that is equal in many records. Equal values are written as one object,
- * which the serializer stores only once, and are read back as one object. The stored form must be JSON
- * data.
+ * The codec of an object that is equal in many records, and whose fields never change. Equal values are
+ * written as one object, which the serializer stores only once, and are read back as one object. The
+ * stored form must be JSON data.
  */
-export function shared<T extends object>({ write, read }: Codec<T>): Codec<T> {
+export function shared<T extends object>(fields: NoInfer<Fields<T>>): Codec<T> {
+  const { write, read } = record<T>(fields);
+  const keys = toEntries<T>(fields).map(([key]) => key);
+  let last: { readonly values: readonly unknown[]; readonly stored: unknown } | undefined;
   const written = new Map<string, unknown>();
   const known = new WeakMap<object, T>();
   return {
     write: (value) => {
+      // Most records follow one with the very same fields.
+      if (last !== undefined && keys.every((key, at) => value[key] === last?.values[at]))
+        return last.stored;
       const stored = write(value);
       const json = JSON.stringify(stored);
       if (written.size > 1_000) written.clear();
       if (!written.has(json)) written.set(json, stored);
-      return written.get(json);
+      last = { values: keys.map((key) => value[key]), stored: written.get(json) };
+      return last.stored;
     },
     read: (stored) => {
       if (typeof stored !== "object" || stored === null) return fail("a record");

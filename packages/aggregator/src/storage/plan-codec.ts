@@ -59,22 +59,20 @@ const feed = union<"type", Feed>("type", {
   buckets: record({ type: ["type", oneOf("buckets")], ...collecting }),
 });
 
-const shape = shared(
-  record<Omit<Plan, "key" | "stream">>({
-    tenant: ["tenant", text],
-    windowMillis: ["windowMillis", number],
-    delayMillis: ["delayMillis", number],
-    hold: ["hold", optional(numbers<Hold>(2))],
-    ...collecting,
-    typeLabel: ["typeLabel", oneOf("none", "agg", "quantile")],
-    steps: ["steps", stepsCodec],
-    feeds: ["feeds", optional<readonly Feed[]>(list(feed))],
-    isShardedByName: ["isShardedByName", optional(plain("true", (value) => value === true))],
-    keepsTotal: ["keepsTotal", optional(plain("true", (value) => value === true))],
-    storagePolicies: ["storagePolicies", list(text)],
-    isFinest: ["isFinest", boolean],
-  }),
-);
+const shape = shared<Omit<Plan, "key" | "stream">>({
+  tenant: ["tenant", text],
+  windowMillis: ["windowMillis", number],
+  delayMillis: ["delayMillis", number],
+  hold: ["hold", optional(numbers<Hold>(2))],
+  ...collecting,
+  typeLabel: ["typeLabel", oneOf("none", "agg", "quantile")],
+  steps: ["steps", stepsCodec],
+  feeds: ["feeds", optional<readonly Feed[]>(list(feed))],
+  isShardedByName: ["isShardedByName", optional(plain("true", (value) => value === true))],
+  keepsTotal: ["keepsTotal", optional(plain("true", (value) => value === true))],
+  storagePolicies: ["storagePolicies", list(text)],
+  isFinest: ["isFinest", boolean],
+});
 
 /** The codec of a plan. Plans that differ only in labels and stream store all other fields once. */
 export const planCodec: Codec<Plan> = {

@@ -209,7 +209,7 @@ const output = record<SavedOutput>({
   feeder: ["feeder", optional(checkedLater)],
 });
 
-const definition = record<BindingDefinition>({
+const definition = shared<BindingDefinition>({
   name: ["name", text],
   hasNameLabel: ["hasNameLabel", boolean],
   tenant: ["tenant", text],
@@ -224,7 +224,7 @@ const definition = record<BindingDefinition>({
 
 const binding = record<SavedBinding>({
   id: ["id", number],
-  definition: ["definition", shared(definition)],
+  definition: ["definition", definition],
   outputs: ["outputs", list(number)],
 });
 
