@@ -46,6 +46,7 @@ import {
   askToResign,
   encodeTransfer,
   fetchState,
+  parseTotalsQuery,
   statePath,
   totalsPath,
   transferSilenceMillis,
@@ -307,10 +308,12 @@ export class AggregatorProcess {
         methods: ["GET"],
         path: totalsPath,
         access: writer,
-        handle: ({ response, query }) =>
-          this.#serveState(response, ({ totals }) =>
-            totals.serve(Number(query.get("window")), Number(query.get("after"))),
-          ),
+        handle: ({ response, query }) => {
+          const { windowMillis, afterMillis } = parseTotalsQuery(query);
+          return this.#serveState(response, ({ totals }) =>
+            totals.serve(windowMillis, afterMillis),
+          );
+        },
       }),
     ];
     return {

@@ -1,4 +1,4 @@
-// For other packages only. These stay because they were released; new ones go into internal.ts.
+// For other packages only. These names stay because they were released.
 export {
   decodeLabels,
   encodeLabels,

@@ -16,8 +16,8 @@ const other = JSON.stringify({
 const series = ['hits_total{job="web",pod="a"}', 'hits_total{job="web",pod="b"}'];
 
 /** Serves the API on a member of its own, as an aggregator with `--originals send` would. */
-async function startApi() {
-  const cluster = await ClusterProcesses.start(1, { flags: ["--bcrypt-cost=4"] });
+async function startApi(flags: readonly string[] = []) {
+  const cluster = await ClusterProcesses.start(1, { flags: ["--bcrypt-cost=4", ...flags] });
   const client = connect({ endpoints: cluster.endpoints });
   const settings = { passesOriginals: true, latenessMillis: 20_000 };
   const table = aggregationRuleRoutes(new RuleStore(client), { settings });
@@ -31,11 +31,13 @@ async function startApi() {
     (_key, value) =>
       value?.properties === undefined ? value : { ...value, additionalProperties: false },
   );
-  const send = async (line: string, body?: string | object, user?: string) => {
+  const send = async (line: string, body?: string | object, user?: string | { token: string }) => {
+    const authorization =
+      typeof user === "object" ? `Bearer ${user.token}` : `Basic ${btoa(`${user}:pass`)}`;
     const [method = "", path = ""] = line.split(" ");
     const response = await fetch(base + path, {
       method,
-      headers: user === undefined ? {} : { authorization: `Basic ${btoa(`${user}:pass`)}` },
+      headers: user === undefined ? {} : { authorization },
       ...(body !== undefined && { body: typeof body === "string" ? body : JSON.stringify(body) }),
     });
     const value = JSON.parse(await response.text());
@@ -119,6 +121,7 @@ test("a wrong request says what is wrong, and writes nothing", async () => {
     ["ifVersion=", byJob, 400, /ifVersion: expected a version/],
     ["preview=true&preview=false", byJob, 400, /twice/],
     ["at=2020-01-01", byJob, 400, /cannot take effect at 2020/],
+    ["at=2020-01-01&preview=true", byJob, 400, /cannot take effect at 2020/],
     ["", byJob + "#".repeat(70_000), 400, /must be JSON/],
     ["", " ".repeat(2 ** 21 + 1), 413, /larger than/],
   ] as const) {
@@ -156,26 +159,34 @@ test("a dry run uses only the series and dashboards in its body, and one runs at
   assert.equal((await dryRun({ ...body, rules: "rules: [{}]" })).code, "invalid-rules");
 });
 
-test("a request has the caller's rights, and the history names the caller", async () => {
-  await using api = await startApi();
-  const { auth } = api.client;
-  const key = Buffer.from("_kv/");
-  for (const [name, permType] of [
-    ["root", 2],
-    ["writer", 2],
-    ["reader", 0],
-  ] as const) {
-    await auth.userAdd({ name, password: "pass" });
-    await auth.roleAdd({ name });
-    await auth.userGrantRole({ user: name, role: name });
-    await auth.roleGrantPermission({ name, perm: { permType, key, rangeEnd: prefixEnd(key) } });
-  }
-  await auth.authEnable({});
-  const statuses = [];
-  for (const user of [undefined, "reader", "writer"])
-    statuses.push((await api.send("POST /namespaces/web/apply", byJob, user)).status);
-  assert.deepEqual(statuses, [401, 403, 200]);
-  assert.equal((await api.send("POST /namespaces/web/rollback", undefined, "reader")).status, 403);
-  const { history } = await api.send("GET /namespaces/web/history", undefined, "reader");
-  assert.equal(history[0].author, "writer");
-});
+for (const kind of ["simple", "jwt"])
+  test(`a request has the caller's rights, and the history names the caller, with ${kind} tokens`, async () => {
+    await using api = await startApi(
+      kind === "jwt" ? [`--auth-token=jwt,sign-method=HS256,priv-key=${import.meta.filename}`] : [],
+    );
+    const { auth } = api.client;
+    const key = Buffer.from("_kv/");
+    for (const [name, permType] of [
+      ["root", 2],
+      ["writer", 2],
+      ["reader", 0],
+    ] as const) {
+      await auth.userAdd({ name, password: "pass" });
+      await auth.roleAdd({ name });
+      await auth.userGrantRole({ user: name, role: name });
+      await auth.roleGrantPermission({ name, perm: { permType, key, rangeEnd: prefixEnd(key) } });
+    }
+    await auth.authEnable({});
+    const statuses = [];
+    for (const user of [undefined, "reader", "writer"])
+      statuses.push((await api.send("POST /namespaces/web/apply", byJob, user)).status);
+    assert.deepEqual(statuses, [401, 403, 200]);
+    assert.equal(
+      (await api.send("POST /namespaces/web/rollback", undefined, "reader")).status,
+      403,
+    );
+    const token = await auth.authenticate({ name: "root", password: "pass" });
+    await api.send("POST /namespaces/web/rollback", undefined, token);
+    const { history } = await api.send("GET /namespaces/web/history", undefined, "reader");
+    assert.deepEqual([history[0].author, history[1].author], ["root", "writer"]);
+  });

@@ -37,6 +37,7 @@ import { defaultCutover } from "./default-cutover.ts";
 import { encodeWithin } from "./encode-within.ts";
 import { NamespaceNotFoundError, RuleConflictError } from "./errors.ts";
 import { findRuleSet, listChanges, type Moment, type RuleSetChange } from "./history.ts";
+import { inSlice } from "./in-slice.ts";
 import { toNanos } from "./instants.ts";
 import { m3Keys, notesPrefix, type RuleKeys } from "./keys.ts";
 import { longestWindow } from "./longest-window.ts";
@@ -164,7 +165,7 @@ export class RuleStore {
    * @throws {@link NamespaceNotFoundError}; {@link UnreadableRulesError}; {@link OptionsDeniedError}
    */
   async get(namespace: string, options: CallOptions = {}): Promise<StoredRuleSet> {
-    const { stored } = toKnown(await readPresent(this.#settings, namespace, options));
+    const { stored } = await this.#read(namespace, options);
     if (stored === undefined) throw new NamespaceNotFoundError(namespace);
     return stored;
   }
@@ -297,6 +298,11 @@ export class RuleStore {
     return Math.max(0, ...(await Promise.all(longest)).map((nanos) => Number(nanos / 1_000_000n)));
   }
 
+  async #read(namespace: string, options: CallOptions): Promise<Known> {
+    const present = await readPresent(this.#settings, namespace, options);
+    return await inSlice(this.client, () => toKnown(present));
+  }
+
   async #history(stored: StoredRuleSet, options: CallOptions): Promise<readonly RuleSetChange[]> {
     const prefix = notesPrefix(this.keys, stored.ruleSet.namespace);
     const { kvs } = await this.client.getAll({ prefix }, callOptionsOf(options));
@@ -309,7 +315,7 @@ export class RuleStore {
     options: ChangeOptions,
     edit: (known: Known, stamp: RuleChangeOptions) => Wanted,
   ): Promise<StoredRuleSet> {
-    const first = toKnown(await readPresent(this.#settings, namespace, options));
+    const first = await this.#read(namespace, options);
     let known = first;
     for (let attempt = 1; ; attempt += 1) {
       const { present, stored } = known;
@@ -322,17 +328,21 @@ export class RuleStore {
       }
       let wanted: Wanted;
       try {
-        wanted = edit(known, this.#stamp(options));
+        wanted = await inSlice(this.client, () => edit(known, this.#stamp(options)));
       } catch (error) {
         if (attempt > 1 && error instanceof RuleChangeError) refuse(error.message);
         throw error;
       }
-      const touched = changedRules(stored?.ruleSet, wanted.ruleSet);
+      const touched = await inSlice(this.client, () =>
+        changedRules(stored?.ruleSet, wanted.ruleSet),
+      );
       for (const [uuid, name] of changedRules(first.stored?.ruleSet, stored?.ruleSet)) {
         if (touched.has(uuid)) refuse(`somebody else has changed "${name}"`);
       }
       if (stored?.ruleSet === wanted.ruleSet && options.document === undefined) return stored;
-      checkRules(stored?.ruleSet, wanted.ruleSet, this.validation);
+      await inSlice(this.client, () =>
+        checkRules(stored?.ruleSet, wanted.ruleSet, this.validation),
+      );
       const result = await this.#write(namespace, known, wanted, options);
       if (result.isWritten) return result.stored;
       if (attempt >= this.#maxAttempts) refuse(`others came first ${attempt} times`);

@@ -11,6 +11,7 @@ import { buffer } from "node:stream/consumers";
 import http from "node:http";
 import https from "node:https";
 import type { ConnectionOptions } from "node:tls";
+import { HttpError } from "@quorate/http";
 import type { TransferredState } from "./saved-state.ts";
 import { decodeState, encodeState } from "./state-format.ts";
 
@@ -18,6 +19,20 @@ import { decodeState, encodeState } from "./state-format.ts";
 export const statePath = "/api/v1/state";
 /** The path at which an instance serves its totals, for `?window=MILLIS&after=MILLIS`. */
 export const totalsPath = "/api/v1/state/totals";
+
+/** Reads the query of {@link totalsPath}. @throws {@link HttpError} 400 if it is malformed. */
+export function parseTotalsQuery(query: URLSearchParams): {
+  readonly windowMillis: number;
+  readonly afterMillis: number;
+} {
+  const millisOf = (name: string, min: number): number => {
+    const text = query.get(name) ?? "";
+    if (/^\d{1,15}$/.test(text) && Number(text) >= min) return Number(text);
+    const expected = `a whole number of milliseconds, at least ${min}`;
+    throw new HttpError(400, `"${name}" is "${text.slice(0, 40)}", expected ${expected}`);
+  };
+  return { windowMillis: millisOf("window", 1), afterMillis: millisOf("after", 0) };
+}
 
 /** A transfer fails if no bytes move for this long. */
 export const transferSilenceMillis = 30_000;

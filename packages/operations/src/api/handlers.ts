@@ -2,19 +2,17 @@
 import { type Call, HttpError } from "@quorate/http";
 import { parseFields } from "@quorate/platform";
 import type { RuleStore } from "@quorate/rule-store";
-import { maxYamlBytes, readDocument } from "@quorate/rule-store/internal";
+import { inSlice, maxYamlBytes, readDocument } from "@quorate/rule-store/internal";
 import { definitionsOf, formatRules } from "@quorate/rules";
 import { z } from "zod";
 import {
   applyFile,
   changedRules,
   type ChangeRequest,
-  checkNamespaceRules,
   cutOverEffects,
   diffVersions,
   findNamespace,
   listNamespaces,
-  parseNamespaceRules,
   planRollback,
   readStoredRules,
   rollBack,
@@ -23,6 +21,13 @@ import {
   validationOf,
   versionOf,
 } from "../rules/index.ts";
+import { checkCutover } from "../rules/cutover.ts";
+import {
+  type CheckedRuleFile,
+  readNamespaceRules,
+  validateFiles,
+  validFileOf,
+} from "../rules/rule-file.ts";
 import { instantForms, parseInstant } from "../text/index.ts";
 import { dryRunLimits, type DryRunner } from "./dry-runner.ts";
 import type { EndpointId } from "./endpoints.ts";
@@ -118,8 +123,8 @@ export const handlers: Readonly<Record<EndpointId, Handler>> = {
       result: schemas.validation,
       errors: [413],
     },
-    async ({ request, namespace }) => {
-      const checked = checkNamespaceRules(namespace, await readDocument(request, maxJsonBytes));
+    async (call) => {
+      const checked = await checkBody(call);
       const isValid = checked.problems.every(({ severity }) => severity !== "error");
       return { isValid, ...validationOf(checked) };
     },
@@ -151,10 +156,7 @@ export const handlers: Readonly<Record<EndpointId, Handler>> = {
     },
     async (call, query) => {
       const { ifVersion, prune = false, preview: isPreview = false } = query;
-      const file = parseNamespaceRules(
-        call.namespace,
-        await readDocument(call.request, maxJsonBytes),
-      );
+      const file = validFileOf(call.namespace, await checkBody(call));
       return await applyFile(call.store, file, {
         ...changeOf(call, query),
         ifVersion,
@@ -200,10 +202,10 @@ export const handlers: Readonly<Record<EndpointId, Handler>> = {
       errors: [404, 409, 413],
     },
     async (call, query) => {
+      const change = changeOf(call, query);
       const plan = await planRollback(call.store, call.namespace, query);
       const before = versionOf(plan.present);
-      const after =
-        query.preview === true ? before : await rollBack(call.store, plan, changeOf(call, query));
+      const after = query.preview === true ? before : await rollBack(call.store, plan, change);
       return {
         ...after,
         isWritten: after.version !== before.version,
@@ -239,16 +241,20 @@ function handler<Query, Result>(
   };
 }
 
+/** Reads and validates the rule file in a request. */
+async function checkBody({ request, namespace, store }: ApiCall): Promise<CheckedRuleFile> {
+  const body = await readDocument(request, maxJsonBytes);
+  const read = await inSlice(store.client, () => readNamespaceRules(namespace, body));
+  return await inSlice(store.client, () => validateFiles(read));
+}
+
 function changeOf(
   { store, author }: ApiCall,
   { reason, at, scheduled }: z.infer<typeof changeQuery>,
 ): ChangeRequest {
   const nowMillis = store.client.runtime.clock.wallMillis();
-  return {
-    author,
-    reason,
-    nowMillis,
-    atMillis: at === undefined ? undefined : parseInstant(at),
-    scheduled,
-  };
+  const atMillis = at === undefined ? undefined : parseInstant(at);
+  // Checked here too, so that a preview or a file without changes does not pass with a wrong time.
+  checkCutover(store, { nowMillis, atMillis });
+  return { author, reason, nowMillis, atMillis, scheduled };
 }

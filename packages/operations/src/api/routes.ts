@@ -8,7 +8,7 @@ import { bodyOf, toHttpError } from "./errors.ts";
 
 /** Options of {@link aggregationRuleRoutes}. */
 export interface AggregationRuleApiOptions {
-  /** The headers in which a proxy names the author of a change. @default the user of basic authentication */
+  /** The headers in which a proxy names the author of a change. @default the user of the credentials */
   readonly auth?: Pick<SimpleAuth, "userIdHeader" | "originatorIdHeader">;
   /** The aggregator's settings, for dry runs. @default pass-through and the default lateness are assumed */
   readonly settings?: PlanOptions;

@@ -1,5 +1,6 @@
 /** Makes the stored rules equal to those of a file, in two steps so that a caller can show the plan first. */
 import type { RuleStore, StoredRuleSet } from "@quorate/rule-store";
+import { inSlice } from "@quorate/rule-store/internal";
 import { allRules, mergeRules, planChanges } from "@quorate/rules";
 import { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
 import { changeOptionsOf, type ChangeRequest, toMillis } from "./cutover.ts";
@@ -77,7 +78,9 @@ export async function planApply(
   const nowNanos = BigInt(Math.floor(nowMillis)) * 1_000_000n;
   for (const { ruleSet, changes, file } of plans)
     if (changes.length > 0)
-      store.checkSize(changedRuleSet(ruleSet, changes, nowNanos, author), file.text);
+      await inSlice(store.client, () =>
+        store.checkSize(changedRuleSet(ruleSet, changes, nowNanos, author), file.text),
+      );
   return { plans, sideEffects: await findSideEffects(store, plans) };
 }
 
@@ -117,7 +120,7 @@ async function write(
     stored ?? (await store.createNamespace(namespace, { ...options, reason: "namespace created" }));
   if (changes.length === 0) return created;
   // The stored text must describe all rules, so those that the file lacks are merged into it.
-  const after = definitionsAfter(plan);
+  const after = await inSlice(store.client, () => definitionsAfter(plan));
   const isWhole = allRules(after).length === allRules(file.rules).length;
   const document = isWhole || text === undefined ? text : mergeRules(text, { ...after, namespace });
   return await store.change(

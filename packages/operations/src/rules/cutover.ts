@@ -30,18 +30,11 @@ const soonMillis = 3_600_000;
  * @throws {@link OperationError} if the cut-over is earlier than the propagation delay allows.
  */
 export function changeOptionsOf(
-  { propagationDelayMillis }: RuleStore,
+  store: RuleStore,
   { author, reason = "", nowMillis, atMillis, scheduled, signal }: ChangeRequest,
   present?: RuleSet,
 ): ChangeOptions {
-  const earliestMillis = nowMillis + propagationDelayMillis;
-  if (atMillis !== undefined && atMillis < earliestMillis) {
-    throw new OperationError(
-      "invalid-argument",
-      `The change cannot take effect at ${formatInstant(atMillis)}: readers need until ` +
-        `${formatInstant(earliestMillis)} to learn of it; choose a later time`,
-    ).withRemedy("propagationDelay");
-  }
+  checkCutover(store, { nowMillis, atMillis });
   // A correction of a change that was just made need not wait for that change to take effect.
   const isCorrection = toMillis(lastCutover(present)) < nowMillis + soonMillis;
   return {
@@ -54,6 +47,21 @@ export function changeOptionsOf(
       alignsCutover: true,
     }),
   };
+}
+
+/** @throws {@link OperationError} if the cut-over is earlier than the propagation delay allows. */
+export function checkCutover(
+  { propagationDelayMillis }: RuleStore,
+  { nowMillis, atMillis }: Pick<ChangeRequest, "nowMillis" | "atMillis">,
+): void {
+  const earliestMillis = nowMillis + propagationDelayMillis;
+  if (atMillis !== undefined && atMillis < earliestMillis) {
+    throw new OperationError(
+      "invalid-argument",
+      `The change cannot take effect at ${formatInstant(atMillis)}: readers need until ` +
+        `${formatInstant(earliestMillis)} to learn of it; choose a later time`,
+    ).withRemedy("propagationDelay");
+  }
 }
 
 /** When the last stored change takes effect, in nanoseconds; 0 without rules. */

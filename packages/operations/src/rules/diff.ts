@@ -1,8 +1,9 @@
 import type { RuleStore } from "@quorate/rule-store";
+import { inSlice } from "@quorate/rule-store/internal";
 import { definitionsOf, diffRules, type RuleDifference } from "@quorate/rules";
 import { describeRule } from "./describe-rule.ts";
 import { findNamespace } from "./namespaces.ts";
-import { planFile, type PlannedChange } from "./planned-change.ts";
+import { checkPlan, compareFile, type PlannedChange } from "./planned-change.ts";
 import type { RuleFile } from "./rule-file.ts";
 
 /** How one rule changes, in a form that JSON can hold. */
@@ -42,9 +43,13 @@ export async function diffFiles(
   files: readonly RuleFile[],
   prune: boolean,
 ): Promise<readonly PlannedChange[]> {
-  const options = { prune, validation: store.validation };
   return await Promise.all(
-    files.map(async (file) => planFile(await findNamespace(store, file.namespace), file, options)),
+    files.map(async (file) => {
+      const found = await findNamespace(store, file.namespace);
+      const plan = await inSlice(store.client, () => compareFile(found, file, prune));
+      await inSlice(store.client, () => checkPlan(plan, store.validation));
+      return plan;
+    }),
   );
 }
 

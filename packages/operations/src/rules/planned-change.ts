@@ -36,10 +36,31 @@ export interface PlannedChange {
 export function planFile(
   found: StoredRuleSet | undefined,
   file: RuleFile,
-  {
-    prune: isPruned,
-    validation,
-  }: { readonly prune: boolean; readonly validation: ValidationSettings },
+  { prune, validation }: { readonly prune: boolean; readonly validation: ValidationSettings },
+): PlannedChange {
+  const plan = compareFile(found, file, prune);
+  checkPlan(plan, validation);
+  return plan;
+}
+
+/**
+ * Checks the rules as they would be after a change. Those of a file may be right by themselves, but
+ * not beside the stored ones.
+ *
+ * @throws {@link InvalidRulesError}
+ */
+export function checkPlan(
+  { ruleSet, changes }: PlannedChange,
+  validation: ValidationSettings,
+): void {
+  checkRules(ruleSet, changedRuleSet(ruleSet, changes, 0n), validation);
+}
+
+/** The first half of {@link planFile}: the plan, not yet checked. */
+export function compareFile(
+  found: StoredRuleSet | undefined,
+  file: RuleFile,
+  isPruned: boolean,
 ): PlannedChange {
   const stored = found?.ruleSet.tombstoned === false ? found : undefined;
   const ruleSet = stored?.ruleSet ?? emptyRuleSet(file.namespace);
@@ -47,8 +68,6 @@ export function planFile(
   const changes = isPruned ? all : all.filter(({ op }) => op !== "delete");
   const before = definitionsOf(ruleSet);
   const differences = diffRules(before, file.rules);
-  // Rules of a file may be right by themselves, but not beside those that are stored.
-  checkRules(ruleSet, changedRuleSet(ruleSet, changes, 0n), validation);
   return {
     file,
     stored,

@@ -4,6 +4,7 @@ import {
   defaultNamespace,
   ignoredByM3,
   joinDocuments,
+  type ParsedRules,
   parseRules,
   RuleDocumentError,
   validateBesideDefault,
@@ -25,6 +26,11 @@ export interface RuleFile {
 export interface CheckedRuleFile {
   readonly files: readonly RuleFile[];
   readonly problems: readonly RuleProblem[];
+}
+
+/** A file that is parsed but not yet validated. Its problems are those of the syntax. */
+export interface ReadRuleFile extends CheckedRuleFile {
+  readonly files: readonly (RuleFile & { readonly rules: ParsedRules })[];
 }
 
 /** Options of {@link checkRuleFile}. */
@@ -60,11 +66,12 @@ export function checkRuleFile(
   bytes: Uint8Array,
   options: CheckOptions = {},
 ): CheckedRuleFile {
-  const {
-    namespace: fallback = defaultNamespace,
-    comparesNamespaces = false,
-    maxBytes = Infinity,
-  } = options;
+  return validateFiles(readRuleFile(name, bytes, options), options);
+}
+
+/** The first half of {@link checkRuleFile}: parses the file. */
+function readRuleFile(name: string, bytes: Uint8Array, options: CheckOptions): ReadRuleFile {
+  const { namespace: fallback = defaultNamespace, maxBytes = Infinity } = options;
   const texts = splitDocuments(Buffer.from(bytes).toString());
   if (bytes.length > maxBytes && texts.length === 1) {
     throw new OperationError(
@@ -87,24 +94,38 @@ export function checkRuleFile(
         text: isWhole ? texts[indexes[0] ?? 0] : undefined,
       };
     });
-    const common = files.find(({ namespace }) => namespace === defaultNamespace)?.rules;
-    const problems = files.flatMap(({ namespace, rules }) => {
-      const isCompared = comparesNamespaces && common !== undefined && rules !== common;
-      const beside = isCompared ? validateBesideDefault({ ...rules, namespace }, common) : [];
-      return rules.locate([...validateRules(rules), ...beside]);
-    });
-    return { files, problems };
+    return { files, problems: [] };
   } catch (error) {
     if (!(error instanceof RuleDocumentError)) throw error;
     return { files: [], problems: error.problems };
   }
 }
 
+/** Validates rules that have been parsed. */
+export function validateFiles(
+  read: ReadRuleFile,
+  { comparesNamespaces = false }: CheckOptions = {},
+): CheckedRuleFile {
+  const { files } = read;
+  const common = files.find(({ namespace }) => namespace === defaultNamespace)?.rules;
+  const problems = files.flatMap(({ namespace, rules }) => {
+    const isCompared = comparesNamespaces && common !== undefined && rules !== common;
+    const beside = isCompared ? validateBesideDefault({ ...rules, namespace }, common) : [];
+    return rules.locate([...validateRules(rules), ...beside]);
+  });
+  return { files, problems: [...read.problems, ...problems] };
+}
+
 /** Parses and validates a text that may only have rules for the given namespace. */
 export function checkNamespaceRules(namespace: string, text: string | Uint8Array): CheckedRuleFile {
-  const { files, problems } = checkRuleFile(namespace, Buffer.from(text), { namespace });
+  return validateFiles(readNamespaceRules(namespace, text));
+}
+
+/** The first half of {@link checkNamespaceRules}: parses the text, without validating its rules. */
+export function readNamespaceRules(namespace: string, text: string | Uint8Array): ReadRuleFile {
+  const { files, problems } = readRuleFile(namespace, Buffer.from(text), { namespace });
   const other = files.find((file) => file.namespace !== namespace)?.namespace;
-  const rejected = (message: string): CheckedRuleFile => ({
+  const rejected = (message: string): ReadRuleFile => ({
     files: [],
     problems: [{ severity: "error", path: "", message }],
   });
@@ -121,10 +142,14 @@ export function checkNamespaceRules(namespace: string, text: string | Uint8Array
  * @throws {@link InvalidRulesError} with every error.
  */
 export function parseNamespaceRules(namespace: string, text: string | Uint8Array): RuleFile {
-  const {
-    files: [file],
-    problems,
-  } = checkNamespaceRules(namespace, text);
+  return validFileOf(namespace, checkNamespaceRules(namespace, text));
+}
+
+/** The rules of a checked text. @throws {@link InvalidRulesError} with every error. */
+export function validFileOf(
+  namespace: string,
+  { files: [file], problems }: CheckedRuleFile,
+): RuleFile {
   const errors = problems.filter(({ severity }) => severity === "error");
   if (file === undefined || errors.length > 0) throw new InvalidRulesError(namespace, errors);
   return file;

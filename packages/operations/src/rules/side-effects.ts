@@ -2,6 +2,7 @@
 import { ServerError } from "@quorate/client";
 import { messageOf } from "@quorate/platform";
 import { NamespaceNotFoundError, type RuleStore, RuleStoreError } from "@quorate/rule-store";
+import { inSlice } from "@quorate/rule-store/internal";
 import {
   allRules,
   defaultNamespace,
@@ -71,7 +72,8 @@ export async function findSideEffects(
     for (const problem of problems)
       effects.push({ kind: "overlap", message: formatProblem(problem, `"${namespace}"`) });
   };
-  for (const plan of changed) warn(plan.file.namespace, warningsBesideStored(plan));
+  for (const plan of changed)
+    warn(plan.file.namespace, await inSlice(store.client, () => warningsBesideStored(plan)));
   const names = changed.map(({ file }) => file.namespace);
   if (names.length === 0) return effects;
   const common = await rulesAfter(store, defaultNamespace, plans, effects);
@@ -81,7 +83,10 @@ export async function findSideEffects(
   for (const namespace of new Set(names)) {
     if (namespace === defaultNamespace) continue;
     const own = await rulesAfter(store, namespace, plans, effects);
-    warn(namespace, validateBesideDefault({ ...own, namespace }, common));
+    warn(
+      namespace,
+      await inSlice(store.client, () => validateBesideDefault({ ...own, namespace }, common)),
+    );
   }
   return effects;
 }
@@ -110,7 +115,7 @@ async function rulesAfter(
   effects: SideEffect[],
 ): Promise<RuleDocument> {
   const plan = plans.find(({ file }) => file.namespace === namespace);
-  if (plan !== undefined) return definitionsAfter(plan);
+  if (plan !== undefined) return await inSlice(store.client, () => definitionsAfter(plan));
   try {
     return definitionsOf((await store.get(namespace)).ruleSet);
   } catch (error) {

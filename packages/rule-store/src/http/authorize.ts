@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 
 import { credentialsOf, HttpError } from "@quorate/http";
+import { parseFields } from "@quorate/platform";
 
 /**
  * M3's simple authentication: a proxy in front has checked who the user is and says so in headers.
@@ -31,7 +32,8 @@ export function authorize(
 ): string {
   if (auth === undefined) {
     const credentials = credentialsOf(request);
-    return credentials?.kind === "password" ? credentials.user : "anonymous";
+    if (credentials === undefined) return "anonymous";
+    return credentials.kind === "password" ? credentials.user : userOfToken(credentials.token);
   }
   const { headers } = request;
   const user = textOf(headers[auth.userIdHeader.toLowerCase()]);
@@ -46,6 +48,19 @@ export function authorize(
     throw new HttpError(403, `User "${user}" may not ${what} rules`);
   }
   return originator;
+}
+
+/**
+ * The user that a token names: a JWT in its claims, and Quorate's simple token after a `~`. The store
+ * has verified the whole token. etcd's simple tokens name nobody.
+ */
+function userOfToken(token: string): string {
+  const decode = (text: string): string => Buffer.from(text, "base64url").toString();
+  const [, name] = /^[\w-]+~([\w-]+)$/.exec(token) ?? [];
+  if (name !== undefined) return decode(name);
+  const [, claims] = /^[^.]+\.([^.]+)\.[^.]+$/.exec(token) ?? [];
+  const user = claims === undefined ? undefined : parseFields(decode(claims))["username"];
+  return typeof user === "string" ? user : "unknown";
 }
 
 function textOf(header: string | readonly string[] | undefined): string {

@@ -131,7 +131,8 @@ export class Access implements AuthListener {
     readonly announcement: AuthenticateRequest | undefined;
   } {
     if (this.#options.jwt === undefined) {
-      const token = this.#tokens.create();
+      // As in a JWT, the name lets a program that forwards the token record who made a change.
+      const token = `${this.#tokens.create()}~${Buffer.from(identity.user).toString("base64url")}`;
       return { token, announcement: { name: identity.user, password: hashOfToken(token) } };
     }
     const token = this.#options.jwt.issue(identity, this.#clock.wallMillis());
