@@ -80,7 +80,7 @@ export class Tracker {
       // With nothing to compare it to, this sample is assumed to have been sent before.
       return (state.flags & mayHaveEnded) === 0 ? this.#insert(row, binding, sample) : "repeated";
     }
-    this.#prepare(state, binding, sample);
+    this.#prepare(row, state, binding, sample);
     if (sample.isChange && !Number.isNaN(state.lastValue)) sample.value += state.lastValue;
     if (atMillis < state.lastMillis) this.#bridge(row, binding, state, sample, 1);
     else this.#advance(row, binding, state, sample);
@@ -171,11 +171,16 @@ export class Tracker {
    * Updates a counter's state before a sample is applied. After a gap longer than `--series-ttl` the
    * counter counts as new, and a start time after its last sample is a counter reset.
    */
-  #prepare(state: SeriesState, binding: Binding, sample: Sample): void {
+  #prepare(row: number, state: SeriesState, binding: Binding, sample: Sample): void {
     const { atMillis, startMillis } = sample;
     if (atMillis - state.lastMillis > this.#options.seriesTtlMillis) {
       state.lastValue = Number.NaN;
       forgetCounter(state);
+    } else if (state.lastMillis < binding.fromMillis) {
+      // While no rule aggregated the series, its samples passed through. An instance that missed them still
+      // has the value from before, and would count that time again.
+      if (!this.#bindingAt(row, binding, binding.fromMillis - 1).isTracked) forgetCounter(state);
+      this.#binder.revalidate(binding, atMillis);
     }
     if (sample.deltaId !== 0) return;
     if (!(startMillis > 0 && startMillis > state.lastMillis && startMillis < atMillis)) return;
@@ -426,7 +431,7 @@ export class Tracker {
       this.#bridge(row, then, before, next, -1);
     const state = first;
     this.#binder.revalidate(binding, atMillis);
-    this.#prepare(state, binding, sample);
+    this.#prepare(row, state, binding, sample);
     this.#advance(row, binding, state, sample);
     for (const { before, next, then } of same === undefined ? later : later.slice(1)) {
       if (before !== first && (before.flags & hasRestarted) !== 0) restartCounter(state);

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { findIncomplete } from "../../src/aggregate/completeness.ts";
 import { type Given, Harness } from "./harness.ts";
+import { rulesOf } from "./rules-of.ts";
 
 const rules = "rules: [{ match: [x_total, g], without: [pod], interval: 20s }]";
 
@@ -86,6 +87,14 @@ test("a replica that has adopted a total does not count its own backlog again", 
     follower.add(backlog);
     assert.deepEqual(follower.close(80), totals({ 80: 86 }));
   }
+});
+
+test("the time in which no rule aggregated a series never counts, even if its samples were missed", () => {
+  const changing = rulesOf(rules, rulesOf("rules: []", rulesOf(rules), 40), 100);
+  const [whole, lacking] = [new Harness(changing), new Harness(changing)];
+  whole.add(scrapes("a", 5, 135));
+  lacking.add([...scrapes("a", 5, 35), ...scrapes("a", 105, 135)]);
+  assert.deepEqual(lacking.close(140), whole.close(140));
 });
 
 test("a sender that is always late loses nothing", () => {
