@@ -133,8 +133,12 @@ export class AggregatorProcess {
       taps: this.#taps,
       expectsDisorder: () => inputs.expectsDisorder,
       fetchState: (url, signal) => this.#fetchState(url, statePath, signal),
-      fetchTotals: (url, { windowMillis, afterMillis }, signal) =>
-        this.#fetchState(url, `${totalsPath}?window=${windowMillis}&after=${afterMillis}`, signal),
+      fetchTotals: (url, { windowMillis, afterMillis, onlyDigests }, signal) =>
+        this.#fetchState(
+          url,
+          `${totalsPath}?window=${windowMillis}&after=${afterMillis}${onlyDigests === true ? "&digests" : ""}`,
+          signal,
+        ),
       askToResign: async (url, signal) => {
         const ticket = await createTicket(client, this.#shardSetPrefix(), { signal });
         await askToResign(url, signal, ticket, await this.#replicaTls());
@@ -311,7 +315,7 @@ export class AggregatorProcess {
         handle: ({ response, query }) => {
           const { windowMillis, afterMillis } = parseTotalsQuery(query);
           return this.#serveState(response, ({ totals }) =>
-            totals.serve(windowMillis, afterMillis),
+            totals.serve(windowMillis, afterMillis, query.has("digests")),
           );
         },
       }),

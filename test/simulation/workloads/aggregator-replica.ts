@@ -1,4 +1,5 @@
 /** One replica of the aggregator. Its disk outlives its processes, which end at any instant. */
+import { onAbort } from "@quorate/platform";
 import type { Input } from "@quorate/aggregator";
 import { SimFileSystem, type SeededRandom } from "@quorate/platform/sim";
 import { Matcher, type RuleKeys } from "@quorate/rule-store";
@@ -202,12 +203,12 @@ export class AggregatorReplica {
             (pipeline) => pipeline.state(),
           );
         },
-        fetchTotals: (name, { windowMillis, afterMillis }, signal) =>
+        fetchTotals: (name, { windowMillis, afterMillis, onlyDigests }, signal) =>
           transfer(
             () => this.#named(name).#life,
             life,
             this.#random,
-            ({ totals }) => totals.serve(windowMillis, afterMillis),
+            ({ totals }) => totals.serve(windowMillis, afterMillis, onlyDigests),
             signal,
           ),
         askToResign: (name) => Promise.resolve(this.#named(name).resign()),
@@ -241,7 +242,7 @@ async function* transfer(
     read(),
     new Promise((_, reject) => {
       from.callers.add(() => reject(new Error("the leader has ended")));
-      signal?.addEventListener("abort", () => reject(new Error("the request was aborted")));
+      onAbort(signal, () => reject(new Error("the request was aborted")));
     }),
   ]);
   await pause(to.machine.timers, 1);

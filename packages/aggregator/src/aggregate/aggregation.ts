@@ -21,6 +21,7 @@ import { Binder, type BinderOptions } from "./matching/binder.ts";
 import { absent } from "../series/interner.ts";
 import { SeriesTable } from "../series/series-table.ts";
 import { addHash, emptyDigest, hashWith, placed } from "./digest.ts";
+import { countEstimated } from "./gaps.ts";
 import { checksumOfTotals } from "./totals.ts";
 import { admit } from "./feeds/cap-feeder.ts";
 import type { HistogramAdjustment } from "./histogram-total.ts";
@@ -175,7 +176,11 @@ export class Aggregation {
         admit(outputs, end);
         for (const output of outputs) {
           const window = level === 0 ? output.windowEnding(end) : undefined;
-          if (window !== undefined) digest.inputs += window.liveSeries - window.silentSeries;
+          if (window !== undefined)
+            digest.inputs += Math.max(
+              0,
+              window.liveSeries - window.silentSeries - countEstimated(window),
+            );
           output.close(end, results);
           left -=
             output.plan.kind.startsWith("histogram") || output.consumes === "series" ? 100 : 1;

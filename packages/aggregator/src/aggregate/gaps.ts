@@ -78,6 +78,11 @@ export function addGap(window: Window, row: number, gap: Gap, weight: 1 | -1): v
   }
 }
 
+/** The number of series whose increase in a window has to be estimated from that of a gap. */
+export function countEstimated({ gaps }: Window): number {
+  return gaps === undefined ? 0 : [...gaps.values()].filter((gap) => gap.intervalMillis > 0).length;
+}
+
 /** Adds a closed window to a bit mask that says which of the last 16 windows had late samples. */
 export function noteLateness(mask: number, window: Window | undefined): number {
   const hasLate =

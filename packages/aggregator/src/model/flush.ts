@@ -61,6 +61,6 @@ export interface Digest {
   readonly totals: number;
   /** A checksum of the results in the flush. */
   readonly results: number;
-  /** How many input series were neither stale nor silent, counted once for each of their outputs. */
+  /** How many input series were not stale, silent or back from a gap, counted once for each of their outputs. */
   readonly inputs: number;
 }

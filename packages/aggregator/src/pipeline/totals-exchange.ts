@@ -46,16 +46,26 @@ export class TotalsExchange {
   }
 
   /** Streams the totals, and the queued flushes that end after `afterMillis`, for {@link readReference}. */
-  async *serve(windowMillis: number, afterMillis: number): AsyncGenerator<TransferredState> {
+  async *serve(
+    windowMillis: number,
+    afterMillis: number,
+    onlyDigests = false,
+  ): AsyncGenerator<TransferredState> {
     // The copy is made first, so that a slow reader does not keep windows from closing.
     const totals = await this.#durable.exclusively(function* ({ outputs }) {
       const schedule = outputs.schedules.get(windowMillis);
       if (schedule === undefined) return undefined;
       const { closedMillis, digests } = schedule;
-      return { windowMillis, closedMillis, digests, outputs: yield* copyTotals(schedule) };
+      return {
+        windowMillis,
+        closedMillis,
+        digests,
+        outputs: onlyDigests ? [] : yield* copyTotals(schedule),
+      };
     });
     if (totals === undefined) return;
-    for await (const results of this.#queued(windowMillis, afterMillis, totals.closedMillis))
+    const untilMillis = onlyDigests ? afterMillis : totals.closedMillis;
+    for await (const results of this.#queued(windowMillis, afterMillis, untilMillis))
       yield* partsOfFlush(results);
     for (const part of split(totals)) yield { part: "totals", ...part };
   }

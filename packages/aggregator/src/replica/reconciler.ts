@@ -24,13 +24,18 @@ import type { Digest } from "../model/flush.ts";
 import { readReference, type Reference, type TotalsExchange } from "../pipeline/totals-exchange.ts";
 import type { TransferredState } from "../storage/saved-state.ts";
 import { type Announcement, Announcements } from "./announcements.ts";
+import { findBetterReplica } from "./better-replica.ts";
 
 /** The requests that a replica makes to the other replicas of its shard set, by their URLs. */
 export interface Peers {
   /** Reads what {@link TotalsExchange.serve} streams there. */
   fetchTotals(
     url: string,
-    request: { readonly windowMillis: number; readonly afterMillis: number },
+    request: {
+      readonly windowMillis: number;
+      readonly afterMillis: number;
+      readonly onlyDigests?: boolean;
+    },
     signal: AbortSignal,
   ): AsyncIterable<TransferredState>;
   askToResign(url: string, signal: AbortSignal): Promise<void>;
@@ -76,6 +81,7 @@ const betterInputs = 1.25;
 const resignPauseMillis = 60_000;
 
 export class Reconciler {
+  readonly #prefix: string;
   readonly #url: string;
   readonly #dependencies: ReconcilerDependencies;
   readonly #store: Announcements;
@@ -89,6 +95,7 @@ export class Reconciler {
 
   /** @param url - Where this instance listens. */
   constructor(prefix: string, url: string, dependencies: ReconcilerDependencies) {
+    this.#prefix = prefix;
     this.#url = url;
     this.#dependencies = dependencies;
     this.#store = new Announcements(dependencies.client, prefix);
@@ -134,11 +141,13 @@ export class Reconciler {
    * Begins a term as the leader.
    *
    * @param unannouncedMillis - The end of the last window that a leader may have sent without announcing it.
+   * @param resign - Ends the term, so that a replica with more samples sends the next window.
    * @throws The store's error.
    */
   async lead(
     leadership: Leadership,
     unannouncedMillis: (windowMillis: number, isAnnounced: boolean) => number,
+    resign: () => Promise<void>,
   ): Promise<Term> {
     // The watch may lag behind what the previous leader has written.
     const { all } = await this.#store.read(leadership.lost);
@@ -159,6 +168,7 @@ export class Reconciler {
       if (endMillis > (announcedMillis.get(windowMillis) ?? -Infinity)) {
         const trail = totals.trailAt(windowMillis, endMillis);
         const announcement = { ...totals.digestAt(windowMillis, endMillis), trail, url: this.#url };
+        if (await this.#hasBetter(windowMillis, announcement)) return void (await resign());
         if (!(await this.#write(leadership, windowMillis, announcement))) return undefined;
         announcedMillis.set(windowMillis, endMillis);
         Object.assign(this.#trackOf(windowMillis), {
@@ -180,6 +190,21 @@ export class Reconciler {
         [this.#led, this.#isLeading] = [new Set(), false];
       },
     };
+  }
+
+  /** Whether another replica has more of the samples of a window that this leader is about to announce. */
+  async #hasBetter(windowMillis: number, own: Digest): Promise<boolean> {
+    const last = this.#trackOf(windowMillis).verified;
+    const self = { prefix: this.#prefix, url: this.#url };
+    const url =
+      last && (await findBetterReplica({ windowMillis, own, last }, self, this.#dependencies));
+    if (url === undefined) return false;
+    const fields = { replica: redactUrl(url), windowMillis, series: own.inputs };
+    this.#dependencies.logger.warn(
+      "Another replica has more samples of a window; resigning",
+      fields,
+    );
+    return true;
   }
 
   /** Makes sure that the totals continue what receivers may have. @returns False if it is too early for that. */

@@ -280,8 +280,11 @@ export class ShardSet {
     const { ends } = await this.#progress.read(leadership.lost);
     await this.#note(ends);
     // Without an announcement, the last leader was this instance, unless it has followed one of an earlier release.
-    using term = await this.#dependencies.reconciler.lead(leadership, (windowMillis, isAnnounced) =>
-      isAnnounced || this.#hasFollowed ? this.#furthestMillis(windowMillis) : 0,
+    using term = await this.#dependencies.reconciler.lead(
+      leadership,
+      (windowMillis, isAnnounced) =>
+        isAnnounced || this.#hasFollowed ? this.#furthestMillis(windowMillis) : 0,
+      () => this.resign(),
     );
     if (signal.aborted) return;
     this.#leadership = leadership;

@@ -17,7 +17,7 @@ import { decodeState, encodeState } from "./state-format.ts";
 
 /** The HTTP path at which an instance serves its state. */
 export const statePath = "/api/v1/state";
-/** The path at which an instance serves its totals, for `?window=MILLIS&after=MILLIS`. */
+/** The path at which an instance serves its totals, for `?window=MILLIS&after=MILLIS`, or with `&digests` only their digests. */
 export const totalsPath = "/api/v1/state/totals";
 
 /** Reads the query of {@link totalsPath}. @throws {@link HttpError} 400 if it is malformed. */
