@@ -99,9 +99,15 @@ export class Interner {
     const arena = this.#arena;
     const shift = (spans[3 * id] ?? 0) - begin;
     // Compare from the end, where similar labels differ.
-    for (let at = end - 4; at > begin; at -= 4)
-      if (bytes.getInt32(at, true) !== arena.getInt32(at + shift, true)) return false;
-    return bytes.getInt32(begin, true) === arena.getInt32(begin + shift, true);
+    let at = (end - 8) | 0;
+    // Doubles compare eight bytes at once. Equal ones have equal bytes, apart from 0 and -0.
+    for (; at >= begin; at = (at - 8) | 0) {
+      const word = bytes.getFloat64(at, true);
+      if (word !== arena.getFloat64((at + shift) | 0, true) || word === 0) break;
+    }
+    for (at = (at + 4) | 0; at > begin; at = (at - 4) | 0)
+      if (bytes.getInt32(at, true) !== arena.getInt32((at + shift) | 0, true)) return false;
+    return bytes.getInt32(begin, true) === arena.getInt32((begin + shift) | 0, true);
   }
 
   /** Looks a string up. @returns Its id, or {@link absent}. */
