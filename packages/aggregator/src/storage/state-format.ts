@@ -15,12 +15,12 @@ import { messageOf } from "@quorate/platform";
 import { type Input, type NativeHistogram, type Scratch, unpack } from "@quorate/samples";
 import { compressSync } from "snappy";
 import type { Arrival } from "../aggregate/ingester.ts";
-import type { Gap } from "../aggregate/kinds/accumulator.ts";
 import type { OutputTotals, SavedOutput, SavedWindow } from "../aggregate/output.ts";
 import type { Digest, Flush } from "../model/flush.ts";
 import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import { seriesTypes } from "../aggregate/matching/series-type.ts";
 import { oldPartCodec } from "./format-1.ts";
+import { gapsCodec, missedCodec } from "./gap-codecs.ts";
 import { planCodec } from "./plan-codec.ts";
 import {
   boolean,
@@ -143,24 +143,14 @@ function decode<T>(encoded: () => Uint8Array, read: (stored: unknown, version: n
 /** A codec for opaque values, which the accumulator or feeder that restores them validates. */
 const checkedLater = plain("a value", (value): value is unknown => value !== undefined);
 
-const gap = record<Gap>({
-  increase: ["increase", number],
-  histogram: ["histogram", optional(histogramCodec)],
-  series: ["series", text],
-  fromMillis: ["fromMillis", number],
-  toMillis: ["toMillis", number],
-  intervalMillis: ["intervalMillis", number],
-  isLate: ["isLate", boolean],
-});
-
 const window = record<SavedWindow>({
   endMillis: ["endMillis", number],
   liveSeries: ["liveSeries", number],
   accumulator: ["accumulator", checkedLater],
   silentSeries: ["silentSeries", optional(number)],
-  missed: ["missed", optional<Map<number, number>>(map(number, number))],
+  missed: ["missedCounts", optional(missedCodec)],
   newestMillis: ["newestMillis", optional(number)],
-  gaps: ["gaps", optional<Map<number, Gap>>(map(number, gap))],
+  gaps: ["gapTable", optional(gapsCodec)],
 });
 
 const outputTotals: Fields<OutputTotals> = {
