@@ -172,7 +172,7 @@ async function run(
     return isDone || (await pause(100, undefined));
   });
   // A late flush of vmagent has taken samples of the next second with it.
-  const [found, expected] = [matrixOf(ours.samples), matrixOf(theirs.samples)];
+  const [found, expected] = [atWindowEnds(matrixOf(ours.samples)), matrixOf(theirs.samples)];
   const ticks = expected.get('__name__="tick:2s_count_samples"') ?? [];
   if ([...ticks].some(([, count]) => count !== windowMillis / slotMillis)) return undefined;
   return pointsOf(found, expected).filter(
@@ -186,26 +186,58 @@ async function run(
  */
 function isKnownDifference(point: Point, found: Matrix, expected: Matrix): boolean {
   const { labels, atMillis } = point;
-  if (atMillis % slotMillis !== 0 || labels === '__name__="tock"') return false;
+  const isStart = atMillis % windowMillis === 1;
+  if ((atMillis % slotMillis !== 0 && !isStart) || labels === '__name__="tock"') return false;
   // Results end with a marker.
   if (point.found === marker && point.expected === undefined) return true;
   // vmagent may send the sum of no samples.
   const counts = expected.get(labels.replace('_sum_samples"', '_count_samples"'));
   if (point.expected === 0 && counts?.has(atMillis) === false)
     return (point.found ?? marker) === marker;
-  if (!/_(total|total_prometheus|bucket)"/.test(labels)) return false;
+  if (!isTotal(labels)) return false;
   // A total begins with the value that it had before its first window.
-  if (atMillis % windowMillis !== 0) {
-    const before = expected.get(labels)?.get(atMillis - windowMillis / 2) ?? 0;
+  if (isStart) {
+    const before = expected.get(labels)?.get(atMillis - 1) ?? 0;
     return point.expected === undefined && agrees({ ...point, expected: before });
   }
   // It is 0 while a counter has had only NaN, and vmagent has not begun it.
   const hasBegun = [...(expected.get(labels)?.keys() ?? [])].some((at) => at <= atMillis);
   if (point.found === 0 && !hasBegun) return true;
-  // A total ends with its series, while vmagent repeats it.
+  // A total ends with its series, and has no result in a window without samples. vmagent repeats it.
+  const isRepeated = (key: string): boolean =>
+    Object.is(expected.get(key)?.get(atMillis), expected.get(key)?.get(atMillis - windowMillis));
   const [, last] = [...(found.get(labels) ?? [])].findLast(([at]) => at <= atMillis) ?? [];
-  const before = expected.get(labels)?.get(atMillis - windowMillis);
-  return last === marker && Object.is(point.expected, before);
+  const sumOfSamples = labels
+    .replace(/_(sum_samples_total|total|total_prometheus|histogram_bucket)"/, '_sum_samples_total"')
+    .replace(/,vmrange=".*?"/, "");
+  const isSilent = point.found === undefined && isRepeated(sumOfSamples);
+  return (last === marker || isSilent) && isRepeated(labels);
+}
+
+/** Whether a series is an output that is a total. Pass-through series have a pod and their own name. */
+function isTotal(labels: string): boolean {
+  const isOutput = labels.includes(":2s") || !labels.includes(',pod="');
+  return isOutput && /_(total|total_prometheus|bucket)"/.test(labels);
+}
+
+/**
+ * A total whose samples break off within a window has the time of the last one. Moves such results to
+ * the end of their window, where vmagent has them.
+ */
+function atWindowEnds(matrix: Matrix): Matrix {
+  return new Map(
+    [...matrix].map(([labels, values]) => {
+      if (!isTotal(labels)) return [labels, values];
+      const moved = new Map(values);
+      for (const [atMillis, value] of values) {
+        const endMillis = Math.ceil(atMillis / windowMillis) * windowMillis;
+        if (atMillis % windowMillis <= 1 || (moved.get(endMillis) ?? marker) !== marker) continue;
+        moved.delete(atMillis);
+        moved.set(endMillis, value);
+      }
+      return [labels, new Map([...moved].sort(([a], [b]) => a - b))];
+    }),
+  );
 }
 
 function matrixOf(samples: readonly Sample[]): Matrix {

@@ -52,7 +52,7 @@ suite("vmagent", () => {
 - { match: g, interval: 1m, by: [__name__], outputs: [count_series] }
 - { match: h, interval: 1m, without: [__name__], outputs: [last] }`,
       `
-- { match: '{__name__=~".+_total"}', without: [instance, pod], outputs: [total], dropInputs: true,
+- { match: '{__name__=~".+_total"}', without: [instance, pod], outputs: [total], dropInputs: true, gaps: keep-total,
     record: '\${name}:60s_without_instance_pod_\${output}' }
 - { match: 'a or b{c="1"} or b{d="or"} or {__name__="e.f"}', by: [job], over: samples, dropInputs: true,
     outputs: [max, "quantiles(0.5, 0.9)"] }
@@ -69,7 +69,8 @@ suite("vmagent", () => {
         entry("outputs: [last], dedup_interval: 0s, drop_input_labels: [a, b], by: [a, c]"),
       ].join("\n"),
       `
-- { match: x, outputs: [total], keepName: false, dropInputs: true, replicaLabel: replica, dedupInterval: 30s }
+- { match: x, outputs: [total], keepName: false, dropInputs: true, replicaLabel: replica, dedupInterval: 30s,
+    gaps: keep-total }
 - { match: x, by: [c], outputs: [last], record: '\${name}:1m_by_a_c_\${output}', dropInputs: true }`,
     );
   });

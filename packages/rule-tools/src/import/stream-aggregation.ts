@@ -178,6 +178,8 @@ function rulesOf(entry: Fields, settings: Fields): readonly PlainRule[] {
     over: outputs.some((output) => sampleOperators.includes(output)) ? "samples" : undefined,
     replicaLabel,
     dedupInterval,
+    // vmagent counts the whole increase of a counter that returns after a gap.
+    gaps: outputs.some((output) => /^(total|increase)/.test(output)) ? "keep-total" : undefined,
   };
   // vmagent also drops matched series that its relabeling excludes from aggregation, so add a drop rule.
   return matchers.length > 0 && dropInputs ? [rule, { match: matchOf([]), outputs: [] }] : [rule];
