@@ -107,7 +107,7 @@ export class BatchWriter {
     this.#at += fields.length;
   }
 
-  /** Like {@link raw}, for a range of bytes. */
+  /** Appends encoded fields from a range of bytes. */
   text(fields: Text): void {
     this.#reserve(fields.length);
     this.#at = fields.copyTo(this.#view, this.#at);

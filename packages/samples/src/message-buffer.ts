@@ -114,7 +114,7 @@ export class MessageBuffer {
     return new Uint8Array(this.#buffer, begin, end - begin);
   }
 
-  /** Like {@link bytes}, but cheaper to make. */
+  /** Returns a range of the written bytes, which is cheaper to make than a typed array. */
   part(begin: number, end: number): Text {
     return new Text(this.#view, begin, end - begin);
   }
