@@ -25,7 +25,7 @@ import {
 import { httpRoutes, rpcMethods } from "./routes.ts";
 
 /** Each admits fewer than the one before. */
-const rules = ["anyone", "senders", "user", "keys", "root"];
+const rules = ["anyone", "senders", "user", "keys", "root", "ticket"];
 
 interface Row {
   readonly listener: string;
@@ -85,6 +85,7 @@ function expected(setup: Setup, listener: Listener, rule: string, caller: Caller
   const isStore = listener === "grpc" || listener === "http" || listener === "peer";
   if (isStore && hasCertificates && caller === "anonymous") return "no connection";
   if (rule === "anyone" || rule === "senders") return "admitted";
+  if (rule === "ticket") return "refused";
   if (!hasUsers)
     return hasCertificates && !isStore && listener !== "agent" ? "refused" : "admitted";
   const byCertificate = hasCertificates && listener === "grpc" ? "keys" : "anyone";

@@ -7,6 +7,7 @@ import { overflowLabel } from "@quorate/rules";
 import { memberCatalogue } from "@quorate/telemetry";
 import { agentCatalogue, instanceCatalogue } from "../../packages/agent/src/agent-catalogue.ts";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
+import { routerCatalogue } from "../../packages/aggregator/src/router-metrics.ts";
 import { exporterCatalogue } from "../../packages/exporter/src/standalone/exporter-catalogue.ts";
 import { root, testBlocks } from "./blocks.ts";
 
@@ -23,6 +24,7 @@ const catalogues = [
   memberCatalogue,
   exporterCatalogue,
   aggregatorCatalogue,
+  routerCatalogue,
   agentCatalogue,
   instanceCatalogue,
 ];

@@ -11,6 +11,7 @@ import { memberCatalogue, type MetricDefinition } from "@quorate/telemetry";
 import { agentCatalogue, instanceCatalogue } from "../../packages/agent/src/agent-catalogue.ts";
 import { commandLine as agentLine } from "../../packages/agent/src/options.ts";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
+import { routerCatalogue } from "../../packages/aggregator/src/router-metrics.ts";
 import { commandLine as aggregatorLine } from "../../packages/aggregator/src/options.ts";
 import { findExpressions } from "../../packages/rule-tools/src/expressions/find-expressions.ts";
 import { analyzeExpression } from "../../packages/rule-tools/src/expressions/uses.ts";
@@ -368,6 +369,7 @@ for (const file of ["alerts.yaml", "dashboard.json"]) {
       ...Object.entries({
         ...memberCatalogue,
         ...aggregatorCatalogue,
+        ...routerCatalogue,
         ...agentCatalogue,
         ...instanceCatalogue,
       }),

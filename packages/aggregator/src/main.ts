@@ -5,6 +5,7 @@ import { connectToStore } from "@quorate/client";
 import { runService } from "@quorate/program/service";
 import { AggregatorProcess } from "./aggregator-process.ts";
 import { commandLine } from "./options.ts";
+import { RouterProcess } from "./router-process.ts";
 
 await runService(commandLine, process, (options, logger) => {
   const tracer = trace.getTracer("quorate-aggregator");
@@ -15,9 +16,11 @@ await runService(commandLine, process, (options, logger) => {
   });
   tuneV8(32 * 1024 * 1024);
   const files = new NodeFileSystem();
-  const aggregator = new AggregatorProcess(options, { client, files, logger, warmsUp: true });
+  const isRouter = options.role === "router";
+  const Process = isRouter ? RouterProcess : AggregatorProcess;
+  const aggregator = new Process(options, { client, files, logger, warmsUp: true });
   return {
-    waitsFor: "the rules in the store, and the state of its replicas",
+    waitsFor: `the rules in the store${isRouter ? "" : ", and the state of its replicas"}`,
     start: async () => ({ url: await aggregator.start(), endpoints: options.endpoints }),
     close: async () => {
       await aggregator.close();

@@ -31,6 +31,8 @@ import type { ReplicaOptions } from "./replica/replica.ts";
 /** Settings of the program `quorate-aggregator`. */
 export interface ProgramOptions
   extends ReplicaOptions, StoreConnection, GuardSettings, SenderCredentialFiles, OtlpOptions {
+  /** @default "aggregator" */
+  readonly role?: "aggregator" | "router";
   readonly listenPort: number;
   readonly listenTls?: ListenTls;
   /** The URL at which other instances reach this one; by default the URL that it listens on. */
@@ -51,7 +53,7 @@ export const commandLine: ServiceCommandLine<ProgramOptions> = defineService({
   prefix: "QUORATE_AGGREGATOR_",
   summary: "aggregates samples by the rules in the store, and sends the results by remote write",
   details: `Instances with the same store are replicas: one sends, and another takes over when it is gone.
-Let Prometheus write to all of them.
+Let Prometheus write to all of them, or to a router.
   /api/v1/write   accepts remote write; OTLP goes to /v1/metrics
   /status         this instance's role, windows and receivers, in JSON
   /results        the last results, for scraping
@@ -63,11 +65,19 @@ Let Prometheus write to all of them.
     --remote-write-url http://storage:9090/api/v1/write`,
       "one of several replicas",
     ],
+    [
+      "--role router --id r1 --endpoints 10.0.0.1:2379 --listen-url http://10.0.0.5:7206",
+      "one URL for senders, in front of all instances",
+    ],
   ],
   settings: {
     id: parsed((id) => /^[\w.-]+$/.exec(id)?.[0], 'letters, digits, ".", "-" and "_"', {
       placeholder: "NAME",
       help: "name of this instance (default the host's name)",
+    }),
+    role: choice(["aggregator", "router"], {
+      default: "aggregator",
+      help: "router: keep no series, and forward each sample to the instances that need it",
     }),
     listenUrl: url({
       default: "http://127.0.0.1:7206",
@@ -153,7 +163,7 @@ Let Prometheus write to all of them.
       leaderTtl,
       waitsFullLateness,
       ...rest
-    } = withReceivers(values, problems);
+    } = withReceivers(values.role === "router" ? asRouter(values, problems) : values, problems);
     if (rest.statsdMappingFile !== undefined && rest.statsd === undefined) {
       problems.push("--statsd-mapping-file has no effect alone: expected --statsd-address too");
     }
@@ -178,3 +188,23 @@ Let Prometheus write to all of them.
     };
   },
 });
+
+/** The settings that only instances which aggregate obey. Those with a default cannot be told from unset ones. */
+const flagsOfInstances = {
+  remoteWriteUrl: "remote-write-url",
+  remoteWrite: "remote-write",
+  originals: "originals",
+  originalsDelayMillis: "originals-delay",
+  dataDir: "data-dir",
+} as const;
+
+function asRouter<Values extends Record<keyof typeof flagsOfInstances, unknown>>(
+  values: Values,
+  problems: string[],
+): Values {
+  for (const [name, flag] of Object.entries(flagsOfInstances)) {
+    if ([Reflect.get(values, name) ?? []].flat().length === 0) continue;
+    problems.push(`--${flag} has no effect on a router: expected it on the instances behind it`);
+  }
+  return { ...values, remoteWriteUrl: ["none"], remoteWrite: [] };
+}

@@ -27,6 +27,9 @@ export interface SwitchOptions {
   readonly leadMillis?: number;
 }
 
+/** The default of {@link SwitchOptions.leadMillis}. */
+export const defaultLeadMillis = 10_000;
+
 type Member = Omit<Instance, "shards">;
 
 /** A change in progress: the placement before it, the time of its switch, and the members being edited. */
@@ -152,7 +155,7 @@ export function upgradePlacement(placement: Placement, options: SwitchOptions): 
 }
 
 function start(given: Placement, options: SwitchOptions): Draft {
-  const { nowMillis, leadMillis = 10_000 } = options;
+  const { nowMillis, leadMillis = defaultLeadMillis } = options;
   const settled = settle(given, nowMillis);
   const hasMoves = settled.instances.some(({ shards }) =>
     shards.some(({ cutoverMillis, cutoffMillis }) => cutoverMillis + (cutoffMillis ?? 0) > 0),

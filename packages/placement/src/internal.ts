@@ -8,7 +8,9 @@ export type {
   ReceiverStatus,
 } from "./aggregator-status.ts";
 export { announcedPart } from "./placement-store.ts";
-export { presencePrefix } from "./presence.ts";
+export { presencePrefix, routerPrefix } from "./presence.ts";
+export type { RouterStatus, RouteStatus } from "./router-status.ts";
+export { shardOfBytes } from "./shard-of.ts";
 export { encodeCandidate } from "./candidates.ts";
 export { upgradePlacement } from "./change-placement.ts";
 export { splitHistogramsWarning } from "./placement.ts";

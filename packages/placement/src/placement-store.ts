@@ -14,7 +14,12 @@ import { RuleStore } from "@quorate/rule-store";
 import { type Clock, sleep } from "@quorate/platform";
 
 import { fitToCandidates } from "./candidates.ts";
-import { createPlacement, type PlacementOptions, type SwitchOptions } from "./change-placement.ts";
+import {
+  createPlacement,
+  defaultLeadMillis,
+  type PlacementOptions,
+  type SwitchOptions,
+} from "./change-placement.ts";
 import {
   PlacementChangeUnknownError,
   PlacementConflictError,
@@ -24,6 +29,7 @@ import {
   UnreadablePlacementError,
 } from "./errors.ts";
 import { settle, type NewInstance, type Placement } from "./placement.ts";
+import { routerPrefix } from "./presence.ts";
 import { decodePlacement, encodePlacement } from "./stored-form.ts";
 
 /** Options of {@link PlacementStore}. */
@@ -65,6 +71,8 @@ interface WriteResult {
 
 /** The window length to assume when no rule has a longer one. */
 const defaultWindowMillis = 60_000;
+/** Behind routers, a new owner gets a shard's samples only from the change on, and needs two of each counter. */
+const routedLeadMillis = 120_000;
 /** The most attempts of a change that loses races with others, and the backoff that each attempt adds. */
 const maxAttempts = 20;
 const retryMillis = 10;
@@ -276,9 +284,16 @@ export class PlacementStore {
   }
 
   async #timesNow(options: CallOptions): Promise<Omit<SwitchOptions, "nowMillis">> {
-    if (this.#times.windowMillis !== undefined) return this.#times;
+    const times = { leadMillis: await this.#leadMillis(options), ...this.#times };
+    if (times.windowMillis !== undefined) return times;
     const longest = await new RuleStore(this.client).longestWindowMillis(callOptionsOf(options));
-    return { ...this.#times, windowMillis: Math.max(defaultWindowMillis, longest) };
+    return { ...times, windowMillis: Math.max(defaultWindowMillis, longest) };
+  }
+
+  async #leadMillis(options: CallOptions): Promise<number> {
+    const routers = { prefix: routerPrefix(this.prefix) };
+    const { kvs } = await this.client.range(routers, { ...callOptionsOf(options), limit: 1 });
+    return kvs.length === 0 ? defaultLeadMillis : routedLeadMillis;
   }
 
   /** Consults the running instances if a placement begins to keep histograms whole. */

@@ -7,3 +7,8 @@
 export function presencePrefix(prefix: string): string {
   return `${prefix}instances/`;
 }
+
+/** The prefix of the keys at which running routers leave their id and URL. */
+export function routerPrefix(prefix: string): string {
+  return `${prefix}routers/`;
+}

@@ -10,18 +10,31 @@ export function shardOf(id: Uint8Array | string, shards: number): number {
   const tail = length & ~3;
   let hash = 0;
   for (let at = 0; at < tail; at += 4) {
-    hash ^= scramble(
-      byteAt(id, at) |
-        (byteAt(id, at + 1) << 8) |
-        (byteAt(id, at + 2) << 16) |
-        (byteAt(id, at + 3) << 24),
-    );
-    hash = (hash << 13) | (hash >>> 19);
-    hash = (Math.imul(hash, 5) + 0xe6546b64) | 0;
+    const low = byteAt(id, at) | (byteAt(id, at + 1) << 8);
+    hash = withBlock(hash, low | (byteAt(id, at + 2) << 16) | (byteAt(id, at + 3) << 24));
   }
   let rest = 0;
   for (let at = length - 1; at >= tail; at -= 1) rest = (rest << 8) | byteAt(id, at);
-  hash ^= scramble(rest) ^ length;
+  return finish(hash, rest, length, shards);
+}
+
+/** {@link shardOf} of the first `length` bytes of a buffer, which it reads four at a time. */
+export function shardOfBytes(id: DataView, length: number, shards: number): number {
+  const tail = length & ~3;
+  let hash = 0;
+  for (let at = 0; at < tail; at += 4) hash = withBlock(hash, id.getInt32(at, true));
+  let rest = 0;
+  for (let at = length - 1; at >= tail; at -= 1) rest = (rest << 8) | id.getUint8(at);
+  return finish(hash, rest, length, shards);
+}
+
+function withBlock(hash: number, block: number): number {
+  const mixed = hash ^ scramble(block);
+  return (Math.imul((mixed << 13) | (mixed >>> 19), 5) + 0xe6546b64) | 0;
+}
+
+function finish(blocks: number, rest: number, length: number, shards: number): number {
+  let hash = blocks ^ scramble(rest) ^ length;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
   hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
   return ((hash ^ (hash >>> 16)) >>> 0) % shards;

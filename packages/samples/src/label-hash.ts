@@ -1,11 +1,10 @@
-import { randomInt } from "node:crypto";
 import { type SeriesBatch, seriesLayout } from "./series-batch.ts";
 
 /**
- * The hash seed is random, so that a sender cannot craft colliding labels. Aggregation results do not
- * depend on it.
+ * The hash is the same in every process and release: routers choose the shard of a pass-through series by
+ * it, so changing it would move series between shard sets.
  */
-const seed = randomInt(2 ** 32) | 0;
+const seed = 0x5bd1_e995;
 
 /**
  * Hashes the encoded labels between `begin` and `end`, and writes the 64-bit hash to `into[place]` and

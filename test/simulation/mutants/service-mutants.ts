@@ -248,9 +248,9 @@ export const serviceMutants: readonly Mutant[] = [
     focus: "aggregator",
     row: "C52",
     fault: "takes samples though it may have missed a change of rules or shards",
-    file: "packages/aggregator/src/replica/replica.ts",
-    find: "    return millis < storeSilenceMaxMillis || areOld;\n",
-    replace: "    return millis < Infinity;\n",
+    file: "packages/aggregator/src/replica/store-watch.ts",
+    find: "    return areOld || !this.isSilent;\n",
+    replace: "    return this.#silentMillis() < Infinity;\n",
   },
   {
     name: "window-sent-by-two",

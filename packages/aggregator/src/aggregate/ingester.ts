@@ -15,6 +15,7 @@ import { maxLabelBytes, SeriesIndex } from "../series/series-index.ts";
 import { fieldEnd, SeriesRef } from "../series/series-ref.ts";
 import type { Aggregation } from "./aggregation.ts";
 import { type Rejection, rejections, Sample } from "../model/sample.ts";
+import type { Share } from "../model/routed-part.ts";
 import { lookbackMillis } from "./counter.ts";
 import { countNameRun } from "./name-run.ts";
 
@@ -69,6 +70,7 @@ export class Ingester {
   #rejected = new Map<Rejection, Rejected>();
   #isWithoutEffect = true;
   #oldestMillis = Infinity;
+  #share: Share = whole;
   #row = absent;
   /** How many samples of the current series have not been rejected. Repeated ones count as accepted. */
   #notRejected = 0;
@@ -82,13 +84,19 @@ export class Ingester {
     this.#aggregation = aggregation;
   }
 
+  /** @param share - What the batch is for, if a router has split it from a request. */
   // Hot: test/bench/aggregator.
-  ingest(batch: SeriesBatch, { tenant, receivedMillis, canRepeat }: Arrival): IngestResult {
+  ingest(
+    batch: SeriesBatch,
+    { tenant, receivedMillis, canRepeat }: Arrival,
+    share: Share = whole,
+  ): IngestResult {
+    this.#share = share;
     const { table, binder, options } = this.#aggregation;
     const { layout, numbers } = batch;
     const [series, sample, notes] = [this.#series, this.#sample, new NotesReader(batch)];
     const passesUntimed =
-      options.passesOriginals && options.ownership.passesThrough(receivedMillis);
+      options.passesOriginals && (share.use === "originals" || this.#passes(receivedMillis));
     const passThrough = new BatchSelection(batch, passesUntimed);
     const seriesBefore = table.index.size;
     this.#rejected = new Map();
@@ -132,7 +140,7 @@ export class Ingester {
             ? this.#ingestSample(type)
             : this.#ingestHistogram(type, histogram);
         if (disposition.isPassedThrough) {
-          if (options.ownership.passesThrough(atMillis)) passThrough.keepSample(index, at);
+          if (this.#passes(atMillis)) passThrough.keepSample(index, at);
         } else if (disposition.wasPassedThrough)
           this.#markDroppedSeriesStale(disposition, passThrough);
       }
@@ -143,12 +151,13 @@ export class Ingester {
       index += count;
       at += count;
     }
-    const [rejected, isWithoutEffect] = [this.#rejected, this.#isWithoutEffect];
+    // The journal does not record a batch's use, so its replay would aggregate these samples.
+    const isWithoutEffect = this.#isWithoutEffect || share.use === "originals";
     const newSeries = table.index.size - seriesBefore;
     // Drops the reference, so that the request's buffer can be freed.
     series.bytes = noBytes;
     return {
-      rejected,
+      rejected: this.#rejected,
       rejectedExemplars,
       passThrough,
       newSeries,
@@ -156,6 +165,13 @@ export class Ingester {
       oldestMillis: this.#oldestMillis,
       isWithoutEffect,
     };
+  }
+
+  /** Whether this instance is the one that passes the batch's samples with this timestamp through. */
+  #passes(atMillis: number): boolean {
+    const { use, fromMillis = -Infinity, untilMillis = Infinity } = this.#share;
+    if (use === "all") return this.#aggregation.options.ownership.passesThrough(atMillis);
+    return use === "originals" && fromMillis <= atMillis && atMillis < untilMillis;
   }
 
   /**
@@ -175,7 +191,8 @@ export class Ingester {
     sample.weight = notes.weight;
     sample.deltaId = notes.deltaId;
     const isShort = series.end - series.begin <= maxLabelBytes;
-    this.#row = isShort ? this.#aggregation.table.index.find(series) : absent;
+    const isLookedUp = isShort && this.#share.use !== "originals";
+    this.#row = isLookedUp ? this.#aggregation.table.index.find(series) : absent;
     return isShort;
   }
 
@@ -191,12 +208,12 @@ export class Ingester {
     { isPassedThrough }: Disposition,
     passThrough: BatchSelection,
   ): number {
-    const { table, options } = this.#aggregation;
+    const { table } = this.#aggregation;
     const { bytes, begin } = this.#series;
     const count = countNameRun(batch, bytes, index);
     // A former rule may have left series of this name in the series table, so each must be looked up.
     if (count === 0 || table.index.hasLabel(bytes, begin, fieldEnd(bytes, begin))) return 0;
-    if (isPassedThrough && options.ownership.passesThrough(this.#sample.atMillis))
+    if (isPassedThrough && this.#passes(this.#sample.atMillis))
       passThrough.keepWhole(index + 1, index + 1 + count);
     return count;
   }
@@ -264,9 +281,12 @@ export class Ingester {
     const { table, binder, options } = this.#aggregation;
     const series = this.#series;
     const { atMillis, histogram } = this.#sample;
-    const selection = binder.selectNew(series, type, atMillis);
+    const onlyPasses = this.#share.use === "originals";
+    const selection = onlyPasses
+      ? binder.select(series, type, atMillis)
+      : binder.selectNew(series, type, atMillis);
     if (selection.isUntouched) this.#untouched = selection;
-    if (!selection.isTracked) return selection;
+    if (!selection.isTracked || onlyPasses) return selection;
     if (this.#isEcho(selection.metric.name)) return selection;
     if (table.index.size >= options.maxSeries || table.index.isFull) {
       this.#reject("tooManySeries", histogram !== undefined);
@@ -314,11 +334,11 @@ export class Ingester {
 
   /** Passes a staleness marker through in place of the first sample of a series that a new rule drops. */
   #markDroppedSeriesStale({ fromMillis }: Disposition, passThrough: BatchSelection): void {
-    const { outputs, options } = this.#aggregation;
+    const { outputs } = this.#aggregation;
     const series = this.#series;
     const { atMillis } = this.#sample;
     const untilMillis = fromMillis + lookbackMillis;
-    if (atMillis >= untilMillis || !options.ownership.passesThrough(atMillis)) return;
+    if (atMillis >= untilMillis || !this.#passes(atMillis)) return;
     const ended = this.#ended.get(fromMillis) ?? new SeriesIndex();
     this.#ended.set(fromMillis, ended);
     if (ended.isFull || ended.find(series) !== absent) return;
@@ -346,6 +366,8 @@ export class Ingester {
     return `Rejected the sample of ${series} at ${time}`;
   }
 }
+
+const whole: Share = { use: "all" };
 
 const noBytes = new DataView(new ArrayBuffer(0));
 

@@ -123,8 +123,13 @@ export class Ownership {
 
   #shardOf(key: SeriesKey, startMillis: number): number {
     const isWhole = startMillis >= this.#wholeHistogramsMillis;
-    return shardOf(withoutType(isWhole ? familyKeyOf(key) : key), this.#shardCount);
+    return shardOf(isWhole ? shardKeyOf(key) : withoutType(key), this.#shardCount);
   }
+}
+
+/** The labels of an output series that decide its shard, in a placement that keeps histograms whole. */
+export function shardKeyOf(key: SeriesKey): SeriesKey {
+  return withoutType(familyKeyOf(key));
 }
 
 /** When a placement begins to keep histograms whole, a shard set may get series from any other. */

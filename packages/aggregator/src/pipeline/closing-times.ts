@@ -89,6 +89,20 @@ export class ClosingTimes {
     known.gainedMillis = now;
   }
 
+  /** Reports that a router has asked the sender `source` to retry samples, of which the oldest has this time. */
+  hold(source: string, oldestMillis: number): void {
+    const now = this.#clock.monotonicMillis();
+    const { sinceMillis = now, newestMillis = oldestMillis } = this.#behind.get(source) ?? {};
+    if (this.#behind.size >= maxSenders && !this.#behind.has(source)) return;
+    this.#behind.set(source, {
+      sinceMillis,
+      seenMillis: now,
+      gainedMillis: now,
+      lagMillis: Infinity,
+      newestMillis: Math.min(newestMillis, oldestMillis),
+    });
+  }
+
   /**
    * The time up to which windows may be closed. The caller must poll it: a pause of more than half the
    * lateness between calls counts as an interruption of this instance.

@@ -22,6 +22,7 @@ import {
   type InputCounts,
   type PackedInput,
   readBatch,
+  rereadBatch,
   Scratch,
   type SeriesBatch,
   type SeriesKey,
@@ -40,6 +41,8 @@ import type { Ownership } from "../model/ownership.ts";
 import { DiskWatch } from "../storage/disk-watch.ts";
 import { DurableAggregation } from "../storage/durable-aggregation.ts";
 import type { TransferredState, SavedState } from "../storage/saved-state.ts";
+import type { RoutedPart, RoutedSamples } from "../model/routed-part.ts";
+import { uncompress } from "../storage/state-format.ts";
 import { SteadyClock } from "./steady-clock.ts";
 
 export interface PipelineOptions extends Omit<AggregationOptions, "rules" | "ownership"> {
@@ -226,22 +229,59 @@ export class Pipeline {
   async write(input: PackedInput): Promise<InputCounts> {
     const { source, tenant = "" } = input;
     const canRepeat = input.format !== "statsd";
-    const problem = this.#problem(canRepeat);
-    if (problem !== undefined) throw new NotReadyError(`Cannot accept samples: ${problem}`);
+    this.#checkReady(canRepeat);
     const steadyMillis = input.receivedMillis - this.clock.stepMillis();
     const isSteady = steadyMillis === input.receivedMillis;
     const steady = isSteady ? input : { ...input, receivedMillis: steadyMillis };
     const batch = readBatch(steady, { scratch: this.#scratch });
+    return await this.#ingest(
+      batch,
+      { use: "all", source, tenant, canRepeat },
+      input.receivedMillis,
+    );
+  }
+
+  /**
+   * Ingests what a router has sent, with the promises of {@link Pipeline.write}.
+   *
+   * @returns Undefined if the part has no samples.
+   */
+  async writePart(part: RoutedPart): Promise<InputCounts | undefined> {
+    const { shardSet, samples, compressed, windowsMillis = [], held } = part;
+    this.#checkReady(samples?.canRepeat ?? true);
+    if (shardSet !== 0 && shardSet !== this.#durable.shardSet)
+      throw new NotReadyError(
+        `Cannot accept samples: this instance is not in shard set ${shardSet} yet`,
+      );
+    for (const windowMillis of windowsMillis) this.aggregation.outputs.scheduleOf(windowMillis);
+    if (held !== undefined) this.#closingTimes.hold(held.source, held.oldestMillis);
+    if (samples === undefined) return undefined;
+    const batch = rereadBatch(uncompress(compressed, this.#scratch), this.#scratch);
+    const mayForward = samples.isPlain || samples.use === "results";
+    const receivedMillis = this.#dependencies.client.runtime.clock.wallMillis();
+    return await this.#ingest(
+      mayForward ? { ...batch, compressed } : batch,
+      samples,
+      receivedMillis,
+    );
+  }
+
+  async #ingest(
+    batch: SeriesBatch,
+    origin: Omit<RoutedSamples, "isPlain">,
+    wallMillis: number,
+  ): Promise<InputCounts> {
+    const { source, tenant, canRepeat } = origin;
     // After a jump of the system clock, it is not known at first whether the old or the new time is
     // right. The later of the two decides which samples are rejected as too far in the future.
-    const receivedMillis = Math.max(steadyMillis, input.receivedMillis);
+    const receivedMillis = Math.max(wallMillis - this.clock.stepMillis(), wallMillis);
     let ingested;
     try {
-      ingested = this.#durable.ingest(batch, { tenant, receivedMillis, canRepeat });
+      ingested = this.#durable.ingest(batch, { tenant, receivedMillis, canRepeat }, origin);
     } catch (error) {
       throw error instanceof FileSystemError ? this.#waitForDisk(error) : error;
     }
-    const counts = this.tally.add(source, batch, ingested, input.receivedMillis);
+    const counts = this.tally.add(source, batch, ingested, wallMillis);
     this.#dependencies.taps?.offer(tenant, batch, this.aggregation.binder.types);
     if (ingested.newestMillis > -Infinity) {
       if (canRepeat) this.clock.observe(ingested.newestMillis, batch.sampleCount);
@@ -284,6 +324,11 @@ export class Pipeline {
     await this.#passThrough.settled();
     if (this.#isReady) await this.#durable.checkpoint();
     await this.#durable.close();
+  }
+
+  #checkReady(canRepeat: boolean): void {
+    const problem = this.#problem(canRepeat);
+    if (problem !== undefined) throw new NotReadyError(`Cannot accept samples: ${problem}`);
   }
 
   /** Why samples cannot be accepted now; undefined if they can. */

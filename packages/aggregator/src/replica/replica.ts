@@ -7,15 +7,16 @@
  *                                                 a3: drops what a4 has sent
  * ```
  */
-import { type CallOptions, type Client, type WatchAge } from "@quorate/client";
+import { type CallOptions, type Client } from "@quorate/client";
 import { type FileSystem, type Logger, messageOf, parseFields, sleep } from "@quorate/platform";
 import { type Matcher } from "@quorate/rule-store";
-import { PlacementStore, shardSetPrefix, type StoredPlacement } from "@quorate/placement";
+import { shardSetPrefix, type StoredPlacement } from "@quorate/placement";
 import type { InputCounts, PackedInput } from "@quorate/samples";
 import type { TransferredState } from "../storage/saved-state.ts";
 import type { SeriesTaps } from "../input/series-taps.ts";
 import { Pipeline, type PipelineOptions, NotReadyError } from "../pipeline/pipeline.ts";
 import { passThroughWindow } from "../model/flush.ts";
+import type { Receipt, RoutedPart } from "../model/routed-part.ts";
 import { FlushQueue } from "../storage/flush-queue.ts";
 import type { PassThroughDelays } from "../remote-write/pass-through/pass-through-feed.ts";
 import { SteadyClock } from "../pipeline/steady-clock.ts";
@@ -24,6 +25,7 @@ import { Ownership } from "../model/ownership.ts";
 import { type ComparisonStatus, encodeCandidate } from "@quorate/placement/internal";
 import { type Peers, Reconciler } from "./reconciler.ts";
 import { type ResultReceiver, ShardSet } from "./shard-set.ts";
+import { StoreWatch } from "./store-watch.ts";
 
 export interface ReplicaOptions extends PipelineOptions, PassThroughDelays {
   /** The instance's name in placements and elections. */
@@ -67,19 +69,10 @@ export interface Candidate {
  * compiled the ingestion path already.
  */
 const warmSamples = 50_000;
-/** The pause before a failed state transfer or placement watch is tried again. */
+/** The pause before a failed state transfer is tried again. */
 const retryMillis = 1_000;
-/**
- * After this long without a response from etcd or Quorate, the instance asks senders to retry. A change
- * of shards can take effect ten seconds after it is written, and must not be missed.
- */
-const storeSilenceMaxMillis = 7_500;
-/**
- * After this long without a response from etcd or Quorate, samples are accepted again with the last
- * known rules. Senders do not keep samples for ever, and if that whole cluster is down, nobody can
- * change rules.
- */
-const patienceMillis = 600_000;
+/** How long after a router's last message an instance counts as routed. */
+const routedMillis = 600_000;
 
 /**
  * One aggregator instance in its cluster. It watches the placement in etcd or Quorate, joins the shard
@@ -98,26 +91,24 @@ export class Replica {
   readonly #ownership: Ownership;
   /** A clock without jumps. A jump of the wall clock could make a future move of shards look long past. */
   readonly #clock: SteadyClock;
+  readonly #watch: StoreWatch;
   readonly #closed = new AbortController();
   #queue: FlushQueue | undefined;
   #pipeline: Pipeline | undefined;
   #shardSet: ShardSet | undefined;
-  #placement: StoredPlacement | undefined;
-  #placementAge: WatchAge | undefined;
   #followed: Promise<void> = Promise.resolve();
   #joined: Promise<void> = Promise.resolve();
   #url = "";
-  /** The error from the last attempt to watch the placement, if it failed. */
-  #placementProblem: string | undefined;
   #startProblem: string | undefined;
-  /** Whether the log's last word on the rules is that they may be outdated. */
-  #hasLoggedOldRules = false;
+  /** The monotonic times of a router's last message, and of its last word that a sender reorders requests. */
+  readonly #routed = { heardMillis: -Infinity, disorderMillis: -Infinity };
 
   constructor(options: ReplicaOptions, dependencies: ReplicaDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#ownership = new Ownership(options.id);
     this.#clock = new SteadyClock(dependencies.client.runtime.clock);
+    this.#watch = new StoreWatch(options.prefix, { ...dependencies, clock: this.#clock });
   }
 
   /** Whether the instance accepts samples. */
@@ -125,26 +116,18 @@ export class Replica {
     return (
       this.#pipeline?.isReady === true &&
       this.#pipeline.diskProblem === undefined &&
-      this.#hasCurrentRules()
+      this.#watch.isCurrent()
     );
   }
 
   /** Why the known rules or placement may be outdated; undefined if they are current. */
   get storeProblem(): string | undefined {
-    if (this.#pipeline !== undefined && this.#hasCurrentRules()) return undefined;
-    // An entry with the empty key means that no rules at all could be read.
-    const rules = this.#dependencies.matcher.status.unreadable.find(({ key }) => key === "");
-    const known = rules?.problem ?? this.#placementProblem;
-    if (known?.endsWith("user name is empty") === true) {
-      return "the store requires credentials, expected --user and --password-file, or --cert";
-    }
-    return known ?? (this.isStoreSilent ? "the store does not respond" : undefined);
+    return this.#watch.problem;
   }
 
   /** How long the store has been silent, if the instance has stopped waiting and uses the rules that it has. */
   get oldRulesMillis(): number | undefined {
-    const millis = this.#silentMillis();
-    return this.#pipeline !== undefined && millis > patienceMillis ? millis : undefined;
+    return this.#watch.oldRulesMillis;
   }
 
   /** Why the last attempt to get the leader's state has failed, until one succeeds. */
@@ -168,7 +151,7 @@ export class Replica {
 
   /** The placement that this instance follows; undefined if there is none. */
   get placement(): StoredPlacement | undefined {
-    return this.#placement;
+    return this.#watch.placement;
   }
 
   /**
@@ -186,18 +169,12 @@ export class Replica {
    */
   async start(url: string): Promise<void> {
     const { client, files, logger, matcher } = this.#dependencies;
-    const { dataDirectory, prefix } = this.#options;
+    const { dataDirectory } = this.#options;
     this.#url = url;
-    await matcher.ready;
-    const { signal } = this.#closed;
     const clock = this.#clock;
-    const store = new PlacementStore(client, { prefix, clock });
-    const age = store.watchAge();
-    const placements = this.#watchPlacement(store, age);
-    this.#placementAge = age;
-    void age.keepAsking(signal);
+    const placements = this.#watch.placements(this.#closed.signal);
     const first = await placements.next();
-    if (first.done !== true) this.#usePlacement(first.value);
+    if (first.done !== true) this.#ownership.update(first.value?.placement);
     const queue = await FlushQueue.open(
       { directory: `${dataDirectory}/results` },
       { files, clock, logger },
@@ -212,7 +189,7 @@ export class Replica {
       rules: () => matcher.rules,
       ownership: this.#ownership,
       taps: this.#dependencies.taps,
-      hasCurrentRules: () => this.#hasCurrentRules(),
+      hasCurrentRules: () => this.#watch.isCurrent(),
       closingLimit: (windowMillis) => this.#shardSet?.closingLimit(windowMillis) ?? Infinity,
       // Resigns, so that a replica with a working disk can send the results.
       onDiskProblem: () => void this.#shardSet?.resign().catch(() => undefined),
@@ -243,9 +220,21 @@ export class Replica {
     return await this.#pipeline.write(input);
   }
 
+  /** Ingests what a router has sent; see {@link Pipeline.writePart}. */
+  async writePart(part: RoutedPart): Promise<Receipt> {
+    if (this.#pipeline === undefined)
+      throw new NotReadyError("Cannot accept samples: this instance is starting");
+    const nowMillis = this.#clock.monotonicMillis();
+    this.#routed.heardMillis = nowMillis;
+    if (part.expectsDisorder === true) this.#routed.disorderMillis = nowMillis;
+    const counts = await this.#pipeline.writePart(part);
+    const isLeading = this.#shardSet?.isLeading === true;
+    return counts?.skipped.length ? { isLeading, counts } : { isLeading };
+  }
+
   /** Whether the store has not confirmed the rules and the placement lately, so that a call may hang. */
   get isStoreSilent(): boolean {
-    return this.#silentMillis() >= storeSilenceMaxMillis;
+    return this.#watch.isSilent;
   }
 
   /** The present leader of the shard set, if any. @throws EtcdError if the election cannot be read. */
@@ -264,52 +253,6 @@ export class Replica {
     await this.#queue?.close();
   }
 
-  /**
-   * Whether samples may be accepted with the known rules and placement: etcd or Quorate has confirmed
-   * them recently, or has been silent for so long that the instance stops waiting.
-   */
-  #hasCurrentRules(): boolean {
-    const millis = this.#silentMillis();
-    const areOld = this.#pipeline !== undefined && millis > patienceMillis;
-    if (areOld !== this.#hasLoggedOldRules) this.#logOldRules(areOld);
-    return millis < storeSilenceMaxMillis || areOld;
-  }
-
-  #silentMillis(): number {
-    return Math.max(this.#dependencies.matcher.silentMillis, this.#placementAge?.millis ?? 0);
-  }
-
-  #logOldRules(areOld: boolean): void {
-    const { logger } = this.#dependencies;
-    this.#hasLoggedOldRules = areOld;
-    if (areOld) {
-      logger.warn("Accepting samples with old rules: the store has been silent for ten minutes", {
-        consequence: "changes of rules and shards are missed until the store responds",
-      });
-    } else logger.info("The store has confirmed the rules again");
-  }
-
-  /**
-   * Watches the placement, and starts again after errors: a permission can be revoked and granted again
-   * at any time.
-   */
-  async *#watchPlacement(
-    store: PlacementStore,
-    age: WatchAge,
-  ): AsyncGenerator<StoredPlacement | undefined, void, undefined> {
-    const { client, logger } = this.#dependencies;
-    const { signal } = this.#closed;
-    while (!signal.aborted && !client.closed.aborted) {
-      try {
-        yield* store.watch({ signal, age });
-      } catch (error) {
-        this.#placementProblem = messageOf(error);
-        logger.warn("Cannot follow the placement", { reason: String(error) });
-        await sleep(client.runtime.timers, retryMillis, signal);
-      }
-    }
-  }
-
   async #followPlacement(
     placements: AsyncIterable<StoredPlacement | undefined>,
     pipeline: Pipeline,
@@ -317,7 +260,7 @@ export class Replica {
   ): Promise<void> {
     for await (const stored of placements) {
       const before = this.#ownership.shardSet;
-      this.#usePlacement(stored);
+      this.#ownership.update(stored?.placement);
       pipeline.onChange();
       // Joining another shard set can take long. It runs in the background, so that further changes are
       // still seen in time.
@@ -325,12 +268,6 @@ export class Replica {
       if (shardSet !== before)
         this.#joined = this.#joined.then(() => this.#join(pipeline, queue, shardSet));
     }
-  }
-
-  #usePlacement(stored: StoredPlacement | undefined): void {
-    this.#placement = stored;
-    this.#placementProblem = undefined;
-    this.#ownership.update(stored?.placement);
   }
 
   /** Joins the shard set `wanted`, fetching its state if needed, and retries until that succeeds. */
@@ -370,6 +307,8 @@ export class Replica {
       prefix: shardSetPrefix(prefix, shardSet),
       self: encodeCandidate(id, this.#url),
     };
+    const isRecent = (millis: number): boolean =>
+      this.#clock.monotonicMillis() - millis < routedMillis;
     return new ShardSet(
       { ...options, id, ttlSeconds, latenessMillis, originalsDelayMillis },
       {
@@ -377,7 +316,8 @@ export class Replica {
         logger,
         queue,
         receivers,
-        expectsDisorder,
+        expectsDisorder: () =>
+          isRecent(this.#routed.disorderMillis) || expectsDisorder?.() === true,
         reconciler: new Reconciler(options.prefix, this.#url, {
           client,
           logger,
@@ -390,7 +330,12 @@ export class Replica {
         passThroughProgress: () => pipeline.passThroughProgress,
         formerOwners: (windowMillis) => {
           const { formerOwners, formerPassThroughOwners } = this.#ownership;
-          const found = windowMillis === passThroughWindow ? formerPassThroughOwners : formerOwners;
+          // Routers spread pass-through samples by shard, so those move with the shards as results do.
+          const passing = isRecent(this.#routed.heardMillis) ? formerOwners : [];
+          const found =
+            windowMillis === passThroughWindow
+              ? [...formerPassThroughOwners, ...passing]
+              : formerOwners;
           return found.map((former) => ({
             prefix: shardSetPrefix(prefix, former.shardSet),
             cutoverMillis: former.cutoverMillis,

@@ -5,6 +5,7 @@ import { Aggregation, type AggregationOptions } from "../aggregate/aggregation.t
 import { findCollisions } from "../aggregate/collisions.ts";
 import { type Arrival, Ingester, type IngestResult } from "../aggregate/ingester.ts";
 import type { Flush } from "../model/flush.ts";
+import type { Share } from "../model/routed-part.ts";
 import { RemoteWriteFlushBuilder } from "./remote-write-flush-builder.ts";
 import { Journal } from "./journal.ts";
 import { Lock } from "./lock.ts";
@@ -95,10 +96,10 @@ export class DurableAggregation {
   }
 
   /** Aggregates a batch and appends it to the journal. On return, it survives a crash of the process. */
-  ingest(batch: SeriesBatch, arrival: Arrival): IngestResult {
+  ingest(batch: SeriesBatch, arrival: Arrival, share?: Share): IngestResult {
     const { index } = this.#aggregation.table;
     const searchedBefore = index.searchedRows;
-    const ingested = this.#ingester.ingest(batch, arrival);
+    const ingested = this.#ingester.ingest(batch, arrival, share);
     if (ingested.isWithoutEffect || this.#journal === undefined) return ingested;
     this.receivedMillis = arrival.receivedMillis;
     const compressed = batch.compressed ?? compressSync(batch.bytes);

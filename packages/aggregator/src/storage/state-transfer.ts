@@ -63,8 +63,8 @@ export async function* fetchState(
   tls: readonly ConnectionOptions[] = [],
   path: string = statePath,
 ): AsyncGenerator<TransferredState> {
-  const chunks = await open(new URL(path, url), signal, authorization, tls);
-  if (yield* decodeTransfer(chunks)) return;
+  const { response } = await openRequest(new URL(path, url), { signal, authorization, tls });
+  if (yield* decodeTransfer(response)) return;
   throw new Error(`Cannot take over the state of ${new URL(url).origin}: the response was cut`);
 }
 
@@ -77,6 +77,17 @@ export async function* fetchState(
 export async function* decodeTransfer(
   chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
 ): AsyncGenerator<TransferredState, boolean> {
+  for await (const frame of readFrames(chunks)) {
+    if (frame.length === 0) return true;
+    yield decodeState(frame);
+  }
+  return false;
+}
+
+/** Cuts a stream into frames, each of which follows its length. An incomplete last one is left out. */
+export async function* readFrames(
+  chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
+): AsyncGenerator<Buffer> {
   let pending: Buffer[] = [];
   let missingBytes = 4;
   for await (const chunk of chunks) {
@@ -87,15 +98,13 @@ export async function* decodeTransfer(
     let buffered = Buffer.concat(pending);
     for (;;) {
       const length = buffered.length < 4 ? undefined : buffered.readUInt32LE(0);
-      if (length === 0) return true;
       missingBytes = 4 + (length ?? 0) - buffered.length;
       if (length === undefined || missingBytes > 0) break;
-      yield decodeState(buffered.subarray(4, 4 + length));
+      yield buffered.subarray(4, 4 + length);
       buffered = buffered.subarray(4 + length);
     }
     pending = [buffered];
   }
-  return false;
 }
 
 /** Asks the replica at `url` to give up its leadership. @throws Error if it does not respond with 200. */
@@ -105,16 +114,42 @@ export async function askToResign(
   authorization?: string,
   tls: readonly ConnectionOptions[] = [],
 ): Promise<void> {
-  await buffer(await open(new URL("/resign", url), signal, authorization, tls, "POST"));
+  const options = { signal, authorization, tls, method: "POST" };
+  await buffer((await openRequest(new URL("/resign", url), options)).response);
 }
 
-function open(
+/** An instance has responded with another status than 200. */
+export class StatusError extends Error {
+  override readonly name = "StatusError";
+  readonly status: number;
+
+  constructor(url: URL, status: number) {
+    super(
+      `The request for ${url.origin}${url.pathname} failed: the status is ${status}, expected 200`,
+    );
+    this.status = status;
+  }
+}
+
+/** How to make a request to another instance. */
+export interface RequestOptions {
+  readonly signal: AbortSignal;
+  readonly authorization: string | undefined;
+  /** TLS options to try in turn, until one verifies the instance's certificate. */
+  readonly tls: readonly ConnectionOptions[];
+  /** @default "GET" */
+  readonly method?: string;
+  /** Whether the caller goes on writing the request after the response has begun. @default false */
+  readonly isOpenEnded?: boolean;
+}
+
+/** Makes a request to another instance, and waits for the head of its response. @throws Error; StatusError */
+export function openRequest(
   url: URL,
-  signal: AbortSignal,
-  authorization: string | undefined,
-  [tls, ...otherTls]: readonly ConnectionOptions[],
-  method = "GET",
-): Promise<AsyncIterable<Buffer>> {
+  options: RequestOptions,
+): Promise<{ readonly request: http.ClientRequest; readonly response: http.IncomingMessage }> {
+  const { signal, authorization, method = "GET" } = options;
+  const [tls, ...otherTls] = options.tls;
   return new Promise((resolve, reject) => {
     const fail = (reason: string): Error =>
       new Error(`The request for ${url.origin}${url.pathname} failed: ${reason}`);
@@ -124,10 +159,10 @@ function open(
       url,
       { ...tls, method, signal, headers, timeout: transferSilenceMillis },
       (response) => {
-        if (response.statusCode === 200) resolve(response);
+        if (response.statusCode === 200) resolve({ request, response });
         else {
           response.resume();
-          reject(fail(`the status is ${response.statusCode}, expected 200`));
+          reject(new StatusError(url, response.statusCode ?? 0));
         }
       },
     );
@@ -135,13 +170,14 @@ function open(
     request.on("error", (error) => {
       if (!Reflect.get(request.socket ?? {}, "authorizationError")) reject(error);
       // Nothing was sent to the unverified server, so the ticket is still unused.
-      else if (otherTls.length > 0) resolve(open(url, signal, authorization, otherTls, method));
+      else if (otherTls.length > 0) resolve(openRequest(url, { ...options, tls: otherTls }));
       else
         reject(
           fail(`${error.message}; expected a certificate for that host from a CA in --cacert`),
         );
     });
-    request.end();
+    if (options.isOpenEnded === true) request.flushHeaders();
+    else request.end();
   });
 }
 

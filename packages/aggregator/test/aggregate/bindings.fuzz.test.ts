@@ -6,63 +6,23 @@ import { fuzz } from "../../../../test/support/fuzz.ts";
 import { type Plan, predict } from "@quorate/planner";
 import { SeriesRef } from "../../src/series/series-ref.ts";
 import { Harness } from "./harness.ts";
+import { names, ruleFile, values } from "./random-rules.ts";
 import { rulesOf } from "./rules-of.ts";
 
-const names = ["Zone", "__type__", "agg", "code", "exported_agg", "pod", "tier"];
-const value = fc.constantFrom("gauge", "a", 'ü"\\', "x".repeat(200));
-const rule = fc
-  .record({
-    filter: fc.constantFrom("name:requests*", "name:requests* code:a", "name:requests* pod:!a"),
-    newName: fc.constantFrom("sum", "{{ .MetricName }}:sum"),
-    by: fc.constantFrom("tags", "excludeBy"),
-    labels: fc.subarray(names, { minLength: 1, maxLength: 2 }),
-    aggregation: fc.constantFrom(["Sum"], ["Sum", "Max"]),
-    before: fc.constantFrom([], [{ transformation: "Increase" }]),
-    after: fc.constantFrom([], [], [{ rollup: { newName: "second", tags: ["code"] } }]),
-  })
-  .map(({ filter, by, labels, before, after, ...rollup }) => {
-    const pipeline = [...before, { rollup: { ...rollup, [by]: labels } }, ...after];
-    const tags = labels.includes("pod") ? [] : [{ name: "tier", value: "a" }];
-    return { filter, tags, targets: [{ pipeline, storagePolicies: ["1m:40d"] }] };
-  });
-const aggregation = fc
-  .record({
-    match: fc.constantFrom(
-      "requests",
-      '{code!="a"}',
-      '{__name__=~"r.*", pod=~"a|x+"} or {tier=""}',
-    ),
-    grouping: fc.constantFrom("by", "without"),
-    labels: fc.subarray(names, { maxLength: 2 }),
-    more: fc.constantFrom(
-      {},
-      { outputs: ["max", "quantiles(0.5)"] },
-      { replicaLabel: "pod", labels: { tier: "a" } },
-    ),
-  })
-  .map(({ match, grouping, labels, more }) => ({ match, [grouping]: labels, ...more }));
-const values = fc.tuple(fc.constantFrom("requests", "requests_total"), ...names.map(() => value));
 const options = { atMillis: 10_000, passesOriginals: false, latenessMillis: 15_000 };
 
 fuzz(
   "a series gets the same outputs with warm caches as with cold ones, and as the planner predicts",
   {
     inputs: fc.tuple(
-      fc.array(rule, { maxLength: 2 }),
-      fc.array(aggregation, { maxLength: 2 }),
+      ruleFile,
       fc.subarray(names),
       fc.array(values, { minLength: 30, maxLength: 30 }),
     ),
     runs: 100,
   },
-  ([given, others, present, all]) => {
-    const rollupRules = given.map((each, at) => ({ name: `rule ${at}`, ...each }));
-    const rules = rulesOf(
-      JSON.stringify({
-        rollupRules,
-        rules: others.map((each, at) => ({ name: `rule ${at}`, ...each })),
-      }),
-    );
+  ([text, present, all]) => {
+    const rules = rulesOf(text);
     const shared = new Harness(rules);
     for (const [at, [name, ...chosen]] of all.entries()) {
       const labels = names.map((each, place) => ({ name: each, value: chosen[place] ?? "" }));

@@ -5,6 +5,7 @@ import {
   isStaleMarker,
   readInput,
   rereadBatch,
+  type SeriesBatch,
 } from "@quorate/samples";
 import { BatchWriter, type SeriesNotes } from "../../../samples/src/batch-writer.ts";
 import { InputBudget } from "../../../samples/src/input-limits.ts";
@@ -12,6 +13,7 @@ import type { NativeHistogram } from "../../../samples/src/native-histogram.ts";
 import { staleMarker } from "../../../samples/src/stale-marker.ts";
 import { Aggregation, type AggregationOptions } from "../../src/aggregate/aggregation.ts";
 import { type Arrival, Ingester } from "../../src/aggregate/ingester.ts";
+import type { Share } from "../../src/model/routed-part.ts";
 import { Restorer } from "../../src/storage/restorer.ts";
 import type { SavedState } from "../../src/storage/saved-state.ts";
 import { snapshotOf } from "../../src/storage/snapshot.ts";
@@ -33,6 +35,20 @@ rollupRules:
       - pipeline: [${before}{ rollup: { newName: by_route, tags: [route], aggregation: ${aggregation} } }${after}]
         storagePolicies: [1m:40d]
 `;
+}
+
+export function batchOf(samples: readonly Given[], metadata?: Uint8Array): SeriesBatch {
+  const writer = new BatchWriter(new InputBudget("samples", false));
+  for (const [series, seconds, value, notes] of samples) {
+    writer.beginSeries(encodeLabels(parseMetric(series).labels));
+    if (typeof value === "object") writer.histogram(seconds * 1_000, value);
+    else writer.sample(seconds * 1_000, value === "stale" ? staleMarker : value);
+    writer.endSeries(
+      typeof value === "object" && value.kind === "delta" ? { kind: "delta" } : notes,
+    );
+  }
+  if (metadata !== undefined) writer.field(0x1a, metadata);
+  return rereadBatch(writer.finish());
 }
 
 /** An aggregation for tests. Series are written as text, and times in seconds. */
@@ -63,19 +79,18 @@ export class Harness {
 
   /** Ingests samples as one request. @returns How many were rejected, by cause. */
   add(samples: readonly Given[], arrival: Partial<Arrival> = {}, metadata?: Uint8Array) {
-    const writer = new BatchWriter(new InputBudget("samples", false));
-    for (const [series, seconds, value, notes] of samples) {
-      writer.beginSeries(encodeLabels(parseMetric(series).labels));
-      if (typeof value === "object") writer.histogram(seconds * 1_000, value);
-      else writer.sample(seconds * 1_000, value === "stale" ? staleMarker : value);
-      writer.endSeries(
-        typeof value === "object" && value.kind === "delta" ? { kind: "delta" } : notes,
-      );
-    }
-    if (metadata !== undefined) writer.field(0x1a, metadata);
     const receivedMillis = 1_000 * Math.max(0, ...samples.map(([, seconds]) => seconds));
-    const all = { tenant: "", receivedMillis, canRepeat: true, ...arrival };
-    const { rejected, passThrough } = this.#ingester.ingest(rereadBatch(writer.finish()), all);
+    return this.ingest(batchOf(samples, metadata), {
+      tenant: "",
+      receivedMillis,
+      canRepeat: true,
+      ...arrival,
+    });
+  }
+
+  ingest(batch: SeriesBatch, arrival: Arrival, share?: Share) {
+    const { receivedMillis } = arrival;
+    const { rejected, passThrough } = this.#ingester.ingest(batch, arrival, share);
     let key = "";
     const note = (millis: number, value: number | NativeHistogram) =>
       put(this.passed, key, millis, value);

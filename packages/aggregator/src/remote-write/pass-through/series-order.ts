@@ -16,6 +16,7 @@
  *
  * A hash collision costs an extra round or a needless sort, but never loses a sample.
  */
+import { randomInt } from "node:crypto";
 import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
 
 /** How a request relates to the requests that arrived before it. */
@@ -72,7 +73,7 @@ export class SeriesOrder {
     const second = Math.floor(nowMillis / 1_000) | 0;
     if (this.#request === 0x7fff_ffff) this.#startAgain();
     this.#request += 1;
-    let seed = 1;
+    let seed = randomSeed;
     for (let i = 0; i < tenant.length; i += 1) seed = mix(seed ^ tenant.charCodeAt(i));
     const layout = hashedLayoutOf(request);
     const scanned = this.#scanned;
@@ -214,3 +215,6 @@ function mix(value: number): number {
   const b = Math.imul(a ^ (a >>> 13), 0xc2b2ae35);
   return b ^ (b >>> 16);
 }
+
+/** Keeps senders from choosing labels that crowd one place of the table. Nothing that is sent depends on it. */
+const randomSeed = randomInt(2 ** 32) | 0;

@@ -1,0 +1,108 @@
+/** What the processes of an aggregating instance and of a router have in common. */
+import { readFile } from "node:fs/promises";
+import type { ServerResponse } from "node:http";
+import type { ConnectionOptions } from "node:tls";
+import { type Client, EtcdError } from "@quorate/client";
+import {
+  anyone,
+  healthRoutes,
+  HttpError,
+  type HttpListener,
+  respondWithText,
+  type Route,
+  route,
+  type RouteTable,
+} from "@quorate/http";
+import { aggregationRuleRoutes } from "@quorate/operations/api";
+import { PlacementStore } from "@quorate/placement";
+import type { FileSystem, Logger } from "@quorate/platform";
+import { ruleRoutes, RuleStore } from "@quorate/rule-store";
+import { createMetricsHandler, type MetricRegistry } from "@quorate/telemetry";
+import type { ProgramOptions } from "./options.ts";
+import { placementRoutes } from "./placement/http/placement-api.ts";
+
+export interface ProcessDependencies {
+  /** The connection to etcd or Quorate. The caller must close it. */
+  readonly client: Client;
+  readonly files: FileSystem;
+  readonly logger: Logger;
+  /**
+   * Whether to run a warm-up of half a second before becoming ready, so that V8 compiles the hot code.
+   * @default false
+   */
+  readonly warmsUp?: boolean;
+}
+
+/**
+ * A process's own routes, with those for health, metrics, rules and placements.
+ *
+ * @param problem - Says why the process accepts no samples, if it does not.
+ */
+export function routeTables(
+  own: readonly Route[],
+  options: ProgramOptions,
+  parts: {
+    readonly client: Client;
+    readonly registry: MetricRegistry;
+    problem(): string | undefined;
+  },
+): readonly RouteTable[] {
+  const { client, registry, problem } = parts;
+  const serveMetrics = createMetricsHandler(registry);
+  const get = (path: string, handle: (response: ServerResponse) => void): Route =>
+    route({ methods: ["GET"], path, access: anyone, handle: ({ response }) => handle(response) });
+  const routes = [
+    ...healthRoutes(problem),
+    route({
+      methods: "any",
+      path: "/metrics",
+      access: anyone,
+      handle: ({ request, response }) => serveMetrics(request, response),
+    }),
+    get("/health", (response) => respondWithJson(response, 200, { state: "OK" })),
+    get("/ready", (response) => {
+      const ready = problem() === undefined;
+      respondWithJson(response, ready ? 200 : 503, { ready });
+    }),
+    ...own,
+  ];
+  return [
+    {
+      routes,
+      describe: (error) =>
+        error instanceof EtcdError
+          ? new HttpError(503, `The request to the store failed: ${error.message}`)
+          : undefined,
+      respondWithError: (response, { status, message }) =>
+        respondWithJson(response, status, { error: message }),
+    },
+    ruleRoutes(new RuleStore(client)),
+    aggregationRuleRoutes(new RuleStore(client), { settings: options }),
+    placementRoutes(new PlacementStore(client, { prefix: options.prefix })),
+  ];
+}
+
+/** Starts to listen. @returns The URL at which the process can be reached. */
+export async function listen(listener: HttpListener, options: ProgramOptions): Promise<string> {
+  const { address, family, port } = await listener.listen(options.listenHost, options.listenPort);
+  const host = family === "IPv6" ? `[${address}]` : address;
+  return options.advertiseUrl ?? `${listener.scheme}://${host}:${port}`;
+}
+
+/**
+ * The TLS options for requests to instances. Their certificates may come from the CAs of `--cacert`, or
+ * from those of `--tls-client-ca-file` or else of Node.
+ */
+export async function instanceTls(
+  listener: HttpListener,
+  { caFile }: ProgramOptions,
+): Promise<readonly ConnectionOptions[]> {
+  const own = listener.peerTls ?? {};
+  // The file is read each time, since it may be replaced. If it is missing meanwhile, the other CAs remain.
+  const ca = caFile && (await readFile(caFile).catch(() => undefined));
+  return ca ? [{ ...own, ca, allowPartialTrustChain: true }, own] : [own];
+}
+
+export function respondWithJson(response: ServerResponse, status: number, value: unknown): void {
+  respondWithText(response, status, `${JSON.stringify(value, null, 2)}\n`, "application/json");
+}

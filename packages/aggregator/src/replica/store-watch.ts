@@ -1,0 +1,117 @@
+import type { Client, WatchAge } from "@quorate/client";
+import { PlacementStore, type StoredPlacement } from "@quorate/placement";
+import { type Clock, type Logger, messageOf, sleep } from "@quorate/platform";
+import type { Matcher } from "@quorate/rule-store";
+
+export interface StoreWatchDependencies {
+  readonly client: Client;
+  /** A clock without jumps. A jump of the wall clock could make a future move of shards look long past. */
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly matcher: Matcher;
+}
+
+/** The pause before a failed watch of the placement is tried again. */
+const retryMillis = 1_000;
+/**
+ * After this long without a response from etcd or Quorate, senders are asked to retry. A change of shards
+ * can take effect ten seconds after it is written, and must not be missed.
+ */
+const storeSilenceMaxMillis = 7_500;
+/**
+ * After this long without a response from etcd or Quorate, samples are accepted again with the last
+ * known rules. Senders do not keep samples for ever, and if that whole cluster is down, nobody can
+ * change rules.
+ */
+const patienceMillis = 600_000;
+
+/** Follows the placement, and tells whether it and the rules are current enough to accept samples. */
+export class StoreWatch {
+  /** The last placement that was read; undefined if there is none. */
+  placement: StoredPlacement | undefined;
+  readonly #prefix: string;
+  readonly #dependencies: StoreWatchDependencies;
+  #age: WatchAge | undefined;
+  #hasRead = false;
+  /** The error from the last attempt to watch the placement, if it failed. */
+  #placementProblem: string | undefined;
+  /** Whether the log's last word on the rules is that they may be outdated. */
+  #hasLoggedOldRules = false;
+
+  /** @param prefix - The prefix of all the aggregator's keys. */
+  constructor(prefix: string, dependencies: StoreWatchDependencies) {
+    this.#prefix = prefix;
+    this.#dependencies = dependencies;
+  }
+
+  /** Why the known rules or placement may be outdated; undefined if they are current. */
+  get problem(): string | undefined {
+    if (this.#hasRead && this.isCurrent()) return undefined;
+    // An entry with the empty key means that no rules at all could be read.
+    const rules = this.#dependencies.matcher.status.unreadable.find(({ key }) => key === "");
+    const known = rules?.problem ?? this.#placementProblem;
+    if (known?.endsWith("user name is empty") === true) {
+      return "the store requires credentials, expected --user and --password-file, or --cert";
+    }
+    return known ?? (this.isSilent ? "the store does not respond" : undefined);
+  }
+
+  /** How long the store has been silent, if the wait for it is over and the known rules are used. */
+  get oldRulesMillis(): number | undefined {
+    const millis = this.#silentMillis();
+    return this.#hasRead && millis > patienceMillis ? millis : undefined;
+  }
+
+  /** Whether the store has not confirmed the rules and the placement lately, so that a call may hang. */
+  get isSilent(): boolean {
+    return this.#silentMillis() >= storeSilenceMaxMillis;
+  }
+
+  /**
+   * Whether samples may be accepted with the known rules and placement: etcd or Quorate has confirmed
+   * them recently, or has been silent for so long that the wait is over.
+   */
+  isCurrent(): boolean {
+    const areOld = this.oldRulesMillis !== undefined;
+    if (areOld !== this.#hasLoggedOldRules) this.#logOldRules(areOld);
+    return areOld || !this.isSilent;
+  }
+
+  /**
+   * Yields the placement once the rules are read, and then each new one, until the signal aborts. It starts
+   * again after errors: a permission can be revoked and granted again at any time.
+   */
+  async *placements(signal: AbortSignal): AsyncGenerator<StoredPlacement | undefined, void> {
+    const { client, clock, logger, matcher } = this.#dependencies;
+    await matcher.ready;
+    const store = new PlacementStore(client, { prefix: this.#prefix, clock });
+    const age = (this.#age = store.watchAge());
+    void age.keepAsking(signal);
+    while (!signal.aborted && !client.closed.aborted) {
+      try {
+        for await (const stored of store.watch({ signal, age })) {
+          [this.placement, this.#placementProblem, this.#hasRead] = [stored, undefined, true];
+          yield stored;
+        }
+      } catch (error) {
+        this.#placementProblem = messageOf(error);
+        logger.warn("Cannot follow the placement", { reason: String(error) });
+        await sleep(client.runtime.timers, retryMillis, signal);
+      }
+    }
+  }
+
+  #silentMillis(): number {
+    return Math.max(this.#dependencies.matcher.silentMillis, this.#age?.millis ?? 0);
+  }
+
+  #logOldRules(areOld: boolean): void {
+    const { logger } = this.#dependencies;
+    this.#hasLoggedOldRules = areOld;
+    if (areOld) {
+      logger.warn("Accepting samples with old rules: the store has been silent for ten minutes", {
+        consequence: "changes of rules and shards are missed until the store responds",
+      });
+    } else logger.info("The store has confirmed the rules again");
+  }
+}

@@ -1,0 +1,125 @@
+import { anyone, guardOf, HttpListener, type Route, route } from "@quorate/http";
+import { createApp } from "@quorate/http/express";
+import { routerPrefix, type RouterStatus } from "@quorate/placement/internal";
+import { Matcher } from "@quorate/rule-store";
+import { collectProcessMetrics, MetricRegistry } from "@quorate/telemetry";
+import { Inputs } from "./input/inputs.ts";
+import type { ProgramOptions } from "./options.ts";
+import {
+  instanceTls,
+  listen,
+  type ProcessDependencies,
+  respondWithJson,
+  routeTables,
+} from "./process-parts.ts";
+import { keepPresent } from "./replica/presence.ts";
+import { collectRouterMetrics, routerCatalogue } from "./router-metrics.ts";
+import { connector } from "./routing/part-stream.ts";
+import { Router } from "./routing/router.ts";
+
+const notFound =
+  "There is nothing here, expected /status, /metrics, /livez, /readyz, " +
+  "samples at /api/v1/write, or rules at /api/v1/rules/namespaces and /r2/v1/namespaces";
+
+/** One router with its HTTP server, as `quorate-aggregator --role router` runs it. */
+export class RouterProcess {
+  /** All HTTP routes that the process serves. */
+  readonly routes: readonly Route[];
+  readonly #options: ProgramOptions;
+  readonly #dependencies: ProcessDependencies;
+  readonly #listener: HttpListener;
+  readonly #matcher: Matcher;
+  readonly #router: Router;
+  readonly #inputs: Inputs;
+  readonly #closed = new AbortController();
+  #present: Promise<void> | undefined;
+
+  constructor(options: ProgramOptions, dependencies: ProcessDependencies) {
+    const { client, logger } = dependencies;
+    this.#options = options;
+    this.#dependencies = dependencies;
+    const registry = new MetricRegistry();
+    const instruments = registry.add(routerCatalogue);
+    const inputs = new Inputs(options, {
+      client,
+      logger,
+      write: (input) => router.write(input),
+      onDelayed: () =>
+        instruments.quorate_router_retried_requests_total.with({ cause: "too_fast" }).add(),
+    });
+    this.#matcher = new Matcher(client, { onChange: () => router.onRules() });
+    const router: Router = new Router(options, {
+      client,
+      logger,
+      matcher: this.#matcher,
+      taps: inputs.taps,
+      expectsDisorder: () => inputs.handler.expectsDisorder,
+      connect: connector(client, options.prefix, () => instanceTls(this.#listener, options)),
+    });
+    [this.#inputs, this.#router] = [inputs, router];
+    collectProcessMetrics(registry);
+    registry.onCollect(() => {
+      collectRouterMetrics(instruments, router);
+      instruments.quorate_router_dropped_statsd_lines_total.value =
+        inputs.statsd?.droppedLines ?? 0;
+    });
+    const own = [
+      route({
+        methods: ["GET"],
+        path: "/status",
+        access: anyone,
+        handle: ({ response }) => respondWithJson(response, 200, this.#status()),
+      }),
+      inputs.taps.route(inputs.credentials),
+    ];
+    const tables = routeTables(own, options, { client, registry, problem: () => router.problem });
+    const hot = { routes: inputs.handler.routes() };
+    const app = createApp(tables, { guard: guardOf(options), logger, notFound, hot });
+    this.routes = app.routes;
+    this.#listener = new HttpListener(app, logger, options.listenTls);
+  }
+
+  /**
+   * Starts listening. Senders are asked to retry until the rules and the placement are read.
+   *
+   * @returns The URL at which the router can be reached.
+   */
+  async start(): Promise<string> {
+    const { endpoints, id, prefix } = this.#options;
+    const { client, logger } = this.#dependencies;
+    const url = await listen(this.#listener, this.#options);
+    await this.#inputs.otlpGrpc?.start();
+    const entry = { key: routerPrefix(prefix) + id, value: JSON.stringify({ id, url }) };
+    this.#present = keepPresent(client, entry, this.#closed.signal).catch((error: unknown) =>
+      logger.warn("Cannot register this router in the store", { reason: String(error) }),
+    );
+    logger.info("Reading the rules in the store", { endpoints });
+    await this.#router.start();
+    await this.#inputs.statsd?.start();
+    return url;
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort();
+    await this.#inputs.close();
+    await this.#router.close();
+    this.#matcher.close();
+    await this.#listener.close();
+    await this.#present;
+  }
+
+  #status(): RouterStatus {
+    const { problem, setProblems, routes, tally, watch } = this.#router;
+    const { oldRulesMillis } = watch;
+    return {
+      id: this.#options.id,
+      role: "router",
+      problem,
+      placementVersion: watch.placement?.version ?? null,
+      oldRulesSeconds: oldRulesMillis && Math.floor(oldRulesMillis / 1_000),
+      samples: tally.samples,
+      routes,
+      warnings: setProblems,
+    };
+  }
+}

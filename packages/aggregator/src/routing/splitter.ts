@@ -1,0 +1,245 @@
+/**
+ * Splits a batch among the shard sets, by copying the bytes of whole series:
+ *
+ * ```text
+ * requests{route="/a",pod="1"}    a rule sums it by route    results of set 1, which owns {route="/a"}
+ * requests{route="/b",pod="1"}                               results of set 2
+ * up{pod="1"}                     no rule names it           originals of set 2, by the hash of its labels
+ * ```
+ */
+import type { Placement } from "@quorate/placement";
+import type { CompiledRules } from "@quorate/rules";
+import { hashedLayoutOf, NotesReader, type SeriesBatch, seriesLayout } from "@quorate/samples";
+import { compressSync } from "snappy";
+import { lookbackMillis } from "../aggregate/counter.ts";
+import type { SeriesType } from "../aggregate/matching/series-type.ts";
+import type { Share } from "../model/routed-part.ts";
+import { viewOf } from "../series/interner.ts";
+import { maxLabelBytes } from "../series/series-index.ts";
+import { SeriesRef } from "../series/series-ref.ts";
+import { ShardFinder } from "./shard-finder.ts";
+import { type ShardTable, shardTablesOf } from "./shard-table.ts";
+
+/** The series of a batch that one shard set gets for one use. */
+export interface Split extends Share {
+  readonly shardSet: number;
+  readonly compressed: Uint8Array;
+  /** The number of samples in it. */
+  readonly samples: number;
+}
+
+/** The series that each shard set gets, as indexes into the batch, by the number of the set. */
+type Lanes = Map<number, number[]>;
+
+/** The matches are forgotten when they take more memory than this. */
+const maxCacheBytes = 128 * 1024 * 1024;
+const { stride } = seriesLayout;
+
+/** Splits batches by one placement and one state of the rules. It keeps nothing of their series. */
+export class Splitter {
+  readonly #rules: ReadonlyMap<string, CompiledRules>;
+  readonly #tables: readonly ShardTable[];
+  readonly #series = new SeriesRef();
+  readonly #shards: number[] = [];
+  #finder: ShardFinder;
+  /** Holds the batch's bytes, and behind them the part that is being put together. */
+  #work = new Uint8Array(0);
+
+  /** @param placement - It must keep histograms whole. */
+  constructor(rules: ReadonlyMap<string, CompiledRules>, placement: Placement) {
+    this.#rules = rules;
+    this.#tables = shardTablesOf(placement);
+    this.#finder = new ShardFinder(rules);
+  }
+
+  /** The window lengths of the outputs of the series so far. */
+  get windowsMillis(): ReadonlySet<number> {
+    return this.#finder.windowsMillis;
+  }
+
+  /** @param receivedMillis - Stands in for the timestamp of exemplars and metadata that come alone. */
+  split(batch: SeriesBatch, canRepeat: boolean, receivedMillis: number): readonly Split[] {
+    if (this.#finder.selector.sizeBytes > maxCacheBytes)
+      this.#finder = new ShardFinder(this.#rules);
+    const splits: Split[] = [];
+    let isCopied = false;
+    for (const table of this.#tablesOf(batch, receivedMillis)) {
+      const { fromMillis, untilMillis } = table;
+      const [results, originals]: [Lanes, Lanes] = [new Map(), new Map()];
+      this.#assign(batch, table, { results, originals }, canRepeat, receivedMillis);
+      if (
+        batch.metadata.length > 0 &&
+        fromMillis <= receivedMillis &&
+        receivedMillis < untilMillis
+      ) {
+        // Metadata that comes without samples concerns every shard set's types, and passes through once.
+        if (batch.sampleCount === 0)
+          for (const shardSet of new Set(table.results.flat())) laneOf(results, shardSet);
+        if (originals.size === 0) laneOf(originals, table.originals[0] ?? 0);
+      }
+      const bounds = {
+        fromMillis: Number.isFinite(fromMillis) ? fromMillis : undefined,
+        untilMillis: Number.isFinite(untilMillis) ? untilMillis : undefined,
+      };
+      for (const [use, lanes] of [
+        ["results", results] as const,
+        ["originals", originals] as const,
+      ]) {
+        for (const [shardSet, lane] of lanes) {
+          const isWhole = lane.length === batch.seriesCount;
+          if (!isWhole && !isCopied) this.#copyToWork(batch.bytes);
+          isCopied ||= !isWhole;
+          const compressed = isWhole ? compressedOf(batch) : compressSync(this.#copy(batch, lane));
+          splits.push({ shardSet, use, ...bounds, compressed, samples: countSamples(batch, lane) });
+        }
+      }
+    }
+    return splits;
+  }
+
+  /** The tables that apply to a sample of the batch, or to the time at which it was received. */
+  #tablesOf({ numbers, sampleCount }: SeriesBatch, receivedMillis: number): readonly ShardTable[] {
+    if (this.#tables.length === 1) return this.#tables;
+    return this.#tables.filter(({ fromMillis, untilMillis }) => {
+      for (let at = 0; at <= sampleCount; at++) {
+        const atMillis = at < sampleCount ? (numbers[2 * at] ?? 0) : receivedMillis;
+        if (fromMillis <= atMillis && atMillis < untilMillis) return true;
+      }
+      return false;
+    });
+  }
+
+  /** Puts each series into the lanes that its samples in the table's time belong to. */
+  // Hot: test/bench/aggregator.
+  #assign(
+    batch: SeriesBatch,
+    table: ShardTable,
+    { results, originals }: { readonly results: Lanes; readonly originals: Lanes },
+    canRepeat: boolean,
+    receivedMillis: number,
+  ): void {
+    const { numbers, histograms, seriesCount } = batch;
+    const layout = hashedLayoutOf(batch);
+    const [series, shards, notes] = [this.#series, this.#shards, new NotesReader(batch)];
+    const shardCount = table.originals.length;
+    series.bytes = viewOf(batch.bytes);
+    for (let index = 0, first = 0; index < seriesCount; index++) {
+      const place = index * stride;
+      const end = layout[place + seriesLayout.samplesEnd] ?? 0;
+      series.begin = layout[place + seriesLayout.labelsBegin] ?? 0;
+      series.end = layout[place + seriesLayout.labelsEnd] ?? 0;
+      notes.read(
+        layout[place + seriesLayout.notesBegin] ?? 0,
+        layout[place + seriesLayout.end] ?? 0,
+      );
+      const statedType = notes.kind === "gauge" && !canRepeat ? "level" : notes.kind;
+      let passes = false;
+      shards.length = 0;
+      // Remote write 1.0 carries exemplars as series without samples.
+      for (let at = first; at < end || at === first; at++) {
+        const atMillis = at < end ? (numbers[2 * at] ?? 0) : receivedMillis;
+        if (atMillis < table.fromMillis || atMillis >= table.untilMillis) continue;
+        const histogram = histograms.size === 0 || at === end ? undefined : histograms.get(at);
+        // The instance that would pass a sample through is also the one that rejects it, if that is due.
+        if (series.end - series.begin > maxLabelBytes) passes = true;
+        else if (histogram !== undefined && "problem" in histogram) passes = true;
+        else {
+          const kind = statedType === "delta" ? "delta" : histogram?.kind;
+          const type =
+            histogram === undefined ? statedType : (`${kind ?? "gauge"}-histogram` as const);
+          passes = this.#route(type, atMillis, at < end ? shardCount : 0) || passes;
+        }
+      }
+      first = end;
+      for (const shard of shards)
+        for (const shardSet of table.results[shard] ?? []) addTo(laneOf(results, shardSet), index);
+      if (!passes) continue;
+      const shard = mix(layout, place + seriesLayout.hash) % shardCount;
+      addTo(laneOf(originals, table.originals[shard] ?? 0), index);
+    }
+    series.bytes = noBytes;
+  }
+
+  /**
+   * Adds the shards that need a sample of the current series to `#shards`, unless `shardCount` is 0.
+   *
+   * @returns Whether the sample passes through, or a staleness marker in its place.
+   */
+  #route(type: SeriesType | undefined, atMillis: number, shardCount: number): boolean {
+    const [finder, series] = [this.#finder, this.#series];
+    const selection = finder.selector.select(series, type, atMillis);
+    // The outputs of rules that begin soon get the sample too, so that they know a counter's first increase.
+    for (let each = selection, fromMillis = atMillis; shardCount > 0;) {
+      if (each.isTracked)
+        finder.addShards(series, each, type, fromMillis, shardCount, this.#shards);
+      fromMillis = each.scope.untilMillis;
+      if (fromMillis > atMillis + lookbackMillis) break;
+      each = finder.selector.select(series, type, fromMillis);
+    }
+    if (selection.isPassedThrough || selection.isUnfit) return true;
+    const needsMarker =
+      selection.wasPassedThrough && atMillis < selection.fromMillis + lookbackMillis;
+    return needsMarker && !finder.continuesSeries(series, selection, type, atMillis);
+  }
+
+  #copyToWork(bytes: Uint8Array): void {
+    const isFit = this.#work.length >= 2 * bytes.length && this.#work.length <= 2 ** 24;
+    if (!isFit) this.#work = new Uint8Array(3 * bytes.length);
+    this.#work.set(bytes);
+  }
+
+  /** The bytes of some series, and of all metadata. They are valid until the next call. */
+  #copy({ bytes, layout, metadata }: SeriesBatch, lane: readonly number[]): Uint8Array {
+    const work = this.#work;
+    let [length, runBegin, runEnd] = [bytes.length, 0, 0];
+    const append = (begin: number, end: number): void => {
+      if (begin !== runEnd) {
+        work.copyWithin(length, runBegin, runEnd);
+        length += runEnd - runBegin;
+        runBegin = begin;
+      }
+      runEnd = end;
+    };
+    for (const index of lane) {
+      const place = index * stride;
+      append(layout[place + seriesLayout.begin] ?? 0, layout[place + seriesLayout.end] ?? 0);
+    }
+    for (const { begin, end } of metadata) append(begin, end);
+    append(-1, -1);
+    return work.subarray(bytes.length, length);
+  }
+}
+
+/** A whole batch, compressed. */
+export function compressedOf({ bytes, compressed }: SeriesBatch): Uint8Array {
+  return compressed ?? compressSync(bytes);
+}
+
+const noBytes = new DataView(new ArrayBuffer(0));
+
+function laneOf(lanes: Lanes, shardSet: number): number[] {
+  let lane = lanes.get(shardSet);
+  if (lane === undefined) lanes.set(shardSet, (lane = []));
+  return lane;
+}
+
+function addTo(lane: number[], index: number): void {
+  if (lane.at(-1) !== index) lane.push(index);
+}
+
+function countSamples({ layout }: SeriesBatch, lane: readonly number[]): number {
+  let count = 0;
+  for (const index of lane) {
+    const place = index * stride + seriesLayout.samplesEnd;
+    count += (layout[place] ?? 0) - (index === 0 ? 0 : (layout[place - stride] ?? 0));
+  }
+  return count;
+}
+
+/** Mixes the hash of a series' labels. Changing this would move pass-through series between shard sets. */
+function mix(layout: Int32Array, place: number): number {
+  const both = Math.imul(layout[place] ?? 0, 0x9e37_79b1) ^ (layout[place + 1] ?? 0);
+  const once = Math.imul(both ^ (both >>> 16), 0x85eb_ca6b);
+  const twice = Math.imul(once ^ (once >>> 13), 0xc2b2_ae35);
+  return (twice ^ (twice >>> 16)) >>> 0;
+}

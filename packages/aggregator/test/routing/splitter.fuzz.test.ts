@@ -1,0 +1,79 @@
+import assert from "node:assert/strict";
+import { addInstances, createPlacement } from "@quorate/placement";
+import { prometheusMetric } from "@quorate/rules";
+import { rereadBatch } from "@quorate/samples";
+import fc from "fast-check";
+import { fuzz } from "../../../../test/support/fuzz.ts";
+import { Ownership } from "../../src/model/ownership.ts";
+import { Splitter } from "../../src/routing/splitter.ts";
+import { uncompress } from "../../src/storage/state-format.ts";
+import { batchOf, type Given, Harness } from "../aggregate/harness.ts";
+import { names, ruleFile, values } from "../aggregate/random-rules.ts";
+import { rulesOf } from "../aggregate/rules-of.ts";
+
+const [a, b, c] = ["a", "b", "c"].map((id) => ({ id, url: `http://${id}`, isolationGroup: id }));
+const first = createPlacement([a!, b!], { replicas: 1, shards: 12 });
+
+/** Random rules may write one series twice, which the harness reports by an error. */
+function resultsOf(harness: Harness, seconds: number): unknown {
+  try {
+    return harness.close(seconds);
+  } catch (error) {
+    fc.pre(!String(error).endsWith("has two values"));
+    throw error;
+  }
+}
+
+fuzz(
+  "shard sets that get only their parts send what they would with all samples, while rules change and shards move",
+  {
+    inputs: fc.tuple(
+      fc.tuple(ruleFile, ruleFile, fc.constantFrom(120, 180, 240)),
+      fc.subarray(names),
+      fc.array(values, { minLength: 12, maxLength: 12 }),
+    ),
+    runs: 40,
+  },
+  ([[before, after, seconds], present, all]) => {
+    const rules = rulesOf(after, rulesOf(before), seconds);
+    const placement = addInstances(first, [c!], { nowMillis: 125_000 });
+    const splitter = new Splitter(new Map([["default", rules]]), placement);
+    const [routed = [], direct = []] = [0, 1].map(() =>
+      placement.instances.map(({ id }) => {
+        const ownership = new Ownership(id);
+        ownership.update(placement);
+        return new Harness(rules, { ownership, passesOriginals: true });
+      }),
+    );
+    const alone = new Harness(rules, { passesOriginals: true });
+    const series = all.map(([name, ...chosen], pod) => {
+      const labels = names.map((each, place) => ({ name: each, value: chosen[place] ?? "" }));
+      return prometheusMetric([
+        { name: "__name__", value: name },
+        { name: "instance", value: String(pod) },
+        ...labels.filter((label) => present.includes(label.name)),
+      ]).id;
+    });
+    // Each request has two scrapes, so that some span a cut-over.
+    for (let at = 20; at < 330; at += 30) {
+      const samples = series.flatMap((id, pod) =>
+        [at, at + 15].map((time): Given => [id, time, 1_000 + time * pod]),
+      );
+      const arrival = { tenant: "", receivedMillis: 1_000 * (at + 16), canRepeat: true };
+      for (const each of [...direct, alone]) each.add(samples);
+      for (const part of splitter.split(batchOf(samples), true, arrival.receivedMillis))
+        routed[part.shardSet - 1]?.ingest(rereadBatch(uncompress(part.compressed)), arrival, part);
+      assert.deepEqual(
+        routed.map((each) => resultsOf(each, at)),
+        direct.map((each) => resultsOf(each, at)),
+      );
+    }
+    // A series that a rule has dropped gets another staleness marker when its shard moves.
+    const passedBy = (sets: readonly Harness[]) => {
+      const all = sets.flatMap(({ passed }) => Object.entries(passed));
+      const stale = all.filter(([, value]) => value === "stale").map(([id]) => id.split(" @")[0]);
+      return [all.filter(([, value]) => value !== "stale").sort(), new Set(stale)];
+    };
+    assert.deepEqual(passedBy(routed), passedBy([alone]));
+  },
+);

@@ -1,0 +1,145 @@
+/** A real router in front of real aggregators: what a sender is told, and what the receiver gets. */
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { test } from "node:test";
+import { connect } from "@quorate/client";
+import { PlacementStore } from "@quorate/placement";
+import type { RouterStatus } from "@quorate/placement/internal";
+import { RuleStore } from "@quorate/rule-store";
+import { parseRules, planChanges, prometheusMetric } from "@quorate/rules";
+import { decodeLabels, readInput, unpack } from "@quorate/samples";
+import { startTestCluster } from "@quorate/server/testing";
+import { batchOf, type Given } from "../../packages/aggregator/test/aggregate/harness.ts";
+import { ChildProgram } from "../support/child-program.ts";
+import { until } from "../support/deadline.ts";
+import { freePorts } from "../support/free-port.ts";
+
+const program = join(import.meta.dirname, "../../node_modules/.bin/quorate-aggregator");
+const waitMillis = 120_000;
+const rules = "rules: [{ match: orders_total, without: [pod], interval: 1s, gaps: keep-total }]";
+const shops = Array.from({ length: 12 }, (_, shop) => shop);
+
+test("a router loses nothing that it has confirmed, and refuses what a shard set cannot take", async (t) => {
+  await using cluster = await startTestCluster();
+  await using client = connect({ endpoints: cluster.endpoints });
+  const store = new RuleStore(client);
+  const change = { author: "test", cutoverNanos: 1n };
+  await store.createNamespace("default", change);
+  await store.change("default", (present) => planChanges(present, parseRules(rules)[0]!), change);
+
+  const received = new Map<string, Map<number, number>>();
+  const receiver = createServer(async (request, response) => {
+    if (request.headers["content-type"]?.includes("v2")) return void response.writeHead(415).end();
+    const bytes = unpack(await buffer(request), "snappy", 2 ** 24);
+    let samples = new Map<number, number>();
+    const series = (key: string) => {
+      const { id } = prometheusMetric(decodeLabels(key));
+      received.set(id, (samples = received.get(id) ?? new Map()));
+    };
+    const input = { format: "prometheus-1", source: "", receivedMillis: 0, bytes } as const;
+    readInput(input, {
+      series,
+      sample: (at, value) => samples.set(at, value),
+      histogram: () => {},
+    });
+    response.writeHead(204).end();
+  }).listen(0, "127.0.0.1");
+  await once(receiver, "listening");
+  t.after(() => receiver.close().closeAllConnections());
+
+  const [url = "", ...urls] = (await freePorts(4)).map((port) => `http://127.0.0.1:${port}`);
+  const [a, b, c] = ["a", "b", "c"].map((id, at) => ({ id, url: urls[at]!, isolationGroup: id }));
+  // The second replica of one shard set never starts.
+  const absent = { id: "d", url: "http://127.0.0.1:1", isolationGroup: "d" };
+  const { placement } = await new PlacementStore(client).create([a!, b!, c!, absent]);
+  const run = (...flags: string[]) => {
+    const words = [program, `--endpoints=${cluster.endpoints.join()}`, ...flags];
+    const child = new ChildProgram(process.execPath, words, { timeoutMillis: 4 * waitMillis });
+    t.after(() => child[Symbol.asyncDispose]());
+    return child;
+  };
+  const start = ({ id, url: own }: { id: string; url: string }) =>
+    run(
+      ...[`--id=${id}`, `--listen-url=${own}`, `--data-dir=${cluster.directory}/${id}`],
+      ...["--originals=send", "--lateness=2s", "--leader-ttl=10m"],
+      `--remote-write-url=http://127.0.0.1:${(receiver.address() as AddressInfo).port}`,
+    );
+  const instances = new Map([a!, b!, c!].map((each) => [each.id, start(each)]));
+  await run("--role=router", `--listen-url=${url}`).errorOutput(/"serving"/);
+  const routes = async () => ((await (await fetch(`${url}/status`)).json()) as RouterStatus).routes;
+  const whenUp = (count: number) =>
+    until(waitMillis, "the instances", async () => {
+      const up = (await routes()).filter(({ problem }) => problem === undefined);
+      return (
+        (up.length === count && up.filter(({ isLeading }) => isLeading).length === 2) || undefined
+      );
+    });
+  await whenUp(3);
+
+  const times: number[] = [];
+  const post = async (seconds: number) => {
+    const samples = shops.flatMap((shop): Given[] => [
+      [`orders_total{pod="1",shop="${shop}"}`, seconds, 7],
+      [`orders_total{pod="2",shop="${shop}"}`, seconds, 7],
+      [`up{shop="${shop}"}`, seconds, 1],
+    ]);
+    const headers = { "content-encoding": "identity", "content-type": "application/x-protobuf" };
+    const response = await fetch(`${url}/api/v1/write`, {
+      method: "POST",
+      headers,
+      body: batchOf(samples).bytes,
+    });
+    return { status: response.status, text: await response.text() };
+  };
+  const write = async () => {
+    const seconds = Math.max(Math.floor(Date.now() / 1_000), (times.at(-1) ?? 0) + 1);
+    await until(
+      waitMillis,
+      "a confirmation",
+      async () => (await post(seconds)).status === 204 || undefined,
+    );
+    times.push(seconds);
+  };
+  await write();
+
+  // The lease of the leader outlasts the test, so only the router can make the follower lead.
+  const pair = placement.instances.find(({ id }) => id === "d")?.shardSet === 1 ? 2 : 1;
+  const leader = (await routes()).find(({ shardSet, isLeading }) => shardSet === pair && isLeading);
+  await instances.get(leader?.id ?? "")?.[Symbol.asyncDispose]();
+  await write();
+  await whenUp(2);
+
+  const single = (await routes()).find(({ shardSet, id }) => shardSet !== pair && id !== "d");
+  const stopped = instances.get(single?.id ?? "");
+  stopped?.signal("SIGTERM");
+  await stopped?.end();
+  const refused = await post((times.at(-1) ?? 0) + 1);
+  assert.equal(refused.status, 503);
+  assert.match(refused.text, /all replicas of shard set \d are down \(.*d: /);
+  start(single!);
+  await write();
+
+  await until(waitMillis, "all samples and totals", async () => {
+    const hasAll = (shop: number) =>
+      times.every((seconds) => received.get(`up{shop="${shop}"}`)?.has(1_000 * seconds)) &&
+      received.has(`orders_total{shop="${shop}"}`);
+    return shops.every(hasAll) || undefined;
+  });
+  assert.equal(received.size, 2 * shops.length);
+  const kept = await Promise.all(
+    (await routes())
+      .filter(({ problem }) => problem === undefined)
+      .map(
+        async (each) =>
+          ((await (await fetch(`${each.url}/status`)).json()) as { series: number }).series,
+      ),
+  );
+  assert.equal(
+    kept.reduce((sum, each) => sum + each),
+    2 * shops.length,
+  );
+});
