@@ -231,7 +231,15 @@ export class AggregatorProcess {
         methods: ["POST"],
         path: "/resign",
         access: writer,
-        handle: async ({ response }) => {
+        handle: async ({ response, query }) => {
+          const objection = query.has("force")
+            ? undefined
+            : await this.#replica.shardSet?.objection();
+          if (objection !== undefined)
+            throw new HttpError(
+              409,
+              `The next leader would send late or wrong results: ${objection}. Try again later`,
+            );
           await this.#replica.shardSet?.resign();
           respondWithJson(response, 200, { state: "OK" });
         },

@@ -47,6 +47,15 @@ test("after an interruption, windows wait until senders have caught up", () => {
   assert.deepEqual(run(1, { ...sound, b: () => 0 }), [10, 10]);
 });
 
+test("while all senders are silent, windows wait for twenty latenesses", () => {
+  const { run } = createTimes();
+  run(70, sound);
+  assert.deepEqual(run(60, {}), [10, 60]);
+  assert.deepEqual(run(30, { a: (second) => Math.min(0, -60 + 3 * second) }).at(-1), 10);
+  assert.equal(run(200, {}).at(-1), 200);
+  assert.equal(run(1, {}).at(-1), 10);
+});
+
 test("a sender with a wrong clock neither delays windows nor closes them early", () => {
   const { run } = createTimes();
   run(20, sound);

@@ -23,7 +23,7 @@ const killedLeader: Trouble = (random) => {
 const resigningLeader: Trouble = () => ({
   says: "the leading aggregator resigns",
   play: async (day) => {
-    await resign(day);
+    await day.until("a replica that is fit to lead", () => resign(day));
     await wait(leadSeconds);
   },
 });
@@ -39,7 +39,7 @@ const addedReplica: Trouble = (random, { aggregators }) => {
       await judge().sendTo([...aggregators, spareAggregator].map(aggregatorUrlOf));
       await wait(fed);
       await day.until(`${spareAggregator} to lead`, async () => {
-        if ((await leaderOf(day)) !== spareAggregator) await resign(day);
+        if ((await leaderOf(day)) !== spareAggregator) await resign(day, "--force");
         if ((await leaderOf(day)) !== spareAggregator) throw new Error("another replica leads");
       });
       await wait(leadSeconds);
@@ -122,8 +122,13 @@ async function delay(day: Day, replicas: readonly string[], seconds: number): Pr
   await wait(5);
 }
 
-async function resign(day: Day): Promise<void> {
-  await day.quoratectl(["aggregator", "resign", `--url=${aggregatorUrlOf(await leaderOf(day))}`]);
+async function resign(day: Day, ...flags: string[]): Promise<void> {
+  await day.quoratectl([
+    "aggregator",
+    "resign",
+    `--url=${aggregatorUrlOf(await leaderOf(day))}`,
+    ...flags,
+  ]);
 }
 
 function leaderOf(day: Day): Promise<string> {

@@ -36,6 +36,8 @@ export interface RoutedPart {
   readonly compressed: Uint8Array;
   /** The window lengths of all outputs. Shard sets wait for each other to close these, even without outputs. */
   readonly windowsMillis?: readonly number[] | undefined;
+  /** The newest timestamp in the requests since the last heartbeat, for whichever shard set. */
+  readonly newestMillis?: number | undefined;
   /** A sender that was asked to retry, and the oldest timestamp that it still holds. */
   readonly held?: { readonly source: string; readonly oldestMillis: number } | undefined;
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */

@@ -1,4 +1,5 @@
 import type { Clock } from "@quorate/platform";
+import { Rhythm } from "./rhythm.ts";
 
 /**
  * Decides up to when windows may be closed, so that they miss no samples that are still on their way.
@@ -21,6 +22,7 @@ import type { Clock } from "@quorate/platform";
 export class ClosingTimes {
   readonly #latenessMillis: number;
   readonly #clock: Clock;
+  readonly #rhythm: Rhythm;
   readonly #behind = new Map<string, Sender>();
   /** The clock of the sender that is furthest ahead, as an offset from the monotonic clock. */
   #senderBaseMillis = -Infinity;
@@ -45,6 +47,7 @@ export class ClosingTimes {
   constructor(latenessMillis: number, clock: Clock) {
     this.#latenessMillis = latenessMillis;
     this.#clock = clock;
+    this.#rhythm = new Rhythm(latenessMillis);
   }
 
   /**
@@ -69,6 +72,7 @@ export class ClosingTimes {
     const driftMillis = maxDrift * (now - this.#observedMillis);
     this.#senderBaseMillis = Math.max(this.#senderBaseMillis - driftMillis, newestMillis - now);
     this.#observedMillis = now;
+    this.#rhythm.note(now, newestMillis);
     const lagMillis = this.#clock.wallMillis() - newestMillis;
     if (lagMillis <= this.#latenessMillis) {
       this.#behind.delete(source);
@@ -87,6 +91,11 @@ export class ClosingTimes {
     if (lagMillis > known.lagMillis - this.#latenessMillis) return;
     known.lagMillis = lagMillis;
     known.gainedMillis = now;
+  }
+
+  /** Reports that a router has had requests, though perhaps with nothing for this instance. */
+  heardOf(newestMillis: number): void {
+    this.#rhythm.note(this.#clock.monotonicMillis(), newestMillis);
   }
 
   /** Reports that a router has asked the sender `source` to retry samples, of which the oldest has this time. */
@@ -120,8 +129,9 @@ export class ClosingTimes {
       else if (now - gainedMillis < silenceMillis && now - sinceMillis < patienceMillis)
         until = Math.min(until, newestMillis);
     }
-    this.#closedMillis = Math.max(this.#closedMillis, until - this.#latenessMillis);
-    return until - this.#latenessMillis;
+    const closableMillis = Math.min(until - this.#latenessMillis, this.#rhythm.limitMillis(now));
+    this.#closedMillis = Math.max(this.#closedMillis, closableMillis);
+    return closableMillis;
   }
 
   /** Reports the oldest timestamp in a batch, of the samples that rules aggregate. */
@@ -141,6 +151,13 @@ export class ClosingTimes {
    */
   earlyMillis(): number {
     const now = this.#clock.monotonicMillis();
+    // After an interruption, a complete window shows that its senders are back, and need not wait for others.
+    if (this.#isWaking(now) && this.#observedMillis > this.#awakeMillis) {
+      const behind = [...this.#behind.values()].map(({ newestMillis }) => newestMillis);
+      return (
+        behind.reduce((one, other) => Math.min(one, other), this.nowMillis) - this.#latenessMillis
+      );
+    }
     const sinceMillis = Math.max(this.#firstMillis, this.#awakeMillis + this.#wakingMillis);
     if (this.#behind.size > 0 || now - sinceMillis < 4 * this.#latenessMillis) return -Infinity;
     const { presentMillis, previousMillis } = this.#delays;

@@ -247,13 +247,14 @@ export class Pipeline {
    * @returns Undefined if the part has no samples.
    */
   async writePart(part: RoutedPart): Promise<InputCounts | undefined> {
-    const { shardSet, samples, compressed, windowsMillis = [], held } = part;
+    const { shardSet, samples, compressed, windowsMillis = [], held, newestMillis } = part;
     this.#checkReady(samples?.canRepeat ?? true);
     if (shardSet !== 0 && shardSet !== this.#durable.shardSet)
       throw new NotReadyError(
         `Cannot accept samples: this instance is not in shard set ${shardSet} yet`,
       );
     for (const windowMillis of windowsMillis) this.aggregation.outputs.scheduleOf(windowMillis);
+    if (newestMillis !== undefined) this.#closingTimes.heardOf(newestMillis);
     if (held !== undefined) this.#closingTimes.hold(held.source, held.oldestMillis);
     if (samples === undefined) return undefined;
     const batch = rereadBatch(uncompress(compressed, this.#scratch), this.#scratch);
@@ -473,7 +474,7 @@ export class Pipeline {
   /** The windows that are complete before their lateness is over: the end of the next one, by length. */
   async #completeWindows(closableMillis: number): Promise<ReadonlyMap<number, number>> {
     const complete = new Map<number, number>();
-    if (this.#options.closesEarly !== true || closableMillis === -Infinity) return complete;
+    if (this.#options.closesEarly !== true) return complete;
     const earlyMillis = this.#closingTimes.earlyMillis();
     for (const [windowMillis, closedMillis] of this.aggregation.closed) {
       const endMillis = closedMillis + windowMillis;

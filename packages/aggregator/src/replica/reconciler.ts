@@ -24,7 +24,7 @@ import type { Digest } from "../model/flush.ts";
 import { readReference, type Reference, type TotalsExchange } from "../pipeline/totals-exchange.ts";
 import type { TransferredState } from "../storage/saved-state.ts";
 import { type Announcement, Announcements } from "./announcements.ts";
-import { findBetterReplica } from "./better-replica.ts";
+import { farMore, Successors } from "./successors.ts";
 
 /** The requests that a replica makes to the other replicas of its shard set, by their URLs. */
 export interface Peers {
@@ -47,6 +47,7 @@ export interface ReconcilerDependencies {
   readonly totals: TotalsExchange;
   readonly peers: Peers;
   readonly comparison: ComparisonStatus;
+  readonly latenessMillis: number;
 }
 
 /** How far one window length is reconciled. */
@@ -60,6 +61,8 @@ interface Track {
   reference?: Reference | undefined;
   /** The announcement that this instance lags behind, and the monotonic time at which it fetches its totals. */
   lag?: { readonly announced: Announcement; fetchMillis: number };
+  /** The end of an announcement that this follower is ahead of, and the monotonic time since when it is overdue. */
+  lead?: { readonly endMillis: number; readonly sinceMillis: number };
   /** The attempt that is under way. */
   work?: Promise<Outcome> | undefined;
   /** The monotonic time before which a follower does not fetch again. */
@@ -76,12 +79,13 @@ const retryMillis = 1_000;
 const lagMillis = 1_000;
 /** A replica that sends nothing for this long is not waited for. */
 const silenceMillis = 5_000;
-/** A follower with this many times the leader's active input series asks it to resign, at most once a minute. */
-const betterInputs = 1.25;
+/** A follower asks the leader to resign if that announces no window for this long after it is due. */
+const overdueMillis = 5_000;
+/** A follower asks the leader to resign at most this often. */
 const resignPauseMillis = 60_000;
 
 export class Reconciler {
-  readonly #prefix: string;
+  readonly #successors: Successors;
   readonly #url: string;
   readonly #dependencies: ReconcilerDependencies;
   readonly #store: Announcements;
@@ -95,7 +99,7 @@ export class Reconciler {
 
   /** @param url - Where this instance listens. */
   constructor(prefix: string, url: string, dependencies: ReconcilerDependencies) {
-    this.#prefix = prefix;
+    this.#successors = new Successors(prefix, url, dependencies);
     this.#url = url;
     this.#dependencies = dependencies;
     this.#store = new Announcements(dependencies.client, prefix);
@@ -133,8 +137,31 @@ export class Reconciler {
   async follow(signal: AbortSignal): Promise<void> {
     while (await sleep(this.#dependencies.client.runtime.timers, pauseMillis, signal)) {
       for (const [windowMillis, announced] of this.#announced ?? [])
-        if (!this.#isLeading) await this.#reconcile(windowMillis, announced, signal);
+        if (
+          !this.#isLeading &&
+          (await this.#reconcile(windowMillis, announced, signal)) === "verified"
+        )
+          this.#checkLeader(windowMillis, announced, signal);
     }
+  }
+
+  /** Why this leader should not resign now; undefined if the next replica can continue its results. */
+  async objection(): Promise<string | undefined> {
+    const asked = [...this.#tracks].map(async ([windowMillis, { verified }]) => {
+      if (verified === undefined) return undefined;
+      // A follower may close the newest window a lateness after the leader, and so is asked for an earlier one.
+      const { client, totals, latenessMillis } = this.#dependencies;
+      const dueMillis = client.runtime.clock.wallMillis() - latenessMillis;
+      const endMillis = Math.min(
+        verified.endMillis,
+        Math.floor(dueMillis / windowMillis) * windowMillis,
+      );
+      return await this.#successors.objection(
+        windowMillis,
+        totals.digestAt(windowMillis, endMillis),
+      );
+    });
+    return (await Promise.all(asked)).find(Boolean);
   }
 
   /**
@@ -195,9 +222,7 @@ export class Reconciler {
   /** Whether another replica has more of the samples of a window that this leader is about to announce. */
   async #hasBetter(windowMillis: number, own: Digest): Promise<boolean> {
     const last = this.#trackOf(windowMillis).verified;
-    const self = { prefix: this.#prefix, url: this.#url };
-    const url =
-      last && (await findBetterReplica({ windowMillis, own, last }, self, this.#dependencies));
+    const url = last && (await this.#successors.findBetter(windowMillis, own, last));
     if (url === undefined) return false;
     const fields = { replica: redactUrl(url), windowMillis, series: own.inputs };
     this.#dependencies.logger.warn(
@@ -366,7 +391,7 @@ export class Reconciler {
   }
 
   #count(own: Digest, announced: Announcement, signal: AbortSignal): void {
-    const { client, logger, peers, comparison } = this.#dependencies;
+    const { client, comparison } = this.#dependencies;
     const { clock } = client.runtime;
     if (announced.url === this.#url) return;
     const differs = own.totals !== announced.totals || own.results !== announced.results;
@@ -376,15 +401,45 @@ export class Reconciler {
       comparison.differingInARow += 1;
       comparison.lastDifferedMillis = clock.wallMillis();
     } else if (own.inputs > 0) comparison.differingInARow = 0;
-    if (this.#isLeading || own.inputs <= betterInputs * announced.inputs + 1) return;
-    if (clock.monotonicMillis() - this.#askedMillis < resignPauseMillis) return;
-    this.#askedMillis = clock.monotonicMillis();
-    const fields = {
+    if (this.#isLeading || own.inputs <= farMore * announced.inputs + 1) return;
+    const fields = { series: announced.inputs, ownSeries: own.inputs };
+    this.#askToResign("gets fewer samples than this replica", announced, fields, signal);
+  }
+
+  /** Replaces a leader that waits for samples which this follower has. */
+  #checkLeader(windowMillis: number, announced: Announcement, signal: AbortSignal): void {
+    const { client, totals, latenessMillis } = this.#dependencies;
+    const { clock } = client.runtime;
+    const [track, { endMillis }] = [this.#trackOf(windowMillis), announced];
+    const closedMillis = totals.closedMillis(windowMillis) ?? -Infinity;
+    const isOverdue =
+      closedMillis > endMillis && clock.wallMillis() > endMillis + windowMillis + latenessMillis;
+    if (
+      !isOverdue ||
+      announced.url === this.#url ||
+      totals.digestAt(windowMillis, closedMillis).inputs === 0
+    )
+      return;
+    if (track.lead?.endMillis !== endMillis)
+      track.lead = { endMillis, sinceMillis: clock.monotonicMillis() };
+    if (clock.monotonicMillis() - track.lead.sinceMillis >= overdueMillis)
+      this.#askToResign("is behind this replica", announced, { windowMillis }, signal);
+  }
+
+  #askToResign(
+    reason: string,
+    announced: Announcement,
+    fields: Readonly<Record<string, number>>,
+    signal: AbortSignal,
+  ): void {
+    const { client, logger, peers } = this.#dependencies;
+    const nowMillis = client.runtime.clock.monotonicMillis();
+    if (nowMillis - this.#askedMillis < resignPauseMillis) return;
+    this.#askedMillis = nowMillis;
+    logger.warn(`The leader ${reason}; asking it to resign`, {
       leader: redactUrl(announced.url),
-      series: announced.inputs,
-      ownSeries: own.inputs,
-    };
-    logger.warn("The leader gets fewer samples than this replica; asking it to resign", fields);
+      ...fields,
+    });
     peers.askToResign(announced.url, signal).catch((error: unknown) => {
       logger.warn("The leader did not resign", { reason: messageOf(error) });
     });

@@ -324,6 +324,7 @@ export class Replica {
           totals: pipeline.totals,
           peers: this.#dependencies,
           comparison: this.comparison,
+          latenessMillis,
         }),
         clock: this.#clock,
         windows: () => pipeline.finished,

@@ -223,6 +223,11 @@ export class ShardSet {
     ];
   }
 
+  /** Why this instance should not resign now; undefined if it follows, or the next replica is fit to lead. */
+  async objection(): Promise<string | undefined> {
+    return this.isLeading ? await this.#dependencies.reconciler.objection() : undefined;
+  }
+
   /**
    * Gives the leadership to another candidate, if there is one.
    *

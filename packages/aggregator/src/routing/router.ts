@@ -64,6 +64,8 @@ export class Router {
   /** The instances that have registered in the store, with the monotonic time at which they left, if they have. */
   readonly #present = new Map<string, { readonly url: string; leftMillis: number }>();
   #splitter: Splitter | undefined;
+  /** The newest timestamp in the requests that were confirmed since the last heartbeat. */
+  #newestMillis: number | undefined;
   #tasks: readonly Promise<void>[] = [];
 
   constructor(options: RouterOptions, dependencies: RouterDependencies) {
@@ -132,6 +134,7 @@ export class Router {
       this.#boundBacklogs();
       const outcomes = await Promise.all(sent);
       this.tally.samples += counts.samples + counts.histograms;
+      if (newestMillis > (this.#newestMillis ?? -Infinity)) this.#newestMillis = newestMillis;
       return withoutRejected(counts, outcomes);
     } catch (error) {
       this.tally.retriedRequests += 1;
@@ -270,7 +273,10 @@ export class Router {
       for (const link of this.#links()) link.tick();
       if (ticks % heartbeatTicks !== 0) continue;
       const windowsMillis = [...(this.#splitter?.windowsMillis ?? [])];
-      this.#notifyAll({ windowsMillis, expectsDisorder: expectsDisorder?.() });
+      const newestMillis =
+        this.#newestMillis && Math.min(this.#newestMillis, this.#clock.wallMillis());
+      this.#newestMillis = undefined;
+      this.#notifyAll({ windowsMillis, newestMillis, expectsDisorder: expectsDisorder?.() });
       for (const [id, { leftMillis }] of this.#present) {
         if (this.#clock.monotonicMillis() - leftMillis < maxBacklogMillis) continue;
         this.#present.delete(id);

@@ -115,7 +115,7 @@ export async function askToResign(
   tls: readonly ConnectionOptions[] = [],
 ): Promise<void> {
   const options = { signal, authorization, tls, method: "POST" };
-  await buffer((await openRequest(new URL("/resign", url), options)).response);
+  await buffer((await openRequest(new URL("/resign?force", url), options)).response);
 }
 
 /** An instance has responded with another status than 200. */

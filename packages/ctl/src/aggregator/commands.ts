@@ -47,7 +47,11 @@ export const aggregatorCommands: Group<Context> = {
       summary: "hand the leadership to another replica, such as before a restart",
       details: "Returns once another replica leads.",
       examples: [["aggregator resign --url http://10.0.0.7:7206", "before stopping that instance"]],
-      flags: { url: text({ placeholder: "URL", help: "URL of the instance" }), prefix },
+      flags: {
+        url: text({ placeholder: "URL", help: "URL of the instance" }),
+        force: toggle({ help: "resign even if the next replica is behind or lacks samples" }),
+        prefix,
+      },
       load: async () => (await import("./resign.ts")).resign,
     }),
     {

@@ -1,6 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { readInstanceStatus } from "@quorate/operations/aggregators";
 import { requestPath } from "@quorate/operations/io";
+import { parseFields } from "@quorate/platform";
 import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
@@ -11,12 +12,13 @@ import { openPlacement } from "./placement-access.ts";
 export interface ResignFlags {
   readonly url: string | undefined;
   readonly prefix: string | undefined;
+  readonly force: boolean;
 }
 
 const pauseMillis = 100;
 
 /** Makes an instance resign as leader, and waits until another replica has been elected. */
-export async function resign(context: Context, { url, prefix }: ResignFlags): Promise<void> {
+export async function resign(context: Context, { url, prefix, force }: ResignFlags): Promise<void> {
   if (url === undefined) {
     throw new CommandLineError(["--url is missing: expected that of an instance"]);
   }
@@ -29,7 +31,7 @@ export async function resign(context: Context, { url, prefix }: ResignFlags): Pr
     return;
   }
   const authorization = await authorizationOf(context, prefix, shardSet ?? 0);
-  const { status, body } = await requestPath(url, "resign", options, {
+  const { status, body } = await requestPath(url, force ? "resign?force" : "resign", options, {
     method: "POST",
     headers: authorization === undefined ? {} : { authorization },
   });
@@ -37,6 +39,11 @@ export async function resign(context: Context, { url, prefix }: ResignFlags): Pr
     const needed = "--user, or --cert and --key, of a user who may write the aggregator's keys";
     throw new Failure("error", `"${id}" refuses to resign (${status}): expected ${needed}`);
   }
+  if (status === 409)
+    throw new Failure(
+      "error",
+      `"${id}" does not resign. ${String(parseFields(body)["error"])}, or add --force`,
+    );
   if (status !== 200) {
     throw new Failure("serverError", `"${id}" cannot resign: it answers ${status}: ${body}`);
   }
