@@ -40,6 +40,17 @@ test("if all pods were away, their increase goes into the hole, and nothing is l
   assert.equal(it.aggregation.leftOut.size, 0);
 });
 
+test("a series that begins and ends in one window counts, though all others are silent", () => {
+  for (const output of ["count_series", "count_samples"]) {
+    const rule = `match: x_total, by: [], record: n, outputs: [${output}], dedupInterval: 1s`;
+    const it = new Harness(`rules: [{ ${rule}, interval: 20s }]`);
+    it.add(scrapes("a", 5, 35));
+    it.close(80);
+    it.add([...scrapes("b", 85, 85), ['x_total{pod="b"}', 95, "stale"]]);
+    assert.deepEqual(it.close(100), { "n @100": 1 }, output);
+  }
+});
+
 test("a silent sender gives no results, and its delayed samples fill in their own windows", () => {
   const it = begun("a");
   it.add(scrapes("a", 45, 45));

@@ -171,6 +171,8 @@ export class SeriesFeeder implements Feeder {
     const { consumes } = outputKinds[kind];
     const isCounter =
       consumes === "increase" || ["window-rate", "rate", "irate", "increase"].includes(quantity);
+    // Such samples give the window a result, even if their series ends and all others are silent.
+    const countsAfterEnd = rangeMillis === 0 && (consumes !== "latest" || quantity !== "samples");
     let [fromMillis, increase, count] = [track.lastMillis, 0, 0];
     for (const { replica, atMillis, value: given, isMarker } of samples) {
       const hadEnded = (track.flags & seriesFlags.hasEnded) !== 0;
@@ -196,7 +198,7 @@ export class SeriesFeeder implements Feeder {
         const step = this.#increase(id, track, value, atMillis, context);
         if (!this.#setAside(track, step, atMillis, context)) increase += step;
       }
-      if (consumes === "increase") context.target().newestMillis = atMillis;
+      if (consumes === "increase" || countsAfterEnd) context.target().newestMillis = atMillis;
       if (!isDelta && !hadEnded && track.lastMillis > -Infinity && atMillis > track.lastMillis)
         noteInterval(track, atMillis - track.lastMillis);
       track.lastMillis = atMillis;
