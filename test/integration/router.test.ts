@@ -29,7 +29,11 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
   const store = new RuleStore(client);
   const change = { author: "test", cutoverNanos: 1n };
   await store.createNamespace("default", change);
-  await store.change("default", (present) => planChanges(present, parseRules(rules)[0]!), change);
+  await store.change(
+    "default",
+    (present) => planChanges(present, parseRules(rules)[0] ?? {}),
+    change,
+  );
 
   const received = new Map<string, Map<number, number>>();
   const receiver = createServer(async (request, response) => {
@@ -52,10 +56,10 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
   t.after(() => receiver.close().closeAllConnections());
 
   const [url = "", ...urls] = (await freePorts(4)).map((port) => `http://127.0.0.1:${port}`);
-  const [a, b, c] = ["a", "b", "c"].map((id, at) => ({ id, url: urls[at]!, isolationGroup: id }));
+  const running = urls.map((own, at) => ({ id: "abc".charAt(at), url: own, isolationGroup: own }));
   // The second replica of one shard set never starts.
   const absent = { id: "d", url: "http://127.0.0.1:1", isolationGroup: "d" };
-  const { placement } = await new PlacementStore(client).create([a!, b!, c!, absent]);
+  const { placement } = await new PlacementStore(client).create([...running, absent]);
   const run = (...flags: string[]) => {
     const words = [program, `--endpoints=${cluster.endpoints.join()}`, ...flags];
     const child = new ChildProgram(process.execPath, words, { timeoutMillis: 4 * waitMillis });
@@ -68,7 +72,7 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
       ...["--originals=send", "--lateness=2s", "--leader-ttl=10m"],
       `--remote-write-url=http://127.0.0.1:${(receiver.address() as AddressInfo).port}`,
     );
-  const instances = new Map([a!, b!, c!].map((each) => [each.id, start(each)]));
+  const instances = new Map(running.map((each) => [each.id, start(each)]));
   await run("--role=router", `--listen-url=${url}`).errorOutput(/"serving"/);
   const routes = async () => ((await (await fetch(`${url}/status`)).json()) as RouterStatus).routes;
   const whenUp = (count: number) =>
@@ -120,7 +124,8 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
   const refused = await post((times.at(-1) ?? 0) + 1);
   assert.equal(refused.status, 503);
   assert.match(refused.text, /all replicas of shard set \d are down \(.*d: /);
-  start(single!);
+  assert.ok(single);
+  start(single);
   await write();
 
   await until(waitMillis, "all samples and totals", async () => {

@@ -318,6 +318,12 @@ export class Output {
     return addHash(checksum, hash);
   }
 
+  /** Makes the next window repeat the staleness markers, if the output has gone stale after `millis`. */
+  repeatMarkers(millis: number): void {
+    if (!this.isActive && this.#activeMillis > millis)
+      this.#openResults = ~(-1 << this.keys.length);
+  }
+
   /** Continues from the totals of another replica. */
   adopt(totals: OutputTotals): void {
     this.#memories = totals.memories;

@@ -3,6 +3,7 @@
  * that some receiver has not got yet. `replica/reconciler.ts` decides when.
  */
 import type { Aggregation } from "../aggregate/aggregation.ts";
+import { lookbackMillis } from "../aggregate/counter.ts";
 import { digestAt, emptyDigest, trailAt } from "../aggregate/digest.ts";
 import { copyTotals, differingTotals, type PlacedTotals } from "../aggregate/totals.ts";
 import type { Digest, Flush } from "../model/flush.ts";
@@ -124,6 +125,17 @@ export class TotalsExchange {
       if (restarted !== undefined) return restarted;
       doneMillis = Math.max(doneMillis, closedMillis);
     }
+  }
+
+  /** Repeats the staleness markers of the last five minutes, which a leader with other samples may have lacked. */
+  async repeatMarkers(windowMillis: number): Promise<void> {
+    await this.#durable.exclusively(function* ({ outputs }) {
+      for (const { levels, closedMillis } of outputs.schedules.get(windowMillis)?.groups ?? []) {
+        for (const level of levels)
+          for (const output of level) output.repeatMarkers(closedMillis - lookbackMillis);
+        yield;
+      }
+    });
   }
 
   #digests(windowMillis: number): readonly Digest[] {

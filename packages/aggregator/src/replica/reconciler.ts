@@ -19,27 +19,14 @@ import { type Client, EtcdError } from "@quorate/client";
 import { type Logger, messageOf, redactUrl, sleep } from "@quorate/platform";
 import type { ComparisonStatus } from "@quorate/placement/internal";
 import type { Leadership } from "@quorate/recipes";
+import { lookbackMillis } from "../aggregate/counter.ts";
 import { digestAt, isComparable } from "../aggregate/digest.ts";
 import type { Digest } from "../model/flush.ts";
 import { readReference, type Reference, type TotalsExchange } from "../pipeline/totals-exchange.ts";
 import type { TransferredState } from "../storage/saved-state.ts";
 import { type Announcement, Announcements } from "./announcements.ts";
+import type { Peers } from "./peers.ts";
 import { farMore, Successors } from "./successors.ts";
-
-/** The requests that a replica makes to the other replicas of its shard set, by their URLs. */
-export interface Peers {
-  /** Reads what {@link TotalsExchange.serve} streams there. */
-  fetchTotals(
-    url: string,
-    request: {
-      readonly windowMillis: number;
-      readonly afterMillis: number;
-      readonly onlyDigests?: boolean;
-    },
-    signal: AbortSignal,
-  ): AsyncIterable<TransferredState>;
-  askToResign(url: string, signal: AbortSignal): Promise<void>;
-}
 
 export interface ReconcilerDependencies {
   readonly client: Client;
@@ -189,6 +176,12 @@ export class Reconciler {
         const sentMillis = unannouncedMillis(windowMillis, last !== undefined);
         if (!(await this.#takeOver(windowMillis, last, sentMillis, leadership))) return undefined;
         led.add(windowMillis);
+        const { client, comparison, totals } = this.#dependencies;
+        if (
+          client.runtime.clock.wallMillis() - (comparison.lastDifferedMillis ?? 0) <
+          lookbackMillis
+        )
+          await totals.repeatMarkers(windowMillis);
       }
       const { totals } = this.#dependencies;
       const endMillis = totals.closedMillis(windowMillis) ?? -Infinity;

@@ -23,7 +23,8 @@ import { SteadyClock } from "../pipeline/steady-clock.ts";
 import { warmUp } from "../pipeline/warm-up.ts";
 import { Ownership } from "../model/ownership.ts";
 import { type ComparisonStatus, encodeCandidate } from "@quorate/placement/internal";
-import { type Peers, Reconciler } from "./reconciler.ts";
+import type { Peers } from "./peers.ts";
+import { Reconciler } from "./reconciler.ts";
 import { type ResultReceiver, ShardSet } from "./shard-set.ts";
 import { StoreWatch } from "./store-watch.ts";
 

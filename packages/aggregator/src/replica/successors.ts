@@ -7,7 +7,7 @@ import { parseFields, redactUrl, sleep } from "@quorate/platform";
 import { digestAt } from "../aggregate/digest.ts";
 import type { Digest } from "../model/flush.ts";
 import { readReference, type Reference } from "../pipeline/totals-exchange.ts";
-import type { Peers } from "./reconciler.ts";
+import type { Peers } from "./peers.ts";
 
 /** Numbers of input series that differ by less than this factor count as equal. */
 const tolerance = 1.01;
@@ -57,8 +57,9 @@ export class Successors {
    * @param own - The leader's digest of a window that every replica should have closed.
    */
   async objection(windowMillis: number, own: Digest): Promise<string | undefined> {
-    const [{ url = "", reference } = {}] = await this.#ask(windowMillis, own.endMillis);
-    if (reference === undefined || own.inputs === 0) return undefined;
+    const [next] = await this.#ask(windowMillis, own.endMillis);
+    if (next?.reference === undefined || own.inputs === 0) return undefined;
+    const { url, reference } = next;
     if (reference.closedMillis < own.endMillis)
       return `${redactUrl(url)} is behind: it has just started, or its samples are delayed`;
     const inputs = digestAt(reference.digests, own.endMillis)?.inputs ?? 0;

@@ -12,7 +12,7 @@ import type { ConnectionOptions } from "node:tls";
 import type { Client } from "@quorate/client";
 import { type Access, type Call, HttpError, type Route, route } from "@quorate/http";
 import { createTicket, shardSetPrefix, shardSetWriter } from "@quorate/placement";
-import { messageOf } from "@quorate/platform";
+import { messageOf, parseFields } from "@quorate/platform";
 import type { Receipt, RoutedPart } from "../model/routed-part.ts";
 import { openRequest, readFrames, StatusError } from "../storage/state-transfer.ts";
 import type { Connection, LinkDependencies, Target } from "./link.ts";
@@ -85,10 +85,7 @@ export function partRoute(
       for await (const frame of readFrames(request)) {
         if (response.writableEnded) continue;
         const headEnd = 4 + frame.readUInt32LE(0);
-        const head = JSON.parse(frame.toString("utf8", 4, headEnd)) as Omit<
-          RoutedPart,
-          "compressed"
-        >;
+        const head = toHead(parseFields(frame.toString("utf8", 4, headEnd)));
         const outcome = accept({ ...head, compressed: frame.subarray(headEnd) }).catch(
           (error: unknown) => ({ error: messageOf(error) }),
         );
@@ -133,13 +130,25 @@ async function* readReceipts(chunks: AsyncIterable<string>): AsyncGenerator<Rece
       const lines = (rest + chunk).split("\n");
       rest = lines.pop() ?? "";
       for (const line of lines) {
-        const outcome = JSON.parse(line) as Receipt | { readonly error: string };
-        if ("error" in outcome) refusal = outcome.error;
-        else yield outcome;
+        const outcome = parseFields(line);
+        if (typeof outcome["error"] === "string") refusal = outcome["error"];
+        else yield toReceipt(outcome);
       }
     }
   } catch (error) {
     throw new Error("the connection is lost", { cause: error });
   }
   if (refusal !== undefined) throw new Error(refusal);
+}
+
+function toHead(fields: object): Omit<RoutedPart, "compressed"> {
+  if (!Number.isInteger(Reflect.get(fields, "shardSet")))
+    throw new TypeError("The part names no shard set");
+  return fields as Omit<RoutedPart, "compressed">;
+}
+
+function toReceipt(fields: object): Receipt {
+  if (typeof Reflect.get(fields, "isLeading") !== "boolean")
+    throw new TypeError("The line is no receipt");
+  return fields as Receipt;
 }

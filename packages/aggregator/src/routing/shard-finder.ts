@@ -25,7 +25,7 @@ type Shape = readonly (number | DataView)[];
 
 /** What all series of one selection have in common. */
 interface Outputs {
-  /** Undefined if label values change more than the label sets, so that each series must be planned. */
+  /** The shapes of the outputs; undefined if label values change more than the label sets, so that each series must be planned. */
   readonly shapes: readonly Shape[] | undefined;
   /** Whether an output has the labels of the input series. */
   readonly continuesSeries: boolean;

@@ -91,9 +91,12 @@ test("a replica that has adopted a total does not count its own backlog again", 
       [leader.close(60), follower.close(60)],
       [totals({ 60: 66 }), totals({ 60: 50 })],
     );
-    const outputOf = (it: Harness) => [...it.aggregation.outputs.groups[0]!.levels[0]!][0]!;
+    const [own, leaders] = [follower, leader].flatMap((it) => [
+      ...(it.aggregation.outputs.groups[0]?.levels[0] ?? []),
+    ]);
+    assert.ok(own && leaders);
     if (arrivesFirst) follower.add(backlog);
-    outputOf(follower).adopt(outputOf(leader).totals());
+    own.adopt(leaders.totals());
     follower.restart();
     follower.add(backlog);
     assert.deepEqual(follower.close(80), totals({ 80: 86 }));
@@ -122,6 +125,14 @@ test("a sum of silent gauges has no results until it is stale", () => {
   const it = new Harness(rules);
   it.add(scrapes("a", 5, 35, "g"));
   assert.deepEqual(it.close(400), { "g @20": 1_015, "g @40": 1_035, "g @340": "stale" });
+});
+
+test("a new leader can repeat the staleness markers that its predecessor may have lacked", () => {
+  const it = new Harness(rules);
+  it.add([...scrapes("a", 5, 15, "g"), ['g{pod="a"}', 25, "stale"]]);
+  assert.deepEqual(it.close(60), { "g @20": 1_015, "g @40": "stale" });
+  for (const output of it.aggregation.outputs.groups[0]?.levels[0] ?? []) output.repeatMarkers(0);
+  assert.deepEqual(it.close(100), { "g @80": "stale" });
 });
 
 test("a window is complete when each scraped series has delivered its last sample of it", () => {

@@ -11,8 +11,8 @@ import { batchOf, type Given, Harness } from "../aggregate/harness.ts";
 import { names, ruleFile, values } from "../aggregate/random-rules.ts";
 import { rulesOf } from "../aggregate/rules-of.ts";
 
-const [a, b, c] = ["a", "b", "c"].map((id) => ({ id, url: `http://${id}`, isolationGroup: id }));
-const first = createPlacement([a!, b!], { replicas: 1, shards: 12 });
+const instanceOf = (id: string) => ({ id, url: `http://${id}`, isolationGroup: id });
+const first = createPlacement(["a", "b"].map(instanceOf), { replicas: 1, shards: 12 });
 
 /** Random rules may write one series twice, which the harness reports by an error. */
 function resultsOf(harness: Harness, seconds: number): unknown {
@@ -36,7 +36,7 @@ fuzz(
   },
   ([[before, after, seconds], present, all]) => {
     const rules = rulesOf(after, rulesOf(before), seconds);
-    const placement = addInstances(first, [c!], { nowMillis: 125_000 });
+    const placement = addInstances(first, [instanceOf("c")], { nowMillis: 125_000 });
     const splitter = new Splitter(new Map([["default", rules]]), placement);
     const [routed = [], direct = []] = [0, 1].map(() =>
       placement.instances.map(({ id }) => {
