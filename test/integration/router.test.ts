@@ -1,12 +1,14 @@
 /** A real router in front of real aggregators: what a sender is told, and what the receiver gets. */
 import assert from "node:assert/strict";
+import { randomInt } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
-import { connect } from "@quorate/client";
+import { type Client, connect } from "@quorate/client";
+import { findInstances } from "@quorate/operations/aggregators";
 import { PlacementStore } from "@quorate/placement";
 import type { RouterStatus } from "@quorate/placement/internal";
 import { RuleStore } from "@quorate/rule-store";
@@ -23,9 +25,7 @@ const waitMillis = 120_000;
 const rules = "rules: [{ match: orders_total, without: [pod], interval: 1s, gaps: keep-total }]";
 const shops = Array.from({ length: 12 }, (_, shop) => shop);
 
-test("a router loses nothing that it has confirmed, and refuses what a shard set cannot take", async (t) => {
-  await using cluster = await startTestCluster();
-  await using client = connect({ endpoints: cluster.endpoints });
+async function storeRules(client: Client) {
   const store = new RuleStore(client);
   const change = { author: "test", cutoverNanos: 1n };
   await store.createNamespace("default", change);
@@ -34,6 +34,27 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
     (present) => planChanges(present, parseRules(rules)[0] ?? {}),
     change,
   );
+}
+
+async function postTo(url: string, seconds: number) {
+  const samples = shops.flatMap((shop): Given[] => [
+    [`orders_total{pod="1",shop="${shop}"}`, seconds, 7],
+    [`orders_total{pod="2",shop="${shop}"}`, seconds, 7],
+    [`up{shop="${shop}"}`, seconds, 1],
+  ]);
+  const headers = { "content-encoding": "identity", "content-type": "application/x-protobuf" };
+  const response = await fetch(`${url}/api/v1/write`, {
+    method: "POST",
+    headers,
+    body: batchOf(samples).bytes,
+  });
+  return { status: response.status, text: await response.text() };
+}
+
+test("a router loses nothing that it has confirmed, and refuses what a shard set cannot take", async (t) => {
+  await using cluster = await startTestCluster();
+  await using client = connect({ endpoints: cluster.endpoints });
+  await storeRules(client);
 
   const received = new Map<string, Map<number, number>>();
   const receiver = createServer(async (request, response) => {
@@ -85,26 +106,12 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
   await whenUp(3);
 
   const times: number[] = [];
-  const post = async (seconds: number) => {
-    const samples = shops.flatMap((shop): Given[] => [
-      [`orders_total{pod="1",shop="${shop}"}`, seconds, 7],
-      [`orders_total{pod="2",shop="${shop}"}`, seconds, 7],
-      [`up{shop="${shop}"}`, seconds, 1],
-    ]);
-    const headers = { "content-encoding": "identity", "content-type": "application/x-protobuf" };
-    const response = await fetch(`${url}/api/v1/write`, {
-      method: "POST",
-      headers,
-      body: batchOf(samples).bytes,
-    });
-    return { status: response.status, text: await response.text() };
-  };
   const write = async () => {
     const seconds = Math.max(Math.floor(Date.now() / 1_000), (times.at(-1) ?? 0) + 1);
     await until(
       waitMillis,
       "a confirmation",
-      async () => (await post(seconds)).status === 204 || undefined,
+      async () => (await postTo(url, seconds)).status === 204 || undefined,
     );
     times.push(seconds);
   };
@@ -121,7 +128,7 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
   const stopped = instances.get(single?.id ?? "");
   stopped?.signal("SIGTERM");
   await stopped?.end();
-  const refused = await post((times.at(-1) ?? 0) + 1);
+  const refused = await postTo(url, (times.at(-1) ?? 0) + 1);
   assert.equal(refused.status, 503);
   assert.match(refused.text, /all replicas of shard set \d are down \(.*d: /);
   assert.ok(single);
@@ -147,4 +154,38 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
     kept.reduce((sum, each) => sum + each),
     2 * shops.length,
   );
+});
+
+test("workers share one port and its metrics, and keep out a replica with another number", async () => {
+  await using cluster = await startTestCluster();
+  await using client = connect({ endpoints: cluster.endpoints });
+  await storeRules(client);
+  const run = (id: string, ...flags: string[]) => {
+    const common = [`--endpoints=${cluster.endpoints.join()}`, "--remote-write-url=none"];
+    const own = [`--id=${id}`, `--data-dir=${cluster.directory}/${id}`, ...flags];
+    return new ChildProgram(process.execPath, [program, ...common, ...own], {
+      timeoutMillis: waitMillis,
+    });
+  };
+  // Workers need consecutive ports, which are free on an address that nobody else uses.
+  const url = `http://127.${randomInt(1, 255)}.${randomInt(255)}.1:7206`;
+  await using machine = run("a", `--listen-url=${url}`, "--workers=2");
+  await machine.errorOutput(/"serving","workers":2/);
+  const seconds = Math.floor(Date.now() / 1_000);
+  const accepted = async (at: number) => (await postTo(url, at)).status === 204 || undefined;
+  await until(waitMillis, "a confirmation", () => accepted(seconds));
+  const page = await (await fetch(`${url}/metrics`)).text();
+  const kept = [...page.matchAll(/^quorate_aggregator_series\{worker="[12]"\} ([1-9]\d*)$/gm)];
+  assert.equal(Number(kept[0]?.[1]) + Number(kept[1]?.[1]), 2 * shops.length);
+
+  await until(
+    waitMillis,
+    "both shard sets",
+    async () => (await findInstances(client)).missing.length === 0 || undefined,
+  );
+  await using other = run("b", "--listen-url=http://127.0.0.1:0");
+  await other.errorOutput(/runs with --workers 2, expected 1/);
+  machine.signal("SIGTERM");
+  assert.equal((await machine.end()).code, 0);
+  await other.errorOutput(/"serving"/);
 });

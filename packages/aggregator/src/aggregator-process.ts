@@ -52,10 +52,10 @@ const notFound =
 export class AggregatorProcess {
   /** All HTTP routes that the process serves. */
   readonly routes: readonly Route[];
+  readonly registry: MetricRegistry = new MetricRegistry();
   readonly #options: ProgramOptions;
   readonly #dependencies: ProcessDependencies;
   readonly #listener: HttpListener;
-  readonly #registry = new MetricRegistry();
   readonly #writers: readonly RemoteWriter[];
   readonly #matcher: Matcher;
   readonly #replica: Replica;
@@ -72,7 +72,7 @@ export class AggregatorProcess {
     const { clock, timers, random } = client.runtime;
     this.#options = options;
     this.#dependencies = dependencies;
-    const instruments = this.#registry.add(aggregatorCatalogue);
+    const instruments = this.registry.add(aggregatorCatalogue);
     const inputs = new Inputs(options, {
       client,
       logger,
@@ -120,13 +120,13 @@ export class AggregatorProcess {
       writers: this.#writers,
     };
     this.#status = new Status(options, sources);
-    collectProcessMetrics(this.#registry);
-    this.#registry.onCollect(() =>
+    collectProcessMetrics(this.registry);
+    this.registry.onCollect(() =>
       collectMetrics(instruments, { ...sources, status: this.#status, statsd: inputs.statsd }),
     );
     const tables = routeTables(this.#ownRoutes(), options, {
       client,
-      registry: this.#registry,
+      registry: this.registry,
       problem: () => (this.#replica.isReady ? undefined : this.#status.state()),
     });
     const hot = { routes: inputs.handler.routes() };

@@ -33,6 +33,8 @@ export interface ProgramOptions
   extends ReplicaOptions, StoreConnection, GuardSettings, SenderCredentialFiles, OtlpOptions {
   /** @default "aggregator" */
   readonly role?: "aggregator" | "router";
+  /** How many processes share the work of this instance. @default 1 */
+  readonly workers?: number;
   readonly listenPort: number;
   readonly listenTls?: ListenTls;
   /** The URL at which other instances reach this one; by default the URL that it listens on. */
@@ -78,6 +80,11 @@ Let Prometheus write to all of them, or to a router.
     role: choice(["aggregator", "router"], {
       default: "aggregator",
       help: "router: keep no series, and forward each sample to the instances that need it",
+    }),
+    workers: count({
+      default: "1",
+      max: 256,
+      help: "processes that share this instance's series, for more cores; they also listen on the ports after that of --listen-url",
     }),
     listenUrl: url({
       default: "http://127.0.0.1:7206",
@@ -174,6 +181,12 @@ Let Prometheus write to all of them, or to a router.
       );
     }
     const { host: listenHost, port: listenPort } = addressOf(listen);
+    if (rest.workers > 1 && rest.role === "router")
+      problems.push("--workers has no effect on a router: expected one router for each core");
+    if (rest.workers > 1 && (listenPort === 0 || listenPort + rest.workers > 65_535))
+      problems.push(
+        `--listen-url has port ${listenPort}: expected one with ${rest.workers} more after it, for --workers`,
+      );
     return {
       ...withListenTls(rest),
       id,

@@ -43,7 +43,7 @@ export function routeTables(
   options: ProgramOptions,
   parts: {
     readonly client: Client;
-    readonly registry: MetricRegistry;
+    readonly registry: Pick<MetricRegistry, "collect">;
     problem(): string | undefined;
   },
 ): readonly RouteTable[] {

@@ -15,7 +15,7 @@ import {
 import { keepPresent } from "./replica/presence.ts";
 import { collectRouterMetrics, routerCatalogue } from "./router-metrics.ts";
 import { connector } from "./routing/part-stream.ts";
-import { Router } from "./routing/router.ts";
+import { Router, type RouterOptions } from "./routing/router.ts";
 
 const notFound =
   "There is nothing here, expected /status, /metrics, /livez, /readyz, " +
@@ -25,6 +25,7 @@ const notFound =
 export class RouterProcess {
   /** All HTTP routes that the process serves. */
   readonly routes: readonly Route[];
+  readonly registry: MetricRegistry = new MetricRegistry();
   readonly #options: ProgramOptions;
   readonly #dependencies: ProcessDependencies;
   readonly #listener: HttpListener;
@@ -34,11 +35,16 @@ export class RouterProcess {
   readonly #closed = new AbortController();
   #present: Promise<void> | undefined;
 
-  constructor(options: ProgramOptions, dependencies: ProcessDependencies) {
+  /** @param metrics - What `/metrics` serves, if not the router's own. */
+  constructor(
+    options: ProgramOptions & RouterOptions,
+    dependencies: ProcessDependencies,
+    metrics?: Pick<MetricRegistry, "collect">,
+  ) {
     const { client, logger } = dependencies;
     this.#options = options;
     this.#dependencies = dependencies;
-    const registry = new MetricRegistry();
+    const { registry } = this;
     const instruments = registry.add(routerCatalogue);
     const inputs = new Inputs(options, {
       client,
@@ -72,7 +78,11 @@ export class RouterProcess {
       }),
       inputs.taps.route(inputs.credentials),
     ];
-    const tables = routeTables(own, options, { client, registry, problem: () => router.problem });
+    const tables = routeTables(own, options, {
+      client,
+      registry: metrics ?? registry,
+      problem: () => router.problem,
+    });
     const hot = { routes: inputs.handler.routes() };
     const app = createApp(tables, { guard: guardOf(options), logger, notFound, hot });
     this.routes = app.routes;
@@ -90,9 +100,11 @@ export class RouterProcess {
     const url = await listen(this.#listener, this.#options);
     await this.#inputs.otlpGrpc?.start();
     const entry = { key: routerPrefix(prefix) + id, value: JSON.stringify({ id, url }) };
-    this.#present = keepPresent(client, entry, this.#closed.signal).catch((error: unknown) =>
-      logger.warn("Cannot register this router in the store", { reason: String(error) }),
-    );
+    // A worker is found as an instance.
+    if (this.#options.fixedPlacement === undefined)
+      this.#present = keepPresent(client, entry, this.#closed.signal).catch((error: unknown) =>
+        logger.warn("Cannot register this router in the store", { reason: String(error) }),
+      );
     logger.info("Reading the rules in the store", { endpoints });
     await this.#router.start();
     await this.#inputs.statsd?.start();

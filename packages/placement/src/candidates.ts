@@ -7,6 +7,7 @@ import type { KeyValue } from "@quorate/client";
 import { parseFields } from "@quorate/platform";
 import { InvalidPlacementError } from "./errors.ts";
 import type { Placement } from "./placement.ts";
+import { otherWorkersProblem } from "./workers.ts";
 
 /** The value of an instance's key in the election of its shard set. */
 export function encodeCandidate(id: string, url: string): string {
@@ -31,6 +32,8 @@ export function fitToCandidates(
     .map((kv) => parseFields(kv.text()));
   const earlier = candidates.filter((each) => each["wholeHistograms"] !== true);
   if (isNew) {
+    const problem = otherWorkersProblem(keys, 1);
+    if (problem !== undefined) throw new InvalidPlacementError("create a placement", [problem]);
     const { wholeHistogramsMillis: _, ...bySeries } = placement;
     return earlier.length === 0 ? placement : bySeries;
   }

@@ -14,3 +14,4 @@ export { shardOfBytes } from "./shard-of.ts";
 export { encodeCandidate } from "./candidates.ts";
 export { upgradePlacement } from "./change-placement.ts";
 export { splitHistogramsWarning } from "./placement.ts";
+export { otherWorkersProblem, workerPlacement, workerShardSets, workersOf } from "./workers.ts";

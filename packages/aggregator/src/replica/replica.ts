@@ -26,13 +26,11 @@ import { type ComparisonStatus, encodeCandidate } from "@quorate/placement/inter
 import type { Peers } from "./peers.ts";
 import { Reconciler } from "./reconciler.ts";
 import { type ResultReceiver, ShardSet } from "./shard-set.ts";
-import { StoreWatch } from "./store-watch.ts";
+import { StoreWatch, type StoreWatchOptions } from "./store-watch.ts";
 
-export interface ReplicaOptions extends PipelineOptions, PassThroughDelays {
+export interface ReplicaOptions extends PipelineOptions, PassThroughDelays, StoreWatchOptions {
   /** The instance's name in placements and elections. */
   readonly id: string;
-  /** The prefix of all the aggregator's keys in etcd or Quorate. */
-  readonly prefix: string;
   /** The TTL of the election's lease: how long a leader may be silent before another replica takes over. */
   readonly ttlSeconds: number;
   readonly dataDirectory: string;
@@ -109,7 +107,7 @@ export class Replica {
     this.#dependencies = dependencies;
     this.#ownership = new Ownership(options.id);
     this.#clock = new SteadyClock(dependencies.client.runtime.clock);
-    this.#watch = new StoreWatch(options.prefix, { ...dependencies, clock: this.#clock });
+    this.#watch = new StoreWatch(options, { ...dependencies, clock: this.#clock });
   }
 
   /** Whether the instance accepts samples. */

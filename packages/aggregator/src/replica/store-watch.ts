@@ -1,7 +1,15 @@
 import type { Client, WatchAge } from "@quorate/client";
-import { PlacementStore, type StoredPlacement } from "@quorate/placement";
+import { type Placement, PlacementStore, type StoredPlacement } from "@quorate/placement";
+import { otherWorkersProblem } from "@quorate/placement/internal";
 import { type Clock, type Logger, messageOf, sleep } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
+
+export interface StoreWatchOptions {
+  /** The prefix of all the aggregator's keys in etcd or Quorate. */
+  readonly prefix: string;
+  /** The placement of this machine's workers, which holds in place of a stored one. */
+  readonly fixedPlacement?: Placement | undefined;
+}
 
 export interface StoreWatchDependencies {
   readonly client: Client;
@@ -29,7 +37,7 @@ const patienceMillis = 600_000;
 export class StoreWatch {
   /** The last placement that was read; undefined if there is none. */
   placement: StoredPlacement | undefined;
-  readonly #prefix: string;
+  readonly #options: StoreWatchOptions;
   readonly #dependencies: StoreWatchDependencies;
   #age: WatchAge | undefined;
   #hasRead = false;
@@ -38,9 +46,8 @@ export class StoreWatch {
   /** Whether the log's last word on the rules is that they may be outdated. */
   #hasLoggedOldRules = false;
 
-  /** @param prefix - The prefix of all the aggregator's keys. */
-  constructor(prefix: string, dependencies: StoreWatchDependencies) {
-    this.#prefix = prefix;
+  constructor(options: StoreWatchOptions, dependencies: StoreWatchDependencies) {
+    this.#options = options;
     this.#dependencies = dependencies;
   }
 
@@ -83,22 +90,39 @@ export class StoreWatch {
    */
   async *placements(signal: AbortSignal): AsyncGenerator<StoredPlacement | undefined, void> {
     const { client, clock, logger, matcher } = this.#dependencies;
+    const { prefix, fixedPlacement: placement } = this.#options;
     await matcher.ready;
-    const store = new PlacementStore(client, { prefix: this.#prefix, clock });
+    const store = new PlacementStore(client, { prefix, clock });
     const age = (this.#age = store.watchAge());
     void age.keepAsking(signal);
     while (!signal.aborted && !client.closed.aborted) {
       try {
-        for await (const stored of store.watch({ signal, age })) {
+        for await (const found of store.watch({ signal, age })) {
+          if (!this.#hasRead) await this.#checkWorkers(found, signal);
+          const stored = placement === undefined ? found : { placement, version: 0, revision: 0 };
           [this.placement, this.#placementProblem, this.#hasRead] = [stored, undefined, true];
           yield stored;
         }
       } catch (error) {
+        if (signal.aborted) return;
         this.#placementProblem = messageOf(error);
         logger.warn("Cannot follow the placement", { reason: String(error) });
         await sleep(client.runtime.timers, retryMillis, signal);
       }
     }
+  }
+
+  /** @throws Error if other instances divide the series in another way. */
+  async #checkWorkers(stored: StoredPlacement | undefined, signal: AbortSignal): Promise<void> {
+    const { prefix, fixedPlacement } = this.#options;
+    if (stored !== undefined && fixedPlacement !== undefined)
+      throw new Error("the store has a placement, expected none with --workers");
+    const { kvs } = await this.#dependencies.client.range(
+      { prefix: `${prefix}shard-sets/` },
+      { signal },
+    );
+    const problem = otherWorkersProblem(kvs, fixedPlacement?.instances.length ?? 1);
+    if (problem !== undefined) throw new Error(problem);
   }
 
   #silentMillis(): number {

@@ -20,8 +20,11 @@ import type { Link } from "./link.ts";
 export interface ReplicaSetDependencies {
   readonly client: Client;
   readonly logger: Logger;
-  /** Whether the store has been silent for so long that nobody leads, and samples are accepted all the same. */
-  hasOldRules(): boolean;
+  /**
+   * Whether the leader must have a part. Not among workers, as senders write to each machine themselves, nor
+   * once the store has been silent for so long that nobody leads.
+   */
+  needsLeader(): boolean;
   /** Called for each term of a leader that this router ends. */
   onDeposed(): void;
 }
@@ -68,7 +71,7 @@ export class ReplicaSet {
     const holders = links.filter((_, at) => receipts[at]).map(({ target }) => target.id);
     try {
       if (holders.length === 0) this.#refuse(this.problem ?? "no replica has confirmed them");
-      if (!this.#dependencies.hasOldRules()) await this.#makeLeader(holders);
+      if (this.#dependencies.needsLeader()) await this.#makeLeader(holders);
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       if (holders.length < links.length)

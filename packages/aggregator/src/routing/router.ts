@@ -23,14 +23,12 @@ import { MetricTypes } from "../aggregate/matching/series-type.ts";
 import type { RoutedPart } from "../model/routed-part.ts";
 import { NotReadyError, type PipelineDependencies } from "../pipeline/pipeline.ts";
 import { SteadyClock } from "../pipeline/steady-clock.ts";
-import { StoreWatch } from "../replica/store-watch.ts";
+import { StoreWatch, type StoreWatchOptions } from "../replica/store-watch.ts";
 import { Link, type LinkDependencies, maxBacklogMillis, type Target, tickMillis } from "./link.ts";
 import { ReplicaSet } from "./replica-set.ts";
 import { compressedOf, type Split, Splitter } from "./splitter.ts";
 
-export interface RouterOptions {
-  /** The prefix of all the aggregator's keys in the store. */
-  readonly prefix: string;
+export interface RouterOptions extends StoreWatchOptions {
   /** The most bytes that wait in memory for all instances that are down. @default 512 MiB */
   readonly maxBacklogBytes?: number;
 }
@@ -44,6 +42,9 @@ export interface RouterDependencies
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
   readonly expectsDisorder?: () => boolean;
 }
+
+/** The default of {@link RouterOptions.maxBacklogBytes}. */
+export const defaultBacklogBytes: number = 512 * 1024 * 1024;
 
 const heartbeatTicks = 1_000 / tickMillis;
 /** The pause before a failed watch of the instances is tried again. */
@@ -72,7 +73,7 @@ export class Router {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#clock = new SteadyClock(dependencies.client.runtime.clock);
-    this.watch = new StoreWatch(options.prefix, { ...dependencies, clock: this.#clock });
+    this.watch = new StoreWatch(options, { ...dependencies, clock: this.#clock });
   }
 
   /** Why this router accepts no samples at all; undefined if it does, as far as the instances take them. */
@@ -180,10 +181,11 @@ export class Router {
   #setOf(shardSet: number): ReplicaSet {
     let set = this.#sets.get(shardSet);
     if (set === undefined) {
-      const hasOldRules = (): boolean => this.watch.oldRulesMillis !== undefined;
+      const needsLeader = (): boolean =>
+        this.#options.fixedPlacement === undefined && this.watch.oldRulesMillis === undefined;
       const onDeposed = (): void => void (this.tally.deposedLeaders += 1);
       const prefix = shardSetPrefix(this.#options.prefix, shardSet);
-      set = new ReplicaSet(shardSet, prefix, { ...this.#dependencies, hasOldRules, onDeposed });
+      set = new ReplicaSet(shardSet, prefix, { ...this.#dependencies, needsLeader, onDeposed });
       this.#sets.set(shardSet, set);
     }
     return set;
@@ -200,7 +202,7 @@ export class Router {
 
   /** Drops the oldest parts of the longest backlogs, until all of them fit. */
   #boundBacklogs(): void {
-    const { maxBacklogBytes = 512 * 1024 * 1024 } = this.#options;
+    const { maxBacklogBytes = defaultBacklogBytes } = this.#options;
     const links = this.#links();
     while (links.reduce((sum, link) => sum + link.backlogBytes, 0) > maxBacklogBytes)
       links

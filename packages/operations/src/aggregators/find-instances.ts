@@ -1,6 +1,6 @@
 import type { CallOptions, Client } from "@quorate/client";
 import { PlacementStore } from "@quorate/placement";
-import { presencePrefix } from "@quorate/placement/internal";
+import { workerShardSets, workersOf, presencePrefix } from "@quorate/placement/internal";
 import { parseFields } from "@quorate/platform";
 import { parseHttpUrl } from "@quorate/program";
 
@@ -45,7 +45,9 @@ export async function findInstances(
     const instance = shardSet === undefined ? undefined : parseInstance(kv.text());
     return instance === undefined ? [] : [{ ...instance, shardSet: Number(shardSet) }];
   });
-  const expected = new Map<number, string[]>(stored === undefined ? [[0, []]] : []);
+  const unplaced =
+    stored === undefined ? workerShardSets(workersOf(instances[0]?.shardSet ?? 0)) : [];
+  const expected = new Map<number, string[]>(unplaced.map((shardSet) => [shardSet, []]));
   for (const { id, shardSet, shards } of stored?.placement.instances ?? []) {
     // An instance whose shards are all leaving need not run any more.
     if (shards.every(({ state }) => state === "leaving")) continue;
