@@ -16,6 +16,7 @@ import { parseRules, planChanges, prometheusMetric } from "@quorate/rules";
 import { decodeLabels, readInput, unpack } from "@quorate/samples";
 import { startTestCluster } from "@quorate/server/testing";
 import { batchOf, type Given } from "../../packages/aggregator/test/aggregate/harness.ts";
+import { streamSeries } from "../../packages/operations/src/series/stream-series.ts";
 import { ChildProgram } from "../support/child-program.ts";
 import { until } from "../support/deadline.ts";
 import { freePorts } from "../support/free-port.ts";
@@ -156,7 +157,7 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
   );
 });
 
-test("workers share one port and its metrics, and keep out a replica with another number", async () => {
+test("workers share one port and its metrics, and keep out a replica with another number", async (t) => {
   await using cluster = await startTestCluster();
   await using client = connect({ endpoints: cluster.endpoints });
   await storeRules(client);
@@ -183,6 +184,21 @@ test("workers share one port and its metrics, and keep out a replica with anothe
     "both shard sets",
     async () => (await findInstances(client)).missing.length === 0 || undefined,
   );
+  // One connection reaches one worker, and the list has its series whichever worker is asked.
+  const sender = setInterval(() => void accepted(seconds).catch(() => undefined), 200);
+  t.after(() => clearInterval(sender));
+  for (const port of ["7207", "7208"]) {
+    const done = new AbortController();
+    const aggregator = { url: url.replace("7206", port), signal: done.signal };
+    let missing = 3 * shops.length;
+    await streamSeries(
+      { aggregator, listenMillis: waitMillis },
+      () => --missing === 0 && done.abort(),
+    );
+    assert.equal(missing, 0);
+  }
+  clearInterval(sender);
+
   await using other = run("b", "--listen-url=http://127.0.0.1:0");
   await other.errorOutput(/runs with --workers 2, expected 1/);
   machine.signal("SIGTERM");

@@ -16,6 +16,7 @@ import { Inputs } from "./input/inputs.ts";
 import {
   instanceTls,
   listen,
+  otherEntrances,
   type ProcessDependencies,
   respondWithJson,
   routeTables,
@@ -74,8 +75,7 @@ export class AggregatorProcess {
     this.#dependencies = dependencies;
     const instruments = this.registry.add(aggregatorCatalogue);
     const inputs = new Inputs(options, {
-      client,
-      logger,
+      ...dependencies,
       write: (input) => this.#replica.write(input),
       onPrometheus: (host, path) => this.#layout.noteRequest(host, path),
       onDelayed: (source) =>
@@ -221,7 +221,7 @@ export class AggregatorProcess {
           return pipe(renderLatest(latest, client.runtime.timers, tenant), response);
         },
       }),
-      taps.route(credentials),
+      taps.route(credentials, () => otherEntrances(client, this.#options)),
       partRoute(
         client,
         () => this.#shardSetPrefix(),

@@ -15,9 +15,11 @@ import {
 } from "@quorate/http";
 import { aggregationRuleRoutes } from "@quorate/operations/api";
 import { PlacementStore } from "@quorate/placement";
-import type { FileSystem, Logger } from "@quorate/platform";
+import { routerPrefix } from "@quorate/placement/internal";
+import { type FileSystem, type Logger, parseFields } from "@quorate/platform";
 import { ruleRoutes, RuleStore } from "@quorate/rule-store";
 import { createMetricsHandler, type MetricRegistry } from "@quorate/telemetry";
+import type { SeriesTaps } from "./input/series-taps.ts";
 import type { ProgramOptions } from "./options.ts";
 import { placementRoutes } from "./placement/http/placement-api.ts";
 
@@ -31,6 +33,8 @@ export interface ProcessDependencies {
    * @default false
    */
   readonly warmsUp?: boolean;
+  /** Lists the arriving series of both the router and the instance of a worker. */
+  readonly taps?: SeriesTaps;
 }
 
 /**
@@ -80,6 +84,17 @@ export function routeTables(
     aggregationRuleRoutes(new RuleStore(client), { settings: options }),
     placementRoutes(new PlacementStore(client, { prefix: options.prefix })),
   ];
+}
+
+/** The URLs of the other workers of this machine, or else of the other routers. @throws The store's error. */
+export async function otherEntrances(
+  client: Client,
+  { id, prefix, fixedPlacement }: ProgramOptions,
+): Promise<readonly string[]> {
+  const all =
+    fixedPlacement?.instances ??
+    (await client.range({ prefix: routerPrefix(prefix) })).kvs.map((kv) => parseFields(kv.text()));
+  return all.filter((each) => each.id !== id).map(({ url }) => String(url));
 }
 
 /** Starts to listen. @returns The URL at which the process can be reached. */

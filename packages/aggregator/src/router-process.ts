@@ -8,6 +8,7 @@ import type { ProgramOptions } from "./options.ts";
 import {
   instanceTls,
   listen,
+  otherEntrances,
   type ProcessDependencies,
   respondWithJson,
   routeTables,
@@ -47,8 +48,7 @@ export class RouterProcess {
     const { registry } = this;
     const instruments = registry.add(routerCatalogue);
     const inputs = new Inputs(options, {
-      client,
-      logger,
+      ...dependencies,
       write: (input) => router.write(input),
       onDelayed: () =>
         instruments.quorate_router_retried_requests_total.with({ cause: "too_fast" }).add(),
@@ -76,7 +76,7 @@ export class RouterProcess {
         access: anyone,
         handle: ({ response }) => respondWithJson(response, 200, this.#status()),
       }),
-      inputs.taps.route(inputs.credentials),
+      inputs.taps.route(inputs.credentials, () => otherEntrances(client, options)),
     ];
     const tables = routeTables(own, options, {
       client,

@@ -10,6 +10,7 @@
 import cluster from "node:cluster";
 import { workerPlacement } from "@quorate/placement/internal";
 import { AggregatorProcess } from "./aggregator-process.ts";
+import { SeriesTaps } from "./input/series-taps.ts";
 import type { ProgramOptions } from "./options.ts";
 import type { ProcessDependencies } from "./process-parts.ts";
 import { RouterProcess } from "./router-process.ts";
@@ -38,7 +39,8 @@ export class WorkerProcess {
       maxSeries: Math.ceil(options.maxSeries / workers),
       maxSenderRate: Math.ceil(options.maxSenderRate / workers),
     };
-    const parts = { ...dependencies, logger: dependencies.logger.child({ worker: number }) };
+    const taps = new SeriesTaps(dependencies.client.runtime.timers);
+    const parts = { ...dependencies, taps, logger: dependencies.logger.child({ worker: number }) };
     this.#instance = new AggregatorProcess(
       {
         ...own,

@@ -24,6 +24,8 @@ export interface InputsDependencies extends Pick<
 > {
   readonly client: Client;
   readonly logger: Logger;
+  /** @default new ones */
+  readonly taps?: SeriesTaps;
 }
 
 /** All the ways in which senders reach a process: HTTP, OTLP over gRPC, and StatsD. */
@@ -40,7 +42,7 @@ export class Inputs {
     const { clock, timers, tracer } = client.runtime;
     const credentials = new SenderCredentials(options, { clock, logger });
     this.credentials = credentials;
-    this.taps = new SeriesTaps(timers);
+    this.taps = dependencies.taps ?? new SeriesTaps(timers);
     this.handler = new InputHandler(options, { ...dependencies, clock, tracer, credentials });
     this.statsd =
       options.statsd &&

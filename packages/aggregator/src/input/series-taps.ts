@@ -3,6 +3,7 @@
  * suggest`. The response looks like a `/metrics` page without values:
  *
  * ```text
+ * # The series that arrive within 70 s, also at http://r2:7206     where else senders write, if anywhere
  * # TYPE queue_count gauge      the sender's metadata, whenever it arrives
  * # STATED orders delta         the type of the following series of this name
  * orders{shop="a"}
@@ -60,8 +61,9 @@ export class SeriesTaps {
     this.#limits = limits;
   }
 
-  route(access: Access<undefined>): Route {
-    const handle = (call: Call): Promise<void> => this.#serve(call);
+  /** @param others - Finds the URLs of the other processes that get a part of the senders' requests. */
+  route(access: Access<undefined>, others?: () => Promise<readonly string[]>): Route {
+    const handle = async (call: Call): Promise<void> => this.#serve(call, (await others?.()) ?? []);
     return route({ methods: ["GET"], path: "/arrivals", access, handle });
   }
 
@@ -74,7 +76,7 @@ export class SeriesTaps {
     for (const tap of this.#taps) tap.end("the instance stops");
   }
 
-  async #serve({ request, response, query }: Call): Promise<void> {
+  async #serve({ request, response, query }: Call, others: readonly string[]): Promise<void> {
     const limits = this.#limits;
     const seconds = Number(query.get("seconds") ?? 70);
     if (!(seconds > 0 && seconds <= limits.seconds))
@@ -84,7 +86,9 @@ export class SeriesTaps {
     const tap = new Tap(tenantOf(request.headers["x-scope-orgid"]), response, limits);
     this.#taps.add(tap);
     response.writeHead(200, { "content-type": "text/plain; charset=utf-8" });
-    tap.write(`# The series that arrive within ${seconds} s\n`);
+    tap.write(
+      `# The series that arrive within ${seconds} s${others.length > 0 ? `, also at ${others.join(" ")}` : ""}\n`,
+    );
     const keepAlive = (): void => {
       tap.write("\n");
       beat = this.#timers.setTimer(keepAliveMillis, keepAlive);

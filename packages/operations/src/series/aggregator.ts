@@ -1,4 +1,4 @@
-import { parseFields } from "@quorate/platform";
+import { messageOf, parseFields } from "@quorate/platform";
 import { openRequest, OperationError, readBody } from "../io/index.ts";
 import { readSeriesText } from "./read-series.ts";
 import { type RemoteSource, requestTo } from "./remote-source.ts";
@@ -7,7 +7,7 @@ import type { SeriesCollector } from "./series-collector.ts";
 const extraMillis = 60_000;
 
 /**
- * Reads the series that arrive at an aggregator within `listenMillis`. If the signal fires earlier, the
+ * Reads the series that arrive at an aggregator and its routers or workers within `listenMillis`. If the signal fires earlier, the
  * series read so far are kept.
  *
  * @throws {@link OperationError} with the aggregator's error message.
@@ -17,8 +17,44 @@ export async function readArrivals(
   listenMillis: number,
   series: SeriesCollector,
 ): Promise<void> {
+  const others: Promise<void>[] = [];
+  const follow = (url: string): void => {
+    const { username, password } = new URL(source.url);
+    const other = { ...source, url: Object.assign(new URL(url), { username, password }).href };
+    const read = async (): Promise<void> =>
+      await readList(other, await openArrivals(other, listenMillis), series);
+    others.push(
+      read().catch(
+        (error: unknown) => void series.gaps.add(`Series may be missing. ${messageOf(error)}.`),
+      ),
+    );
+  };
+  await readList(source, withOthers(await openArrivals(source, listenMillis), follow), series);
+  await Promise.all(others);
+}
+
+/** Passes a list on, and reports the routers or workers that its first line names: each has only a part. */
+async function* withOthers(
+  text: AsyncIterable<string>,
+  found: (url: string) => void,
+): AsyncGenerator<string> {
+  let head: string | undefined = "";
+  for await (const piece of text) {
+    if (head !== undefined && (head += piece).includes("\n")) {
+      const urls = /^#[^\n]*, also at ([^\n]+)/.exec(head)?.[1]?.split(" ") ?? [];
+      for (const url of urls.filter((each) => URL.canParse(each))) found(url);
+      head = undefined;
+    }
+    yield piece;
+  }
+}
+
+async function readList(
+  source: RemoteSource,
+  text: AsyncIterable<string>,
+  series: SeriesCollector,
+): Promise<void> {
   const { origin } = new URL(source.url);
-  const text = await openArrivals(source, listenMillis);
   try {
     const isWhole = await readSeriesText(origin, text, series);
     if (!isWhole && !series.isFull) series.gaps.add(`The list of ${origin} has no end.`);
