@@ -37,6 +37,26 @@ export const aggregatorCatalogue = {
     type: "gauge",
     help: "Input series that rules aggregate. Other series use no memory, and do not count against --max-series.",
   },
+  quorate_aggregator_active_series: {
+    type: "gauge",
+    help: "Series that senders have written within --count-window, before rules and budgets. All instances report the count of the whole cluster.",
+    labels: { scope: ["cluster"] },
+  },
+  quorate_aggregator_metric_active_series: {
+    type: "gauge",
+    help: "Active series of the whole cluster, for the 50 metrics that have the most.",
+    labels: { metric: "text" },
+  },
+  quorate_aggregator_group_active_series: {
+    type: "gauge",
+    help: "Active series of the whole cluster, for the 100 values of the label --count-by that have the most.",
+    labels: { label: "text", value: "text" },
+  },
+  quorate_aggregator_exploding_series: {
+    type: "gauge",
+    help: "Active series of a metric and job in which a label explodes. The state is removed if a rule removes the label.",
+    labels: { metric: "text", label: "text", sender_job: "text", state: "text" },
+  },
   quorate_aggregator_clock_step_seconds: {
     type: "gauge",
     help: "Size of a forward step of the wall clock that the timestamps of senders do not confirm; normally 0.",

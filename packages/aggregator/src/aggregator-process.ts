@@ -3,7 +3,7 @@ import { pipeline as pipe } from "node:stream/promises";
 import { collectProcessMetrics, MetricRegistry } from "@quorate/telemetry";
 import { anyone, guardOf, HttpError, HttpListener, type Route, route } from "@quorate/http";
 import { layoutWarnings } from "@quorate/operations/rules";
-import { Matcher, type RuleView } from "@quorate/rule-store";
+import { Matcher, RuleStore, type RuleView } from "@quorate/rule-store";
 import type { RuleSet } from "@quorate/rules";
 import { presencePrefix } from "@quorate/placement/internal";
 import { createApp } from "@quorate/http/express";
@@ -11,6 +11,8 @@ import { shardSetPrefix, createTicket, shardSetWriter } from "@quorate/placement
 import type { TransferredState } from "./storage/saved-state.ts";
 import { aggregatorCatalogue } from "./aggregator-metrics.ts";
 import { collectMetrics } from "./collect-metrics.ts";
+import { collectCountMetrics } from "./count-metrics.ts";
+import { Counting } from "./counts/counting.ts";
 import type { ProgramOptions } from "./options.ts";
 import { Inputs } from "./input/inputs.ts";
 import {
@@ -54,6 +56,7 @@ export class AggregatorProcess {
   /** All HTTP routes that the process serves. */
   readonly routes: readonly Route[];
   readonly registry: MetricRegistry = new MetricRegistry();
+  readonly counting: Counting;
   readonly #options: ProgramOptions;
   readonly #dependencies: ProcessDependencies;
   readonly #listener: HttpListener;
@@ -94,10 +97,12 @@ export class AggregatorProcess {
     );
     this.#layout = new LayoutWatch(options, { clock, timers, onChange: () => this.#warn() });
     this.#matcher = new Matcher(client, { onChange: (view) => this.#onRules(view) });
+    this.counting = this.#createCounting();
     this.#replica = new Replica(options, {
       ...dependencies,
       matcher: this.#matcher,
       taps: inputs.taps,
+      counter: this.counting.counter,
       expectsDisorder: () => inputs.handler.expectsDisorder,
       fetchState: (url, signal) => this.#fetchState(url, statePath, signal),
       fetchTotals: (url, { windowMillis, afterMillis, onlyDigests }, signal) =>
@@ -124,6 +129,7 @@ export class AggregatorProcess {
     this.registry.onCollect(() =>
       collectMetrics(instruments, { ...sources, status: this.#status, statsd: inputs.statsd }),
     );
+    this.registry.onCollect(() => collectCountMetrics(instruments, this.counting.counts));
     const tables = routeTables(this.#ownRoutes(), options, {
       client,
       registry: this.registry,
@@ -154,6 +160,7 @@ export class AggregatorProcess {
     // Logged beforehand, because the next step waits for as long as etcd or Quorate is unreachable.
     logger.info("Reading the rules in the store", { endpoints });
     await this.#replica.start(url);
+    this.counting.start(url);
     await this.#inputs.statsd?.start();
     return url;
   }
@@ -162,11 +169,29 @@ export class AggregatorProcess {
   async close(): Promise<void> {
     this.#closed.abort();
     this.#layout.close();
+    await this.counting.close();
     await this.#inputs.close();
     await this.#replica.close();
     this.#matcher.close();
     await this.#listener.close();
     await this.#present;
+  }
+
+  #createCounting(): Counting {
+    const { client, logger } = this.#dependencies;
+    return new Counting(this.#options, {
+      client,
+      logger,
+      tls: () => instanceTls(this.#listener, this.#options),
+      collecting: {
+        store: new RuleStore(client),
+        ruleSets: () => this.#ruleSets ?? [],
+        isMisnamed: (metric) =>
+          this.#replica.pipeline?.aggregation.binder.types.exceptions.some(
+            ({ name }) => name === metric,
+          ) === true,
+      },
+    });
   }
 
   #onRules({ ruleSets }: RuleView): void {
@@ -203,7 +228,8 @@ export class AggregatorProcess {
         path: "/status",
         access: anyone,
         handle: async ({ request, response }) => {
-          const status = await this.#status.report(this.#warnings);
+          const report = await this.#status.report([...this.#warnings, ...this.counting.warnings]);
+          const status = { ...report, explosions: this.counting.counts?.explosions };
           const { isStoreSilent } = this.#replica;
           const { timers } = client.runtime;
           const access = { writer, senders: credentials, isStoreSilent, timers };
@@ -221,6 +247,7 @@ export class AggregatorProcess {
           return pipe(renderLatest(latest, client.runtime.timers, tenant), response);
         },
       }),
+      ...this.counting.routes(credentials),
       taps.route(credentials, () => otherEntrances(client, this.#options)),
       partRoute(
         client,

@@ -22,6 +22,7 @@ import {
   withListenTls,
 } from "@quorate/program";
 import { defineService, type ServiceCommandLine } from "@quorate/program/service";
+import { type CountOptions, countProblems, countSettings } from "./counts/count-settings.ts";
 import { type OtlpOptions, otlpSettings } from "./input/otlp-settings.ts";
 import { senderSettings, type SenderCredentialFiles } from "./input/sender-credentials.ts";
 import type { Receiver } from "./remote-write/receiver.ts";
@@ -30,7 +31,13 @@ import type { ReplicaOptions } from "./replica/replica.ts";
 
 /** Settings of the program `quorate-aggregator`. */
 export interface ProgramOptions
-  extends ReplicaOptions, StoreConnection, GuardSettings, SenderCredentialFiles, OtlpOptions {
+  extends
+    ReplicaOptions,
+    StoreConnection,
+    GuardSettings,
+    SenderCredentialFiles,
+    OtlpOptions,
+    CountOptions {
   /** @default "aggregator" */
   readonly role?: "aggregator" | "router";
   /** How many processes share the work of this instance. @default 1 */
@@ -150,6 +157,7 @@ Let Prometheus write to all of them, or to a router.
       range: ["1ms", "1y"],
       help: "warm-up time during which the first value of a counter never counts as an increase",
     }),
+    ...countSettings,
     leaderTtl: duration({
       default: "10s",
       range: ["1s", "24h"],
@@ -174,6 +182,7 @@ Let Prometheus write to all of them, or to a router.
     if (rest.statsdMappingFile !== undefined && rest.statsd === undefined) {
       problems.push("--statsd-mapping-file has no effect alone: expected --statsd-address too");
     }
+    problems.push(...countProblems(rest));
     const listen = new URL(listenUrl);
     if ((listen.protocol === "https:") !== (rest.tlsCertFile !== undefined)) {
       problems.push(

@@ -19,6 +19,7 @@ import { routerPrefix } from "@quorate/placement/internal";
 import { type FileSystem, type Logger, parseFields } from "@quorate/platform";
 import { ruleRoutes, RuleStore } from "@quorate/rule-store";
 import { createMetricsHandler, type MetricRegistry } from "@quorate/telemetry";
+import type { Counting } from "./counts/counting.ts";
 import type { SeriesTaps } from "./input/series-taps.ts";
 import type { ProgramOptions } from "./options.ts";
 import { placementRoutes } from "./placement/http/placement-api.ts";
@@ -35,6 +36,8 @@ export interface ProcessDependencies {
   readonly warmsUp?: boolean;
   /** Lists the arriving series of both the router and the instance of a worker. */
   readonly taps?: SeriesTaps;
+  /** A worker's router counts series together with its instance, which starts and closes this. */
+  readonly counting?: Counting;
 }
 
 /**

@@ -3,6 +3,7 @@ import { createApp } from "@quorate/http/express";
 import { routerPrefix, type RouterStatus } from "@quorate/placement/internal";
 import { Matcher } from "@quorate/rule-store";
 import { collectProcessMetrics, MetricRegistry } from "@quorate/telemetry";
+import { Counting } from "./counts/counting.ts";
 import { Inputs } from "./input/inputs.ts";
 import type { ProgramOptions } from "./options.ts";
 import {
@@ -19,7 +20,7 @@ import { connector } from "./routing/part-stream.ts";
 import { Router, type RouterOptions } from "./routing/router.ts";
 
 const notFound =
-  "There is nothing here, expected /status, /metrics, /livez, /readyz, " +
+  "There is nothing here, expected /status, /counts, /metrics, /livez, /readyz, " +
   "samples at /api/v1/write, or rules at /api/v1/rules/namespaces and /r2/v1/namespaces";
 
 /** One router with its HTTP server, as `quorate-aggregator --role router` runs it. */
@@ -33,6 +34,7 @@ export class RouterProcess {
   readonly #matcher: Matcher;
   readonly #router: Router;
   readonly #inputs: Inputs;
+  readonly #ownCounting: Counting | undefined;
   readonly #closed = new AbortController();
   #present: Promise<void> | undefined;
 
@@ -54,11 +56,16 @@ export class RouterProcess {
         instruments.quorate_router_retried_requests_total.with({ cause: "too_fast" }).add(),
     });
     this.#matcher = new Matcher(client, { onChange: () => router.onRules() });
+    const counting =
+      dependencies.counting ??
+      new Counting(options, { client, logger, tls: () => instanceTls(this.#listener, options) });
+    this.#ownCounting = counting === dependencies.counting ? undefined : counting;
     const router: Router = new Router(options, {
       client,
       logger,
       matcher: this.#matcher,
       taps: inputs.taps,
+      counter: counting.counter,
       expectsDisorder: () => inputs.handler.expectsDisorder,
       connect: connector(client, options.prefix, () => instanceTls(this.#listener, options)),
     });
@@ -76,6 +83,7 @@ export class RouterProcess {
         access: anyone,
         handle: ({ response }) => respondWithJson(response, 200, this.#status()),
       }),
+      ...counting.routes(inputs.credentials),
       inputs.taps.route(inputs.credentials, () => otherEntrances(client, options)),
     ];
     const tables = routeTables(own, options, {
@@ -107,12 +115,14 @@ export class RouterProcess {
       );
     logger.info("Reading the rules in the store", { endpoints });
     await this.#router.start();
+    this.#ownCounting?.start(url);
     await this.#inputs.statsd?.start();
     return url;
   }
 
   async close(): Promise<void> {
     this.#closed.abort();
+    await this.#ownCounting?.close();
     await this.#inputs.close();
     await this.#router.close();
     this.#matcher.close();

@@ -63,6 +63,14 @@ function redact(status: AggregatorStatus): AggregatorStatus {
         : { ...each, lastError: { ...each.lastError, reason: hidden } },
     ),
     warnings: warnings.map(() => hidden),
+    explosions: status.explosions?.map((each) => ({
+      ...each,
+      metric: hidden,
+      job: "",
+      labels: [],
+      detail: "",
+      rules: undefined,
+    })),
     rules: {
       ...rules,
       // The entry with the empty key has the store's own error.

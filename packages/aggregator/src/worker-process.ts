@@ -58,7 +58,7 @@ export class WorkerProcess {
     ]);
     this.#router = new RouterProcess(
       { ...own, maxBacklogBytes: defaultBacklogBytes / workers },
-      parts,
+      { ...parts, counting: this.#instance.counting },
       metrics,
     );
   }

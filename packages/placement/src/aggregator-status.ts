@@ -1,4 +1,5 @@
 import type { MatcherStatus } from "@quorate/rule-store";
+import type { Explosion } from "./series-counts.ts";
 
 /**
  * The JSON body of an aggregator instance's `GET /status`. The aggregator writes it; `quoratectl`, the
@@ -50,6 +51,8 @@ export interface AggregatorStatus {
   readonly comparison?: ComparisonStatus;
   /** The ten metrics from which increases were left out most recently. */
   readonly leftOut?: readonly LeftOutStatus[];
+  /** The labels that explode anywhere in the cluster. */
+  readonly explosions?: readonly Explosion[] | undefined;
   readonly receivers: readonly ReceiverStatus[];
   readonly warnings?: readonly string[];
   readonly rules?: Partial<MatcherStatus>;

@@ -10,6 +10,14 @@ export type {
 export { announcedPart } from "./placement-store.ts";
 export { presencePrefix, routerPrefix } from "./presence.ts";
 export type { RouterStatus, RouteStatus } from "./router-status.ts";
+export {
+  automaticAuthor,
+  type CountPoint,
+  countsPrefix,
+  type Explosion,
+  isSeriesCounts,
+  type SeriesCounts,
+} from "./series-counts.ts";
 export { shardOfBytes } from "./shard-of.ts";
 export { encodeCandidate } from "./candidates.ts";
 export { upgradePlacement } from "./change-placement.ts";

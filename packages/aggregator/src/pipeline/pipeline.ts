@@ -67,6 +67,8 @@ export interface PipelineDependencies extends Pick<AggregationOptions, "rules"> 
   readonly taps?:
     | { offer(tenant: string, batch: SeriesBatch, types: MetricTypes): void }
     | undefined;
+  /** Counts the series that senders write. Routers count those of their parts. @default none */
+  readonly counter?: { add(tenant: string, batch: SeriesBatch): void } | undefined;
   /** Whether the known rules and placement are certainly current. If not, senders are asked to retry. */
   hasCurrentRules(): boolean;
   /** Called when a write to the data directory starts failing. */
@@ -234,6 +236,7 @@ export class Pipeline {
     const isSteady = steadyMillis === input.receivedMillis;
     const steady = isSteady ? input : { ...input, receivedMillis: steadyMillis };
     const batch = readBatch(steady, { scratch: this.#scratch });
+    this.#dependencies.counter?.add(tenant, batch);
     return await this.#ingest(
       batch,
       { use: "all", source, tenant, canRepeat },

@@ -14,7 +14,12 @@ import { shardSetPrefix, type StoredPlacement } from "@quorate/placement";
 import type { InputCounts, PackedInput } from "@quorate/samples";
 import type { TransferredState } from "../storage/saved-state.ts";
 import type { SeriesTaps } from "../input/series-taps.ts";
-import { Pipeline, type PipelineOptions, NotReadyError } from "../pipeline/pipeline.ts";
+import {
+  Pipeline,
+  type PipelineDependencies,
+  type PipelineOptions,
+  NotReadyError,
+} from "../pipeline/pipeline.ts";
 import { passThroughWindow } from "../model/flush.ts";
 import type { Receipt, RoutedPart } from "../model/routed-part.ts";
 import { FlushQueue } from "../storage/flush-queue.ts";
@@ -36,7 +41,7 @@ export interface ReplicaOptions extends PipelineOptions, PassThroughDelays, Stor
   readonly dataDirectory: string;
 }
 
-export interface ReplicaDependencies extends Peers {
+export interface ReplicaDependencies extends Pick<PipelineDependencies, "counter">, Peers {
   readonly client: Client;
   readonly files: FileSystem;
   readonly logger: Logger;
@@ -188,6 +193,7 @@ export class Replica {
       rules: () => matcher.rules,
       ownership: this.#ownership,
       taps: this.#dependencies.taps,
+      counter: this.#dependencies.counter,
       hasCurrentRules: () => this.#watch.isCurrent(),
       closingLimit: (windowMillis) => this.#shardSet?.closingLimit(windowMillis) ?? Infinity,
       // Resigns, so that a replica with a working disk can send the results.

@@ -34,7 +34,7 @@ export interface RouterOptions extends StoreWatchOptions {
 }
 
 export interface RouterDependencies
-  extends Pick<LinkDependencies, "connect">, Pick<PipelineDependencies, "taps"> {
+  extends Pick<LinkDependencies, "connect">, Pick<PipelineDependencies, "taps" | "counter"> {
   readonly client: Client;
   readonly logger: Logger;
   /** Watches the rules. Whoever creates the matcher must call {@link Router.onRules} after each change. */
@@ -123,6 +123,7 @@ export class Router {
     // The batch is valid only until the next request is read, so all that is needed of it is read at once.
     const { oldestMillis, newestMillis } = timesOf(batch);
     if (canRepeat && batch.sampleCount > 0) this.#clock.observe(newestMillis, batch.sampleCount);
+    this.#dependencies.counter?.add(tenant, batch);
     const counts = countsOf(batch);
     const isPlain = batch.compressed !== undefined;
     try {

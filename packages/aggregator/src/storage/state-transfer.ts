@@ -139,6 +139,7 @@ export interface RequestOptions {
   readonly tls: readonly ConnectionOptions[];
   /** @default "GET" */
   readonly method?: string;
+  readonly body?: Uint8Array;
   /** Whether the caller goes on writing the request after the response has begun. @default false */
   readonly isOpenEnded?: boolean;
 }
@@ -177,7 +178,7 @@ export function openRequest(
         );
     });
     if (options.isOpenEnded === true) request.flushHeaders();
-    else request.end();
+    else request.end(options.body);
   });
 }
 

@@ -1,4 +1,5 @@
 import {
+  describeExplosion,
   findInstances,
   flattenReport,
   type InstanceReport,
@@ -39,6 +40,10 @@ export async function status(context: Context, { url: urls, prefix }: StatusFlag
   for (const { status: reported } of instances)
     for (const warning of reported?.warnings ?? [])
       output.note(`Warning of ${JSON.stringify(reported?.id)}: ${warning}`);
+  const explosions = instances
+    .map((each) => each.status?.explosions ?? [])
+    .find((all) => all.length > 0);
+  for (const each of explosions ?? []) output.note(`Explosion: ${describeExplosion(each)}.`);
   if (problems.length > 0) throw new Failure("error", problems.join("\n"));
 }
 

@@ -1,4 +1,9 @@
-import { applyPlan, planApply, type PlannedChange } from "@quorate/operations/rules";
+import {
+  applyPlan,
+  planApply,
+  type PlannedChange,
+  withAutomaticRules,
+} from "@quorate/operations/rules";
 import { listed } from "@quorate/operations/text";
 import { usualMaxRuleBytes } from "@quorate/rule-store";
 import type { Context } from "../program/context.ts";
@@ -20,8 +25,9 @@ export interface ApplyFlags extends ChangeFlags, AlertFlags, LayoutFlags {
 /** Makes stored rules equal to those of a file. */
 export async function apply(context: Context, flags: ApplyFlags): Promise<void> {
   const { output } = context;
-  const files = await readRuleFile(context, flags.file, flags.namespace, usualMaxRuleBytes);
+  const given = await readRuleFile(context, flags.file, flags.namespace, usualMaxRuleBytes);
   const store = await openRules(context, flags);
+  const files = await withAutomaticRules(store, given, (message) => output.note(message));
   const options = {
     ...changeRequestOf(context, flags),
     prune: flags.prune,

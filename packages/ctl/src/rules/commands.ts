@@ -231,7 +231,11 @@ export const rulesCommands: Group<Context> = {
     command({
       name: "top",
       summary: "show the metrics with the most series, and the labels that cause them",
+      details:
+        "Without a source, it shows at once what the running aggregators have counted. With one, it\n" +
+        "reads the series themselves, and also says what removing labels would save.",
       examples: [
+        ["rules top", "the active series of all aggregators, by metric and by their --count-by"],
         ["rules top --prometheus http://127.0.0.1:9090", "the live series of a Prometheus"],
         [
           "rules top --aggregator http://127.0.0.1:7206 -o json",
@@ -241,8 +245,23 @@ export const rulesCommands: Group<Context> = {
       flags: {
         ...sources,
         count: count({ placeholder: "COUNT", help: "how many metrics to show (default 20)" }),
+        prefix: aggregatorSettings.prefix,
       },
       load: async () => (await import("./top.ts")).top,
+    }),
+    command({
+      name: "explosions",
+      summary: "list the labels that explode, or print the rule that is proposed for a metric",
+      operands: "[METRIC]",
+      examples: [
+        ["rules explosions", "what the running aggregators have detected"],
+        ["rules explosions http_requests_total > explosion.yaml", "a file for apply"],
+      ],
+      flags: {
+        job: text({ placeholder: "NAME", help: "only the explosions in this job" }),
+        prefix: aggregatorSettings.prefix,
+      },
+      load: async () => (await import("./counts.ts")).explosions,
     }),
     command({
       name: "suggest",

@@ -1,4 +1,4 @@
-import { diffFiles, diffVersions } from "@quorate/operations/rules";
+import { diffFiles, diffVersions, withAutomaticRules } from "@quorate/operations/rules";
 import { counted } from "@quorate/operations/text";
 import type { RuleStore } from "@quorate/rule-store";
 import type { RuleDifference } from "@quorate/rules";
@@ -40,6 +40,8 @@ async function compare(
     const name = namespace ?? "default";
     return [{ namespace: name, differences: await diffVersions(store, name, { from, to }) }];
   }
-  const plans = await diffFiles(store, await readRuleFile(context, file, namespace), prune);
+  const given = await readRuleFile(context, file, namespace);
+  const files = await withAutomaticRules(store, given, (message) => context.output.note(message));
+  const plans = await diffFiles(store, files, prune);
   return plans.map((plan) => ({ namespace: plan.file.namespace, differences: plan.differences }));
 }

@@ -1,7 +1,8 @@
-import { topMetrics } from "@quorate/operations/advice";
 import { counted } from "@quorate/operations/text";
 import type { Context } from "../program/context.ts";
+import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
+import { topOfCounts } from "./counts.ts";
 import { type SourceFlags, sourcesOf } from "./source-flags.ts";
 
 const shownRemovals = 3;
@@ -9,10 +10,23 @@ const shownRemovals = 3;
 /** Shows the metrics with the most series, and what they would have without some labels. */
 export async function top(
   context: Context,
-  flags: SourceFlags & { readonly count: number | undefined },
+  flags: SourceFlags & { readonly count: number | undefined; readonly prefix: string | undefined },
 ): Promise<void> {
   const { output } = context;
+  const { prometheus, aggregator, "listen-remote-write": address } = flags;
+  if (flags.series.length === 0 && (prometheus ?? aggregator ?? address) === undefined) {
+    const narrowing =
+      flags.match[0] ?? flags.tenant ?? flags.for ?? flags.limit ?? flags["token-file"];
+    if (narrowing === undefined) return await topOfCounts(context, flags.prefix, flags.count ?? 20);
+    throw new Failure(
+      "badArguments",
+      "The aggregators' own counts cannot be narrowed: expected --aggregator URL or another source with these flags",
+    );
+  }
+  if (aggregator !== undefined)
+    output.note("Without --aggregator, this command shows the cluster's counts at once.");
   const sources = await sourcesOf(context, flags);
+  const { topMetrics } = await import("@quorate/operations/advice");
   const {
     series: count,
     metricCount,

@@ -5,6 +5,7 @@ import { checkAggregators } from "./checks/aggregators.ts";
 import { checkCatalog } from "./checks/catalog.ts";
 import { coverageOf } from "./checks/coverage.ts";
 import { checkBackups, checkDeletions, checkSpace } from "./checks/data.ts";
+import { checkExplosions } from "./checks/explosions.ts";
 import { checkCertificates, checkClocks, checkDisks } from "./checks/hosts.ts";
 import { checkMembers } from "./checks/members.ts";
 import { checkRuleChanges } from "./checks/rule-changes.ts";
@@ -21,6 +22,7 @@ const checks: readonly ((facts: Facts) => readonly Finding[])[] = [
   checkBackups,
   checkCatalog,
   checkAggregators,
+  checkExplosions,
   checkRuleChanges,
 ];
 

@@ -6,6 +6,7 @@ export {
   applyPlan,
   planApply,
 } from "./apply.ts";
+export { withAutomaticRules } from "./automatic-rules.ts";
 export { type CutOverEffect, cutOverEffects } from "./cut-over-effects.ts";
 export { changeOptionsOf, type ChangeRequest, toMillis } from "./cutover.ts";
 export { describeRule } from "./describe-rule.ts";

@@ -1,0 +1,49 @@
+import { type Census, sampling, seriesLabel, splitKey } from "./census.ts";
+
+/** The estimated size of one metric in one job. */
+export interface Cell {
+  readonly metric: string;
+  readonly job: string;
+  readonly series: number;
+  /** The number of values of each label; empty if the cell is too small to tell. */
+  readonly labels: ReadonlyMap<string, number>;
+}
+
+/** Estimates all cells of a census from their sampled series. The keys are those of the census. */
+export function cellsOf({ tables }: Census): ReadonlyMap<string, Cell> {
+  const sampled = new Map<string, Map<string, number>>();
+  for (const [key, { count }] of tables.labels) {
+    const [label, cell] = splitKey(key);
+    sampled.set(cell, (sampled.get(cell) ?? new Map<string, number>()).set(label, count));
+  }
+  const cells = new Map<string, Cell>();
+  for (const [key, { count }] of tables.cells) {
+    const [metric, job] = splitKey(key);
+    const series = count * sampling;
+    const read = sampled.get(key)?.get(seriesLabel) ?? 0;
+    const labels = new Map<string, number>();
+    for (const [label, seen] of read < readMin ? [] : (sampled.get(key) ?? []))
+      if (label !== seriesLabel) labels.set(label, estimateValues(seen, read, series));
+    cells.set(key, { metric, job, series, labels });
+  }
+  return cells;
+}
+
+/** Fewer sampled series say too little about the values of their labels. */
+const readMin = 8;
+
+/**
+ * The number of values for which a sample of `read` series is expected to show `seen` of them, if all
+ * values have equally many series.
+ */
+function estimateValues(seen: number, read: number, series: number): number {
+  const expected = (values: number): number =>
+    values * (1 - Math.max(0, 1 - read / series) ** (series / values));
+  let [low, high] = [seen, Math.max(seen, series)];
+  while (high - low > 0.25 + low / 200) {
+    const middle = Math.sqrt(low * high);
+    if (expected(middle) < seen) low = middle;
+    else high = middle;
+  }
+  return Math.round(low);
+}

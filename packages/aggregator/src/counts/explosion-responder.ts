@@ -1,0 +1,95 @@
+import type { CallOptions } from "@quorate/client";
+import { automaticAuthor, type Explosion } from "@quorate/placement/internal";
+import { codeOf, type Logger, messageOf } from "@quorate/platform";
+import type { RuleStore } from "@quorate/rule-store";
+import { defaultNamespace, formatRules, type RuleSet } from "@quorate/rules";
+import type { Growth } from "./explosion-detector.ts";
+import {
+  familyOf,
+  type Plan,
+  type PlanContext,
+  planRemoval,
+  selectorOf,
+} from "./explosion-rule.ts";
+
+/** What a round of counting knows besides the rules. */
+export type Findings = Omit<PlanContext, "ruleSet" | "otherRuleSets">;
+
+export interface ResponderDependencies {
+  readonly store: RuleStore;
+  readonly logger: Logger;
+  /** The rules of all namespaces, as this instance has last seen them. */
+  ruleSets(): readonly RuleSet[];
+}
+
+/** Only the largest explosions are reported and answered. */
+const explosionsMax = 20;
+
+/**
+ * Proposes a rule for each explosion, or writes it. The plan is made again from the stored rules within
+ * the transaction that writes it, so instances that try at once, or one after another, write it once.
+ *
+ * @param options - `applies`: whether to write the rules.
+ */
+export async function respond(
+  growths: readonly Growth[],
+  findings: Findings,
+  options: CallOptions & { readonly applies: boolean },
+  dependencies: ResponderDependencies,
+): Promise<readonly Explosion[]> {
+  const live = dependencies.ruleSets().filter(({ tombstoned }) => !tombstoned);
+  const ruleSet = live.find(({ namespace }) => namespace === defaultNamespace);
+  const context = { ...findings, ruleSet, otherRuleSets: live.filter((each) => each !== ruleSet) };
+  const explosions: Explosion[] = [];
+  const families = new Set<string>();
+  for (const growth of growths) {
+    const family = JSON.stringify([growth.job, familyOf(growth.metric, findings.metrics)]);
+    if (families.has(family) || families.size >= explosionsMax) continue;
+    families.add(family);
+    let plan = planRemoval(growth, context);
+    if (options.applies && plan.state === "proposed") {
+      try {
+        plan = await write(growth, context, options, dependencies);
+      } catch (error) {
+        options.signal?.throwIfAborted();
+        plan = { ...plan, state: "failed", detail: failureOf(error) };
+      }
+    }
+    const { state, detail, changes } = plan;
+    const aggregationRules = changes.flatMap((change) =>
+      change.kind === "aggregation" && change.op !== "delete" ? [change.rule] : [],
+    );
+    const rules = formatRules({ namespace: defaultNamespace, aggregationRules });
+    explosions.push({ ...growth, state, detail, ...(changes.length > 0 && { rules }) });
+  }
+  return explosions;
+}
+
+/** Writes the rule, unless the stored rules speak against it. @returns The plan for the rules afterwards. */
+async function write(
+  growth: Growth,
+  context: PlanContext,
+  call: CallOptions,
+  { store, logger }: ResponderDependencies,
+): Promise<Plan> {
+  const { labels, series, usualSeries } = growth;
+  const reason = `${selectorOf(growth)} grew from about ${usualSeries} to ${series} series because of ${labels.join(", ")}`;
+  const options = { ...call, author: automaticAuthor, reason };
+  if (context.ruleSet === undefined)
+    await store.createNamespace(defaultNamespace, { ...options, reason: "namespace created" });
+  let isWritten = false;
+  const edit = (ruleSet: RuleSet): Plan["changes"] | RuleSet => {
+    const { state, changes } = planRemoval(growth, { ...context, ruleSet });
+    isWritten = state === "proposed";
+    return isWritten ? changes : ruleSet;
+  };
+  const { ruleSet, version } = await store.change(defaultNamespace, edit, options);
+  if (isWritten) logger.warn("Wrote a rule that removes an exploding label", { reason, version });
+  return planRemoval(growth, { ...context, ruleSet });
+}
+
+function failureOf(error: unknown): string {
+  return codeOf(error) === "permission-denied"
+    ? "the aggregator's user may not write rules: grant its role readwrite on the prefix _kv/, or apply the rule yourself"
+    : `cannot write its rule: ${messageOf(error)}`;
+}

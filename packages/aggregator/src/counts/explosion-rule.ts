@@ -1,0 +1,311 @@
+/**
+ * Plans the change of rules that removes an exploding label. The plan depends only on the explosion and
+ * on the stored rules with their history, so any instance that makes it again finds the work done.
+ *
+ * - A rule that aggregates the metric and keeps the label gets the label added to its `without`.
+ * - The job's series that no rule replaces or drops get a new rule.
+ */
+import { compareUtf8 } from "@quorate/encoding";
+import { automaticAuthor, type Explosion } from "@quorate/placement/internal";
+import {
+  type AggregateOutput,
+  type AggregationDefinition,
+  definitionsOf,
+  formatSelector,
+  keepsLabel,
+  type LabelMatcher,
+  parseFilter,
+  parseSelector,
+  type RuleChange,
+  type RuleSet,
+  sameName,
+} from "@quorate/rules";
+import type { Cell } from "./cells.ts";
+import type { Growth } from "./explosion-detector.ts";
+
+/** What is known besides the explosion. */
+export interface PlanContext {
+  /** The rules of the namespace `default`, and those of the others. */
+  readonly ruleSet: RuleSet | undefined;
+  readonly otherRuleSets: readonly RuleSet[];
+  readonly cells: readonly Cell[];
+  readonly metrics: ReadonlySet<string>;
+  /** Further labels and metrics that must stay as they are; metrics as regular expressions. */
+  readonly protectLabel: readonly string[];
+  readonly protectMetric: readonly string[];
+  /** Whether the senders' metadata says that a metric is not of the type that its name suggests. */
+  isMisnamed(metric: string): boolean;
+}
+
+/** What to do about an explosion. Only the states `proposed` and `rolled-back` have changes. */
+export interface Plan extends Pick<Explosion, "state" | "detail"> {
+  readonly changes: readonly RuleChange[];
+}
+
+type Condition = Pick<LabelMatcher, "label" | "operator" | "value">;
+
+const protectedLabels = ["job", "instance", "le", "quantile", "vmrange", "namespace", "cluster"];
+const protectedMetrics = ["up", "scrape_.*", "ALERTS.*", "target_info", "quorate_.*"];
+const histogramParts = ["_bucket", "_count", "_sum"];
+const opposites = { "=": "!=", "!=": "=", "=~": "!~", "!~": "=~" } as const;
+const alternativesMax = 48;
+
+/** The metrics that must lose a label together: all parts of a classic histogram or summary. */
+export function familyOf(metric: string, metrics: ReadonlySet<string>): readonly string[] {
+  const suffix = histogramParts.find((each) => metric.endsWith(each));
+  const names = histogramParts.map((each) => metric.slice(0, -(suffix?.length ?? 0)) + each);
+  const parts = suffix === undefined ? [] : names.filter((name) => metrics.has(name));
+  return parts.length > 1 ? parts : [metric];
+}
+
+export function planRemoval(growth: Growth, context: PlanContext): Plan {
+  const { metric, job } = growth;
+  const names = familyOf(metric, context.metrics);
+  const stop = (state: Plan["state"], detail: string): Plan => ({ state, detail, changes: [] });
+  const isProtected = protectionOf(context);
+  const kept = growth.labels.find(isProtected.label);
+  if (names.some(isProtected.metric)) return stop("protected", "the metric is protected");
+  if (kept !== undefined) return stop("protected", `the label ${kept} is protected`);
+
+  const stored = context.ruleSet && definitionsOf(context.ruleSet).aggregationRules;
+  const matching = (stored ?? []).filter(({ filter }) => overlaps(filter, names, job));
+  const amended = matching.filter((rule) => lets(rule, growth.labels));
+  const alternatives = names.flatMap((name) => unreplaced(name, job, matching));
+  if (amended.length === 0 && alternatives.length === 0)
+    return stop(
+      "removed",
+      `by the rule ${matching.map(({ name }) => JSON.stringify(name)).join(", ")}`,
+    );
+
+  const obstacle =
+    amended.map((rule) => obstacleIn(rule, growth, names, context)).find(Boolean) ??
+    (alternatives.length > 0 ? obstacleToNewRule(growth, names, alternatives, context) : undefined);
+  if (obstacle !== undefined) return stop("manual", obstacle);
+  const changes = amended.map((rule): RuleChange => {
+    const labels = [...new Set([...rule.aggregate.labels, ...growth.labels])].sort(compareUtf8);
+    const aggregate = { ...rule.aggregate, labels };
+    return { kind: "aggregation", op: "change", id: rule.id ?? "", rule: { ...rule, aggregate } };
+  });
+  if (alternatives.length > 0) {
+    const rule = newRule(growth, names, alternatives, context);
+    if (stored?.some(({ name }) => name === rule.name) === true)
+      return stop(
+        "manual",
+        `the rule ${JSON.stringify(rule.name)} no longer matches all its series`,
+      );
+    changes.push({ kind: "aggregation", op: "add", rule });
+  }
+  return wasWritten(growth, names, context.ruleSet)
+    ? { state: "rolled-back", detail: "its rule was undone, and is not written again", changes }
+    : { state: "proposed", detail: "a rule is proposed", changes };
+}
+
+/** The regular expression of a protected metric, as a selector. @throws RuleTextError if it is invalid. */
+export function metricSelector(pattern: string): ReturnType<typeof parseSelector> {
+  return parseSelector(formatSelector([{ label: "__name__", operator: "=~", value: pattern }]));
+}
+
+function protectionOf({ protectLabel, protectMetric }: PlanContext): {
+  readonly label: (label: string) => boolean;
+  readonly metric: (metric: string) => boolean;
+} {
+  const selectors = [...protectedMetrics, ...protectMetric].map(metricSelector);
+  return {
+    label: (label) =>
+      label.startsWith("__") || [...protectedLabels, ...protectLabel].includes(label),
+    metric: (metric) => selectors.some((selector) => selector.admitsName(metric)),
+  };
+}
+
+/** For each alternative of a selector that can match a metric of a job, its conditions on other labels. */
+function conditionsOf(
+  filter: string,
+  name: string,
+  job: string,
+): readonly (readonly Condition[])[] {
+  const fixed = new Map([
+    ["__name__", name],
+    ["job", job],
+  ]);
+  return parseSelector(filter)
+    .alternatives.filter((all) =>
+      all.every((each) => !fixed.has(each.label) || each.matches(fixed.get(each.label) ?? "")),
+    )
+    .map((all) => all.filter(({ label }) => !fixed.has(label)));
+}
+
+function overlaps(filter: string, names: readonly string[], job: string): boolean {
+  return names.some((name) => conditionsOf(filter, name, job).length > 0);
+}
+
+/** Whether a rule lets the labels multiply its output series. */
+function lets({ aggregate, tags }: AggregationDefinition, labels: readonly string[]): boolean {
+  if (aggregate.outputs.length === 0 || aggregate.maxSeries !== undefined) return false;
+  return labels.some(
+    (label) => keepsLabel(aggregate, label) && !tags.some(({ name }) => name === label),
+  );
+}
+
+/** The alternatives of a selector for those series of a metric and a job that no rule replaces or drops. */
+function unreplaced(
+  name: string,
+  job: string,
+  rules: readonly AggregationDefinition[],
+): readonly (readonly Condition[])[] {
+  let left: readonly (readonly Condition[])[] = [
+    [
+      { label: "__name__", operator: "=", value: name },
+      { label: "job", operator: "=", value: job },
+    ],
+  ];
+  const replacing = rules.filter(({ aggregate }) => aggregate.dropsInputs);
+  for (const taken of replacing.flatMap(({ filter }) => conditionsOf(filter, name, job))) {
+    const negated = taken.map(({ label, operator, value }) => ({
+      label,
+      operator: opposites[operator],
+      value,
+    }));
+    left = left
+      .flatMap((all) => negated.map((each) => [...all, each]))
+      .filter(isPossible)
+      .slice(0, alternativesMax + 1);
+  }
+  return left;
+}
+
+/** Whether no condition is the opposite of another. */
+function isPossible(conditions: readonly Condition[]): boolean {
+  return !conditions.some(({ label, operator, value }) =>
+    conditions.some(
+      (other) =>
+        other.label === label && other.value === value && other.operator === opposites[operator],
+    ),
+  );
+}
+
+/** Why a stored rule must not be changed without the operator. */
+function obstacleIn(
+  { name, filter, aggregate }: AggregationDefinition,
+  { job, labels }: Growth,
+  names: readonly string[],
+  context: PlanContext,
+): string | undefined {
+  const rule = `the rule ${JSON.stringify(name)}`;
+  if (aggregate.grouping === "by") return `${rule} keeps the label on purpose`;
+  if (aggregate.outputs.some(({ type }) => type === "last")) return `${rule} cannot merge series`;
+  const selector = parseSelector(filter);
+  const { metric: isProtected } = protectionOf(context);
+  const guarded = [...context.metrics].find(
+    (each) => selector.admitsName(each) && isProtected(each),
+  );
+  if (guarded !== undefined) return `${rule} also matches the protected metric ${guarded}`;
+  const bystander = context.cells.find(
+    (cell) =>
+      !(cell.job === job && names.includes(cell.metric)) &&
+      labels.some((label) => cell.labels.has(label) && !isExploded(cell, label)) &&
+      overlaps(filter, [cell.metric], cell.job),
+  );
+  return bystander && `${rule} would also take the label from ${selectorOf(bystander)}`;
+}
+
+/** Whether a label has so many values that it is worth losing. */
+function isExploded({ labels }: Cell, label: string): boolean {
+  return (labels.get(label) ?? 0) >= 1_000;
+}
+
+function obstacleToNewRule(
+  { metric, job, labels }: Growth,
+  names: readonly string[],
+  alternatives: readonly (readonly Condition[])[],
+  { ruleSet, otherRuleSets, cells }: PlanContext,
+): string | undefined {
+  if (
+    cells.some((cell) => cell.metric === metric && cell.job === job && cell.labels.has("quantile"))
+  )
+    return "the quantiles of a summary cannot be merged: drop them";
+  if (
+    alternatives.length > alternativesMax ||
+    alternatives.flat().some(({ label }) => labels.includes(label))
+  )
+    return "other rules replace a part of its series";
+  const series = names.map((value) => [
+    { name: "__name__", value },
+    { name: "job", value: job },
+  ]);
+  for (const each of [ruleSet ?? [], otherRuleSets].flat()) {
+    const { mappingRules, rollupRules, aggregationRules = [] } = definitionsOf(each);
+    const rival =
+      [...mappingRules, ...rollupRules].find(({ filter }) =>
+        series.some((tags) => parseFilter(filter).matches(tags)),
+      ) ??
+      (each === ruleSet ? [] : aggregationRules).find(
+        ({ filter, aggregate }) => aggregate.dropsInputs && overlaps(filter, names, job),
+      );
+    if (rival !== undefined)
+      return `the rule ${JSON.stringify(rival.name)} of namespace ${each.namespace} matches it too`;
+  }
+  return undefined;
+}
+
+function newRule(
+  { metric, job, labels }: Growth,
+  names: readonly string[],
+  alternatives: readonly (readonly Condition[])[],
+  context: PlanContext,
+): AggregationDefinition {
+  const family = names.length > 1 ? metric.replace(/_[a-z]+$/, "") : metric;
+  return {
+    name: `explosion of ${family}${job === "" ? "" : ` in ${job}`}`,
+    filter: alternatives.map(formatSelector).join(" or "),
+    tags: [],
+    aggregate: {
+      intervalMillis: 60_000,
+      grouping: "without",
+      labels: labels.toSorted(compareUtf8),
+      outputs: [{ type: outputOf(metric, names, context) }],
+      over: { type: "values" },
+      record: sameName,
+      dropsInputs: true,
+    },
+  };
+}
+
+function outputOf(
+  metric: string,
+  names: readonly string[],
+  context: PlanContext,
+): Exclude<AggregateOutput["type"], "quantiles"> {
+  if (names.some((name) => context.isMisnamed(name))) return "sum";
+  // Most series of an explosion appear with the value 1 and stay there. Only `total` counts that first value.
+  if (names.length > 1 || metric.endsWith("_total")) return "total";
+  if (metric.endsWith("_min")) return "min";
+  const hasNoSum = /_(info|created|max|ratio|percent|celsius|timestamp(_seconds)?)$/.test(metric);
+  return hasNoSum ? "max" : "sum";
+}
+
+/** Whether the history has a version of a rule in which an aggregator removed these labels. */
+function wasWritten(
+  { job, labels }: Growth,
+  names: readonly string[],
+  ruleSet: RuleSet | undefined,
+): boolean {
+  return (ruleSet?.aggregationRules ?? []).some(({ snapshots }) =>
+    snapshots.some(({ lastUpdatedBy, filter, aggregate }, index) => {
+      const before = snapshots[index - 1];
+      const isRemoved = (label: string): boolean =>
+        !keepsLabel(aggregate, label) &&
+        (before === undefined || before.tombstoned || keepsLabel(before.aggregate, label));
+      return (
+        lastUpdatedBy === automaticAuthor && labels.some(isRemoved) && overlaps(filter, names, job)
+      );
+    }),
+  );
+}
+
+/** The selector of a metric in a job. */
+export function selectorOf({ metric, job }: Pick<Cell, "metric" | "job">): string {
+  return formatSelector([
+    { label: "__name__", operator: "=", value: metric },
+    ...(job === "" ? [] : [{ label: "job", operator: "=" as const, value: job }]),
+  ]);
+}

@@ -1,0 +1,74 @@
+/**
+ * Counts the series that senders have written to this process within a sliding window.
+ *
+ * Time is cut into epochs, each with its own census. The window is the open epoch and the five before
+ * it. A table of fingerprints remembers the series of the open epoch, so most samples cost one look-up
+ * by the hash that their batch already has. A series that finds no room in the table is added to the
+ * census again with each sample, which is slower but changes no count.
+ */
+import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
+import { viewOf } from "../series/interner.ts";
+import { Census } from "./census.ts";
+import { CensusTaker, mix } from "./census-taker.ts";
+
+/** The number of closed epochs in the window. */
+export const epochsInWindow = 5;
+
+const fingerprintBits = 20;
+/** A fingerprint may lie in any of this many neighbouring slots, which share a cache line. */
+const ways = 4;
+
+export class SeriesCounter {
+  readonly #countBy: string;
+  readonly #fingerprints = new Int32Array(1 << fingerprintBits);
+  #open: CensusTaker;
+  #isEmpty = true;
+  /** The encoded censuses of the closed epochs, oldest first, and their union. */
+  #closed: readonly Uint8Array[] = [];
+  #union: Uint8Array = new Uint8Array();
+
+  /** @param countBy - The label by whose values series are counted, besides their metric. */
+  constructor(countBy: string) {
+    this.#countBy = countBy;
+    this.#open = new CensusTaker(countBy);
+  }
+
+  /** Counts the series of a batch. Series of different tenants are different series. */
+  // Hot: test/bench/aggregator.
+  add(tenant: string, batch: SeriesBatch): void {
+    const { stride, hash: column, labelsBegin, labelsEnd } = seriesLayout;
+    const [layout, bytes] = [hashedLayoutOf(batch), viewOf(batch.bytes)];
+    const [fingerprints, open] = [this.#fingerprints, this.#open];
+    let seed = 0;
+    for (let at = 0; at < tenant.length; at++) seed = mix(seed + tenant.charCodeAt(at));
+    this.#isEmpty = false;
+    for (let place = 0, end = batch.seriesCount * stride; place < end; place += stride) {
+      const low = layout[place + column] ?? 0;
+      const hash = mix(Math.imul(low, 0x9e37_79b1) ^ (layout[place + column + 1] ?? 0) ^ seed);
+      const fingerprint = (low ^ seed) | 1;
+      let slot = (hash >>> (32 - fingerprintBits)) & -ways;
+      const last = slot + ways - 1;
+      let found = fingerprints[slot];
+      while (found !== fingerprint && found !== 0 && slot < last) found = fingerprints[++slot];
+      if (found === fingerprint) continue;
+      if (found === 0) fingerprints[slot] = fingerprint;
+      open.add(bytes, layout[place + labelsBegin] ?? 0, layout[place + labelsEnd] ?? 0, hash);
+    }
+  }
+
+  /** Closes the open epoch, and forgets the oldest one. */
+  rotate(): void {
+    this.#closed = [...this.#closed, this.#open.census.encode()].slice(-epochsInWindow);
+    // The newest epoch comes first, so that its keys get the room in full tables.
+    this.#union = this.#closed.reduceRight((all, each) => all.merge(each), new Census()).encode();
+    this.#open = new CensusTaker(this.#countBy);
+    // An instance behind routers counts nothing, and so never needs the memory of the table.
+    if (!this.#isEmpty) this.#fingerprints.fill(0);
+    this.#isEmpty = true;
+  }
+
+  /** The encoded census of the window. */
+  encode(): Uint8Array {
+    return Buffer.concat([this.#open.census.encode(), this.#union]);
+  }
+}

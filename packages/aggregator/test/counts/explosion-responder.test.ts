@@ -1,0 +1,162 @@
+import assert from "node:assert/strict";
+import { after, beforeEach, test } from "node:test";
+import { connect } from "@quorate/client";
+import { applyFile, parseNamespaceRules, withAutomaticRules } from "@quorate/operations/rules";
+import { noopLogger } from "@quorate/platform";
+import { RuleStore } from "@quorate/rule-store";
+import { definitionsOf } from "@quorate/rules";
+import { startTestCluster } from "@quorate/server/testing";
+import { type Findings, respond } from "../../src/counts/explosion-responder.ts";
+import { atStore } from "../../../ctl/test/at-store.ts";
+import { type Given, Harness } from "../aggregate/harness.ts";
+
+const cluster = await startTestCluster();
+const client = connect({ endpoints: cluster.endpoints });
+const store = new RuleStore(client);
+after(async () => {
+  client.close();
+  await cluster[Symbol.asyncDispose]();
+});
+beforeEach(async () => void (await client.delete({ prefix: "_kv/" })));
+
+const metrics = new Set(["up", "hits_total", "open", "t_bucket", "t_sum", "t_count"]);
+
+async function explode(
+  metric: string,
+  {
+    label = "user",
+    applies = true,
+    as = store,
+    ...findings
+  }: Partial<Findings> & { label?: string; applies?: boolean; as?: RuleStore } = {},
+) {
+  const growth = {
+    metric,
+    job: "api",
+    labels: [label],
+    series: 20_000,
+    usualSeries: 200,
+    sinceMillis: 0,
+  };
+  const { namespaces } = await store.namespaces();
+  const ruleSets = await Promise.all(
+    namespaces.map(async ({ name }) => (await store.get(name)).ruleSet),
+  );
+  const usual = {
+    cells: [],
+    metrics,
+    protectLabel: [],
+    protectMetric: [],
+    isMisnamed: () => false,
+  };
+  const dependencies = { store: as, logger: noopLogger, ruleSets: () => ruleSets };
+  const [explosion] = await respond([growth], { ...usual, ...findings }, { applies }, dependencies);
+  assert.ok(explosion);
+  return explosion;
+}
+
+/** Applies rules as `quoratectl rules apply --prune` does. */
+async function apply(rules: string): Promise<void> {
+  const [file] = await withAutomaticRules(store, [parseNamespaceRules("default", rules)], () => {});
+  await applyFile(store, file!, { author: "ann", prune: true, nowMillis: Date.now() });
+}
+
+async function stored(): Promise<readonly string[]> {
+  const { aggregationRules = [] } = definitionsOf((await store.get("default")).ruleSet);
+  return aggregationRules.map(
+    ({ filter, aggregate: { labels, outputs } }) =>
+      `${filter} -${labels.join()} ${outputs[0]?.type}`,
+  );
+}
+
+test("the proposed rules keep the totals of counters, histograms and gauges, and spare other jobs", async () => {
+  const proposals = [];
+  for (const metric of ["hits_total", "t_bucket", "open"])
+    proposals.push((await explode(metric, { applies: false })).rules ?? "");
+  assert.deepEqual((await store.namespaces()).namespaces, []);
+  const rules = `rules:\n${proposals.map((text) => text.split("rules:\n")[1]).join("")}`;
+  const harness = new Harness(rules, { passesOriginals: true, settlingMillis: 1 });
+  const names = ["hits_total{", "open{", 't_bucket{le="1",', "t_count{", "t_sum{"];
+  for (const seconds of [70, 100]) {
+    const samples = names.flatMap((name) =>
+      [1, 2, 3].map((user): Given => [`${name}job="api",user="${user}"}`, seconds, 1]),
+    );
+    harness.add([...samples, ['open{job="db",user="1"}', seconds, 5]]);
+  }
+  const results = Object.entries(harness.close(120)).filter(([key]) => key.endsWith("120"));
+  assert.deepEqual(
+    results.map(([key, value]) => [/user/.test(key), value]),
+    names.map(() => [false, 3]),
+  );
+  assert.ok(Object.keys(harness.passed).some((key) => /db.*user/.test(key)));
+});
+
+test("instances that answer at once write one rule, and none after a rollback", async () => {
+  await apply("rules: []");
+  await Promise.all([explode("t_bucket"), explode("t_sum"), explode("t_bucket")]);
+  assert.equal((await explode("t_count")).state, "removed");
+  assert.equal((await store.get("default")).version, 2);
+  await store.rollback("default", { version: 1 }, { author: "ann", scheduled: "replace" });
+  assert.equal((await explode("t_bucket")).state, "rolled-back");
+  assert.equal((await explode("t_bucket", { label: "session" })).state, "removed");
+});
+
+test("stored rules are amended or left out, and the operator's next apply keeps that", async () => {
+  const file = (without: string) => `rules:
+  - { match: 'hits_total{code="200"}', without: [${without}] }
+  - { match: 'hits_total{env="dev"}', outputs: [] }`;
+  await apply(file("pod"));
+  assert.equal((await explode("hits_total")).state, "removed");
+  const answered = [
+    'hits_total{code="200"} -pod,user sum',
+    'hits_total{env="dev"} - undefined',
+    'hits_total{job="api", code!="200", env!="dev"} -user total',
+  ];
+  assert.deepEqual(await stored(), answered);
+  await apply(`${file("pod")}\n  - { match: other }`);
+  assert.deepEqual(await stored(), [...answered, "other - sum"]);
+  await apply("rules: [{ match: hits_total, without: [node, user] }]");
+  assert.deepEqual(await stored(), ["hits_total -node,user sum"]);
+});
+
+test("what is protected, or needs a decision, gets no rule", async () => {
+  await apply(
+    `rules: [{ match: hits_total, by: [user] }, { match: '{__name__=~"up|open"}', without: [pod] }]`,
+  );
+  const summary = { metric: "s", job: "api", series: 20_000, labels: new Map([["quantile", 3]]) };
+  for (const [explosion, expected] of [
+    [await explode("up"), /^protected/],
+    [await explode("t_sum", { label: "le" }), /^protected/],
+    [await explode("t_sum", { protectLabel: ["user"] }), /^protected/],
+    [await explode("t_sum", { protectMetric: ["t_b.*"] }), /^protected/],
+    [await explode("hits_total"), /^manual .* on purpose/],
+    [await explode("open"), /^manual .* protected metric up/],
+    [await explode("s", { cells: [summary] }), /^manual .* summary/],
+  ] as const)
+    assert.match(`${explosion.state} ${explosion.detail}`, expected);
+  assert.equal((await store.get("default")).version, 2);
+});
+
+test("a user who may only read rules is told so, and the rule is proposed", async () => {
+  await using guarded = await startTestCluster();
+  for (const line of [
+    "user add root:secret",
+    "role add root",
+    "user grant-role root root",
+    "user add aggregator:secret",
+    "role add reader",
+    "user grant-role aggregator reader",
+    "role grant-permission reader read _kv/ --prefix",
+    "auth enable",
+  ])
+    await atStore(() => guarded.endpoints.join()).ok(line);
+  await using reader = connect({
+    endpoints: guarded.endpoints,
+    auth: { user: "aggregator", password: "secret" },
+  });
+  const { state, detail, rules } = await explode("open", { as: new RuleStore(reader) });
+  assert.match(
+    `${state} ${detail} ${rules}`,
+    /^failed .* may not write rules[^]*without: \[user\]/,
+  );
+});

@@ -1,0 +1,108 @@
+/** Counting and explosions from batches to findings, with a minute for each round. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { cellsOf } from "../../src/counts/cells.ts";
+import { Census } from "../../src/counts/census.ts";
+import { detectExplosions, noBaselines } from "../../src/counts/explosion-detector.ts";
+import { SeriesCounter } from "../../src/counts/series-counter.ts";
+import { batchOf } from "../aggregate/harness.ts";
+
+const range = (count: number, first = 0) => Array.from({ length: count }, (_, at) => first + at);
+const batch = (series: readonly string[]) => batchOf(series.map((each) => [each, 1, 1]));
+const countsOf = (counter: SeriesCounter, table: "total" | "metrics" | "groups") =>
+  Object.fromEntries(
+    [...new Census().merge(counter.encode()).tables[table]].map(([key, { count }]) => [key, count]),
+  );
+
+test("SeriesCounter counts each series once by metric and by label, until the window has passed", () => {
+  const counter = new SeriesCounter("team");
+  const series = batch([
+    'a{team="x",n="1"}',
+    'a{team="x",n="2"}',
+    'a{Z="1",team="ü"}',
+    `b{n="${"n".repeat(300)}",teams="x"}`,
+  ]);
+  for (const _ of range(3)) counter.add("", series);
+  counter.add("tenant", batch(['a{team="x",n="1"}']));
+  assert.deepEqual(countsOf(counter, "metrics"), { a: 4, b: 1 });
+  assert.deepEqual(countsOf(counter, "groups"), { "team\nx": 3, "team\nü": 1, "team\n": 1 });
+  for (const _ of range(5)) {
+    counter.rotate();
+    counter.add("", batch(['a{team="x",n="1"}']));
+  }
+  assert.deepEqual(countsOf(counter, "total"), { "": 5 });
+  counter.rotate();
+  assert.deepEqual(countsOf(counter, "metrics"), { a: 1 });
+});
+
+test("metric names beyond the bound count only in the total", () => {
+  const counter = new SeriesCounter("job");
+  counter.add("", batch(range(25_000).map((number) => `m${number}`)));
+  assert.equal(Object.keys(countsOf(counter, "metrics")).length, 20_000);
+  assert.ok(Math.abs((countsOf(counter, "total")[""] ?? 0) - 25_000) < 600);
+});
+
+/** The series of some pods of a job, each with some routes. */
+const fleet = (pods: readonly number[], routes: number, job = "api") =>
+  pods.flatMap((pod) =>
+    range(routes).map(
+      (route) => `requests_total{job="${job}",pod="p${pod}",ip="10.${pod}",route="/${route}"}`,
+    ),
+  );
+const users = (count: number, first: number, more = (_: number) => "") =>
+  range(count, first).map(
+    (user) =>
+      `requests_total{job="api",pod="p${user % 4}",route="/${user % 60}",user_id="${user}"${more(user)}}`,
+  );
+
+const cases: readonly (readonly [string, (minute: number) => readonly string[], string])[] = [
+  ["a large metric that stays as it is", () => fleet(range(30), 100), ""],
+  [
+    "a job that starts beside another",
+    (at) => [...fleet([0], 5), ...(at < 5 ? [] : fleet(range(at < 6 ? 1 : 4), 900, "new"))],
+    "",
+  ],
+  ["a rollout every minute", (at) => fleet(range(20, at < 5 ? 0 : 20 * at), 60), ""],
+  ["many more replicas of a small job", (at) => fleet(range(at < 5 ? 2 : 600), 5), ""],
+  ["a new label at once", (at) => (at < 5 ? fleet(range(4), 5) : users(3_000, 0)), "user_id"],
+  [
+    "a new label that grows, with a rollout",
+    (at) => (at < 5 ? fleet(range(4, 9), 60) : users(700, 700 * at)),
+    "user_id",
+  ],
+  ["a known label that grows", (at) => fleet(range(4), at < 5 ? 100 : 1_500), "route"],
+  [
+    "two new labels",
+    (at) => (at < 5 ? fleet(range(4), 5) : users(3_000, 0, (user) => `,trace="t${user}"`)),
+    "trace user_id",
+  ],
+];
+
+for (const [name, seriesAt, expected] of cases) {
+  test(`${name} is ${expected === "" ? "no explosion" : `an explosion of ${expected}`}`, () => {
+    const counter = new SeriesCounter("job");
+    let baselines = noBaselines;
+    const found = range(11).map((minute) => {
+      if (minute % 2 === 0) counter.rotate();
+      counter.add("", batch(seriesAt(minute)));
+      const census = new Census().merge(counter.encode());
+      const now = {
+        atMillis: 60_000 * (minute + 1),
+        cells: cellsOf(census),
+        metrics: census.tables.metrics.keys(),
+      };
+      const result = detectExplosions(baselines, now, {
+        countWindowMillis: 600_000,
+        explosionSeries: 2_000,
+      });
+      baselines = JSON.parse(JSON.stringify(result.baselines)) as typeof baselines;
+      return result.growths
+        .flatMap(({ labels }) => labels)
+        .sort()
+        .join(" ");
+    });
+    assert.deepEqual(found.slice(0, 5), ["", "", "", "", ""]);
+    assert.equal(found.at(-1), expected);
+    assert.deepEqual(new Set(found), new Set(["", expected]));
+  });
+}
