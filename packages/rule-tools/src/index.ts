@@ -13,7 +13,8 @@ export { formatAdvice } from "./suggest/advice-file.ts";
 export { costliestMetrics, type MetricCost } from "./suggest/costs.ts";
 export { Readers } from "./suggest/readers.ts";
 export { SeriesTable } from "./suggest/series-table.ts";
-export { type Advice, suggestRules, type SuggestOptions } from "./suggest/suggest.ts";
+export type { Advice, SuggestOptions } from "./suggest/advice.ts";
+export { suggestRules } from "./suggest/suggest.ts";
 
 // For other packages only. These stay because they were released; new ones go into internal.ts.
 export type { Arrivals, SeriesList } from "./effect.ts";

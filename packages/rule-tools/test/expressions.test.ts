@@ -40,11 +40,26 @@ describe("findExpressions", () => {
       findExpressions("f", text).map(({ timing }) => timing),
       [
         { pendingMillis: 90_000 },
-        { minIntervalMillis: 10_000, rangeMillis: 60_000 },
-        { minIntervalMillis: 2_000, rangeMillis: 60_000 },
+        { panelIntervalMillis: 10_000, rangeMillis: 60_000 },
+        { panelIntervalMillis: 10_000, minIntervalMillis: 2_000, rangeMillis: 60_000 },
         undefined,
       ],
     );
+  });
+
+  test("knows that a variable whose regex picks a label does not read values", () => {
+    for (const [regex, expected] of [
+      ['/.*pod="([^"]*).*/', "group without () (sum by (pod) (a))"],
+      ['/pod="(.*?)"/', "group without () (sum by (pod) (a))"],
+      ['/pod="(.*)/', "sum by (pod) (a)"],
+      ["/ ([0-9]+) /", "sum by (pod) (a)"],
+    ]) {
+      const list = [{ type: "query", regex, query: { query: "query_result(sum by (pod) (a))" } }];
+      assert.equal(
+        findExpressions("f", JSON.stringify({ templating: { list } }))[0]?.text,
+        expected,
+      );
+    }
   });
 
   test("finds a dashboard's expressions in rows and variables too, and skips other data sources", () => {

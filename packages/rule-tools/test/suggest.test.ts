@@ -9,7 +9,8 @@ import { formatAdvice } from "../src/suggest/advice-file.ts";
 import { costliestMetrics } from "../src/suggest/costs.ts";
 import { Readers } from "../src/suggest/readers.ts";
 import { SeriesTable } from "../src/suggest/series-table.ts";
-import { type Advice, type SuggestOptions, suggestRules } from "../src/suggest/suggest.ts";
+import type { Advice, SuggestOptions } from "../src/suggest/advice.ts";
+import { suggestRules } from "../src/suggest/suggest.ts";
 
 const usual: SuggestOptions = {
   intervalMillis: 60_000,
@@ -58,6 +59,7 @@ function adviceOf(
       types,
       readers,
       covered: new Map([["stored", "a rule"]]),
+      ruleNames: new Set(["taken"]),
       cadences: new Map(cadence && [[name, [cadence]]]),
     },
     { ...usual, ...options },
@@ -79,6 +81,7 @@ test("suggestRules removes the labels that no expression needs, and keeps those 
       { without: all, interval: "15s" },
       1,
     ],
+    ["taken gauge", ["sum(taken)"], { without: all, name: "taken 2" }, 1],
     ["g_count gauge", ["sum(g_count)"], { without: all, type: "gauge" }, 1],
     ["g", ["sum(g)"], { without: all }, 1, { stated: "gauge" }],
     ["g gauge", ["sum by (pod) (g)"], { without: ["code"] }, 12],
@@ -93,6 +96,20 @@ test("suggestRules removes the labels that no expression needs, and keeps those 
     ["h histogram", ["sum by (code) (rate(h_count[5m]))"], { match: histogram, without: pods }, 6],
     ["h", ["sum(rate(h_count[5m]))"], { match: histogram, without: all }, 4],
     ["s summary", ["sum(rate(s_sum[5m]))"], { match: "s_count or s_sum", without: all }, 2],
+    ["c_total", ["sum(irate(c_total[5m]))"], { without: all, interval: "15s" }, 1],
+    [
+      "c_total counter",
+      ["group without () (sum by (code) (c_total) or sum by (code) (other))"],
+      { without: pods },
+      2,
+    ],
+    [
+      "n",
+      ["histogram_quantile(0.9, sum by (code) (rate(n[5m])))", "sum(histogram_count(rate(n[5m])))"],
+      { without: pods, type: "counter" },
+      2,
+      { stated: "counter-histogram" },
+    ],
     ["c_total counter", [], { without: pods }, 2, { aggregatesUnread: true }],
     [
       "g gauge",
@@ -128,6 +145,11 @@ test("suggestRules says why it leaves a metric alone", () => {
     ["g gauge", [], /^unread: .* how to merge/, { aggregatesUnread: true }],
     ["s summary", ["max(s)"], /^type: quantiles/],
     ["up gauge", ["sum(up)"], /^type: Prometheus makes it/],
+    ["up gauge", ["other"], /^type: Prometheus makes it/, { dropsUnread: true }],
+    ["mysql_up gauge", ["other"], /^type: it says whether/, { dropsUnread: true }],
+    ["g gauge", ["g +* 1"], /^read: .* cannot be read/, { dropsUnread: true }],
+    ["n", ["sum(rate(n[5m]))"], /^type: it is a gauge histogram/, { stated: "gauge-histogram" }],
+    ["n histogram", ["max(histogram_avg(rate(n[5m])))"], /^read: .* histogram_avg/],
     ["a_info gauge", ["sum(a_info)"], /^type: an info metric/],
     ["g", ["sum(g)"], /^type: no metadata/],
     ["c untyped", ["sum(rate(c[5m]))"], /^type: no metadata/],
@@ -151,6 +173,63 @@ test("suggestRules says why it leaves a metric alone", () => {
   }
 });
 
+test("suggestRules drops unread metrics, and the unread buckets of a histogram", () => {
+  for (const [family, text, expected] of [
+    ["g", "other", ["g: 0"]],
+    ["h histogram", "other", ["h_bucket or h_count or h_sum: 0"]],
+    ["h histogram", "rate(h_sum[5m])", ["h_bucket: 0"]],
+    ["h histogram", "sum(rate(h_sum[5m]))", ["h_count or h_sum: 2", "h_bucket: 0"]],
+    ["h histogram", "rate(h_bucket[5m])", []],
+    ["g gauge", '{__name__=~"g.*"}', []],
+  ] as const) {
+    const { suggestions } = adviceOf(family, [text], { dropsUnread: true });
+    assert.deepEqual(
+      suggestions.map(({ rule, seriesAfter }) => `${rule.filter}: ${seriesAfter}`),
+      expected,
+      text,
+    );
+    for (const { rule, seriesAfter } of suggestions)
+      assert.equal(rule.aggregate.outputs.length === 0, seriesAfter === 0);
+  }
+});
+
+test("suggestRules names the one expression in the way of a large saving, with a rewrite", () => {
+  const sum = "sum(rate(c_total[5m]))";
+  const cases: readonly (readonly [
+    others: string[],
+    text: string,
+    rewrite?: string,
+    saved?: number,
+  ])[] = [
+    [
+      ["sum by (code) (rate(c_total[5m]))", 'sum(rate(c_total{code="1"}[5m]))'],
+      'sum by (pod) (rate(c_total{job="$job"}[$__rate_interval])) > $limit',
+      'sum by (pod) (rate(c_total:by_pod{job="$job"}[$__rate_interval])) > $limit',
+      10,
+    ],
+    [
+      [sum],
+      "$factor * rate(c_total[$__range]) > 1",
+      "$factor * sum without (instance, node, pod) (rate(c_total[$__range])) > 1",
+      22,
+    ],
+    [[sum], "sum by (code, pod) (rate(c_total[5m]))", "sum by (code) (rate(c_total[5m]))", 22],
+    [[sum], "sum(rate(c_total[30s]))", "sum(rate(c_total[1m]))", 23],
+    [["min(g)"], "g < 1", "min without (instance, node, pod) (g) < 1", 22],
+    [["sum(g)", "sum(g) > 1"], "max(g)", "max(g:max)", 22],
+    [["sum(g)"], "stddev(g)", undefined, 23],
+  ];
+  for (const [others, text, rewrite, saved] of cases) {
+    const family = text.includes("c_total") ? "c_total counter" : "g gauge";
+    const { blockers = [] } = adviceOf(family, [...others, text]);
+    assert.deepEqual(
+      blockers.map((each) => [each.expression, each.rewrite?.expression, each.savedSeries]),
+      [[text, rewrite, saved]],
+    );
+  }
+  assert.deepEqual(adviceOf("g gauge", ["sum(g)", "g > 1", "g < 0"]).blockers, []);
+});
+
 test("suggestRules picks an interval that suits the scrapes, alerts and panels", () => {
   const every = (seconds: number, lateMillis = 0) => ({
     cadence: { job: "j", everyMillis: 1_000 * seconds, lateMillis },
@@ -162,6 +241,11 @@ test("suggestRules picks an interval that suits the scrapes, alerts and panels",
     ["sum(rate(c_total[1h]))", every(120), 60],
     ["sum(rate(c_total[1m]))", every(30), undefined],
     ['sum(rate(c_total{job="other"}[5m]))', every(120), 60],
+    ["sum(irate(c_total[5m]))", every(30), 30],
+    ["sum(irate(c_total[5m]))", every(10), 10],
+    ["sum(irate(c_total[1m]))", every(30), undefined],
+    ["sum(rate(c_total[$__rate_interval]))", { timing: { panelIntervalMillis: 2_000 } }, 15],
+    ["sum(rate(c_total[$__interval]))", { timing: { panelIntervalMillis: 2_000 } }, undefined],
     ["sum(g)", every(120), 60],
     ["sum(g)", every(15, 100_000), undefined],
     ["sum(g) > 1", { timing: { pendingMillis: 300_000 } }, 60],

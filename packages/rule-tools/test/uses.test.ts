@@ -76,6 +76,7 @@ describe("whyValueChanges", () => {
     ["sum(rate(x[$__rate_interval]))", { scrapeIntervalMillis: 60_000 }, undefined],
     ["sum(rate(x[$__rate_interval]))", {}, "has a range of a variable that can be 60s"],
     ["sum(irate(x[5m]))", {}, "is read by irate()"],
+    ["sum(irate(x[5m]))", { intervalMillis: 15_000 }, undefined],
     ["sum(x)", {}, "is read without rate()"],
     ["sum(x)", gauges, undefined],
     ["sum(x)", { ...gauges, intervalMillis: 300_000 }, "has gaps"],

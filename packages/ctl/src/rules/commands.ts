@@ -285,9 +285,9 @@ export const rulesCommands: Group<Context> = {
           placeholder: "PATH",
           help: "dashboards, rule files and query logs whose values must stay; can be repeated",
         }),
-        unread: choice(["keep", "aggregate"], {
+        unread: choice(["keep", "aggregate", "drop"], {
           placeholder: "WHAT",
-          help: "metrics that nothing reads: keep (default), or aggregate over pods and instances",
+          help: "metrics that nothing reads: keep (default), aggregate over pods and instances, or drop",
         }),
         keep: texts({
           placeholder: "LABEL",

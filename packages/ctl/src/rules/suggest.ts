@@ -21,7 +21,7 @@ export interface SuggestFlags extends SourceFlags, Omit<SettingFlags, "aggregato
   readonly expressions: readonly string[];
   readonly "ignore-unreadable": boolean;
   readonly "ignore-stored": boolean;
-  readonly unread: "keep" | "aggregate" | undefined;
+  readonly unread: "keep" | "aggregate" | "drop" | undefined;
   readonly keep: readonly string[];
   readonly "min-saving": number | undefined;
   readonly interval: number | undefined;
@@ -49,18 +49,22 @@ export async function suggest(context: Context, flags: SuggestFlags): Promise<vo
   const summary =
     `${counted(advice.suggestions.length, "rule")} would save ${saved} of ${count} series ` +
     `(${((100 * saved) / count).toFixed(1)} %), checked against ${counted(expressions, "expression")}.`;
-  const timing = timingText(advice);
+  const remarks = [...timingText(advice), ...furtherSavingsText(advice)];
   if (output.format === "json") {
     const suggestions = advice.suggestions.map((each) => ({
       ...each,
       rule: plainAggregationRule(each.rule),
     }));
-    await output.print({ ...advice, warnings, suggestions }, String);
+    const blockers = advice.blockers?.map(({ rewrite, ...blocker }) => ({
+      ...blocker,
+      rewrite: rewrite && { ...rewrite, rule: rewrite.rule && plainAggregationRule(rewrite.rule) },
+    }));
+    await output.print({ ...advice, warnings, suggestions, blockers }, String);
   } else {
     output.write(
       formatAdvice(advice, [
         summary,
-        ...timing,
+        ...remarks,
         ...warnings.map((each) => `WARNING: ${each}`),
         ...hints,
       ]),
@@ -69,7 +73,7 @@ export async function suggest(context: Context, flags: SuggestFlags): Promise<vo
   // Missing series were already reported while reading.
   for (const { kind, message } of advice.warnings)
     if (kind !== "missing-series") output.note(`Warning: ${message}`);
-  for (const line of timing) output.note(line);
+  for (const line of remarks) output.note(line);
   output.note(`${summary} Try them with: rules dry-run -f FILE`);
 }
 
@@ -88,10 +92,27 @@ function timingText(advice: Awaited<ReturnType<typeof suggestRules>>): readonly 
   ].filter((line) => line !== false);
 }
 
+/** Says what dropping unread metrics, and rewriting single expressions, would save in addition. */
+function furtherSavingsText(advice: Awaited<ReturnType<typeof suggestRules>>): readonly string[] {
+  const { leftAlone, blockers = [], expressions } = advice;
+  const unread = leftAlone.reduce(
+    (sum, each) => sum + (each.cause === "unread" ? each.series : 0),
+    0,
+  );
+  const blocked = blockers.reduce((sum, each) => sum + each.savedSeries, 0);
+  return [
+    unread > 0 &&
+      expressions > 0 &&
+      `Nothing known reads ${unread} further series: see --unread drop.`,
+    blocked > 0 &&
+      `Single expressions stand in the way of saving ${blocked} further series: see the comments after the rules.`,
+  ].filter((line) => line !== false);
+}
+
 const hints = [
   "",
-  "Each rule replaces the series of a metric by fewer ones of the same name. Queries that were not",
-  "given lose the removed labels. The aggregator needs --originals send.",
+  "Each rule replaces the series of a metric by fewer ones of the same name, or drops them. Queries",
+  "that were not given lose the removed labels and metrics. The aggregator needs --originals send.",
   "The sum of counters also has the first value of each new one, which rate() of the inputs misses.",
 ];
 
@@ -119,6 +140,7 @@ function optionsOf(flags: SuggestFlags): SuggestRequest["options"] {
     ],
     leastSaving: flags["min-saving"] ?? 10,
     aggregatesUnread: flags.unread === "aggregate",
+    dropsUnread: flags.unread === "drop",
   };
 }
 

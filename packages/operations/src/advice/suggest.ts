@@ -8,7 +8,7 @@ import {
   suggestRules,
 } from "@quorate/rule-tools";
 import { rawStream, type Stream } from "@quorate/rule-tools/internal";
-import type { Metric } from "@quorate/rules";
+import { allRules, definitionsOf, type Metric } from "@quorate/rules";
 import { OperationError } from "../io/index.ts";
 import type { StoredRules } from "../rules/namespaces.ts";
 import type { RemoteSource } from "../series/remote-source.ts";
@@ -129,7 +129,7 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     if (rule !== undefined) covered.set(metric.name, rule);
   });
   const { count, types, gaps } = found;
-  const input = { table, types, readers, covered, streams };
+  const input = { table, types, readers, covered, streams, ruleNames: ruleNamesOf(request.stored) };
   const queryOffsetMillis =
     request.options.queryOffsetMillis ?? (await loadedQueryOffset(sources.prometheus));
   const options = {
@@ -137,12 +137,15 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     queryOffsetMillis,
     scope: sources.selector,
     latenessMillis: settings.latenessMillis,
+    // Without expressions, every metric would count as unread.
+    dropsUnread: request.options.dropsUnread === true && readers.count > 0,
   };
   // Measuring a metric's scrapes costs queries, so a first pass finds the metrics that could get a rule.
   const first = suggestRules(input, options);
   const late = first.leftAlone.filter(({ cause }) => cause === "delay");
+  const aggregated = first.suggestions.filter(({ seriesAfter }) => seriesAfter > 0);
   const cadences = await found.cadencesOf(
-    [...first.suggestions, ...late].flatMap(({ names = [] }) => names),
+    [...aggregated, ...late].flatMap(({ names = [] }) => names),
   );
   const advice = cadences.size === 0 ? first : suggestRules({ ...input, cadences }, options);
   const warnings = [...doubts, ...gaps.map((gap) => warning("missing-series", gap))];
@@ -170,6 +173,11 @@ export async function suggest(request: SuggestRequest): Promise<Suggestions> {
     warnings,
     ...advice,
   };
+}
+
+function ruleNamesOf(stored: StoredRules): ReadonlySet<string> {
+  const rules = [...stored.values()].flatMap(({ ruleSet }) => allRules(definitionsOf(ruleSet)));
+  return new Set(rules.map(({ rule }) => rule.name));
 }
 
 /** Adds the timing of what the stored rules send for one series to `streams`, by metric name. */

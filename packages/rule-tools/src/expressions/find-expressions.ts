@@ -124,7 +124,7 @@ export class ExpressionFinder {
     if (key === "expr" || (key === "query" && around.part === "rule")) add(value, ruleOf(around));
     else if (around.part === "rule") for (const query of templateQueries(value)) add(query);
     else if (around.part === "variable" && /^(?:query|__legacyStringValue)$/.test(key))
-      add(variableExpression(value));
+      add(variableExpression(value, around.variableRegex));
     else if (around.part === "wrapping") this.#readEmbedded(key, node, value, around);
   }
 
@@ -201,6 +201,8 @@ interface Surroundings {
   readonly timing: Timing | undefined;
   readonly rule: EvaluatedRule | undefined;
   readonly queryOffsetMillis: number | undefined;
+  /** The regular expression with which the enclosing Grafana variable picks its values. */
+  readonly variableRegex?: string | undefined;
 }
 
 const outside: Omit<Surroundings, "file"> = {
@@ -234,6 +236,7 @@ function surroundingsOf(key: string, node: YAMLMap, around: Surroundings): Surro
     timing: timingOf(node, part, around.timing),
     rule: ruleAt(node) ?? around.rule,
     queryOffsetMillis: queryOffsetAt(node) ?? around.queryOffsetMillis,
+    variableRegex: textAt(node, "regex") ?? around.variableRegex,
   };
 }
 
@@ -265,9 +268,11 @@ function timingOf(
   part: Surroundings["part"],
   outer: Timing | undefined,
 ): Timing | undefined {
+  const isPanel = node.has("targets") || node.has("queryOptions");
+  const interval = isPanel ? "panelIntervalMillis" : "minIntervalMillis";
   const keys = {
     pendingMillis: "for",
-    ...(part === "dashboard" && { minIntervalMillis: "interval", rangeMillis: "timeFrom" }),
+    ...(part === "dashboard" && { [interval]: "interval", rangeMillis: "timeFrom" }),
   };
   // Grafana's dashboard schema v2 keeps a panel's interval and time range under `queryOptions`.
   const own = Object.entries(keys).flatMap(([field, key]) => {

@@ -17,6 +17,9 @@ const otherSources = new RegExp(
     "victoriametrics-logs|victorialogs|vlogs)(?:-datasource)?$",
   "i",
 );
+/** Matches a variable's regex that captures only a label's value, such as `/.*pod="([^"]*).+/`. */
+const labelPicker =
+  /^\/?(?:\.[*+]\??)?\w+=\\?"\((?:\[\^\\?"\][*+]\)(?:\\?")?|\.[*+]\?\)\\?")(?:\.[*+])?\/?$/;
 const maxValueLength = 200;
 /** The most variants generated for one expression. A variable that would exceed this is not substituted. */
 const maxVariants = 16;
@@ -87,8 +90,10 @@ export function variantsOf(expression: string, { values }: Definitions): readonl
 /**
  * Translates a variable's query, such as `label_values(up, job)`, into PromQL that reads the same
  * series. Returns undefined if the query reads no series.
+ *
+ * @param regex - The variable's "Regex". If it picks a label from `query_result()`, values do not matter.
  */
-export function variableExpression(query: string): string | undefined {
+export function variableExpression(query: string, regex = ""): string | undefined {
   const text = query.trim();
   const [, name, inner = ""] = /^(\w+) *\((.*)\)$/s.exec(text) ?? [];
   const any = '{__name__=~".+"}';
@@ -102,7 +107,7 @@ export function variableExpression(query: string): string | undefined {
     case "metrics":
       return `group by (__name__) ({__name__=~${JSON.stringify(`.*(?:${inner}).*`)}})`;
     case "query_result":
-      return inner;
+      return labelPicker.test(regex) ? `group without () (${inner})` : inner;
     case "label_names":
       return undefined;
     case undefined:

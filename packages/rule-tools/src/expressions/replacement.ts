@@ -89,7 +89,8 @@ function whyLabelsDiffer(use: Use, { removedLabels, keptLabels }: Replacement): 
   return set === undefined ? undefined : `can have series that collide once ${set} is overwritten`;
 }
 
-function whyValuesDiffer({ merge, reading }: Use, replacement: Replacement): string | undefined {
+function whyValuesDiffer(use: Use, replacement: Replacement): string | undefined {
+  const { merge, reading } = use;
   const { output, over = "values", type, removedLabels } = replacement;
   const isAlone = removedLabels.length === 0;
   const isTotal =
@@ -104,6 +105,7 @@ function whyValuesDiffer({ merge, reading }: Use, replacement: Replacement): str
   const isIncrease = reading.function === "rate" || reading.function === "increase";
   if (isTotal) {
     if (isIncrease) return undefined;
+    if (reading.function === "irate") return whyIrateDiffers(use, replacement);
     return reading.function === undefined
       ? "is read without rate(), but a sum of counters adds up their increases, not their values"
       : `is read by ${reading.function}(), which gives a different value for a sum of counters`;
@@ -117,6 +119,28 @@ function whyValuesDiffer({ merge, reading }: Use, replacement: Replacement): str
   if (isExtreme && reading.function === `${output}_over_time`) return undefined;
   if (isIncrease && isAlone && output === "last") return undefined;
   return `is read by ${reading.function}(), which gives a different value for a ${what}${isIncrease ? ` of gauges; ${counterAdvice}` : ""}`;
+}
+
+/**
+ * Objects unless each window holds exactly one scrape. Only then do the last two results span the same
+ * increases as the last two samples of each input series, which is all that `irate()` reads.
+ */
+function whyIrateDiffers(use: Use, replacement: Replacement): string | undefined {
+  const { intervalMillis, scrapeIntervalMillis = 15_000 } = replacement;
+  const measured = cadencesOf(use, replacement).flatMap(({ everyMillis }) => everyMillis ?? []);
+  const other = (measured.length > 0 ? measured : [scrapeIntervalMillis]).find(
+    (each) => each !== intervalMillis,
+  );
+  return other === undefined
+    ? undefined
+    : `is read by irate(), which keeps its value only if the interval is that of the scrapes, ${other / 1000}s`;
+}
+
+/** Returns the timing of the jobs that a selector can read. */
+function cadencesOf({ matchers }: Use, { cadences = [] }: Replacement): readonly Cadence[] {
+  return cadences.filter(({ job }) =>
+    matchers.every((each) => each.label !== "job" || each.matches(job)),
+  );
 }
 
 /**
@@ -139,9 +163,7 @@ function whyBetweenWindows({ reading }: Use, { intervalMillis }: Replacement): s
  */
 function whyOutOfStep(use: Use, replacement: Replacement): string | undefined {
   const { intervalMillis } = replacement;
-  const cadences = (replacement.cadences ?? []).filter(({ job }) =>
-    use.matchers.every((each) => each.label !== "job" || each.matches(job)),
-  );
+  const cadences = cadencesOf(use, replacement);
   const { function: reader, range } = use.reading;
   const isIncrease = range !== undefined && (reader === "rate" || reader === "increase");
   const spanMillis = isIncrease
@@ -164,7 +186,8 @@ export function durationMillis(
   const stepMillis = Math.min(scrapeIntervalMillis, timing.minIntervalMillis ?? Infinity);
   if (duration === "dashboardRange") return Math.min(fiveMinutes, timing.rangeMillis ?? Infinity);
   if (duration === "rateInterval") return samplesPerRange * stepMillis;
-  return duration === "unknown" ? stepMillis : duration;
+  if (duration !== "unknown") return duration;
+  return Math.min(stepMillis, timing.panelIntervalMillis ?? Infinity);
 }
 
 function whyTooSparse(use: Use, replacement: Replacement): string | undefined {

@@ -51,8 +51,10 @@ export interface Use {
 export interface Timing {
   /** The duration in an alert's `for`. */
   readonly pendingMillis?: number;
-  /** The "Min interval" of a Grafana panel or query, which overrides the data source's scrape interval. */
+  /** The "Min step" of a Grafana query, which overrides the data source's scrape interval. */
   readonly minIntervalMillis?: number;
+  /** The "Min interval" of a Grafana panel, which bounds `$__interval` but not `$__rate_interval`. */
+  readonly panelIntervalMillis?: number;
   /** The "Relative time" of a Grafana panel, which overrides the dashboard's time range. */
   readonly rangeMillis?: number;
 }
@@ -267,6 +269,10 @@ class Walk {
     if (operator === "and" || operator === "unless") {
       this.visit(left, joined);
       return this.visit(right, { ...whole(demand.reading), merge: "presence", labels: matched });
+    }
+    if (operator === "or" && demand.merge === "presence") {
+      this.visit(left, joined);
+      return this.visit(right, joined);
     }
     const copied = this.#syntax.labelsOf(clause?.getChildren("GroupingLabels")[1]);
     const isLinear = (side: string, linear: readonly string[]): boolean =>

@@ -26,11 +26,17 @@ const tokens = new RegExp(
  * rate(x[$interval])   rate(x[99993y])         x{job=$job}   x{job="$_"}
  * by ($label)          by (__variable)         x{$filter}    x{__variable="$_"}
  * ```
+ *
+ * @param onReplace - Gets the position of each variable in {@link withModernVariables}' text, its length,
+ *   and the length of its placeholder.
  */
-export function replaceVariables(expression: string): string {
+export function replaceVariables(
+  expression: string,
+  onReplace?: (at: number, length: number, newLength: number) => void,
+): string {
   const modern = withModernVariables(expression);
   let [open, previous] = ["", ""];
-  return modern.replace(tokens, (token: string, at: number) => {
+  const replace = (token: string, at: number): string => {
     const before = previous;
     if (token !== "-") previous = token.toLowerCase();
     if (token === "[" || token === "{") open = token;
@@ -43,6 +49,11 @@ export function replaceVariables(expression: string): string {
     const name = token.replace(new RegExp(variable, "g"), variableName);
     const isWholeMatcher = open === "{" && !/^\s*[=!]/.test(modern.slice(at + token.length));
     return isWholeMatcher ? `${name}="$_"` : name;
+  };
+  return modern.replace(tokens, (token: string, at: number) => {
+    const replaced = replace(token, at);
+    if (replaced !== token) onReplace?.(at, token.length, replaced.length);
+    return replaced;
   });
 }
 
@@ -74,7 +85,8 @@ export function patternOfName(name: string): string {
     .join(".*");
 }
 
-function withModernVariables(expression: string): string {
+/** Spells Grafana's old `[[name]]` as `${name}`. */
+export function withModernVariables(expression: string): string {
   return expression.replace(/\[\[(\w+)(?::\w+)?\]\]/g, "$${$1}");
 }
 

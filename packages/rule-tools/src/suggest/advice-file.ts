@@ -1,5 +1,5 @@
 import { formatRules } from "@quorate/rules";
-import type { Advice, LeftAlone, Suggestion } from "./suggest.ts";
+import type { Advice, Blocker, LeftAlone, Suggestion } from "./advice.ts";
 
 const shownReaders = 3;
 
@@ -7,7 +7,7 @@ const headings: Readonly<Record<LeftAlone["cause"], string>> = {
   read: "Left alone, because a rule would change the value of an expression",
   delay: "Left alone, because results would come too late for an alert or recording rule",
   unread:
-    "Left alone, because nothing known reads them (--unread aggregate sums such counters and histograms where that saves enough)",
+    "Left alone, because nothing known reads them (--unread drop drops them; --unread aggregate sums such counters and histograms over pods)",
   type: "Left alone because of what they are",
   stored: "Left alone, because they have a rule",
   small: "Left alone, because a rule would save too little",
@@ -18,7 +18,8 @@ const headings: Readonly<Record<LeftAlone["cause"], string>> = {
  *
  * @param head - The lines of the comment at the start of the output.
  */
-export function formatAdvice({ suggestions, leftAlone }: Advice, head: readonly string[]): string {
+export function formatAdvice(advice: Advice, head: readonly string[]): string {
+  const { suggestions, leftAlone, blockers = [] } = advice;
   const rules =
     suggestions.length === 0 ? "rules: []\n" : `rules:\n${suggestions.map(ruleText).join("\n")}`;
   const sections = Object.entries(headings).map(([cause, heading]) => {
@@ -29,19 +30,45 @@ export function formatAdvice({ suggestions, leftAlone }: Advice, head: readonly 
     const lines = metrics.map((each) => `  ${each.metric}, ${each.series} series: ${each.reason}`);
     return `\n${comment([title, ...(cause === "small" ? [] : lines)])}`;
   });
-  return [comment(head), "\n", rules, ...sections].join("");
+  return [comment(head), "\n", rules, ...blockers.map(blockerText), ...sections].join("");
 }
 
-function ruleText({ series, seriesAfter, readBy, intervalReason, rule }: Suggestion): string {
+function blockerText(blocker: Blocker): string {
+  const { metric, series, savedSeries, place, expression, reason, rewrite } = blocker;
+  const oneLine = (text: string): string => `    ${text.trim().replace(/\s*\n\s*/g, " ")}`;
+  const rule = rewrite?.rule && formatRules({ aggregationRules: [rewrite.rule] });
+  const lines = [
+    `One expression stands in the way of saving ${savedSeries} of the ${series} series of ${metric}:`,
+    `  ${place}`,
+    oneLine(expression),
+    `  ${reason}`,
+    ...(rewrite === undefined
+      ? ["  No rewrite is known. The saving holds if you delete the expression."]
+      : [
+          "  Rewrite it as follows, and run suggest again:",
+          oneLine(rewrite.expression),
+          `  ${rewrite.effect}`,
+        ]),
+    ...(rule?.trimEnd().split("\n").slice(1) ?? []).map((line) => `  ${line}`),
+  ];
+  return `\n${comment(lines)}`;
+}
+
+function ruleText(suggestion: Suggestion): string {
+  const { series, seriesAfter, readBy, intervalReason, caveats = [], rule } = suggestion;
+  const isDrop = seriesAfter === 0;
   const more = readBy.length - shownReaders;
   const lines = [
-    `Saves ${series - seriesAfter}: ${series} series become ${seriesAfter}.`,
+    isDrop
+      ? `Saves ${series}: the metric is dropped.`
+      : `Saves ${series - seriesAfter}: ${series} series become ${seriesAfter}.`,
     ...readBy.slice(0, shownReaders).map((place) => `Read by ${place}`),
     ...(more > 0 ? [`and by ${more} more.`] : []),
     ...(readBy.length === 0
-      ? ["NOTHING KNOWN READS IT. Make sure that nobody needs these labels."]
+      ? [`NOTHING KNOWN READS IT. Make sure that nobody needs ${isDrop ? "it" : "these labels"}.`]
       : []),
     ...(intervalReason === undefined ? [] : [`No longer interval: ${intervalReason}`]),
+    ...caveats,
   ];
   return comment(lines, "  ") + formatRules({ aggregationRules: [rule] }).replace(/^rules:\n/, "");
 }

@@ -40,12 +40,22 @@ export function familiesOf({ metrics }: SeriesTable, types: FamilyTypes): readon
   return [...families.values()];
 }
 
+/** Splits the buckets off a classic histogram, for when only its `_sum` or `_count` is read. */
+export function splitBuckets(family: Family): readonly Family[] {
+  const buckets = family.members.find(({ name }) => name === `${family.name}_bucket`);
+  if (buckets === undefined || family.members.length === 1) return [family];
+  const members = family.members.filter((each) => each !== buckets);
+  return [
+    { ...family, name: buckets.name, members: [buckets], count: buckets.count },
+    { ...family, members, count: family.count - buckets.count },
+  ];
+}
+
 function roleOf({ statedTypes }: MetricSeries, declared: Role | undefined): Family["role"] {
-  const [stated, other] = new Set(
-    [...statedTypes].map((type) => (type === "delta" ? "counter" : type)),
-  );
+  const [stated, other] = new Set([...statedTypes].map((type) => type.replace("delta", "counter")));
   if (other !== undefined) return "mixed";
   if (stated === undefined) return declared;
+  if (stated === "gauge-histogram" || declared === "gauge-histogram") return "gauge-histogram";
   if (stated.endsWith("-histogram")) return "native-histogram";
   if (stated !== "counter" && stated !== "gauge") return "events";
   if (declared === undefined) return stated;

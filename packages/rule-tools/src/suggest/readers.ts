@@ -7,6 +7,7 @@ export interface Reader {
   readonly use: Use;
   /** The title, file and line of the expression, for messages. */
   readonly place: string;
+  readonly expression: PlacedExpression;
 }
 
 /** An expression that could not be parsed as PromQL. */
@@ -37,7 +38,7 @@ export class Readers {
       const place = placeOf(expression);
       const analysis = analyzeExpression(text, timing);
       if ("problem" in analysis) unreadable.push({ place, text, problem: analysis.problem });
-      else for (const use of analysis.uses) this.#add({ use, place });
+      else for (const use of analysis.uses) this.#add({ use, place, expression });
     }
     this.unreadable = unreadable;
     this.delayCheck = new DelayCheck(expressions);

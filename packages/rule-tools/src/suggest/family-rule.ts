@@ -1,0 +1,349 @@
+/**
+ * Finds, for one metric, the rule that saves the most series without changing any known expression's
+ * value in hindsight.
+ *
+ * 1. The labels that no expression needs are candidates for removal.
+ * 2. Only candidates that vary among the merged series are removed, since keeping the others costs
+ * nothing.
+ * 3. The intervals are found at which all expressions keep their values.
+ */
+import { compareUtf8 } from "@quorate/encoding";
+import {
+  type Aggregate,
+  type AggregationDefinition,
+  defaultRuleName,
+  formatSelector,
+  keepsLabel,
+  type LabelMatcher,
+  parseRules,
+  sameName,
+} from "@quorate/rules";
+import { hasLabel } from "../expressions/label-set.ts";
+import { type Replacement, whyTooLate, whyValueChanges } from "../expressions/replacement.ts";
+import { nameLabel } from "../labels.ts";
+import type { LeftAlone, SuggestInput, Suggestion, SuggestOptions } from "./advice.ts";
+import type { Family } from "./families.ts";
+import type { Candidate } from "./intervals.ts";
+import type { Reader } from "./readers.ts";
+
+type Refusal = Pick<LeftAlone, "cause" | "reason">;
+/** The intervals that suit a metric's expressions in hindsight, and why no longer one does. */
+interface Search extends Pick<Candidate, "intervalsMillis"> {
+  readonly replacement: Omit<Replacement, "intervalMillis">;
+  readonly intervalReason: string | undefined;
+}
+/** A rule whose interval is still to be chosen. */
+export type Draft = Search & Pick<Suggestion, "seriesAfter" | "names" | "readBy" | "caveats">;
+/** A metric to drop. */
+type Drop = Pick<Suggestion, "names"> & { readonly isDropped: true };
+export type Verdict = Draft | Drop | Refusal;
+type Method = Pick<Replacement, "output" | "over">;
+
+/** The smallest share of a metric's series that a rule must save to be worth losing labels. */
+const leastShare = 0.2;
+/** The intervals to try. All divide an hour, so that the windows of different rules often begin together. */
+const usualIntervalsMillis = [120, 60, 30, 20, 15, 10, 5, 2, 1].map((seconds) => seconds * 1_000);
+/** Matches the labels that usually identify a process or machine, such as `instance` and `pod`. */
+export const processLabel: RegExp =
+  /^(?:(?:exported|kubernetes|k8s|service)[_.])?(?:instance|pod|node|host|container_id)(?:[_.]?(?:name|id|uid|ip))?$/;
+
+/** Matches the metrics that Prometheus itself makes for each target or alert. They never get a rule. */
+const prometheusMetric = /^(?:up|scrape_\w+|ALERTS\w*)$/;
+/** Matches the metrics by which exporters say whether their target works. They are never dropped. */
+const healthMetric = /^(?:\w+_up|probe_success)$/;
+
+const unfitRoles: Readonly<Partial<Record<NonNullable<Family["role"]>, string>>> = {
+  quantile: "quantiles of a summary cannot be merged",
+  info: "an info metric is there for its labels",
+  created: "the times at which counters began cannot be merged",
+  mixed: "its senders disagree on its type",
+  events: "a timer or set of StatsD has no series to replace",
+  "gauge-histogram": "it is a gauge histogram",
+};
+
+/** Finds a metric's rule, or the reason why it gets none. @param readers - The selectors that read it. */
+export function adviseOn(
+  family: Family,
+  readers: readonly Reader[],
+  input: SuggestInput,
+  options: SuggestOptions,
+): Verdict {
+  const names = family.members.map(({ name }) => name).sort(compareUtf8);
+  if (family.count <= options.leastSaving) return { cause: "small", reason: "it has few series" };
+  const [stored] = names.flatMap((name) => input.covered.get(name) ?? []);
+  if (stored !== undefined) return { cause: "stored", reason: `${stored} covers it` };
+  if (prometheusMetric.test(family.name))
+    return { cause: "type", reason: "Prometheus makes it for each target or alert" };
+  const unreadable = input.readers.unreadable.find(({ text }) => text.includes(family.name));
+  if (unreadable !== undefined)
+    return { cause: "read", reason: `${unreadable.place} names it, and cannot be read` };
+  if (readers.length === 0 && options.dropsUnread === true)
+    return healthMetric.test(family.name)
+      ? { cause: "type", reason: "it says whether a target works" }
+      : { names, isDropped: true };
+  const labels = labelsOf(family);
+  const type = typeOf(family, labels, readers);
+  if (typeof type !== "string")
+    return readers.length > 0 || healthMetric.test(family.name)
+      ? type
+      : { cause: "unread", reason: `nothing known reads it; ${type.reason}` };
+  if (readers.length === 0 && type === "gauge")
+    return {
+      cause: "unread",
+      reason: "nothing known reads it, so nothing says how to merge this gauge",
+    };
+
+  const { removed, count, free } = removalOf(family, labels, readers, options);
+  const shortfall = whySavesLittle(family.count, count, options);
+  if (shortfall !== undefined) return refusalOf(family, free, readers, shortfall, options);
+  if (readers.length === 0 && !options.aggregatesUnread) {
+    const saving = `without ${removed.join(", ")} it would have ${count}`;
+    return { cause: "unread", reason: `nothing known reads it; ${saving}` };
+  }
+  const keptLabels = labels.filter((label) => !removed.includes(label));
+  const cadences = names.flatMap((name) => input.cadences?.get(name) ?? []);
+  const late = whyTooLate({ cadences, latenessMillis: options.latenessMillis });
+  if (late !== undefined) return { cause: "type", reason: `it ${late}` };
+  const base = { removedLabels: removed, keptLabels, type, cadences };
+  const found = search(family, readers, base, options);
+  if ("cause" in found) return found;
+  const readBy = [...new Set(readers.map(({ place }) => place))];
+  const caveats = caveatsOf(family, readers, cadences.length > 0, options);
+  return { ...found, seriesAfter: count, names, readBy, ...(caveats.length > 0 && { caveats }) };
+}
+
+/** The names of all labels of a family's series. */
+export function labelsOf({ members }: Family): readonly string[] {
+  return [...new Set(members.flatMap((each) => [...each.labels().keys()]))];
+}
+
+function caveatsOf(
+  { role }: Family,
+  readers: readonly Reader[],
+  areScrapesMeasured: boolean,
+  { scrapeIntervalMillis }: SuggestOptions,
+): readonly string[] {
+  const hasIrate = readers.some(({ use }) => use.reading.function === "irate");
+  return [
+    hasIrate &&
+      !areScrapesMeasured &&
+      `irate() keeps its value only if the metric is scraped every ${scrapeIntervalMillis / 1000}s.`,
+    role === "native-histogram" &&
+      "A sum of native histograms is as coarse as its coarsest input, as with sum() in PromQL.",
+  ].filter((each) => each !== false);
+}
+
+function typeOf(
+  { name, role }: Family,
+  labels: readonly string[],
+  readers: readonly Reader[],
+): Replacement["type"] | Refusal {
+  const refusal = (reason: string): Refusal => ({ cause: "type", reason });
+  const hint = name.endsWith("_info") ? "info" : labels.includes("quantile") ? "quantile" : role;
+  const unfit = hint && unfitRoles[hint];
+  if (unfit !== undefined) return refusal(unfit);
+  if (role !== undefined) return role === "gauge" ? "gauge" : "counter";
+  const isRated = ({ use }: Reader): boolean =>
+    /^(?:i?rate|increase)$/.test(use.reading.function ?? "");
+  if (name.endsWith("_total") && readers.length > 0 && readers.every(isRated)) return "counter";
+  return refusal("no metadata says whether it is a counter or a gauge");
+}
+
+/**
+ * Returns the labels to remove, the number of series that then remain, and the labels that no option
+ * protects.
+ */
+function removalOf(
+  { members }: Family,
+  labels: readonly string[],
+  readers: readonly Reader[],
+  { keptLabels, scope }: SuggestOptions,
+): {
+  readonly removed: readonly string[];
+  readonly count: number;
+  readonly free: readonly string[];
+} {
+  // Keep the labels that the scope matches on; otherwise outputs could collide with series outside the
+  // scope.
+  const scoped = scope?.alternatives.flat().map(({ label }) => label) ?? [];
+  // Keep the labels of HA pairs, so that the receiver can deduplicate. Summing both replicas doubles the
+  // value.
+  const pair = [
+    "replica",
+    "prometheus_replica",
+    ...(labels.includes("__replica__") ? ["cluster"] : []),
+  ];
+  const kept = new Set(["le", ...pair, ...keptLabels, ...scoped]);
+  const free = labels.filter((label) => !kept.has(label) && !label.startsWith("__"));
+  const candidates = free.filter((label) =>
+    readers.length === 0
+      ? processLabel.test(label)
+      : !readers.some(({ use }) => hasLabel(use.labels, label)),
+  );
+  const aggregate = aggregateOf({ removedLabels: candidates, output: "sum", intervalMillis: 0 });
+  const lost = new Set(labels.filter((label) => !keepsLabel(aggregate, label)));
+  const worthRemoving = new Set(readers.flatMap(({ use }) => use.overwrittenLabels));
+  let count = 0;
+  for (const series of members) {
+    const groups = series.groupsWithout(lost);
+    count += groups.count;
+    for (const label of series.labelsWithin(groups)) worthRemoving.add(label);
+  }
+  const removed = candidates.filter((label) => worthRemoving.has(label)).sort(compareUtf8);
+  return { removed, count, free };
+}
+
+function whySavesLittle(
+  before: number,
+  after: number,
+  { leastSaving }: SuggestOptions,
+): string | undefined {
+  const saved = before - after;
+  if (saved >= Math.max(1, leastSaving, before * leastShare)) return undefined;
+  return saved === 0 ? "a rule would save nothing" : `a rule would save only ${saved}`;
+}
+
+/**
+ * Explains why a metric gets no rule. If expressions prevent one, names the one that needs the most
+ * labels.
+ */
+function refusalOf(
+  { members, count }: Family,
+  free: readonly string[],
+  readers: readonly Reader[],
+  shortfall: string,
+  options: SuggestOptions,
+): Refusal {
+  if (readers.length === 0)
+    return { cause: "unread", reason: `nothing known reads it; ${shortfall}` };
+  const least = members.reduce((sum, each) => sum + each.groupsWithout(new Set(free)).count, 0);
+  if (whySavesLittle(count, least, options) !== undefined)
+    return { cause: "small", reason: shortfall };
+  const values = new Map(members.flatMap((each) => [...each.labels()]));
+  const costliest = free.toSorted(
+    (one, other) => (values.get(other) ?? 0) - (values.get(one) ?? 0),
+  );
+  const needs = ({ use }: Reader): number =>
+    free.filter((label) => hasLabel(use.labels, label)).length;
+  const reader = readers.reduce((one, other) => (needs(other) > needs(one) ? other : one));
+  for (const label of costliest.filter((each) => hasLabel(reader.use.labels, each))) {
+    const trial = { removedLabels: [label], keptLabels: [], intervalMillis: 0 };
+    const reason = objectionOf([reader], { ...trial, output: "sum", type: "gauge" });
+    if (reason !== undefined) return { cause: "read", reason };
+  }
+  return { cause: "small", reason: shortfall };
+}
+
+function search(
+  family: Family,
+  readers: readonly Reader[],
+  base: Pick<Replacement, "removedLabels" | "keptLabels" | "type" | "cadences">,
+  { intervalMillis: longest, scrapeIntervalMillis, latenessMillis }: SuggestOptions,
+): Search | Refusal {
+  const shorter = [
+    ...usualIntervalsMillis.filter((each) => each > scrapeIntervalMillis),
+    scrapeIntervalMillis,
+  ];
+  const scrapes = (base.cadences ?? []).flatMap(({ everyMillis }) => everyMillis ?? []);
+  const hasIrate = readers.some(({ use }) => use.reading.function === "irate");
+  const measured = hasIrate ? scrapes.filter((each) => each % 1_000 === 0) : [];
+  const intervals = [...new Set([longest, ...shorter, ...measured])]
+    .filter((each) => each <= longest)
+    .sort((one, other) => other - one);
+  const method = methodOf(family, readers, base.type);
+  const replacement = { ...base, ...method, scrapeIntervalMillis, latenessMillis };
+  const objections = intervals.map((intervalMillis) =>
+    objectionOf(readers, { ...replacement, intervalMillis }),
+  );
+  const first = objections.indexOf(undefined);
+  if (first === -1) return { cause: "read", reason: objections.at(-1) ?? "" };
+  const intervalsMillis = intervals.filter((_, index) => objections[index] === undefined);
+  return { replacement, intervalsMillis, intervalReason: objections[first - 1] };
+}
+
+/**
+ * Chooses the rule's output. A metric name can have only one, so the first expression that uses values
+ * decides.
+ */
+function methodOf({ role }: Family, readers: readonly Reader[], type: Replacement["type"]): Method {
+  const use = readers.find((each) => each.use.merge !== "presence")?.use;
+  if (use === undefined) return { output: type === "gauge" ? "max" : "sum" };
+  const isPart = role === "histogram" || role === "summary" || role === "native-histogram";
+  if (isPart || (use.merge !== "max" && use.merge !== "min")) return { output: "sum" };
+  const isOverTime = use.reading.function === `${use.merge}_over_time`;
+  return { output: use.merge, over: isOverTime ? "samples" : "values" };
+}
+
+function objectionOf(readers: readonly Reader[], replacement: Replacement): string | undefined {
+  for (const { use, place } of readers) {
+    const why = whyValueChanges(use, replacement);
+    if (why !== undefined) return `in ${place}, ${use.text} ${why}`;
+  }
+  return undefined;
+}
+
+function aggregateOf({
+  removedLabels: labels,
+  output,
+  over = "values",
+  intervalMillis,
+}: Method & Pick<Replacement, "removedLabels" | "intervalMillis">): Aggregate {
+  return {
+    intervalMillis,
+    grouping: "without",
+    labels,
+    outputs: [{ type: output === "max" || output === "min" ? output : "sum" }],
+    over: { type: over === "samples" ? over : "values" },
+    record: sameName,
+    dropsInputs: true,
+  };
+}
+
+/** The rule that replaces the series of some metric names. */
+export function ruleOf(
+  names: readonly string[],
+  replacement: Replacement,
+  options: SuggestOptions,
+): AggregationDefinition {
+  const filter = filterOf(names, options);
+  const aggregate = aggregateOf(replacement);
+  // Set the type unless the name implies it: until metadata arrives, the aggregator guesses from the
+  // name.
+  const isAsNamed = names.every(
+    (name) => /_(?:total|sum|count|bucket)$/.test(name) === (replacement.type === "counter"),
+  );
+  return {
+    name: defaultRuleName(filter, aggregate),
+    filter,
+    tags: [],
+    aggregate,
+    ...(!isAsNamed && { options: { inputType: replacement.type } }),
+  };
+}
+
+/** The rule that drops a metric. */
+export function dropRuleOf(
+  names: readonly string[],
+  options: SuggestOptions,
+): AggregationDefinition {
+  const [{ aggregationRules: [rule] = [] } = {}] = parseRules("rules: [{ match: a, outputs: [] }]");
+  if (rule === undefined) throw new Error("The text has a rule");
+  const filter = filterOf(names, options);
+  return { ...rule, filter, name: defaultRuleName(filter, rule.aggregate) };
+}
+
+/** The selector of some metric names within the scope. */
+function filterOf(names: readonly string[], { scope }: SuggestOptions): string {
+  const alternatives: readonly (readonly LabelMatcher[])[] = scope?.alternatives ?? [[]];
+  const selectors = names.flatMap((name) =>
+    alternatives
+      .filter((all) => all.every((each) => each.label !== nameLabel || each.matches(name)))
+      .map((all) =>
+        formatSelector([
+          { label: nameLabel, operator: "=", value: name },
+          ...all.filter(({ label }) => label !== nameLabel),
+        ]),
+      ),
+  );
+  return selectors.join(" or ");
+}
