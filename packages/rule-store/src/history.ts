@@ -71,6 +71,7 @@ export function findRuleSet(
     mappingRules: [],
     rollupRules: [],
     ...(ruleSet.aggregationRules && { aggregationRules: [] }),
+    ...(ruleSet.budgets && { budgets: [] }),
   };
   const empty = { ...ruleSet, ...none, tombstoned: false };
   return ruleSetAt(ruleSet, change.atNanos) ?? empty;

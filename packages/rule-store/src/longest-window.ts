@@ -1,13 +1,14 @@
 import {
   windowsOf,
   type AggregationSnapshot,
+  type BudgetSnapshot,
   type MappingSnapshot,
   type RollupSnapshot,
 } from "@quorate/rules";
 
 /** The longest window of the rules, in nanoseconds; 0 if none has a storage policy or an interval. */
 export function longestWindow(
-  snapshots: readonly (MappingSnapshot | RollupSnapshot | AggregationSnapshot)[],
+  snapshots: readonly (MappingSnapshot | RollupSnapshot | AggregationSnapshot | BudgetSnapshot)[],
 ): bigint {
   return snapshots.flatMap(windowsOf).reduce((max, nanos) => (nanos > max ? nanos : max), 0n);
 }

@@ -94,10 +94,11 @@ export class LostRuleKeeper {
 function startsOf({ namespaces, ruleSets }: RuleView, now: number): ReadonlyMap<string, number> {
   const starts = new Map<string, number>();
   for (const { name } of namespaces.namespaces) {
-    const { versions = [], aggregations } = ruleSets.get(name)?.rules ?? {};
+    const { versions = [], aggregations, budgets = [] } = ruleSets.get(name)?.rules ?? {};
     for (const { snapshot, fromMillis, untilMillis } of [
       ...versions,
       ...(aggregations?.versions ?? []),
+      ...budgets,
     ]) {
       if (snapshot.tombstoned || untilMillis <= now) continue;
       starts.set(name, Math.min(starts.get(name) ?? Infinity, fromMillis));
@@ -127,6 +128,10 @@ function handOver(kept: Kept, next: MirroredRuleSet | undefined): MirroredRuleSe
     aggregationRules: [
       ...(old.aggregationRules ?? []).map((rule) => end(rule, {})),
       ...aggregationRules,
+    ],
+    budgets: [
+      ...(old.budgets ?? []).map((rule) => end(rule, {})),
+      ...(next?.rules.ruleSet.budgets ?? []),
     ],
   };
   return { ...(next ?? kept.ruleSet), rules: new CompiledRules(ruleSet) };

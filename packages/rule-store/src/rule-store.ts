@@ -242,7 +242,8 @@ export class RuleStore {
     const mappingRules = newestVersions(ruleSet.mappingRules);
     const rollupRules = newestVersions(ruleSet.rollupRules);
     const aggregationRules = newestVersions(ruleSet.aggregationRules ?? []);
-    const newest = { ...ruleSet, mappingRules, rollupRules, aggregationRules };
+    const budgets = newestVersions(ruleSet.budgets ?? []);
+    const newest = { ...ruleSet, mappingRules, rollupRules, aggregationRules, budgets };
     const values = { ruleSet: encodeRuleSet(newest), options: encodeRuleOptions(newest) };
     const { namespace } = ruleSet;
     const proposal = { namespace, ...values, namespaces: undefined, document, note: "" };
@@ -279,6 +280,7 @@ export class RuleStore {
   async rollback(namespace: string, to: Moment, options: ChangeOptions): Promise<StoredRuleSet> {
     const wanted = {
       aggregationRules: [],
+      budgets: [],
       ...definitionsOf(await this.getAt(namespace, to, options)),
     };
     return await this.change(namespace, (present) => planChanges(present, wanted), options);

@@ -4,6 +4,8 @@ export {
   type AggregationRule,
   type AggregationSnapshot,
   type AggregationType,
+  type Budget,
+  type BudgetSnapshot,
   type DropPolicy,
   type MappingRule,
   type MappingSnapshot,
@@ -73,6 +75,7 @@ export {
   mappingDefinition,
   rollupDefinition,
   type AggregationDefinition,
+  type BudgetDefinition,
   type MappingDefinition,
   type RollupDefinition,
   type RuleDefinition,
@@ -95,6 +98,7 @@ export {
   type RangeFunction,
 } from "./aggregation/aggregate.ts";
 export type { AggregationIndex, AggregationVersion } from "./aggregation/aggregation-index.ts";
+export type { BudgetVersion } from "./match/version.ts";
 export { LabelMatcher, type MatchOperator } from "./aggregation/label-matcher.ts";
 export { keepsLabel, resultLabels, resultName } from "./aggregation/result-labels.ts";
 export { formatSelector, parseSelector, SeriesSelector } from "./aggregation/series-selector.ts";

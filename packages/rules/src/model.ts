@@ -29,6 +29,8 @@ export interface RuleSet {
   readonly rollupRules: readonly RollupRule[];
   /** Stored beside M3's form, so M3 does not see them. Absent if there never were any. */
   readonly aggregationRules?: readonly AggregationRule[];
+  /** The budgets of series, stored like the aggregation rules. Absent if there never were any. */
+  readonly budgets?: readonly Rule<BudgetSnapshot>[];
   /**
    * What a newer M3 or Quorate has stored and this model cannot hold, with its place. Such rules
    * can be used, but not written. Absent if there is nothing.
@@ -95,6 +97,25 @@ export interface RollupSnapshot extends RuleSnapshot {
 /** One version of an {@link AggregationRule}. */
 export interface AggregationSnapshot extends RuleSnapshot {
   readonly aggregate: Aggregate;
+}
+
+/** One version of a budget. Its `filter` is a series selector. */
+export interface BudgetSnapshot extends RuleSnapshot {
+  readonly budget: Budget;
+}
+
+/** How many series receivers may get: from one pool (`share`), or from all pools together (`total`). */
+export interface Budget {
+  /** The tenant whose series the pool has; absent for all tenants. */
+  readonly tenant?: string;
+  /** A label, or `__tenant__`, each of whose values has a pool of its own. */
+  readonly per?: string;
+  /** The number of series that the pool may always have. */
+  readonly share?: number;
+  /** The number of series up to which the pool may borrow. */
+  readonly limit?: number;
+  /** Pools may borrow while all of them together have fewer series than this. */
+  readonly total?: number;
 }
 
 /** One metric, or several by their tags, that a rollup rule makes. */

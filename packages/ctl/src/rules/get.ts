@@ -46,6 +46,7 @@ function chooseRules(rules: RuleDefinitions, names: readonly string[]): RuleDefi
   return {
     ...rules,
     ...(rules.aggregationRules && { aggregationRules: rules.aggregationRules.filter(isChosen) }),
+    ...(rules.budgets && { budgets: rules.budgets.filter(isChosen) }),
     mappingRules: rules.mappingRules.filter(isChosen),
     rollupRules: rules.rollupRules.filter(isChosen),
   };

@@ -5,6 +5,8 @@ import {
   formatStoragePolicy,
   sameName,
   type AggregationDefinition,
+  type Budget,
+  type BudgetDefinition,
   plainRuleOptions,
   type MappingDefinition,
   type PipelineOp,
@@ -13,7 +15,7 @@ import {
   type StoragePolicy,
 } from "@quorate/rules";
 
-type Definition = MappingDefinition | RollupDefinition | AggregationDefinition;
+type Definition = MappingDefinition | RollupDefinition | AggregationDefinition | BudgetDefinition;
 
 /** Says in a few words what a rule does: `Sum by service as requests_by_service; 1m:40d`. */
 export function describeRule(rule: Definition): string {
@@ -27,6 +29,7 @@ export function describeOptions(options: RuleOptions | undefined): string {
 }
 
 function describeEffect(rule: Definition): string {
+  if ("budget" in rule) return describeBudget(rule.budget);
   if ("aggregate" in rule) return describeAggregate(rule);
   if ("targets" in rule) {
     return rule.targets
@@ -45,6 +48,16 @@ function describeEffect(rule: Definition): string {
       return `${types}${policiesText(rule.storagePolicies)}`;
     }
   }
+}
+
+function describeBudget({ total, share, limit, per, tenant }: Budget): string {
+  if (total !== undefined) return `pools may borrow up to ${total} series in all`;
+  return [
+    `a share of ${share} series`,
+    per === undefined ? "" : ` for each ${per}`,
+    tenant === undefined ? "" : ` of the tenant ${JSON.stringify(tenant)}`,
+    limit === undefined ? "" : `, at most ${limit}`,
+  ].join("");
 }
 
 function describeAggregate({ aggregate, tags }: AggregationDefinition): string {

@@ -1,5 +1,6 @@
 import {
   type AggregationSnapshot,
+  type BudgetSnapshot,
   type MappingSnapshot,
   type RollupSnapshot,
   type Rule,
@@ -16,6 +17,7 @@ import {
 } from "./rule-change.ts";
 import {
   type AggregationDefinition,
+  type BudgetDefinition,
   type MappingDefinition,
   type RollupDefinition,
   type RuleDefinition,
@@ -62,6 +64,12 @@ const aggregation: KindOfRule<AggregationDefinition, AggregationSnapshot> = {
   clear: (rule) => rule,
 };
 
+const budget: KindOfRule<BudgetDefinition, BudgetSnapshot> = {
+  kind: "budget",
+  toSnapshot: (rule, stamp) => ({ ...ruleSnapshot(rule, stamp), budget: rule.budget }),
+  clear: (rule) => rule,
+};
+
 /**
  * Makes several changes as one: all have the same stamp and hold from the same instant on.
  *
@@ -87,7 +95,8 @@ export function applyChanges(
   const ofMapping = changes.filter((change) => change.kind === "mapping");
   const ofRollup = changes.filter((change) => change.kind === "rollup");
   const ofAggregation = changes.filter((change) => change.kind === "aggregation");
-  const { aggregationRules = [] } = ruleSet;
+  const ofBudgets = changes.filter((change) => change.kind === "budget");
+  const { aggregationRules = [], budgets = [] } = ruleSet;
   return {
     ...ruleSet,
     ...stamp,
@@ -96,6 +105,7 @@ export function applyChanges(
     ...(ofAggregation.length > 0 && {
       aggregationRules: applyTo(aggregationRules, ofAggregation, aggregation, stamp, options),
     }),
+    ...(ofBudgets.length > 0 && { budgets: applyTo(budgets, ofBudgets, budget, stamp, options) }),
   };
 }
 
@@ -111,6 +121,7 @@ export function deleteRuleSet(ruleSet: RuleSet, options: ChangeOptions): RuleSet
     ...(ruleSet.aggregationRules && {
       aggregationRules: ruleSet.aggregationRules.map((rule) => bury(rule, aggregation, stamp)),
     }),
+    ...(ruleSet.budgets && { budgets: ruleSet.budgets.map((rule) => bury(rule, budget, stamp)) }),
   };
 }
 

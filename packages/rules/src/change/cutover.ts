@@ -10,6 +10,7 @@ import { versionsInForce } from "./in-force.ts";
 import { type RuleChange, type RuleKind } from "./rule-change.ts";
 import {
   type AggregationDefinition,
+  type BudgetDefinition,
   type MappingDefinition,
   type RollupDefinition,
 } from "./rule-definition.ts";
@@ -60,8 +61,9 @@ export function suggestCutover(
 
 /** The lengths of a rule's windows, in nanoseconds. One that only drops has none. */
 export function windowsOf(
-  rule: MappingDefinition | RollupDefinition | AggregationDefinition,
+  rule: MappingDefinition | RollupDefinition | AggregationDefinition | BudgetDefinition,
 ): bigint[] {
+  if ("budget" in rule) return [];
   if ("aggregate" in rule) {
     const { outputs, intervalMillis } = rule.aggregate;
     return outputs.length === 0 ? [] : [BigInt(intervalMillis) * 1_000_000n];

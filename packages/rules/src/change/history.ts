@@ -1,5 +1,6 @@
 import {
   type AggregationSnapshot,
+  type BudgetSnapshot,
   type MappingSnapshot,
   type RollupSnapshot,
   type Rule,
@@ -35,7 +36,8 @@ export interface HistoryEntry {
 export type RuleHistoryEntry =
   | RuleHistoryEntryOf<"mapping", MappingSnapshot>
   | RuleHistoryEntryOf<"rollup", RollupSnapshot>
-  | RuleHistoryEntryOf<"aggregation", AggregationSnapshot>;
+  | RuleHistoryEntryOf<"aggregation", AggregationSnapshot>
+  | RuleHistoryEntryOf<"budget", BudgetSnapshot>;
 
 /** What a change did to one rule of one kind. */
 export interface RuleHistoryEntryOf<Kind extends RuleKind, Snapshot> {
@@ -62,6 +64,9 @@ export function historyOf(ruleSet: RuleSet): HistoryEntry[] {
   for (const rule of ruleSet.aggregationRules ?? []) {
     for (const entry of entriesOf(rule)) add({ kind: "aggregation", ...entry });
   }
+  for (const rule of ruleSet.budgets ?? []) {
+    for (const entry of entriesOf(rule)) add({ kind: "budget", ...entry });
+  }
   return [...groupBy(entries, ({ to }) => to.lastUpdatedAtNanos)]
     .sort(([a], [b]) => Number(b - a))
     .map(([atNanos, rules]) => ({
@@ -86,7 +91,8 @@ export function ruleSetAt(ruleSet: RuleSet, atNanos: bigint): RuleSet | undefine
   const mappingRules = rulesAt(ruleSet.mappingRules, atNanos);
   const rollupRules = rulesAt(ruleSet.rollupRules, atNanos);
   const aggregationRules = ruleSet.aggregationRules && rulesAt(ruleSet.aggregationRules, atNanos);
-  const newest = [...mappingRules, ...rollupRules, ...(aggregationRules ?? [])]
+  const budgets = ruleSet.budgets && rulesAt(ruleSet.budgets, atNanos);
+  const newest = [...mappingRules, ...rollupRules, ...(aggregationRules ?? []), ...(budgets ?? [])]
     .flatMap((rule): readonly RuleSnapshot[] => rule.snapshots)
     .reduce<RuleSnapshot | undefined>(
       (a, b) => (a === undefined || b.lastUpdatedAtNanos > a.lastUpdatedAtNanos ? b : a),
@@ -102,6 +108,7 @@ export function ruleSetAt(ruleSet: RuleSet, atNanos: bigint): RuleSet | undefine
     mappingRules,
     rollupRules,
     ...(aggregationRules && { aggregationRules }),
+    ...(budgets && { budgets }),
     tombstoned: false,
   };
 }
@@ -127,7 +134,8 @@ export function dropOldHistory(ruleSet: RuleSet, limit: HistoryLimit): RuleSet {
   const aggregationRules =
     ruleSet.aggregationRules && dropOldVersions(ruleSet.aggregationRules, oldest.atNanos, limit);
   const rules = { mappingRules, rollupRules, ...(aggregationRules && { aggregationRules }) };
-  return { ...ruleSet, createdAtNanos: oldest.atNanos, ...rules };
+  const budgets = ruleSet.budgets && dropOldVersions(ruleSet.budgets, oldest.atNanos, limit);
+  return { ...ruleSet, createdAtNanos: oldest.atNanos, ...rules, ...(budgets && { budgets }) };
 }
 
 function* entriesOf<Snapshot extends RuleSnapshot>(

@@ -1,5 +1,6 @@
 import {
   type AggregationDefinition,
+  type BudgetDefinition,
   type MappingDefinition,
   type RollupDefinition,
 } from "./rule-definition.ts";
@@ -8,7 +9,8 @@ import {
 export type RuleChange =
   | ChangeOf<"mapping", MappingDefinition>
   | ChangeOf<"rollup", RollupDefinition>
-  | ChangeOf<"aggregation", AggregationDefinition>;
+  | ChangeOf<"aggregation", AggregationDefinition>
+  | ChangeOf<"budget", BudgetDefinition>;
 
 /** A change of one rule of one kind. */
 export type ChangeOf<Kind extends RuleKind, Definition> =
@@ -17,7 +19,7 @@ export type ChangeOf<Kind extends RuleKind, Definition> =
   | { readonly kind: Kind; readonly op: "delete"; readonly id: string };
 
 /** The rules of each kind have names and ids of their own. */
-export type RuleKind = "mapping" | "rollup" | "aggregation";
+export type RuleKind = "mapping" | "rollup" | "aggregation" | "budget";
 
 /** Who changes rules, when, and from when on the change holds. */
 export interface ChangeOptions {

@@ -2,6 +2,7 @@ import type { Aggregate } from "../aggregation/aggregate.ts";
 import {
   type AggregationSnapshot,
   type AggregationType,
+  type Budget,
   type DropPolicy,
   type MappingSnapshot,
   type Rule,
@@ -21,6 +22,8 @@ export interface RuleDefinitions {
   readonly rollupRules: readonly RollupDefinition[];
   /** The aggregation rules; absent if there never were any. */
   readonly aggregationRules?: readonly AggregationDefinition[];
+  /** The budgets; absent if there never were any. */
+  readonly budgets?: readonly BudgetDefinition[];
 }
 
 /** The same as people write it: a kind of rule that is left out is not meant to change. */
@@ -55,6 +58,11 @@ export interface AggregationDefinition extends RuleDefinition {
   readonly aggregate: Aggregate;
 }
 
+/** What a budget says. Its `filter` is a series selector. */
+export interface BudgetDefinition extends RuleDefinition {
+  readonly budget: Budget;
+}
+
 /** Takes what an aggregation rule says out of one of its versions. */
 export function aggregationDefinition(
   snapshot: AggregationSnapshot,
@@ -77,13 +85,16 @@ export function rollupDefinition(snapshot: RollupSnapshot, id?: string): RollupD
 
 /** Lists the newest versions of the rules that are not deleted, in stored order. */
 export function definitionsOf(ruleSet: RuleSet): RuleDefinitions {
-  const { namespace, mappingRules, rollupRules, aggregationRules } = ruleSet;
+  const { namespace, mappingRules, rollupRules, aggregationRules, budgets } = ruleSet;
   return {
     namespace,
     mappingRules: newestOf(mappingRules, mappingDefinition),
     rollupRules: newestOf(rollupRules, rollupDefinition),
     ...(aggregationRules && {
       aggregationRules: newestOf(aggregationRules, aggregationDefinition),
+    }),
+    ...(budgets && {
+      budgets: newestOf(budgets, (each, id) => ({ ...ruleDefinition(each, id), budget: each.budget })),
     }),
   };
 }

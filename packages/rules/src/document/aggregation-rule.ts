@@ -32,9 +32,7 @@ export function readAggregationRule(
   const name = rule.optionalText("name");
   if (!rule.has("match") && tree instanceof Map)
     report(path, '"match" is missing: a selector such as http_requests_total{job="api"}');
-  const selectors = itemsOf(rule, "match", checkedSelector);
-  // A comment would hide what follows it in its line.
-  const filter = selectors.join(selectors.some((text) => text.includes("#")) ? "\nor " : " or ");
+  const filter = readMatch(rule);
   const aggregate = readAggregate(rule);
   const tags = readLabels(rule);
   const options = readOptions(rule);
@@ -47,6 +45,13 @@ export function readAggregationRule(
     aggregate,
     ...(options && { options }),
   };
+}
+
+/** Reads the selectors under `match`, and joins them into one. */
+export function readMatch(rule: ObjectReader): string {
+  const selectors = itemsOf(rule, "match", checkedSelector);
+  // A comment would hide what follows it in its line.
+  return selectors.join(selectors.some((text) => text.includes("#")) ? "\nor " : " or ");
 }
 
 /** Turns an aggregation rule into what a document holds, without what goes without saying. */
@@ -216,8 +221,9 @@ function readLabels(rule: ObjectReader): readonly Tag[] {
   return names.map((name) => ({ name, value: labels.optionalText(name) ?? "" }));
 }
 
-function parseCount(text: string): number {
+/** Reads a number of series. @throws {@link RuleTextError} that names `key`. */
+export function parseCount(text: string, key = "maxSeries"): number {
   const count = /^\d[\d_]*$/.test(text) ? Number(text.replaceAll("_", "")) : 0;
   if (count > 0 && Number.isSafeInteger(count)) return count;
-  throw new RuleTextError("maxSeries", text, "expected a whole number above 0, such as 1000");
+  throw new RuleTextError(key, text, "expected a whole number above 0, such as 1000");
 }

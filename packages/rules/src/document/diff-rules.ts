@@ -1,12 +1,14 @@
 import { type RuleKind } from "../change/rule-change.ts";
 import {
   type AggregationDefinition,
+  type BudgetDefinition,
   type MappingDefinition,
   type RollupDefinition,
   type RuleDefinition,
   type RuleDocument,
 } from "../change/rule-definition.ts";
 import { plainAggregationRule } from "./aggregation-rule.ts";
+import { plainBudget } from "./budget.ts";
 import type { Plain, PlainObject } from "./plain.ts";
 import { plainMappingRule, plainRollupRule } from "./plain-rules.ts";
 
@@ -14,7 +16,8 @@ import { plainMappingRule, plainRollupRule } from "./plain-rules.ts";
 export type RuleDifference =
   | DifferenceOf<"mapping", MappingDefinition>
   | DifferenceOf<"rollup", RollupDefinition>
-  | DifferenceOf<"aggregation", AggregationDefinition>;
+  | DifferenceOf<"aggregation", AggregationDefinition>
+  | DifferenceOf<"budget", BudgetDefinition>;
 
 /** How a rule of one kind differs between two states. */
 export interface DifferenceOf<Kind extends RuleKind, Definition> {
@@ -37,8 +40,8 @@ export interface FieldDifference {
 
 /**
  * Lists the rules that differ between two states. They are matched by id where both have one, else
- * by name. A kind of rule that either state leaves out is not compared; but aggregation rules that
- * only the later one has are new.
+ * by name. A kind of rule that either state leaves out is not compared; but aggregation rules and
+ * budgets that only the later one has are new.
  */
 export function diffRules(before: RuleDocument, after: RuleDocument): RuleDifference[] {
   return [
@@ -50,6 +53,7 @@ export function diffRules(before: RuleDocument, after: RuleDocument): RuleDiffer
       after.aggregationRules,
       plainAggregationRule,
     ),
+    ...diffKind("budget", before.budgets ?? [], after.budgets, plainBudget),
   ];
 }
 

@@ -5,6 +5,7 @@ const fields = new Map([
   ["rules", "aggregationRules"],
   ["mappingRules", "mappingRules"],
   ["rollupRules", "rollupRules"],
+  ["budgets", "budgets"],
 ] as const);
 
 /** Makes one document of several for the same namespace. Problems are found in the one they are of. */
@@ -36,6 +37,7 @@ export function joinDocuments(documents: readonly ParsedRules[]): ParsedRules {
       mappingRules: documents.flatMap((each) => each.mappingRules ?? []),
     }),
     ...(has("rollupRules") && { rollupRules: documents.flatMap((each) => each.rollupRules ?? []) }),
+    ...(has("budgets") && { budgets: documents.flatMap((each) => each.budgets ?? []) }),
     locate: (problems) => problems.flatMap(locate),
   };
 }

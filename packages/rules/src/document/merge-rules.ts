@@ -152,7 +152,7 @@ function mergeItems(
   after: readonly Plain[],
 ): unknown[] {
   const isNamed = before.every(
-    (item) => isObject(item) && (item["filter"] ?? item["match"]) !== undefined,
+    (item) => isObject(item) && (item["filter"] ?? item["match"] ?? item["share"] ?? item["total"]) !== undefined,
   );
   const keysOf = (item: Plain): string[] => {
     if (!isNamed) return [JSON.stringify(item)];
@@ -222,6 +222,9 @@ function withoutNew(previous: RuleDocument, rules: RuleDocument): RuleDocument {
     ...(previous.rollupRules === undefined && (rules.rollupRules ?? []).length === 0
       ? {}
       : { rollupRules: rules.rollupRules ?? [] }),
+    ...(previous.budgets === undefined && (rules.budgets ?? []).length === 0
+      ? {}
+      : { budgets: rules.budgets ?? [] }),
   };
 }
 

@@ -1,6 +1,7 @@
 import { type RuleDocument } from "../change/rule-definition.ts";
 import { shorten, type RuleProblem } from "../problem.ts";
 import { readAggregationRule } from "./aggregation-rule.ts";
+import { readBudget } from "./budget.ts";
 import { cleanText, decodeText, findForeignLine, findMixedTabs } from "./decode-text.ts";
 import { documentLimits } from "./limits.ts";
 import { ObjectReader, type Report } from "./object-reader.ts";
@@ -129,10 +130,12 @@ function readDocument(tree: Tree, report: Report): RuleDocument {
     readMappingRule(rule, at, report),
   );
   const rollupRules = document.list("rollupRules", (rule, at) => readRollupRule(rule, at, report));
+  const budgets = document.list("budgets", (budget, at) => readBudget(budget, at, report));
+  const hasBudgets = document.isGiven("budgets");
   const hasMapping = document.isGiven("mappingRules");
   const hasRollup = document.isGiven("rollupRules");
   const hasAggregation = document.isGiven("rules");
-  if (tree instanceof Map && !hasMapping && !hasRollup && !hasAggregation) {
+  if (tree instanceof Map && !hasMapping && !hasRollup && !hasAggregation && !hasBudgets) {
     report(
       "",
       'it has no rules: expected "rules", "mappingRules" or "rollupRules", if only an empty list' +
@@ -145,13 +148,14 @@ function readDocument(tree: Tree, report: Report): RuleDocument {
     ...(hasMapping ? { mappingRules } : {}),
     ...(hasRollup ? { rollupRules } : {}),
     ...(hasAggregation ? { aggregationRules } : {}),
+    ...(hasBudgets ? { budgets } : {}),
   };
 }
 
 /** Names the rule that a path lies in. */
 function ruleAt({ tree }: TreeDocument, path: string): string | undefined {
   const [, key, kind = "aggregation", index] =
-    /^(rules|(mapping|rollup)Rules)\[(\d+)\]/.exec(path) ?? [];
+    /^(rules|(mapping|rollup|budget)(?:Rules|s))\[(\d+)\]/.exec(path) ?? [];
   if (key === undefined || !(tree instanceof Map)) return undefined;
   const rules: unknown = tree.get(key);
   const rule: unknown = Array.isArray(rules) ? rules[Number(index)] : undefined;

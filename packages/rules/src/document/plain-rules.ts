@@ -6,6 +6,7 @@ import {
 import { type PipelineOp, type RollupTarget } from "../model.ts";
 import { formatStoragePolicy } from "../text/storage-policy.ts";
 import { plainAggregationRule } from "./aggregation-rule.ts";
+import { plainBudget } from "./budget.ts";
 import { type Plain, type PlainObject, type PlainOptions, withoutEmpty } from "./plain.ts";
 import { plainRuleOptions } from "./rule-options.ts";
 
@@ -16,6 +17,7 @@ export function plainRules(rules: RuleDocument, options: PlainOptions = {}): Pla
     rules: rules.aggregationRules?.map((rule) => plainAggregationRule(rule, options)),
     mappingRules: rules.mappingRules?.map((rule) => plainMappingRule(rule, options)),
     rollupRules: rules.rollupRules?.map((rule) => plainRollupRule(rule, options)),
+    budgets: rules.budgets?.map((budget) => plainBudget(budget, options)),
   });
 }
 

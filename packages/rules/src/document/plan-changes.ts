@@ -18,6 +18,7 @@ export function planChanges(current: RuleSet, document: RuleDocument): RuleChang
   return diffRules(definitionsOf(current), document).map((difference) => {
     // Each branch has another type.
     if (difference.kind === "mapping") return toChange(difference);
+    if (difference.kind === "budget") return toChange(difference);
     return difference.kind === "rollup" ? toChange(difference) : toChange(difference);
   });
 }

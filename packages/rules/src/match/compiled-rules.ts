@@ -16,7 +16,7 @@ import type { RuleSet, RuleSnapshot } from "../model.ts";
 import { explainVersions, type ExplainOptions, type Explanation } from "./explain.ts";
 import type { MatchResult, Stage } from "./match-result.ts";
 import { reverseMatch, type StoredValues } from "./reverse-match.ts";
-import { compileAggregations, compileVersions, type Version } from "./version.ts";
+import { type BudgetVersion, compileAggregations, compileBudgets, compileVersions, type Version } from "./version.ts";
 import { MatchWindow } from "./match-window.ts";
 
 /** A version of a rule that matches a metric. */
@@ -33,6 +33,8 @@ export class CompiledRules {
   readonly versions: readonly Version[];
   /** The aggregation rules. The methods of this class are about M3's rules alone. */
   readonly aggregations: AggregationIndex;
+  /** The versions of budgets, of any time. */
+  readonly budgets: readonly BudgetVersion[];
   /** Instants at which something may change, ascending. */
   readonly #cutovers: readonly number[];
   readonly #windows = new Map<number, MatchWindow>();
@@ -42,6 +44,7 @@ export class CompiledRules {
     this.ruleSet = ruleSet;
     this.versions = compileVersions(ruleSet);
     this.aggregations = new AggregationIndex(compileAggregations(ruleSet));
+    this.budgets = compileBudgets(ruleSet);
     const cutovers = new Set(this.versions.map(({ fromMillis }) => fromMillis));
     this.#cutovers = [...cutovers].toSorted((a, b) => a - b);
   }

@@ -1,10 +1,10 @@
 import { compareUtf8 } from "@quorate/encoding";
 import type { AggregationVersion } from "../aggregation/aggregation-index.ts";
-import { parseSelector } from "../aggregation/series-selector.ts";
+import { parseSelector, type SeriesSelector } from "../aggregation/series-selector.ts";
 import { versionsInForce } from "../change/in-force.ts";
 import { FilterError } from "../filter/filter-error.ts";
 import { parseFilter, type TagFilter } from "../filter/tag-filter.ts";
-import type {
+import type { BudgetSnapshot,
   MappingSnapshot,
   PipelineOp,
   RollupOp,
@@ -112,6 +112,23 @@ export function compileAggregations({
         kind: "aggregation",
         selector: parseSelector(span.snapshot.filter),
       })),
+  );
+}
+
+/** One version of a budget, with the time in which it is in force. */
+export interface BudgetVersion {
+  readonly snapshot: BudgetSnapshot;
+  readonly selector: SeriesSelector;
+  readonly fromMillis: number;
+  readonly untilMillis: number;
+}
+
+/** Lists the versions of budgets that are ever in force. @throws {@link RuleTextError} for a bad selector. */
+export function compileBudgets({ budgets = [] }: RuleSet): readonly BudgetVersion[] {
+  return budgets.flatMap(({ uuid, snapshots }) =>
+    spansOf(uuid, snapshots)
+      .filter(({ snapshot }) => !snapshot.tombstoned)
+      .map((span) => ({ ...span, selector: parseSelector(span.snapshot.filter) })),
   );
 }
 

@@ -1,5 +1,5 @@
 /**
- * Aggregation rules with their history, as JSON. A stamp has the time of a change, its cut-over and its
+ * Aggregation rules, or budgets, with their history, as JSON. A stamp has the time of a change, its cut-over and its
  * author. A rule is its id and its versions, each the position of a stamp and the rule as a file has it:
  *
  * ```text
@@ -10,15 +10,49 @@
  *
  * `null` deletes the rule. So the defaults of rule files are a part of this format.
  */
+import type { AggregationDefinition, BudgetDefinition, RuleDefinition } from "../change/rule-definition.ts";
 import { plainAggregationRule, readAggregationRule } from "../document/aggregation-rule.ts";
+import { plainBudget, readBudget } from "../document/budget.ts";
+import type { Report } from "../document/object-reader.ts";
+import type { PlainObject } from "../document/plain.ts";
 import type { Tree } from "../document/tree.ts";
-import type { AggregationRule, AggregationSnapshot, NamespaceSnapshot, RuleSet } from "../model.ts";
+import type { NamespaceSnapshot, Rule, RuleSet, RuleSnapshot } from "../model.ts";
 import { shorten } from "../problem.ts";
 import { StoredFormError } from "./stored-form-error.ts";
 
-/** The aggregation rules of a rule set as a plain object; undefined if there are none. */
-export function plainAggregations({ uuid, aggregationRules = [] }: RuleSet): object | undefined {
-  if (aggregationRules.length === 0) return undefined;
+/** How the rules of one kind are spelled in the store. */
+interface StoredKind<Definition> {
+  /** What messages call such a rule. */
+  readonly noun: string;
+  plain(rule: Definition): PlainObject;
+  read(tree: Tree, report: Report): Definition;
+}
+
+/** The stored spelling of aggregation rules. */
+export const storedAggregations: StoredKind<AggregationDefinition> = {
+  noun: "aggregation rule",
+  plain: plainAggregationRule,
+  read: (tree, report) => {
+    const definition = readAggregationRule(tree, "", report);
+    if (definition.aggregate.intervalMillis === 0) report("", "an interval of 0s");
+    return definition;
+  },
+};
+
+/** The stored spelling of budgets. */
+export const storedBudgets: StoredKind<BudgetDefinition> = {
+  noun: "budget",
+  plain: plainBudget,
+  read: (tree, report) => readBudget(tree, "", report),
+};
+
+/** The rules of one kind in the rule set with the id `uuid`, as a plain object; undefined if there are none. */
+export function plainHistory<Definition>(
+  kind: StoredKind<Definition>,
+  uuid: string,
+  rules: readonly Rule<Definition & RuleSnapshot>[] = [],
+): object | undefined {
+  if (rules.length === 0) return undefined;
   const stamps: (readonly string[])[] = [];
   const positions = new Map<string, number>();
   const positionOf = ({ lastUpdatedAtNanos, cutoverNanos, lastUpdatedBy }: Stamp): number => {
@@ -27,11 +61,11 @@ export function plainAggregations({ uuid, aggregationRules = [] }: RuleSet): obj
     positions.set(stamp.join(), position);
     return position;
   };
-  const history = aggregationRules.map((rule) => [
+  const history = rules.map((rule) => [
     rule.uuid,
     ...rule.snapshots.map((each, index) => [
       positionOf(each),
-      each.tombstoned && index > 0 ? null : plainAggregationRule(each),
+      each.tombstoned && index > 0 ? null : kind.plain(each),
       // Its earlier versions have been dropped.
       ...(each.tombstoned && index === 0 ? ["deleted"] : []),
     ]),
@@ -40,17 +74,18 @@ export function plainAggregations({ uuid, aggregationRules = [] }: RuleSet): obj
 }
 
 /**
- * Reads what {@link plainAggregations} has made. A version that only a newer Quorate understands neither
- * aggregates nor drops: it counts as deleted, and is added to `unsupported`.
+ * Reads what {@link plainHistory} has made. A version that only a newer Quorate understands has no
+ * effect: it counts as deleted, and is added to `unsupported`.
  *
  * @throws {@link StoredFormError}
  */
-export function readAggregations(
+export function readHistory<Definition extends RuleDefinition>(
+  kind: StoredKind<Definition>,
   tree: Tree,
   ruleSet: RuleSet,
   deletion: NamespaceSnapshot | undefined,
   unsupported: Set<string>,
-): readonly AggregationRule[] | undefined {
+): readonly Rule<Definition & RuleSnapshot>[] | undefined {
   if (tree === null) return undefined;
   if (!(tree instanceof Map)) return fail();
   const [stamps, history] = [
@@ -62,9 +97,9 @@ export function readAggregations(
   return history.map((entry) => {
     const [uuid, ...versions] = listOf(entry);
     if (typeof uuid !== "string") return fail();
-    const snapshots: AggregationSnapshot[] = [];
+    const snapshots: (Definition & RuleSnapshot)[] = [];
     for (const version of versions)
-      snapshots.push(readVersion(listOf(version), stamps, snapshots.at(-1), unsupported));
+      snapshots.push(readVersion(kind, listOf(version), stamps, snapshots.at(-1), unsupported));
     const newest = snapshots.at(-1) ?? fail();
     const end = newest.tombstoned ? undefined : endOf(newest, ruleSet, deletion);
     if (end === undefined) return { uuid, snapshots };
@@ -76,7 +111,7 @@ type Stamp = Pick<RuleSet, "cutoverNanos" | "lastUpdatedAtNanos" | "lastUpdatedB
 
 /** M3 deletes a namespace without knowing of these rules. They end with it all the same. */
 function endOf(
-  newest: AggregationSnapshot,
+  newest: RuleSnapshot,
   ruleSet: RuleSet,
   deletion: NamespaceSnapshot | undefined,
 ): Stamp | undefined {
@@ -97,19 +132,19 @@ function readStamp(tree: Tree): Stamp {
   return { lastUpdatedAtNanos: nanosOf(at), cutoverNanos: nanosOf(cutover), lastUpdatedBy };
 }
 
-function readVersion(
+function readVersion<Definition extends RuleDefinition>(
+  kind: StoredKind<Definition>,
   [position, rule = fail(), deleted]: readonly Tree[],
   stamps: readonly Stamp[],
-  before: AggregationSnapshot | undefined,
+  before: (Definition & RuleSnapshot) | undefined,
   unsupported: Set<string>,
-): AggregationSnapshot {
+): Definition & RuleSnapshot {
   const stamp = (typeof position === "string" ? stamps[Number(position)] : undefined) ?? fail();
   if (rule === null) return { ...(before ?? fail()), ...stamp, tombstoned: true };
   const problems: string[] = [];
-  const definition = readAggregationRule(rule, "", (_, message) => problems.push(message));
-  if (definition.aggregate.intervalMillis === 0) problems.push("an interval of 0s");
+  const definition = kind.read(rule, (_, message) => problems.push(message));
   for (const problem of problems)
-    unsupported.add(`aggregation rule "${shorten(definition.name)}": ${shorten(problem)}`);
+    unsupported.add(`${kind.noun} "${shorten(definition.name)}": ${shorten(problem)}`);
   return { ...definition, ...stamp, tombstoned: deleted !== undefined || problems.length > 0 };
 }
 

@@ -13,6 +13,9 @@
  * The same value holds the aggregation rules, under `rules`: see `stored-aggregations.ts`. Their
  * versions with `gaps: keep-total` are named under `keepTotal`, because a release that does not know
  * a key of a rule skips the whole rule. Such a release keeps every total anyway.
+ *
+ * Budgets are under `budgets`, in the same form. A release that does not know that key uses the rules, and
+ * refuses to change them.
  */
 import { ObjectReader } from "../document/object-reader.ts";
 import { plainRuleOptions, readOptions } from "../document/rule-options.ts";
@@ -26,7 +29,7 @@ import {
   type RuleSnapshot,
 } from "../model.ts";
 import { shorten } from "../problem.ts";
-import { plainAggregations, readAggregations } from "./stored-aggregations.ts";
+import { plainHistory, readHistory, storedAggregations, storedBudgets } from "./stored-aggregations.ts";
 import { StoredFormError } from "./stored-form-error.ts";
 import { decodeUtf8, encodeUtf8 } from "./utf8.ts";
 
@@ -41,15 +44,16 @@ export function encodeRuleOptions(ruleSet: RuleSet): Uint8Array | undefined {
     if (keepsTotal && name !== undefined) keepTotal.push(name);
     return keepsTotal ? { ...snapshot, options } : snapshot;
   });
-  const rules = plainAggregations({ ...ruleSet, ...(aggregationRules && { aggregationRules }) });
+  const rules = plainHistory(storedAggregations, ruleSet.uuid, aggregationRules);
+  const budgets = plainHistory(storedBudgets, ruleSet.uuid, ruleSet.budgets);
   const entries = [
     ...mappingRules.flatMap((rule) => [...namedVersions("mapping", rule)]),
     ...rollupRules.flatMap((rule) => [...namedVersions("rollup", rule)]),
   ]
     .map(([name, { options }]) => [name, plainRuleOptions(options)] as const)
     .filter(([, options]) => Object.keys(options).length > 0);
-  if (entries.length === 0 && rules === undefined) return undefined;
-  const root = { format, versions: Object.fromEntries(entries), rules };
+  if (entries.length === 0 && (rules ?? budgets) === undefined) return undefined;
+  const root = { format, versions: Object.fromEntries(entries), rules, budgets };
   return encodeUtf8(JSON.stringify(keepTotal.length > 0 ? { ...root, keepTotal } : root));
 }
 
@@ -69,7 +73,7 @@ export function withRuleOptions(
 ): RuleSet {
   if (bytes === undefined) return ruleSet;
   const unsupported = new Set(ruleSet.unsupported);
-  const { entries, rules, keepTotal } = readRoot(bytes, unsupported);
+  const { entries, keepTotal, ...trees } = readRoot(bytes, unsupported);
   const attach = <Snapshot extends RuleSnapshot>(kind: string, rule: Rule<Snapshot>) => {
     const names = new Map([...namedVersions(kind, rule)].map(([name, each]) => [each, name]));
     const snapshots = rule.snapshots.map((snapshot) => {
@@ -88,17 +92,19 @@ export function withRuleOptions(
   const mappingRules = ruleSet.mappingRules.map((rule) => attach("mapping", rule));
   const rollupRules = ruleSet.rollupRules.map((rule) => attach("rollup", rule));
   const aggregationRules = mapAggregations(
-    readAggregations(rules, ruleSet, deletion, unsupported),
+    readHistory(storedAggregations, trees.rules, ruleSet, deletion, unsupported),
     (snapshot, name) =>
       name !== undefined && keepTotal.has(name)
         ? { ...snapshot, options: { ...snapshot.options, keepsTotal: true } }
         : snapshot,
   );
+  const budgets = readHistory(storedBudgets, trees.budgets, ruleSet, deletion, unsupported);
   return {
     ...ruleSet,
     mappingRules,
     rollupRules,
     ...(aggregationRules && { aggregationRules }),
+    ...(budgets && { budgets }),
     ...(unsupported.size > 0 && { unsupported: [...unsupported] }),
   };
 }
@@ -130,7 +136,7 @@ function namedVersions<Snapshot extends RuleSnapshot>(
 function readRoot(
   bytes: Uint8Array,
   unsupported: Set<string>,
-): { entries: ReadonlyMap<string, Tree>; rules: Tree; keepTotal: ReadonlySet<Tree> } {
+): { entries: ReadonlyMap<string, Tree>; rules: Tree; budgets: Tree; keepTotal: ReadonlySet<Tree> } {
   const fail = (problem: string): never => {
     throw new StoredFormError("options", problem);
   };
@@ -146,11 +152,11 @@ function readRoot(
   const versions = root.take("versions");
   if (!(versions instanceof Map)) return fail('expected "versions" with keys and values');
   for (const key of tree instanceof Map ? tree.keys() : [])
-    if (!["format", "versions", "rules", "keepTotal"].includes(key))
+    if (!["format", "versions", "rules", "budgets", "keepTotal"].includes(key))
       unsupported.add(`"${shorten(key)}" beside the options`);
   const keepTotal = root.take("keepTotal") ?? [];
   if (!Array.isArray(keepTotal)) return fail('expected a list under "keepTotal"');
-  return { entries: versions, rules: root.take("rules"), keepTotal: new Set<Tree>(keepTotal) };
+  return { entries: versions, rules: root.take("rules"), budgets: root.take("budgets"), keepTotal: new Set<Tree>(keepTotal) };
 }
 
 function toTree(value: unknown): Tree {

@@ -9,6 +9,7 @@ import { plainRuleOptions } from "../document/rule-options.ts";
 import { defaultNamespace } from "../metric/metric.ts";
 import { shorten, type RuleProblem } from "../problem.ts";
 import { checkAggregation } from "./check-aggregation.ts";
+import { checkBudget } from "./check-budget.ts";
 import { checkFilter } from "./check-filter.ts";
 import { checkDrops, checkNewMetrics, checkResults, type Selecting } from "./check-overlaps.ts";
 import { checkPipeline } from "./check-pipeline.ts";
@@ -93,7 +94,7 @@ function checkEach(
     all: readonly Definition[] | undefined,
     checkOne: (rule: Definition, check: RuleCheck) => readonly SeriesSet[],
   ): readonly Selecting<Definition>[] => {
-    const key = kind === "aggregation" ? "rules" : `${kind}Rules`;
+    const key = kind === "aggregation" ? "rules" : kind === "budget" ? "budgets" : `${kind}Rules`;
     const checked = (all ?? []).map((rule, order) => {
       const named = `${kind} rule "${shorten(rule.name)}"${place}`;
       return { rule, order, check: new RuleCheck(settings, `${key}[${order}]`, named, problems) };
@@ -103,6 +104,10 @@ function checkEach(
       checkOne(each.rule, each.check).map((set) => ({ ...each, set })),
     );
   };
+  checkKind("budget", rules.budgets, (rule, check) => {
+    checkBudget(rule, rules, check);
+    return [];
+  });
   return {
     aggregations: checkKind("aggregation", rules.aggregationRules, (rule, check) => {
       checkOptions(rule, check);
