@@ -6,7 +6,7 @@ export const aggregatorCatalogue = {
   },
   quorate_aggregator_refused_samples_total: {
     type: "counter",
-    help: "Samples that the aggregator rejected or skipped, by cause: repeated, late for their window, too far in the future, in conflict with another sample of their series, over --max-series or 64 KiB of labels, native histograms that a rule cannot sum, invalid or unsupported input, and StatsD lines that arrived too fast.",
+    help: "Samples that the aggregator rejected or skipped, by cause: repeated, late for their window, too far in the future, in conflict with another sample of their series, over a budget, --max-series or 64 KiB of labels, native histograms that a rule cannot sum, invalid or unsupported input, and StatsD lines that arrived too fast.",
     labels: {
       cause: [
         "repeated",
@@ -16,6 +16,7 @@ export const aggregatorCatalogue = {
         "out_of_order",
         "other_type",
         "too_many_series",
+        "over_budget",
         "labels_too_long",
         "not_summed",
         "invalid_labels",
@@ -56,6 +57,26 @@ export const aggregatorCatalogue = {
     type: "gauge",
     help: "Active series of a metric and job in which a label explodes. The state is removed if a rule removes the label.",
     labels: { metric: "text", label: "text", sender_job: "text", state: "text" },
+  },
+  quorate_aggregator_budget_series: {
+    type: "gauge",
+    help: "Series of a budget's pool that this shard set sends to the receivers.",
+    labels: { budget: "text", pool: "text", shard_set: "text" },
+  },
+  quorate_aggregator_budget_share_series: {
+    type: "gauge",
+    help: "Series that each pool of a budget may always have, in all shard sets together.",
+    labels: { budget: "text" },
+  },
+  quorate_aggregator_budget_rejected_samples_total: {
+    type: "counter",
+    help: "Samples and results of new series for which a budget's pool had no room.",
+    labels: { budget: "text", pool: "text" },
+  },
+  quorate_aggregator_budget_exceeded: {
+    type: "gauge",
+    help: "1 if the pool has rejected new series in the last five minutes, with the metric that most of them have, and its label with the most values.",
+    labels: { budget: "text", pool: "text", metric: "text", label: "text" },
   },
   quorate_aggregator_clock_step_seconds: {
     type: "gauge",

@@ -10,6 +10,7 @@ import { createApp } from "@quorate/http/express";
 import { shardSetPrefix, createTicket, shardSetWriter } from "@quorate/placement";
 import type { TransferredState } from "./storage/saved-state.ts";
 import { aggregatorCatalogue } from "./aggregator-metrics.ts";
+import { placesFor, placesPath } from "./budgets/places-query.ts";
 import { collectMetrics } from "./collect-metrics.ts";
 import { collectCountMetrics } from "./count-metrics.ts";
 import { Counting } from "./counts/counting.ts";
@@ -111,6 +112,8 @@ export class AggregatorProcess {
           `${totalsPath}?window=${windowMillis}&after=${afterMillis}${onlyDigests === true ? "&digests" : ""}`,
           signal,
         ),
+      fetchPlaces: ({ url, shardSet }, query, signal) =>
+        this.#fetchState(url, `${placesPath}?${query}`, signal, shardSet),
       askToResign: async (url, signal) => {
         const ticket = await createTicket(client, this.#shardSetPrefix(), { signal });
         await askToResign(url, signal, ticket, await instanceTls(this.#listener, this.#options));
@@ -279,6 +282,13 @@ export class AggregatorProcess {
       }),
       route({
         methods: ["GET"],
+        path: placesPath,
+        access: writer,
+        handle: ({ response, query }) =>
+          this.#serveState(response, ({ budgets }) => placesFor(budgets.ledger, query)),
+      }),
+      route({
+        methods: ["GET"],
         path: totalsPath,
         access: writer,
         handle: ({ response, query }) => {
@@ -291,13 +301,13 @@ export class AggregatorProcess {
     ];
   }
 
-  #shardSetPrefix(): string {
-    return shardSetPrefix(this.#options.prefix, this.#replica.shardSetNumber ?? 0);
+  #shardSetPrefix(shardSet = this.#replica.shardSetNumber): string {
+    return shardSetPrefix(this.#options.prefix, shardSet ?? 0);
   }
 
   async #serveState(
     response: ServerResponse,
-    partsOf: (pipeline: Pipeline) => AsyncIterable<TransferredState>,
+    partsOf: (pipeline: Pipeline) => AsyncIterable<TransferredState> | Iterable<TransferredState>,
   ): Promise<void> {
     const { pipeline } = this.#replica;
     if (pipeline?.isReady !== true) throw new HttpError(503, "this instance is starting");
@@ -312,9 +322,10 @@ export class AggregatorProcess {
     url: string,
     path: string,
     signal: AbortSignal,
+    shardSet?: number,
   ): AsyncGenerator<TransferredState> {
     const { client } = this.#dependencies;
-    const ticket = await createTicket(client, this.#shardSetPrefix(), { signal });
+    const ticket = await createTicket(client, this.#shardSetPrefix(shardSet), { signal });
     yield* fetchState(url, signal, ticket, await instanceTls(this.#listener, this.#options), path);
   }
 }

@@ -1,3 +1,4 @@
+import type { PoolStatus } from "@quorate/placement/internal";
 import type { SkipReason } from "@quorate/samples";
 import type { Instruments } from "@quorate/telemetry";
 import type { aggregatorCatalogue } from "./aggregator-metrics.ts";
@@ -54,6 +55,7 @@ export function collectMetrics(
     i.quorate_aggregator_left_out_increase_total.with({ metric }).value = increase;
   for (const [cause, count] of Object.entries(aggregation?.adjustedHistograms ?? {}))
     i.quorate_aggregator_adjusted_histograms_total.with({ cause }).value = count;
+  collectBudgets(i, pipeline?.budgets.status() ?? [], String(shardSetNumber ?? ""));
   const { comparison } = replica;
   i.quorate_aggregator_compared_flushes_total.value = comparison.flushes;
   i.quorate_aggregator_differing_flushes_total.value = comparison.differingFlushes;
@@ -77,6 +79,7 @@ export function collectMetrics(
     ["out_of_order", refused?.outOfOrder],
     ["other_type", refused?.otherType],
     ["too_many_series", refused?.tooManySeries],
+    ["over_budget", refused?.overBudget],
     ["labels_too_long", refused?.labelsTooLong],
     ["not_summed", refused?.notSummed],
     ["too_fast", statsd?.droppedLines],
@@ -93,5 +96,24 @@ export function collectMetrics(
     i.quorate_aggregator_sent_samples_total.with({ url }).value = accepted;
     i.quorate_aggregator_rejected_samples_total.with({ url }).value = sum;
     i.quorate_aggregator_repeated_samples_total.with({ url }).value = repeated;
+  }
+}
+
+function collectBudgets(
+  i: Instruments<typeof aggregatorCatalogue>,
+  pools: readonly PoolStatus[],
+  shardSet: string,
+): void {
+  i.quorate_aggregator_budget_series.clear();
+  i.quorate_aggregator_budget_share_series.clear();
+  i.quorate_aggregator_budget_rejected_samples_total.clear();
+  i.quorate_aggregator_budget_exceeded.clear();
+  for (const { budget, pool, share, series, rejectedSamples, exceeded } of pools) {
+    i.quorate_aggregator_budget_series.with({ budget, pool, shard_set: shardSet }).set(series);
+    i.quorate_aggregator_budget_share_series.with({ budget }).set(share);
+    i.quorate_aggregator_budget_rejected_samples_total.with({ budget, pool }).value = rejectedSamples;
+    if (exceeded === undefined) continue;
+    const { metric, label } = exceeded;
+    i.quorate_aggregator_budget_exceeded.with({ budget, pool, metric, label }).set(1);
   }
 }

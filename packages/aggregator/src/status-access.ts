@@ -57,6 +57,12 @@ function redact(status: AggregatorStatus): AggregatorStatus {
   return {
     ...status,
     leftOut: leftOut.map((each) => ({ ...each, metric: hidden })),
+    budgets: status.budgets?.map(({ budget: _, pool, exceeded, ...numbers }) => ({
+      budget: hidden,
+      pool: pool && hidden,
+      ...numbers,
+      exceeded: exceeded && { ...exceeded, metric: hidden, label: hidden },
+    })),
     receivers: receivers.map((each) =>
       each.lastError === undefined
         ? each

@@ -85,6 +85,8 @@ export class Status {
           increase: aggregation?.leftOut.get(metric) ?? 0,
           lastMillis,
         })),
+      budgets: pipeline?.budgets.status(),
+      budgetTotal: pipeline?.budgets.total,
       receivers: this.receivers(),
       warnings: [
         ...warnings,

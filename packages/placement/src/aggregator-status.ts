@@ -53,11 +53,34 @@ export interface AggregatorStatus {
   readonly leftOut?: readonly LeftOutStatus[];
   /** The labels that explode anywhere in the cluster. */
   readonly explosions?: readonly Explosion[] | undefined;
+  /** The pools of all budgets. */
+  readonly budgets?: readonly PoolStatus[] | undefined;
+  /** The number of series up to which pools may borrow; absent if no budget sets one. */
+  readonly budgetTotal?: number | undefined;
   readonly receivers: readonly ReceiverStatus[];
   readonly warnings?: readonly string[];
   readonly rules?: Partial<MatcherStatus>;
   /** Whether texts that may name tenants, metrics or rules were hidden from this caller. */
   readonly isRedacted?: boolean;
+}
+
+/** One pool of a budget, in one shard set. */
+export interface PoolStatus {
+  readonly budget: string;
+  /** The value of the budget's `per` label; empty without one. */
+  readonly pool: string;
+  readonly share: number;
+  readonly limit?: number | undefined;
+  /** False until the budget's cut-over, while it only counts. */
+  readonly isEnforced: boolean;
+  /** The pool's series that this shard set sends. */
+  readonly series: number;
+  /** The samples and results that had no room, since the instance started. */
+  readonly rejectedSamples: number;
+  /** The last rejection and its likely cause; absent if there was none in the last five minutes. */
+  readonly exceeded?:
+    | { readonly lastMillis: number; readonly metric: string; readonly label: string }
+    | undefined;
 }
 
 /** The increases that were left out of a metric's outputs, because they built up in gaps. */

@@ -5,6 +5,7 @@ export type {
   ComparisonStatus,
   LayoutStatus,
   LoopStatus,
+  PoolStatus,
   ReceiverStatus,
 } from "./aggregator-status.ts";
 export { announcedPart } from "./placement-store.ts";

@@ -16,7 +16,7 @@ export class BatchSelection {
   #samples: Uint8Array | undefined;
   #sampleCount = 0;
   #hasStartTimes = false;
-  readonly #markers: (readonly [key: SeriesKey, timestampMillis: number])[] = [];
+  #markers: (readonly [key: SeriesKey, timestampMillis: number])[] = [];
 
   constructor(batch: SeriesBatch, keepsMetadata: boolean) {
     this.#batch = batch;
@@ -50,6 +50,27 @@ export class BatchSelection {
   /** Appends a staleness marker for a series, in addition to the samples selected from the batch. */
   addMarker(key: SeriesKey, timestampMillis: number): void {
     this.#markers.push([key, timestampMillis]);
+  }
+
+  hasSeries(series: number): boolean {
+    return this.#series?.[series] === 1;
+  }
+
+  /** Takes a series out of the selection again. @returns How many of its samples were selected. */
+  dropSeries(series: number): number {
+    const { layout } = this.#batch;
+    const place = series * seriesLayout.stride + seriesLayout.samplesEnd;
+    const first = series === 0 ? 0 : (layout[place - seriesLayout.stride] ?? 0);
+    let count = 0;
+    for (let at = first; at < (layout[place] ?? 0); at++) count += this.#samples?.[at] ?? 0;
+    if (this.#series !== undefined) this.#series[series] = 0;
+    this.#sampleCount -= count;
+    return count;
+  }
+
+  /** Keeps only those markers of {@link BatchSelection.addMarker} for which `isKept` is true. */
+  filterMarkers(isKept: (key: SeriesKey) => boolean): void {
+    this.#markers = this.#markers.filter(([key]) => isKept(key));
   }
 
   /**

@@ -12,13 +12,15 @@
  * Results depend only on the samples and the rules, not on this process or its clock. So all replicas
  * that receive the same samples have the same results, and one may safely send again what another has sent.
  */
+import type { Plan } from "@quorate/planner";
 import { type NativeHistogram, type SeriesKey, staleMarker } from "@quorate/samples";
-import type { Destination } from "../model/destination.ts";
 import type { FlushWindow } from "../model/flush.ts";
 import { allShards, type Ownership } from "../model/ownership.ts";
 import { BindingTable } from "./matching/binding.ts";
 import { Binder, type BinderOptions } from "./matching/binder.ts";
 import { absent } from "../series/interner.ts";
+import type { SeriesIndex } from "../series/series-index.ts";
+import type { SeriesRef } from "../series/series-ref.ts";
 import { SeriesTable } from "../series/series-table.ts";
 import { addHash, emptyDigest, hashWith, placed } from "./digest.ts";
 import { countEstimated } from "./gaps.ts";
@@ -33,6 +35,8 @@ export interface AggregationOptions extends BinderOptions, TrackerOptions {
   readonly ownership: Pick<Ownership, "has" | "owns" | "passesThrough" | "signature">;
   /** The most input series that rules may aggregate. Samples of further series are rejected. */
   readonly maxSeries: number;
+  /** Whether its budget lets a new input series have a row in `index`. @default always */
+  admitsInput?(series: SeriesRef, index: SeriesIndex): boolean;
 }
 
 /** A callback that receives one sample of an output series. */
@@ -40,7 +44,7 @@ export type Emit = (
   key: SeriesKey,
   timestampMillis: number,
   value: number | NativeHistogram,
-  destination: Destination,
+  plan: Plan,
   startMillis?: number,
 ) => void;
 

@@ -292,6 +292,10 @@ export class Ingester {
       this.#reject("tooManySeries", histogram !== undefined);
       return selection;
     }
+    if (options.admitsInput?.(series, table.index) === false) {
+      this.#reject("overBudget", histogram !== undefined);
+      return selection;
+    }
     this.#row = table.add(series);
     const binding = this.#bindingOf(selection, type);
     this.#track(binding, true);

@@ -28,6 +28,7 @@ const always: readonly PassThroughPeriod[] = [{ fromMillis: -Infinity, untilMill
  */
 export class Ownership {
   readonly #id: string;
+  #placement: Placement | undefined;
   #shardCount = 0;
   /** Windows that begin at or after this time are sharded by histogram, and earlier ones by series. */
   #wholeHistogramsMillis = Infinity;
@@ -47,6 +48,11 @@ export class Ownership {
   /** The number of this instance's shard set; undefined if the instance is not in the placement. */
   get shardSet(): number | undefined {
     return this.#shardSet;
+  }
+
+  /** The placement that was last adopted; undefined if there is none. */
+  get placement(): Placement | undefined {
+    return this.#placement;
   }
 
   /** A text that changes whenever {@link Ownership.has} may give different results. */
@@ -72,6 +78,7 @@ export class Ownership {
 
   /** Adopts a new placement; undefined if there is none. */
   update(placement: Placement | undefined): void {
+    this.#placement = placement;
     this.#shardCount = placement?.shardCount ?? 0;
     this.#wholeHistogramsMillis = placement?.wholeHistogramsMillis ?? Infinity;
     this.#formerOwners = [];
@@ -130,6 +137,14 @@ export class Ownership {
 /** The labels of an output series that decide its shard, in a placement that keeps histograms whole. */
 export function shardKeyOf(key: SeriesKey): SeriesKey {
   return withoutType(familyKeyOf(key));
+}
+
+/** Mixes the hash of a series' labels. Changing this would move pass-through series between shard sets. */
+export function spreadOfLabels(layout: Int32Array, place: number): number {
+  const both = Math.imul(layout[place] ?? 0, 0x9e37_79b1) ^ (layout[place + 1] ?? 0);
+  const once = Math.imul(both ^ (both >>> 16), 0x85eb_ca6b);
+  const twice = Math.imul(once ^ (once >>> 13), 0xc2b2_ae35);
+  return (twice ^ (twice >>> 16)) >>> 0;
 }
 
 /** When a placement begins to keep histograms whole, a shard set may get series from any other. */

@@ -32,6 +32,8 @@ export const rejections = {
   outOfOrder: "it is older than the last sample of its series and does not fit between the others",
   otherType: "its series has had another type within the last five minutes",
   tooManySeries: "rules already aggregate as many series as --max-series allows",
+  overBudget:
+    "its series is new, and its budget's pool has as many inputs of rules as --max-series leaves to one pool",
   labelsTooLong: "its labels have more than 64 KiB",
   notSummed:
     "a rule matches it, but rules can only sum native histograms, and only valid ones; narrow the filter, or send a classic histogram",

@@ -24,6 +24,7 @@ export class InputTally {
     outOfOrder: 0,
     otherType: 0,
     tooManySeries: 0,
+    overBudget: 0,
     labelsTooLong: 0,
     notSummed: 0,
   };
@@ -59,6 +60,8 @@ export class InputTally {
       skipped.push({ reason: "rejected", count: each.samples, example: each.example });
     }
     const exemplars = batch.exemplarCount - rejectedExemplars;
-    return { samples: all - histograms, histograms, exemplars, skipped };
+    // A sample counts twice if both a rule and a budget have rejected it.
+    histograms = Math.max(0, histograms);
+    return { samples: Math.max(0, all - histograms), histograms, exemplars, skipped };
   }
 }

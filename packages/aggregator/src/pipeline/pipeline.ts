@@ -29,6 +29,10 @@ import {
 } from "@quorate/samples";
 import type { Aggregation, AggregationOptions } from "../aggregate/aggregation.ts";
 import { findIncomplete } from "../aggregate/completeness.ts";
+import { Budgets } from "../budgets/budgets.ts";
+import { type BatchOrigin, gatePassThrough, gateResults } from "../budgets/gates.ts";
+import { InputGuard } from "../budgets/input-guard.ts";
+import { PlacesFile } from "../storage/places-file.ts";
 import { partsOfFlush, TotalsExchange } from "./totals-exchange.ts";
 import { ClosingTimes } from "./closing-times.ts";
 import { InputTally } from "./input-tally.ts";
@@ -96,6 +100,8 @@ export class Pipeline {
   readonly tally: InputTally = new InputTally();
   readonly clock: SteadyClock;
   readonly totals: TotalsExchange;
+  readonly budgets: Budgets;
+  readonly #placesFile: PlacesFile | undefined;
   readonly #options: PipelineOptions;
   readonly #dependencies: PipelineDependencies;
   readonly #durable: DurableAggregation;
@@ -134,9 +140,15 @@ export class Pipeline {
       this.#latest.set(flush.windowMillis, flush);
       return queue.push(flush);
     };
+    const { clock } = this;
+    const { maxSeries, dataDirectory } = options;
+    const budgets = (this.budgets = new Budgets({ maxSeries, clock, rules, ownership }));
+    if (dataDirectory !== undefined)
+      this.#placesFile = new PlacesFile(dataDirectory, budgets.ledger, { files, clock, logger });
+    const guard = new InputGuard(budgets, maxSeries);
     this.#durable = new DurableAggregation(
-      { ...options, rules, ownership },
-      { files, timers, logger, push },
+      { ...options, rules, ownership, admitsInput: guard.admits.bind(guard) },
+      { files, timers, logger, push, gate: (emit) => gateResults(budgets, emit) },
     );
     this.totals = new TotalsExchange(this.#durable, queue, this.#finished);
   }
@@ -176,6 +188,8 @@ export class Pipeline {
   /** Restores the state from the data directory, and starts the timer that closes windows. */
   async start(): Promise<{ readonly replayedSamples: number }> {
     const { dataDirectory } = this.#options;
+    // The replay of the journal closes windows again, whose results must pass the budgets.
+    await this.#placesFile?.load();
     if (dataDirectory !== undefined) await this.#durable.open(dataDirectory);
     this.#noteRestored();
     this.#schedule();
@@ -221,6 +235,7 @@ export class Pipeline {
   /** Clears the cached rule matches. The caller must call it after each change of rules or shards. */
   onChange(): void {
     this.aggregation.binder.invalidate();
+    this.budgets.invalidate();
   }
 
   /**
@@ -239,7 +254,7 @@ export class Pipeline {
     this.#dependencies.counter?.add(tenant, batch);
     return await this.#ingest(
       batch,
-      { use: "all", source, tenant, canRepeat },
+      { use: "all", source, tenant, canRepeat, isRouted: false },
       input.receivedMillis,
     );
   }
@@ -265,14 +280,14 @@ export class Pipeline {
     const receivedMillis = this.#dependencies.client.runtime.clock.wallMillis();
     return await this.#ingest(
       mayForward ? { ...batch, compressed } : batch,
-      samples,
+      { ...samples, isRouted: true },
       receivedMillis,
     );
   }
 
   async #ingest(
     batch: SeriesBatch,
-    origin: Omit<RoutedSamples, "isPlain">,
+    origin: Omit<RoutedSamples, "isPlain"> & BatchOrigin,
     wallMillis: number,
   ): Promise<InputCounts> {
     const { source, tenant, canRepeat } = origin;
@@ -285,6 +300,7 @@ export class Pipeline {
     } catch (error) {
       throw error instanceof FileSystemError ? this.#waitForDisk(error) : error;
     }
+    ingested = gatePassThrough(this.budgets, batch, ingested, origin);
     const counts = this.tally.add(source, batch, ingested, wallMillis);
     this.#dependencies.taps?.offer(tenant, batch, this.aggregation.binder.types);
     if (ingested.newestMillis > -Infinity) {
@@ -327,6 +343,7 @@ export class Pipeline {
     await this.#work;
     await this.#passThrough.settled();
     if (this.#isReady) await this.#durable.checkpoint();
+    if (this.#isReady) await this.#placesFile?.save();
     await this.#durable.close();
   }
 
@@ -398,7 +415,7 @@ export class Pipeline {
   async *#queueResults(state: AsyncIterable<TransferredState>): AsyncGenerator<SavedState> {
     let requests: Uint8Array[] = [];
     for await (const part of state) {
-      if (part.part === "waiting" || part.part === "totals") continue;
+      if (part.part === "waiting" || part.part === "totals" || part.part === "places") continue;
       if (part.part !== "results") {
         yield part;
         continue;
@@ -444,6 +461,8 @@ export class Pipeline {
       if (this.#options.passesOriginals) await this.#notePassThroughProgress(closableMillis);
       await this.#closeDue(closableMillis);
       await this.#searchCollisions(closableMillis);
+      this.budgets.maintain();
+      if (this.#placesFile?.isDue === true) await this.#placesFile.save();
       if (this.#durable.needsCheckpoint) await this.#durable.checkpoint();
       this.#isFailing = false;
     } catch (error) {

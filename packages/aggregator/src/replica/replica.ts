@@ -28,6 +28,7 @@ import { SteadyClock } from "../pipeline/steady-clock.ts";
 import { warmUp } from "../pipeline/warm-up.ts";
 import { Ownership } from "../model/ownership.ts";
 import { type ComparisonStatus, encodeCandidate } from "@quorate/placement/internal";
+import { BudgetSync, type FetchPlaces } from "./budget-sync.ts";
 import type { Peers } from "./peers.ts";
 import { Reconciler } from "./reconciler.ts";
 import { type ResultReceiver, ShardSet } from "./shard-set.ts";
@@ -58,6 +59,8 @@ export interface ReplicaDependencies extends Pick<PipelineDependencies, "counter
   readonly taps?: SeriesTaps;
   /** Whether to run `warm-up.ts` before accepting samples. @default false */
   readonly warmsUp?: boolean;
+  /** Reads the series that another instance's budgets have admitted. @default each decides alone */
+  readonly fetchPlaces?: FetchPlaces;
   /** Reads the state of another replica. */
   fetchState(url: string, signal: AbortSignal): AsyncIterable<TransferredState>;
 }
@@ -102,6 +105,7 @@ export class Replica {
   #shardSet: ShardSet | undefined;
   #followed: Promise<void> = Promise.resolve();
   #joined: Promise<void> = Promise.resolve();
+  #synced: Promise<void> = Promise.resolve();
   #url = "";
   #startProblem: string | undefined;
   /** The monotonic times of a router's last message, and of its last word that a sender reorders requests. */
@@ -204,6 +208,7 @@ export class Replica {
       await warmUp(this.#options, this.#dependencies);
     this.#joined = this.#join(this.#pipeline, queue, this.#ownership.shardSet);
     this.#followed = this.#followPlacement(placements, this.#pipeline, queue);
+    this.#synced = this.#syncBudgets(this.#pipeline);
     await this.#joined;
   }
 
@@ -252,10 +257,19 @@ export class Replica {
   async close(): Promise<void> {
     this.#closed.abort();
     await this.#followed.catch(() => undefined);
+    await this.#synced;
     await this.#shardSet?.close();
     await this.#joined;
     await this.#pipeline?.close();
     await this.#queue?.close();
+  }
+
+  async #syncBudgets({ budgets }: Pipeline): Promise<void> {
+    const { client, logger, fetchPlaces } = this.#dependencies;
+    if (fetchPlaces === undefined) return;
+    const isLeading = (): boolean => this.#shardSet?.isLeading === true;
+    const parts = { client, logger, budgets, ownership: this.#ownership, fetchPlaces, isLeading };
+    await new BudgetSync(this.#options.prefix, this.#url, parts).run(this.#closed.signal);
   }
 
   async #followPlacement(

@@ -13,6 +13,7 @@ import { hashedLayoutOf, NotesReader, type SeriesBatch, seriesLayout } from "@qu
 import { compressSync } from "snappy";
 import { lookbackMillis } from "../aggregate/counter.ts";
 import type { SeriesType } from "../aggregate/matching/series-type.ts";
+import { spreadOfLabels } from "../model/ownership.ts";
 import type { Share } from "../model/routed-part.ts";
 import { viewOf } from "../series/interner.ts";
 import { maxLabelBytes } from "../series/series-index.ts";
@@ -154,7 +155,7 @@ export class Splitter {
       for (const shard of shards)
         for (const shardSet of table.results[shard] ?? []) addTo(laneOf(results, shardSet), index);
       if (!passes) continue;
-      const shard = mix(layout, place + seriesLayout.hash) % shardCount;
+      const shard = spreadOfLabels(layout, place + seriesLayout.hash) % shardCount;
       addTo(laneOf(originals, table.originals[shard] ?? 0), index);
     }
     series.bytes = noBytes;
@@ -234,12 +235,4 @@ function countSamples({ layout }: SeriesBatch, lane: readonly number[]): number 
     count += (layout[place] ?? 0) - (index === 0 ? 0 : (layout[place - stride] ?? 0));
   }
   return count;
-}
-
-/** Mixes the hash of a series' labels. Changing this would move pass-through series between shard sets. */
-function mix(layout: Int32Array, place: number): number {
-  const both = Math.imul(layout[place] ?? 0, 0x9e37_79b1) ^ (layout[place + 1] ?? 0);
-  const once = Math.imul(both ^ (both >>> 16), 0x85eb_ca6b);
-  const twice = Math.imul(once ^ (once >>> 13), 0xc2b2_ae35);
-  return (twice ^ (twice >>> 16)) >>> 0;
 }

@@ -1,7 +1,7 @@
 import { type FileSystem, type Logger, messageOf, nextTurn, type Timers } from "@quorate/platform";
 import { readBatch, rereadBatch, Scratch, type SeriesBatch } from "@quorate/samples";
 import { compressSync } from "snappy";
-import { Aggregation, type AggregationOptions } from "../aggregate/aggregation.ts";
+import { Aggregation, type AggregationOptions, type Emit } from "../aggregate/aggregation.ts";
 import { findCollisions } from "../aggregate/collisions.ts";
 import { type Arrival, Ingester, type IngestResult } from "../aggregate/ingester.ts";
 import type { Flush } from "../model/flush.ts";
@@ -20,6 +20,8 @@ export interface DurableDependencies {
   readonly logger: Logger;
   /** Queues the results of a closed window. After a restart, the same window may be pushed again. */
   push(flush: Flush): Promise<unknown>;
+  /** Wraps the callback that takes the results of a window, to hold some of them back. */
+  gate(emit: Emit): Emit;
 }
 
 /**
@@ -118,7 +120,8 @@ export class DurableAggregation {
       const endMillis = Math.min(next, aggregation.nextEnd(windowMillis, lastEndMillis) ?? next);
       const builder = new RemoteWriteFlushBuilder({ windowMillis, endMillis });
       this.#journal?.append({ kind: "close", windowMillis, endMillis });
-      await this.#inSlices(aggregation.close(windowMillis, endMillis, builder.add.bind(builder)));
+      const emit = this.#dependencies.gate(builder.add.bind(builder));
+      await this.#inSlices(aggregation.close(windowMillis, endMillis, emit));
       const flush = builder.finish();
       if (flush.samples > 0) await this.#dependencies.push(flush);
     }

@@ -2,6 +2,7 @@ import type { NativeHistogram } from "@quorate/samples";
 import type { SavedOutput } from "../aggregate/output.ts";
 import type { PlacedTotals } from "../aggregate/totals.ts";
 import type { Digest, Flush } from "../model/flush.ts";
+import type { SavedPlaces } from "../model/saved-places.ts";
 import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import type { TypeException } from "../aggregate/matching/series-type.ts";
 import type { OldPart } from "./format-1.ts";
@@ -53,6 +54,7 @@ export interface Totals {
 /** One part of a state transfer to a replica: the saved state, and the results that are still queued. */
 export type TransferredState =
   | SavedState
+  | SavedPlaces
   | ({ readonly part: "totals" } & Totals)
   /** One request of a queued flush. `hasMore` says that further requests of the same flush follow. */
   | { readonly part: "results"; readonly results: Flush; readonly hasMore: boolean }

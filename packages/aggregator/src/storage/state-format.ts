@@ -270,6 +270,11 @@ const statePart = union<"part", TransferredState>("part", {
     hasMore: ["hasMore", boolean],
   }),
   totals: record({ part: ["part", oneOf("totals")], ...totals }),
+  places: record({
+    part: ["part", oneOf("places")],
+    pools: ["pools", list(record({ budget: ["budget", text], value: ["value", text] }))],
+    records: ["records", bytes],
+  }),
   waiting: record({ part: ["part", oneOf("waiting")] }),
 });
 

@@ -39,7 +39,7 @@ export const transferSilenceMillis = 30_000;
 
 /** Encodes a state for another instance. */
 export async function* encodeTransfer(
-  state: AsyncIterable<TransferredState>,
+  state: AsyncIterable<TransferredState> | Iterable<TransferredState>,
 ): AsyncGenerator<Buffer> {
   for await (const part of state) {
     const bytes = encodeState(part);

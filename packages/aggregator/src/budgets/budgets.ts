@@ -1,0 +1,269 @@
+/**
+ * Decides which series receivers get. A series that has a place goes on; a new one gets a place if its pool
+ * is below its share, or may borrow:
+ *
+ * ```text
+ * inputs ─► aggregation ─► results ──────┐
+ *               └────────► pass-through ─┴─► budgets ─► receivers
+ * ```
+ *
+ * Budgets come after the aggregation, so totals and their digests never depend on them.
+ */
+import type { Placement } from "@quorate/placement";
+import type { PoolStatus } from "@quorate/placement/internal";
+import type { Clock } from "@quorate/platform";
+import { type CompiledRules, defaultNamespace } from "@quorate/rules";
+import { lookbackMillis } from "../aggregate/counter.ts";
+import type { SeriesRef } from "../series/series-ref.ts";
+import { HeldShards } from "./held-shards.ts";
+import { Ledger } from "./ledger.ts";
+import {
+  countedFlag,
+  endedFlag,
+  epochMask,
+  epochShift,
+  kindOf,
+  kinds,
+  kindShift,
+  place,
+} from "./places.ts";
+import { keyOfPool, type Pool, type PoolName } from "./pool.ts";
+import { type ActiveBudget, PoolFinder, type PoolMatch } from "./pool-finder.ts";
+
+export interface BudgetsOptions {
+  /** The most places that are given out before a budget's cut-over. */
+  readonly maxSeries: number;
+  readonly clock: Clock;
+  readonly ownership: {
+    readonly placement: Placement | undefined;
+    readonly shardSet: number | undefined;
+  };
+  rules(): ReadonlyMap<string, CompiledRules>;
+}
+
+/** A series on its way to the receivers. */
+export interface Candidate {
+  readonly series: SeriesRef;
+  /** The hash of its labels and tenant. */
+  readonly low: number;
+  readonly high: number;
+  readonly isOutput: boolean;
+  /** Whether it is a pass-through series that did not come through a router. */
+  readonly isDirect: boolean;
+  /** Whether it has a sample other than a staleness marker, and whether it ends with such a marker. */
+  readonly hasValue: boolean;
+  readonly hasEnded: boolean;
+  /** The time between its samples that is not silence: the window of an output series, else 0. */
+  readonly intervalMillis: number;
+  /** Its kind of place, and the hash that gives its shard. Called only when the series gets a place. */
+  locate(): readonly [kind: number, spread: number];
+}
+
+/** How long a pool counts as exceeded after its last rejection. */
+export const exceededMillis: number = lookbackMillis;
+const tickMillis = 10_000;
+/** The most pools of one budget with `per`. Further values share one more. */
+const maxPools = 1_000;
+const otherValue = "__other__";
+const maxFinderBytes = 32 * 1024 * 1024;
+/** The part of a share that is kept for the outputs of a rule that replaces rejected series. */
+const outputReserve = 0.1;
+
+export class Budgets {
+  readonly ledger: Ledger = new Ledger((pool) => this.#configure(pool));
+  /** The time of the last call of {@link Budgets.begin}. */
+  nowMillis = 0;
+  /** When a sender last wrote to this instance without a router. */
+  directMillis: number = -Infinity;
+  readonly #options: BudgetsOptions;
+  #active: readonly ActiveBudget[] = [];
+  #total: number | undefined;
+  #finder: PoolFinder | undefined;
+  /** The number of pools of each budget. */
+  readonly #poolCounts = new Map<string, number>();
+  /** When budgets or held shards change next. */
+  #untilMillis = -Infinity;
+  #epoch = 0;
+  #tickedMillis = -Infinity;
+  #hasTraffic = false;
+
+  constructor(options: BudgetsOptions) {
+    this.#options = options;
+  }
+
+  /** The number of series up to which pools may borrow; undefined if no budget sets one. */
+  get total(): number | undefined {
+    return this.#total;
+  }
+
+  /** A number that changes whenever series may belong to other pools. */
+  get epoch(): number {
+    return this.#epoch;
+  }
+
+  /** Must be called after each change of rules or shards. */
+  invalidate(): void {
+    this.#untilMillis = -Infinity;
+  }
+
+  /** Brings the budgets up to date, before a batch or a flush. @returns Whether there are any. */
+  begin(): boolean {
+    this.nowMillis = this.#options.clock.wallMillis();
+    if (this.nowMillis >= this.#untilMillis) this.#update();
+    if ((this.#finder?.sizeBytes ?? 0) > maxFinderBytes) this.#finder = undefined;
+    return this.#active.length > 0;
+  }
+
+  /** Reports that a request has arrived, so that series which it lacks count as silent. */
+  noteTraffic(isDirect: boolean): void {
+    this.#hasTraffic = true;
+    if (isDirect) this.directMillis = this.nowMillis;
+  }
+
+  /** Frees the places of silent series when that is due. Call it every second or more often. */
+  maintain(): void {
+    const monotonicMillis = this.#options.clock.monotonicMillis();
+    if (!this.begin() || monotonicMillis - this.#tickedMillis < tickMillis) return;
+    this.#tickedMillis = monotonicMillis;
+    if (this.#hasTraffic) this.ledger.tick += 1;
+    this.#hasTraffic = false;
+    this.#sweep();
+  }
+
+  poolOf(series: SeriesRef): PoolMatch | undefined {
+    this.#finder ??= new PoolFinder(this.#active, (name) => this.#poolWithin(name));
+    return this.#finder.find(series);
+  }
+
+  /** @returns The pool that has no place for the series; undefined if the receivers may get it. */
+  // Hot: once for each series that a receiver gets, if there are budgets.
+  admit(candidate: Candidate): Pool | undefined {
+    const { places, tick } = this.ledger;
+    let at = places.find(candidate.low, candidate.high);
+    const state = at < 0 ? 0 : (places.slots[at + place.state] ?? 0);
+    const isSame =
+      (state & epochMask) === this.#epoch << epochShift &&
+      (kindOf(state) === kinds.direct) === candidate.isDirect;
+    if (!isSame) {
+      const match = this.poolOf(candidate.series);
+      if (match === undefined) {
+        if (at >= 0) this.ledger.remove(at);
+        return undefined;
+      }
+      if (at < 0 && !(candidate.hasValue && this.#hasRoom(match, candidate.isOutput)))
+        return match.isEnforced ? match.pool : undefined;
+      at = this.#assign(candidate, match.pool, at, state & endedFlag);
+    }
+    if (!candidate.hasValue && !candidate.hasEnded) return undefined;
+    const current = places.slots[at + place.state] ?? 0;
+    if (((current & endedFlag) !== 0) !== candidate.hasEnded)
+      this.ledger.setState(at, current ^ endedFlag);
+    const silenceMillis = lookbackMillis + (candidate.hasEnded ? 0 : candidate.intervalMillis);
+    places.slots[at + place.expiry] = tick + 1 + Math.ceil(silenceMillis / tickMillis);
+    return undefined;
+  }
+
+  /** Counts samples that a pool had no place for. @param hash - Any hash of the series. */
+  noteRejection(pool: Pool, series: SeriesRef, hash: number, samples: number): void {
+    pool.rejectedSamples += samples;
+    pool.rejectedMillis = this.nowMillis;
+    pool.suspects.note(series, hash >>> 0, this.nowMillis);
+  }
+
+  /** What each pool has in this shard set; empty without budgets. */
+  status(): readonly PoolStatus[] {
+    if (!this.begin()) return [];
+    return [...this.ledger.pools.values()].flatMap((pool) => {
+      const { settings, name, isEnforced, rejectedSamples, rejectedMillis } = pool;
+      if (settings === undefined) return [];
+      const isExceeded = this.nowMillis - rejectedMillis < exceededMillis;
+      return {
+        budget: name.budget,
+        pool: name.value,
+        share: settings.share ?? 0,
+        limit: settings.limit,
+        isEnforced,
+        series: pool.sent(this.ledger.held.passesDirect),
+        rejectedSamples,
+        exceeded: isExceeded ? { lastMillis: rejectedMillis, ...pool.suspects.suspect } : undefined,
+      };
+    });
+  }
+
+  #hasRoom({ pool, isEnforced }: PoolMatch, isOutput: boolean): boolean {
+    const { ledger } = this;
+    if (!isEnforced) return ledger.places.size < this.#options.maxSeries;
+    const { share = 0, limit } = pool.settings ?? {};
+    // Series that have exploded hold their places for five minutes. The rule that answers them need not wait.
+    const isAnswer = isOutput && this.nowMillis - pool.rejectedPassThroughMillis < exceededMillis;
+    const reserve = isAnswer ? outputReserve * share : 0;
+    if (pool.used - pool.uncertainty(ledger.held.fraction) < share + reserve - 1e-6) return true;
+    if (limit !== undefined && pool.used >= limit + reserve) return false;
+    return this.#total === undefined ? limit !== undefined : ledger.used < this.#total + reserve;
+  }
+
+  /** Puts a series into a pool. @param at - The offset of its place; -1 if it has none. @returns The offset. */
+  #assign(candidate: Candidate, pool: Pool, at: number, flags: number): number {
+    const [kind, spread] = candidate.locate();
+    const state = pool.id | (kind << kindShift) | (this.#epoch << epochShift) | countedFlag | flags;
+    if (at < 0) return this.ledger.add(candidate.low, candidate.high, state, spread);
+    this.ledger.setState(at, state);
+    this.ledger.places.slots[at + place.spread] = spread;
+    return at;
+  }
+
+  /** Reads the budgets that are in force, and those that take effect within five minutes. */
+  #update(): void {
+    const { nowMillis, ledger } = this;
+    const { placement, shardSet } = this.#options.ownership;
+    const versions = this.#options.rules().get(defaultNamespace)?.budgets ?? [];
+    const current = versions
+      .filter((each) => each.fromMillis - lookbackMillis <= nowMillis && nowMillis < each.untilMillis)
+      .map((version) => ({ version, isEnforced: version.fromMillis <= nowMillis }));
+    this.#active = current.filter(({ version }) => version.snapshot.budget.total === undefined);
+    this.#total = current.find(
+      ({ version, isEnforced }) => isEnforced && version.snapshot.budget.total !== undefined,
+    )?.version.snapshot.budget.total;
+    ledger.held = new HeldShards(placement, shardSet, nowMillis);
+    this.#untilMillis = versions
+      .flatMap(({ fromMillis, untilMillis }) => [fromMillis - lookbackMillis, fromMillis, untilMillis])
+      .reduce((next, each) => (each > nowMillis && each < next ? each : next), ledger.held.untilMillis);
+    this.#epoch = (this.#epoch % (epochMask >> epochShift)) + 1;
+    this.#finder = undefined;
+    if (this.#active.length === 0) ledger.clear();
+    for (const { version } of this.#active)
+      if (version.snapshot.budget.per === undefined)
+        ledger.poolOf({ budget: version.snapshot.name, value: "" });
+    this.#poolCounts.clear();
+    for (const pool of ledger.pools.values()) this.#configure(pool);
+    this.#sweep();
+  }
+
+  #configure(pool: Pool): void {
+    const { budget } = pool.name;
+    const named = this.#active.filter(({ version }) => version.snapshot.name === budget);
+    const active = named.find(({ isEnforced }) => isEnforced) ?? named[0];
+    pool.settings = active?.version.snapshot.budget;
+    pool.isEnforced = active?.isEnforced ?? false;
+    this.#poolCounts.set(budget, (this.#poolCounts.get(budget) ?? 0) + 1);
+  }
+
+  #poolWithin(name: PoolName): Pool {
+    const isFull = (this.#poolCounts.get(name.budget) ?? 0) >= maxPools;
+    const isOther = isFull && !this.ledger.pools.has(keyOfPool(name));
+    return this.ledger.poolOf(isOther ? { ...name, value: otherValue } : name);
+  }
+
+  /** Frees expired places, and forgets the pools that have nothing to show. */
+  #sweep(): void {
+    this.ledger.sweep();
+    for (const pool of this.ledger.pools.values()) {
+      const { settings, name, places, rejectedMillis } = pool;
+      const isNamed = settings !== undefined && settings.per === undefined && name.value === "";
+      if (isNamed || places > 0 || this.nowMillis - rejectedMillis < exceededMillis) continue;
+      this.ledger.removePool(pool);
+      this.#poolCounts.set(name.budget, (this.#poolCounts.get(name.budget) ?? 1) - 1);
+      this.#finder = undefined;
+    }
+  }
+}
