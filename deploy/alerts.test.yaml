@@ -116,6 +116,10 @@ tests:
         values: "0+100x120"
       - series: 'quorate_aggregator_refused_samples_total{instance="a1", cause="future"}'
         values: "0+1x120"
+      - series: 'quorate_aggregator_refused_samples_total{instance="a1", cause="over_budget"}'
+        values: "0+5000x120"
+      - series: 'quorate_aggregator_budget_exceeded{instance="a1", budget="jobs", pool="web", metric="visits", label="user"}'
+        values: "1x120"
       - series: 'quorate_aggregator_compared_flushes_total{instance="a2"}'
         values: "0+4x120"
       - series: 'quorate_aggregator_differing_flushes_total{instance="a2"}'
@@ -142,7 +146,7 @@ tests:
           values: "2x100 3x20",
         }
     promql_expr_test:
-      - expr: count by (alertname, instance, shard_set, window, url, cause, metric) (ALERTS{alertstate="firing"})
+      - expr: count by (alertname, instance, shard_set, window, url, cause, metric, budget, pool, label) (ALERTS{alertstate="firing"})
         eval_time: 30m
         exp_samples:
           - { labels: '{alertname="QuorateMemberDown", instance="two"}', value: 1 }
@@ -163,6 +167,8 @@ tests:
           - labels: '{alertname="QuorateAggregatorResultsRefused", instance="a1", url="x"}'
             value: 1
           - labels: '{alertname="QuorateAggregatorSamplesRefused", instance="a1", cause="late"}'
+            value: 1
+          - labels: '{alertname="QuorateBudgetExceeded", budget="jobs", pool="web", metric="visits", label="user"}'
             value: 1
           - { labels: '{alertname="QuorateAggregatorNoSamples", instance="a2"}', value: 1 }
           - labels: '{alertname="QuorateAggregatorReplicasDiffer", instance="a2"}'

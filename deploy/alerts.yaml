@@ -128,13 +128,19 @@ groups:
           description: They are lost there. The leader's log says why.
       - alert: QuorateAggregatorSamplesRefused
         expr: >-
-          rate(quorate_aggregator_refused_samples_total{cause!="repeated"}[5m])
+          rate(quorate_aggregator_refused_samples_total{cause!~"repeated|over_budget"}[5m])
           > on (job, instance) group_left 0.001 * rate(quorate_aggregator_samples_total[5m])
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} leaves out {{ $value | humanize }} samples a second: {{ $labels.cause }}"
           description: Results lack them. Senders are too slow, their clocks are wrong, or there are too many series.
+      - alert: QuorateBudgetExceeded
+        expr: max by (job, budget, pool, metric, label) (quorate_aggregator_budget_exceeded) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "The budget {{ $labels.budget }} {{ $labels.pool }} rejects new series of {{ $labels.metric }}, by the label {{ $labels.label }}"
+          description: Its known series go on. Remove the label by a rule, or raise the budget. See quoratectl aggregator budgets.
       - alert: QuorateAggregatorNoSamples
         expr: rate(quorate_aggregator_samples_total[5m]) == 0
         for: 5m

@@ -111,7 +111,8 @@ function collectBudgets(
   for (const { budget, pool, share, series, rejectedSamples, exceeded } of pools) {
     i.quorate_aggregator_budget_series.with({ budget, pool, shard_set: shardSet }).set(series);
     i.quorate_aggregator_budget_share_series.with({ budget }).set(share);
-    i.quorate_aggregator_budget_rejected_samples_total.with({ budget, pool }).value = rejectedSamples;
+    i.quorate_aggregator_budget_rejected_samples_total.with({ budget, pool }).value =
+      rejectedSamples;
     if (exceeded === undefined) continue;
     const { metric, label } = exceeded;
     i.quorate_aggregator_budget_exceeded.with({ budget, pool, metric, label }).set(1);

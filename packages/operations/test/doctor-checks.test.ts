@@ -205,6 +205,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["a failing receiver", aggregator({ receivers: [{ url: "http://p", isFailing: true }] }), "receiver-failing"],
   ["rejected results", rejecting(minute), "results-rejected", /3 of 10/],
   ["results rejected yesterday", rejecting(day), ""],
+  ["a budget that is used up", aggregator({ budgets: [{ budget: "jobs", pool: "web", share: 5, series: 7, isEnforced: true, rejectedSamples: 3, exceeded: { lastMillis: now, metric: "visits", label: "user" } }] }), "budget-exceeded", /jobs.* for .*web.* has 7 series.*visits by user/],
   ["rejected samples", refusing("tooManySeries", minute), "samples-rejected", /4 samples as too_many_series/],
   ["samples rejected yesterday", refusing("late", day), ""],
   ["repeated samples", refusing("repeated", minute), ""],

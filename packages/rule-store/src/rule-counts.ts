@@ -39,9 +39,11 @@ export class RuleCounts {
 
   /** The numbers of all rules, those that match nothing included. */
   list(ruleSet: RuleSet): readonly RuleCount[] {
-    return allRules(definitionsOf({ ...ruleSet, budgets: [] })).map(({ kind, rule: { id = "", name } }) => {
-      return { kind, uuid: id, name, matched: this.#byRule.get(id)?.matched ?? 0 };
-    });
+    return allRules(definitionsOf({ ...ruleSet, budgets: [] })).map(
+      ({ kind, rule: { id = "", name } }) => {
+        return { kind, uuid: id, name, matched: this.#byRule.get(id)?.matched ?? 0 };
+      },
+    );
   }
 
   /** Forgets rules that are no longer stored. */

@@ -218,7 +218,9 @@ export class Budgets {
     const { placement, shardSet } = this.#options.ownership;
     const versions = this.#options.rules().get(defaultNamespace)?.budgets ?? [];
     const current = versions
-      .filter((each) => each.fromMillis - lookbackMillis <= nowMillis && nowMillis < each.untilMillis)
+      .filter(
+        (each) => each.fromMillis - lookbackMillis <= nowMillis && nowMillis < each.untilMillis,
+      )
       .map((version) => ({ version, isEnforced: version.fromMillis <= nowMillis }));
     this.#active = current.filter(({ version }) => version.snapshot.budget.total === undefined);
     this.#total = current.find(
@@ -226,8 +228,15 @@ export class Budgets {
     )?.version.snapshot.budget.total;
     ledger.held = new HeldShards(placement, shardSet, nowMillis);
     this.#untilMillis = versions
-      .flatMap(({ fromMillis, untilMillis }) => [fromMillis - lookbackMillis, fromMillis, untilMillis])
-      .reduce((next, each) => (each > nowMillis && each < next ? each : next), ledger.held.untilMillis);
+      .flatMap(({ fromMillis, untilMillis }) => [
+        fromMillis - lookbackMillis,
+        fromMillis,
+        untilMillis,
+      ])
+      .reduce(
+        (next, each) => (each > nowMillis && each < next ? each : next),
+        ledger.held.untilMillis,
+      );
     this.#epoch = (this.#epoch % (epochMask >> epochShift)) + 1;
     this.#finder = undefined;
     if (this.#active.length === 0) ledger.clear();

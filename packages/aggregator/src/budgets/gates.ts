@@ -50,7 +50,8 @@ export function gatePassThrough(
     if (!passThrough.hasSeries(index)) continue;
     layout ??= hashedLayoutOf(batch);
     const row = index * seriesLayout.stride;
-    const first = index === 0 ? 0 : (layout[row - seriesLayout.stride + seriesLayout.samplesEnd] ?? 0);
+    const first =
+      index === 0 ? 0 : (layout[row - seriesLayout.stride + seriesLayout.samplesEnd] ?? 0);
     const end = layout[row + seriesLayout.samplesEnd] ?? 0;
     candidate.series.begin = layout[row + seriesLayout.labelsBegin] ?? 0;
     candidate.series.end = layout[row + seriesLayout.labelsEnd] ?? 0;

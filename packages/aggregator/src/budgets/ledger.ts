@@ -119,7 +119,11 @@ export class Ledger {
     return Array.from({ length: Math.max(1, Math.ceil(length / step)) }, (_, part) => ({
       part: "places",
       pools: part === 0 ? pools.map(({ name }) => name) : [],
-      records: new Uint8Array(copy.buffer, 4 * part * step, 4 * Math.min(step, length - part * step)),
+      records: new Uint8Array(
+        copy.buffer,
+        4 * part * step,
+        4 * Math.min(step, length - part * step),
+      ),
     }));
   }
 
@@ -178,7 +182,7 @@ export class Ledger {
   /** Removes the places for which `isGone` is true. It may be asked twice about a place that has moved. */
   #removeWhere(isGone: (at: number, state: number) => boolean): void {
     const { slots } = this.places;
-    for (let at = 0; at < slots.length; ) {
+    for (let at = 0; at < slots.length;) {
       const state = slots[at + place.state] ?? 0;
       if (state !== 0 && isGone(at, state)) this.remove(at);
       else at += stride;

@@ -10,9 +10,7 @@ export const placesPath = "/api/v1/state/budgets";
 /** Asks for all places, for those of direct pass-through series, or for the pools that differ from these. */
 export function placesQuery(wanted: "all" | "direct" | readonly Pool[]): URLSearchParams {
   if (typeof wanted === "string") return new URLSearchParams({ places: wanted });
-  return new URLSearchParams(
-    wanted.map((pool): [string, string] => [pool.key, digestOf(pool)]),
-  );
+  return new URLSearchParams(wanted.map((pool): [string, string] => [pool.key, digestOf(pool)]));
 }
 
 /** Responds to a {@link placesQuery}. */

@@ -75,7 +75,7 @@ export class Places {
   remove(at: number): void {
     const [slots, mask] = [this.slots, this.#mask];
     let hole = at / stride;
-    for (let slot = (hole + 1) & mask; slots[slot * stride + place.state] !== 0; ) {
+    for (let slot = (hole + 1) & mask; slots[slot * stride + place.state] !== 0;) {
       const home = (slots[slot * stride] ?? 0) & mask;
       if (((slot - home) & mask) >= ((slot - hole) & mask)) {
         slots.copyWithin(hole * stride, slot * stride, (slot + 1) * stride);

@@ -102,7 +102,12 @@ export class BudgetSync {
     if (parts === undefined || isLeading()) return;
     const sent = new Set(parts.flatMap(({ pools }) => pools).map(keyOfPool));
     const replaced = new Set([...sent].map((key) => ledger.pools.get(key)));
-    if (sent.size > 0) ledger.adopt(parts, () => true, (pool) => replaced.has(pool));
+    if (sent.size > 0)
+      ledger.adopt(
+        parts,
+        () => true,
+        (pool) => replaced.has(pool),
+      );
     this.#copiedSet = shardSet;
     // A pool that differed is compared again, as the leader may have been in the middle of the same samples.
     for (const [pool, digest] of before) this.#compared.set(pool, { digest, atMillis: nowMillis });

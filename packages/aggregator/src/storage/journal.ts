@@ -84,7 +84,7 @@ export class Journal {
         const state = decodeState(record);
         if (state.part === "results" || state.part === "waiting" || state.part === "totals")
           continue;
-        yield { kind: "state", state };
+        if (state.part !== "places") yield { kind: "state", state };
       }
     }
     const numbers = numbersOf(await this.#files.list(this.#directory), "journal");

@@ -43,6 +43,16 @@ export const aggregatorCommands: Group<Context> = {
       load: async () => (await import("./status.ts")).status,
     }),
     command({
+      name: "budgets",
+      summary: "show how many series each budget's pools have, and which ones reject new series",
+      details:
+        'Budgets are written in rule files, and changed with "rules apply". REJECTED counts samples\n' +
+        "since the leaders started.",
+      examples: [["aggregator budgets", "all pools, the fullest first"]],
+      flags: { prefix },
+      load: async () => (await import("./budgets.ts")).budgets,
+    }),
+    command({
       name: "resign",
       summary: "hand the leadership to another replica, such as before a restart",
       details: "Returns once another replica leads.",

@@ -2,3 +2,4 @@ export { findInstances, type FoundInstance } from "./find-instances.ts";
 export { type InstanceReport, readInstanceReports, readInstanceStatus } from "./instance-status.ts";
 export { flattenReport, instanceTimeoutMillis, readOverview } from "./overview.ts";
 export { describeExplosion, readSeriesCounts } from "./series-counts.ts";
+export { budgetUsageOf, suspectOf } from "./budget-usage.ts";

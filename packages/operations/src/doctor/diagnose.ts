@@ -2,6 +2,7 @@ import type { Client } from "@quorate/client";
 import { toleranceOfMembers } from "../members/member-tolerance.ts";
 import { oneLine } from "../text/index.ts";
 import { checkAggregators } from "./checks/aggregators.ts";
+import { checkBudgets } from "./checks/budgets.ts";
 import { checkCatalog } from "./checks/catalog.ts";
 import { coverageOf } from "./checks/coverage.ts";
 import { checkBackups, checkDeletions, checkSpace } from "./checks/data.ts";
@@ -23,6 +24,7 @@ const checks: readonly ((facts: Facts) => readonly Finding[])[] = [
   checkCatalog,
   checkAggregators,
   checkExplosions,
+  checkBudgets,
   checkRuleChanges,
 ];
 

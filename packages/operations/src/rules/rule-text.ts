@@ -38,7 +38,9 @@ function namesOther(text: string, { namespace }: RuleDefinitions): boolean {
 /** Whether the text has all rules. Older releases leave options and aggregation rules out of it. */
 function isComplete(text: string, rules: RuleDefinitions): boolean {
   if (
-    allRules(rules).every(({ kind, rule }) => (kind === "mapping" || kind === "rollup") && rule.options === undefined)
+    allRules(rules).every(
+      ({ kind, rule }) => (kind === "mapping" || kind === "rollup") && rule.options === undefined,
+    )
   )
     return true;
   return parseRules(text).some((document) => diffRules(document, rules).length === 0);

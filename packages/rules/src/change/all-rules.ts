@@ -1,7 +1,12 @@
 import type { RuleKind } from "./rule-change.ts";
 
 /** Lists the rules of all kinds in a rule set or a document, aggregation rules first. */
-export function allRules<Mapping = never, Rollup = never, Aggregation = never, Budget = never>(rules: {
+export function allRules<
+  Mapping = never,
+  Rollup = never,
+  Aggregation = never,
+  Budget = never,
+>(rules: {
   readonly mappingRules?: readonly Mapping[];
   readonly rollupRules?: readonly Rollup[];
   readonly aggregationRules?: readonly Aggregation[];

@@ -94,7 +94,10 @@ export function definitionsOf(ruleSet: RuleSet): RuleDefinitions {
       aggregationRules: newestOf(aggregationRules, aggregationDefinition),
     }),
     ...(budgets && {
-      budgets: newestOf(budgets, (each, id) => ({ ...ruleDefinition(each, id), budget: each.budget })),
+      budgets: newestOf(budgets, (each, id) => ({
+        ...ruleDefinition(each, id),
+        budget: each.budget,
+      })),
     }),
   };
 }

@@ -152,7 +152,9 @@ function mergeItems(
   after: readonly Plain[],
 ): unknown[] {
   const isNamed = before.every(
-    (item) => isObject(item) && (item["filter"] ?? item["match"] ?? item["share"] ?? item["total"]) !== undefined,
+    (item) =>
+      isObject(item) &&
+      (item["filter"] ?? item["match"] ?? item["share"] ?? item["total"]) !== undefined,
   );
   const keysOf = (item: Plain): string[] => {
     if (!isNamed) return [JSON.stringify(item)];

@@ -16,7 +16,13 @@ import type { RuleSet, RuleSnapshot } from "../model.ts";
 import { explainVersions, type ExplainOptions, type Explanation } from "./explain.ts";
 import type { MatchResult, Stage } from "./match-result.ts";
 import { reverseMatch, type StoredValues } from "./reverse-match.ts";
-import { type BudgetVersion, compileAggregations, compileBudgets, compileVersions, type Version } from "./version.ts";
+import {
+  type BudgetVersion,
+  compileAggregations,
+  compileBudgets,
+  compileVersions,
+  type Version,
+} from "./version.ts";
 import { MatchWindow } from "./match-window.ts";
 
 /** A version of a rule that matches a metric. */

@@ -4,7 +4,8 @@ import { parseSelector, type SeriesSelector } from "../aggregation/series-select
 import { versionsInForce } from "../change/in-force.ts";
 import { FilterError } from "../filter/filter-error.ts";
 import { parseFilter, type TagFilter } from "../filter/tag-filter.ts";
-import type { BudgetSnapshot,
+import type {
+  BudgetSnapshot,
   MappingSnapshot,
   PipelineOp,
   RollupOp,

@@ -10,7 +10,11 @@
  *
  * `null` deletes the rule. So the defaults of rule files are a part of this format.
  */
-import type { AggregationDefinition, BudgetDefinition, RuleDefinition } from "../change/rule-definition.ts";
+import type {
+  AggregationDefinition,
+  BudgetDefinition,
+  RuleDefinition,
+} from "../change/rule-definition.ts";
 import { plainAggregationRule, readAggregationRule } from "../document/aggregation-rule.ts";
 import { plainBudget, readBudget } from "../document/budget.ts";
 import type { Report } from "../document/object-reader.ts";

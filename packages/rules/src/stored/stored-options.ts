@@ -29,7 +29,12 @@ import {
   type RuleSnapshot,
 } from "../model.ts";
 import { shorten } from "../problem.ts";
-import { plainHistory, readHistory, storedAggregations, storedBudgets } from "./stored-aggregations.ts";
+import {
+  plainHistory,
+  readHistory,
+  storedAggregations,
+  storedBudgets,
+} from "./stored-aggregations.ts";
 import { StoredFormError } from "./stored-form-error.ts";
 import { decodeUtf8, encodeUtf8 } from "./utf8.ts";
 
@@ -136,7 +141,12 @@ function namedVersions<Snapshot extends RuleSnapshot>(
 function readRoot(
   bytes: Uint8Array,
   unsupported: Set<string>,
-): { entries: ReadonlyMap<string, Tree>; rules: Tree; budgets: Tree; keepTotal: ReadonlySet<Tree> } {
+): {
+  entries: ReadonlyMap<string, Tree>;
+  rules: Tree;
+  budgets: Tree;
+  keepTotal: ReadonlySet<Tree>;
+} {
   const fail = (problem: string): never => {
     throw new StoredFormError("options", problem);
   };
@@ -156,7 +166,12 @@ function readRoot(
       unsupported.add(`"${shorten(key)}" beside the options`);
   const keepTotal = root.take("keepTotal") ?? [];
   if (!Array.isArray(keepTotal)) return fail('expected a list under "keepTotal"');
-  return { entries: versions, rules: root.take("rules"), budgets: root.take("budgets"), keepTotal: new Set<Tree>(keepTotal) };
+  return {
+    entries: versions,
+    rules: root.take("rules"),
+    budgets: root.take("budgets"),
+    keepTotal: new Set<Tree>(keepTotal),
+  };
 }
 
 function toTree(value: unknown): Tree {

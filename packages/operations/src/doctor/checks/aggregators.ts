@@ -174,6 +174,8 @@ function lagOf({ id, windows = [] }: AggregatorStatus): readonly string[] {
 function rejectionsOf(status: AggregatorStatus, nowMillis: number): readonly string[] {
   const { id, refusedSamples = {}, lastRefusedMillis = {} } = status;
   return Object.entries(lastRefusedMillis).flatMap(([cause, atMillis]) => {
+    // Budgets have a finding of their own.
+    if (cause === "overBudget") return [];
     if (cause === "repeated" || nowMillis - atMillis > recentMillis) return [];
     const samples = counted(refusedSamples[cause] ?? 0, "sample");
     const label = cause.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);

@@ -1,0 +1,204 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Placement } from "@quorate/placement";
+import { noopLogger } from "@quorate/platform";
+import { SimFileSystem } from "@quorate/platform/sim";
+import { prometheusMetric } from "@quorate/rules";
+import { decodeLabels, hashedLayoutOf, readInput, seriesLayout } from "@quorate/samples";
+import { Ingester } from "../../src/aggregate/ingester.ts";
+import { Budgets } from "../../src/budgets/budgets.ts";
+import { gatePassThrough, gateResults } from "../../src/budgets/gates.ts";
+import { InputGuard } from "../../src/budgets/input-guard.ts";
+import { placesFor, placesQuery } from "../../src/budgets/places-query.ts";
+import { spreadOfLabels } from "../../src/model/ownership.ts";
+import { PlacesFile } from "../../src/storage/places-file.ts";
+import { batchOf, Harness, type Value } from "../aggregate/harness.ts";
+import { rulesOf } from "../aggregate/rules-of.ts";
+
+const idOf = (key: string): string => prometheusMetric(decodeLabels(key)).id;
+const users = (job: string, end: number, begin = 0): string[] =>
+  Array.from({ length: end - begin }, (_, at) => `x_total{job="${job}",user="${begin + at}"}`);
+
+/** One instance with budgets, on a clock that the test moves. */
+function instance(
+  rules: string,
+  { maxSeries = 100_000, shardSet = 0 } = {},
+  placement?: Placement,
+) {
+  let seconds = 60;
+  const clock = { wallMillis: () => 1_000 * seconds, monotonicMillis: () => 1_000 * seconds };
+  const ownership = { placement, shardSet };
+  const current = () => new Map([["default", harness.rules]]);
+  const budgets = new Budgets({ maxSeries, clock, ownership, rules: current });
+  const guard = new InputGuard(budgets, maxSeries);
+  const admitsInput = guard.admits.bind(guard);
+  const harness: Harness = new Harness(rules, { passesOriginals: true, maxSeries, admitsInput });
+  const ingester = new Ingester(harness.aggregation);
+  /** @returns The series that pass through. */
+  const write = (series: readonly string[], value: Value = 1, tenant = ""): string[] => {
+    const batch = batchOf(series.map((each) => [each, seconds, value]));
+    const arrival = { tenant, receivedMillis: 1_000 * seconds, canRepeat: true };
+    const origin = { tenant, isRouted: placement !== undefined };
+    const ingested = gatePassThrough(budgets, batch, ingester.ingest(batch, arrival), origin);
+    const bytes = ingested.passThrough.finish()?.bytes ?? new Uint8Array();
+    const passed: string[] = [];
+    readInput(
+      { format: "prometheus-1", source: "", receivedMillis: 0, bytes },
+      { series: (key) => passed.push(idOf(key)), sample: () => {}, histogram: () => {} },
+    );
+    return passed;
+  };
+  const wait = (time: number, meanwhile = (): unknown => undefined): void => {
+    for (const end = seconds + time; seconds < end; seconds += 10) {
+      meanwhile();
+      budgets.maintain();
+    }
+  };
+  /** @returns The last result of each output series in the windows that have ended. */
+  const close = (): Map<string, unknown> => {
+    const results = new Map<string, unknown>();
+    const emit = gateResults(budgets, (key, _, value) => results.set(idOf(key), value));
+    const { aggregation } = harness;
+    for (let due; (due = aggregation.nextDue(1_000 * seconds));) {
+      Array.from(aggregation.prepareClose(due.windowMillis, due.endMillis));
+      Array.from(aggregation.close(due.windowMillis, due.endMillis, emit));
+    }
+    return results;
+  };
+  const change = (text: string, inSeconds = 0): void => {
+    harness.rules = rulesOf(text, harness.rules, seconds + inSeconds);
+    harness.aggregation.binder.invalidate();
+    budgets.invalidate();
+  };
+  return { budgets, clock, harness, write, wait, close, change };
+}
+
+const perJob = "budgets: [{ name: jobs, match: '{job!=\"\"}', per: job, share: 100 }]";
+
+test("past its share a pool keeps its known series, and other series are not touched", () => {
+  const { write, budgets } = instance(perJob);
+  const known = users("a", 100);
+  assert.deepEqual(write(users("a", 500)), known);
+  const others = [...users("b", 100), ...users("", 300).map((id) => id.replace('job="",', ""))];
+  assert.deepEqual(write([...users("a", 900, 500), ...known, ...others]), [...known, ...others]);
+  const [a, b] = budgets.status();
+  assert.deepEqual([a?.series, a?.rejectedSamples, b?.exceeded], [100, 800, undefined]);
+  assert.deepEqual([a?.exceeded?.metric, a?.exceeded?.label], ["x_total", "user"]);
+});
+
+test("a pool borrows up to its limit and the total, and a share is granted even then", () => {
+  const { write } = instance(`budgets:
+    - { total: 500 }
+    - { name: rest, per: job, share: 100 }
+    - { name: a, match: '{job="a"}', share: 100, limit: 150 }`);
+  const admitted = ["a", "b", "c"].map((job) => write(users(job, 1_000)).length);
+  assert.deepEqual(admitted, [150, 350, 100]);
+});
+
+test("tenants have pools and series of their own", () => {
+  const { write } = instance(`budgets:
+    - { name: each, per: __tenant__, share: 10 }
+    - { name: large, tenant: t1, share: 30 }`);
+  const admitted = ["t1", "t2", "t3", ""].map((each) => write(users("a", 50), 1, each).length);
+  assert.deepEqual(admitted, [30, 10, 10, 10]);
+});
+
+test("staleness markers make room for one rollout, and silence for the next, but an outage does not", () => {
+  const { write, wait } = instance(perJob);
+  write(users("a", 150));
+  assert.deepEqual(write(users("a", 150), "stale"), users("a", 100));
+  assert.equal(write(users("a", 300, 200)).length, 100);
+  write(users("a", 300, 200), "stale");
+  assert.equal(write(users("a", 400, 300)).length, 0);
+  wait(3_600);
+  assert.equal(write(users("a", 400, 300)).length, 0);
+  wait(320, () => write(users("b", 1)));
+  assert.equal(write(users("a", 500, 300)).length, 100);
+});
+
+test("a new or lowered budget cuts off no series, and a deleted one limits none", () => {
+  const { write, wait, change } = instance("rules: []");
+  change(perJob, 60);
+  write(users("a", 300));
+  wait(60);
+  assert.deepEqual(write(users("a", 400).reverse()).reverse(), users("a", 300));
+  change("budgets: [{ name: other, share: 5 }]");
+  assert.deepEqual(write(users("a", 400)), users("a", 300));
+  change("budgets: []");
+  assert.equal(write(users("a", 400)).length, 400);
+});
+
+test("output series count, and only those with a place are sent", () => {
+  const { write, wait, close } = instance(
+    `${perJob}\nrules: [{ match: x_total, by: [job, user] }]`,
+  );
+  write(users("a", 300));
+  wait(60);
+  const first = [...close().keys()];
+  write(users("a", 600).reverse());
+  wait(60);
+  assert.equal(first.length, 100);
+  assert.deepEqual([...close().keys()], first);
+});
+
+test("a rule that removes the label sums all inputs at once, and marks only admitted series stale", () => {
+  const { write, wait, close, change } = instance(perJob);
+  write(users("a", 1_000));
+  change("rules: [{ match: x_total, without: [user], type: gauge }]", 60);
+  wait(60);
+  assert.deepEqual(write(users("a", 1_000, 95)), users("a", 100, 95));
+  write(users("a", 2_000, 1_000));
+  wait(60);
+  assert.deepEqual(close(), new Map([['x_total{job="a"}', 1_905]]));
+});
+
+test("one pool's inputs leave a fifth of --max-series to the others", () => {
+  const rules = `${perJob}\nrules: [{ match: x_total, by: [job] }]`;
+  const { write, harness } = instance(rules, { maxSeries: 5_000 });
+  write(users("a", 9_000));
+  assert.equal(harness.aggregation.seriesCount, 4_000);
+  write([...users("b", 500), ...users("a", 9_000)]);
+  assert.equal(harness.aggregation.seriesCount, 4_500);
+});
+
+test("shard sets together grant a whole share, however the hashes fall, and little more", () => {
+  const numbers = [1, 2, 3, 4];
+  const instances = numbers.map((shardSet) => ({
+    ...{ id: `${shardSet}`, url: "", isolationGroup: "", weight: 1, shardSet },
+    shards: [{ id: shardSet - 1, state: "available", cutoverMillis: 0 } as const],
+  }));
+  const placement = { instances, shardCount: 4 } as Partial<Placement> as Placement;
+  const rules = "budgets: [{ name: jobs, per: job, share: 2000 }]";
+  const sets = numbers.map((shardSet) => instance(rules, { shardSet }, placement));
+  const admitted = (series: readonly string[]): number => {
+    const layout = hashedLayoutOf(batchOf(series.map((each) => [each, 0, 0])));
+    const shardOf = (at: number) =>
+      spreadOfLabels(layout, at * seriesLayout.stride + seriesLayout.hash) % 4;
+    return sets.flatMap(({ write }, shard) =>
+      write(series.filter((_, at) => shardOf(at) === shard)),
+    ).length;
+  };
+  for (const job of "abcde") assert.equal(admitted(users(job, 2_000)), 2_000, job);
+  const exploded = admitted(users("f", 8_000));
+  assert.ok(exploded >= 2_000 && exploded <= 2_500, String(exploded));
+});
+
+test("a replica that has admitted other series adopts the leader's, also from its file", async () => {
+  const [leader, follower, restarted] = [instance(perJob), instance(perJob), instance(perJob)];
+  const all = users("a", 3_000);
+  const admitted = leader.write(all);
+  assert.notDeepEqual(follower.write(all.toReversed()).reverse(), admitted);
+  const { ledger } = follower.budgets;
+  const ask = () => placesFor(leader.budgets.ledger, placesQuery([...ledger.pools.values()]));
+  const always = (): boolean => true;
+  ledger.adopt(ask(), always, always);
+  assert.deepEqual(follower.write(all), admitted);
+  assert.deepEqual(ask()[0]?.pools, []);
+
+  const files = new SimFileSystem();
+  await files.makeDirectory("/data");
+  const dependencies = { files, clock: follower.clock, logger: noopLogger };
+  await new PlacesFile("/data", ledger, dependencies).save();
+  await new PlacesFile("/data", restarted.budgets.ledger, dependencies).load();
+  assert.deepEqual(restarted.write(all.toReversed()).reverse(), admitted);
+});
