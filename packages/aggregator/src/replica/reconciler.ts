@@ -407,15 +407,13 @@ export class Reconciler {
     const closedMillis = totals.closedMillis(windowMillis) ?? -Infinity;
     const isOverdue =
       closedMillis > endMillis && clock.wallMillis() > endMillis + windowMillis + latenessMillis;
-    if (
-      !isOverdue ||
-      announced.url === this.#url ||
-      totals.digestAt(windowMillis, closedMillis).inputs === 0
-    )
-      return;
+    const { inputs } = totals.digestAt(windowMillis, closedMillis);
+    if (!isOverdue || announced.url === this.#url || inputs === 0) return;
+    // A follower that lacks series itself may only have given up on the same senders sooner.
+    const patienceMillis = inputs * farMore >= announced.inputs ? overdueMillis : resignPauseMillis;
     if (track.lead?.endMillis !== endMillis)
       track.lead = { endMillis, sinceMillis: clock.monotonicMillis() };
-    if (clock.monotonicMillis() - track.lead.sinceMillis >= overdueMillis)
+    if (clock.monotonicMillis() - track.lead.sinceMillis >= patienceMillis)
       this.#askToResign("is behind this replica", announced, { windowMillis }, signal);
   }
 
