@@ -15,8 +15,9 @@
  */
 import type { Buckets, NativeHistogram } from "@quorate/samples";
 import { addTo, totalOf } from "./exact-sum.ts";
+import { type Gap, GapTable, type GapTimes } from "./gap-table.ts";
 import { sumOfActive } from "./histogram-total.ts";
-import type { Gap, Window } from "./kinds/accumulator.ts";
+import type { Window } from "./kinds/accumulator.ts";
 
 /** A sample is overdue when the time since the one before it is this many of the series' usual intervals. */
 const overdueIntervals = 1.5;
@@ -29,16 +30,19 @@ export function isGap(millis: number, intervalMillis: number): boolean {
 /** Notes that a series' samples in a window end before one that was due. Weight -1 takes that back. */
 export function addMissed(window: Window, dueMillis: number, weight: 1 | -1): void {
   // Only times after the newest sample matter, and that never moves back.
-  if (dueMillis <= window.newestMillis) return;
-  const missed = (window.missed ??= new Map<number, number>());
-  missed.set(dueMillis, (missed.get(dueMillis) ?? 0) + weight);
+  if (dueMillis <= Math.max(0, window.newestMillis)) return;
+  if (window.missed === undefined) window.missed = [weight * dueMillis];
+  else window.missed.push(weight * dueMillis);
 }
 
 /** Whether a sample was due after the newest one of a window, and has not come. */
 export function breaksOffIn({ missed, newestMillis }: Window): boolean {
-  for (const [dueMillis, count] of missed ?? [])
-    if (count > 0 && dueMillis > newestMillis) return true;
-  return false;
+  if (missed === undefined) return false;
+  if (missed.every((entry) => entry > 0)) return missed.some((entry) => entry > newestMillis);
+  const counts = new Map<number, number>();
+  for (const entry of missed)
+    counts.set(Math.abs(entry), (counts.get(Math.abs(entry)) ?? 0) + Math.sign(entry));
+  return [...counts].some(([dueMillis, count]) => count > 0 && dueMillis > newestMillis);
 }
 
 /** Whether a gap reaches into a window from before it. A series that has returned in the window has no second one. */
@@ -48,7 +52,7 @@ export function isFirstGap(
   fromMillis: number,
   toMillis: number,
 ): boolean {
-  const returnedMillis = window.gaps?.get(row)?.toMillis ?? toMillis;
+  const returnedMillis = window.gaps?.timesOf(row)?.toMillis ?? toMillis;
   return fromMillis < window.period.startMillis && returnedMillis >= toMillis;
 }
 
@@ -59,7 +63,7 @@ export function isFirstGap(
  * @param weight - -1 takes an increase back.
  */
 export function addGap(window: Window, row: number, gap: Gap, weight: 1 | -1): void {
-  const gaps = (window.gaps ??= new Map<number, Gap>());
+  const gaps = (window.gaps ??= new GapTable());
   const known = gaps.get(row);
   if (known === undefined) {
     if (weight === 1) gaps.set(row, gap);
@@ -80,13 +84,12 @@ export function addGap(window: Window, row: number, gap: Gap, weight: 1 | -1): v
 
 /** The number of series whose increase in a window has to be estimated from that of a gap. */
 export function countEstimated({ gaps }: Window): number {
-  return gaps === undefined ? 0 : [...gaps.values()].filter((gap) => gap.intervalMillis > 0).length;
+  return gaps?.count((gap) => gap.intervalMillis > 0) ?? 0;
 }
 
 /** Adds a closed window to a bit mask that says which of the last 16 windows had late samples. */
 export function noteLateness(mask: number, window: Window | undefined): number {
-  const hasLate =
-    window?.gaps !== undefined && [...window.gaps.values()].some(({ isLate }) => isLate);
+  const hasLate = (window?.gaps?.count(({ isLate }) => isLate) ?? 0) > 0;
   return ((mask << 1) | Number(hasLate)) & 0xffff;
 }
 
@@ -114,16 +117,16 @@ export interface GapContext {
 export function settleGaps({ gaps, accumulator }: Window, context: GapContext): number {
   const counted = { high: 0, low: 0 };
   let [all, isWhole] = [0, true];
-  for (const [row, gap] of gaps ?? []) {
-    if (gap.isLate && gap.toMillis < context.adoptedMillis) continue;
+  gaps?.forEach((row, increase, gap) => {
+    if (gap.isLate && gap.toMillis < context.adoptedMillis) return;
     const share = gap.intervalMillis === 0 ? 1 : shareOf(gap, row, context);
-    all += gap.increase;
-    isWhole &&= Number.isInteger(gap.increase);
-    addTo(counted, share * gap.increase);
+    all += increase;
+    isWhole &&= Number.isInteger(increase);
+    addTo(counted, share * increase);
     if (gap.histogram !== undefined)
       accumulator.addHistogram?.(scaled(gap.histogram, share), gap.series);
-    else if (context.isByRow) accumulator.add(share * gap.increase, 1, row, context.atMillis);
-  }
+    else if (context.isByRow) accumulator.add(share * increase, 1, row, context.atMillis);
+  });
   // A count stays a whole number. Rounding up keeps a single error visible, and buckets in their order.
   const sum = isWhole ? Math.ceil(totalOf(counted)) : totalOf(counted);
   if (!context.isByRow) accumulator.add(sum, 1, 0, context.atMillis);
@@ -131,7 +134,7 @@ export function settleGaps({ gaps, accumulator }: Window, context: GapContext): 
 }
 
 /** The share of a gap's increase that counts, from 0 to 1. */
-function shareOf(gap: Gap, row: number, context: GapContext): number {
+function shareOf(gap: GapTimes, row: number, context: GapContext): number {
   const { fromMillis, toMillis, intervalMillis, isLate } = gap;
   const { atMillis, sinceResultMillis } = context;
   // The series' last sample in the window is estimated, so that it does not matter whether later ones have arrived.

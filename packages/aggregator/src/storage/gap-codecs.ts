@@ -3,7 +3,7 @@
  * so they are rows in a flat list of numbers, which is several times faster to write than records.
  * The strings and the order of the columns in this file are the stored format: keep them.
  */
-import type { Gap } from "../aggregate/kinds/accumulator.ts";
+import { type Gap, GapTable } from "../aggregate/gap-table.ts";
 import { histogramCodec } from "../aggregate/value-codecs.ts";
 import { type Codec, list, map, number, optional, record, text } from "../model/record-codec.ts";
 
@@ -31,21 +31,22 @@ const table = record<{
 });
 
 /** The codec of `Window.gaps`. */
-export const gapsCodec: Codec<Map<number, Gap>> = {
+export const gapsCodec: Codec<GapTable> = {
   write: (gaps) => {
     const all: number[] = [];
     let histograms: Map<number, HistogramGap> | undefined;
-    gaps.forEach((gap, row) => {
-      all.push(row, gap.increase, gap.fromMillis, gap.toMillis, gap.intervalMillis, +gap.isLate);
+    gaps.forEach((row, increase, gap) => {
+      all.push(row, increase, gap.fromMillis, gap.toMillis, gap.intervalMillis, +gap.isLate);
       if (gap.histogram !== undefined) (histograms ??= new Map()).set(row, gap);
     });
     return table.write({ cells: all, histograms });
   },
   read: (stored) => {
     const { cells: all, histograms } = table.read(stored);
-    return readRows(all, 6, (row, cell) => {
-      const { histogram, series = "" } = histograms?.get(row) ?? {};
-      return {
+    const gaps = new GapTable();
+    readRows(all, 6, (cell) => {
+      const { histogram, series = "" } = histograms?.get(cell(0)) ?? {};
+      gaps.set(cell(0), {
         increase: cell(1),
         histogram,
         series,
@@ -53,31 +54,36 @@ export const gapsCodec: Codec<Map<number, Gap>> = {
         toMillis: cell(3),
         intervalMillis: cell(4),
         isLate: cell(5) === 1,
-      };
+      });
     });
+    return gaps;
   },
 };
 
-/** The codec of `Window.missed`. */
-export const missedCodec: Codec<Map<number, number>> = {
+/** The codec of `Window.missed`. A row holds a time, and how many series have missed a sample then. */
+export const missedCodec: Codec<number[]> = {
   write: (missed) => {
     const all: number[] = [];
-    missed.forEach((count, dueMillis) => all.push(dueMillis, count));
+    for (const entry of missed) all.push(Math.abs(entry), Math.sign(entry));
     return all;
   },
-  read: (stored) => readRows(cells.read(stored), 2, (_, cell) => cell(1)),
+  read: (stored) => {
+    const missed: number[] = [];
+    readRows(cells.read(stored), 2, (cell) => {
+      for (let left = Math.abs(cell(1)); left > 0; left--)
+        missed.push(Math.sign(cell(1)) * cell(0));
+    });
+    return missed;
+  },
 };
 
-/** Reads rows of `width` numbers into a map, by their first number. @throws TypeError if one is cut off. */
-function readRows<T>(
+/** Reads rows of `width` numbers. @throws TypeError if one is cut off. */
+function readRows(
   all: readonly number[],
   width: number,
-  valueOf: (key: number, cell: (column: number) => number) => T,
-): Map<number, T> {
-  const rows = new Map<number, T>();
-  for (let at = 0; at < all.length; at += width) {
-    const cell = (column: number): number => number.read(all[at + column]);
-    rows.set(cell(0), valueOf(cell(0), cell));
-  }
-  return rows;
+  visit: (cell: (column: number) => number) => void,
+): void {
+  let at = 0;
+  const cell = (column: number): number => number.read(all[at + column]);
+  for (; at < all.length; at += width) visit(cell);
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { noBuckets } from "@quorate/samples";
-import type { Gap } from "../../src/aggregate/kinds/accumulator.ts";
+import { type Gap, GapTable } from "../../src/aggregate/gap-table.ts";
 import { gapsCodec, missedCodec } from "../../src/storage/gap-codecs.ts";
 
 test("gaps of counters and of histograms, and missed samples, are read as they were written", () => {
@@ -18,9 +18,20 @@ test("gaps of counters and of histograms, and missed samples, are read as they w
     [7, { ...times, increase: 1.5, isLate: true, series: "", histogram: undefined }],
     [2, { ...times, increase: 3, isLate: false, series: "a", histogram }],
   ]);
-  const read = gapsCodec.read(structuredClone(gapsCodec.write(gaps)));
-  assert.deepEqual(JSON.parse(JSON.stringify([...read])), JSON.parse(JSON.stringify([...gaps])));
-  const missed = new Map([[15_000, 2]]).set(12_000, 0);
+  for (let row = 100; row < 20_000; row += 100)
+    gaps.set(row, { ...gaps.get(7)!, increase: row, fromMillis: row % 300, isLate: row > 900 });
+  const table = new GapTable();
+  for (const [row, gap] of gaps) table.set(row, gap);
+  const copy = table.copy();
+  table.delete(7);
+  copy.delete(500);
+  gaps.delete(500);
+  const read = gapsCodec.read(structuredClone(gapsCodec.write(copy)));
+  const plain = (gap: Gap | undefined): unknown => JSON.parse(JSON.stringify(gap));
+  assert.deepEqual([read.size, copy.size], [gaps.size, gaps.size]);
+  for (const [row, gap] of gaps) assert.deepEqual(plain(read.get(row)), plain(gap), `row ${row}`);
+  const missed = [15_000, 15_000, 12_000, -12_000];
+  assert.deepEqual(missedCodec.read([15_000, 2, 12_000, 0]), [15_000, 15_000]);
   assert.deepEqual(missedCodec.read(missedCodec.write(missed)), missed);
   assert.throws(() => missedCodec.read([15_000]), /expected a number/);
 });

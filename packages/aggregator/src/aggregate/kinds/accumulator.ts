@@ -1,5 +1,6 @@
 import type { Statistic } from "@quorate/planner";
 import type { NativeHistogram, SeriesKey } from "@quorate/samples";
+import type { GapTable } from "../gap-table.ts";
 
 /** Collects the values of one output in one window. Results never depend on the order of the values. */
 export interface Accumulator {
@@ -59,23 +60,11 @@ export interface Window {
   silentSeries: number;
   /** The timestamp of the newest sample that has added an increase or a value; -Infinity if there is none. */
   newestMillis: number;
-  /** How many series have missed a sample in the window and have no later one in it, by the time it was due. */
-  missed: Map<number, number> | undefined;
+  /**
+   * The time at which a sample was due, for each series that has missed one in the window and has no later one
+   * in it. A negative entry takes back an earlier one.
+   */
+  missed: number[] | undefined;
   /** The increases that may count only in part, by row; see `gaps.ts`. */
-  gaps: Map<number, Gap> | undefined;
-}
-
-/** An increase of one series that began to build up before its window. */
-export interface Gap {
-  readonly increase: number;
-  /** The increase of a native histogram, and the identity of its series; undefined and empty for a counter. */
-  readonly histogram: NativeHistogram | undefined;
-  readonly series: SeriesKey;
-  /** The timestamps of the two samples between which the counter has increased. */
-  readonly fromMillis: number;
-  readonly toMillis: number;
-  /** The series' usual interval; 0 if the increase counts in full. */
-  readonly intervalMillis: number;
-  /** Whether the second sample arrived after its own window was closed. */
-  readonly isLate: boolean;
+  gaps: GapTable | undefined;
 }
