@@ -19,7 +19,7 @@ export {
   isSeriesCounts,
   type SeriesCounts,
 } from "./series-counts.ts";
-export { shardOfBytes } from "./shard-of.ts";
+export { ShardHasher } from "./shard-of.ts";
 export { encodeCandidate } from "./candidates.ts";
 export { upgradePlacement } from "./change-placement.ts";
 export { splitHistogramsWarning } from "./placement.ts";

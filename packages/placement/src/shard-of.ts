@@ -18,14 +18,38 @@ export function shardOf(id: Uint8Array | string, shards: number): number {
   return finish(hash, rest, length, shards);
 }
 
-/** {@link shardOf} of the first `length` bytes of a buffer, which it reads four at a time. */
-export function shardOfBytes(id: DataView, length: number, shards: number): number {
-  const tail = length & ~3;
-  let hash = 0;
-  for (let at = 0; at < tail; at += 4) hash = withBlock(hash, id.getInt32(at, true));
-  let rest = 0;
-  for (let at = length - 1; at >= tail; at -= 1) rest = (rest << 8) | id.getUint8(at);
-  return finish(hash, rest, length, shards);
+/** Computes {@link shardOf} of an id that lies in several ranges of bytes, without joining them. */
+// Hot: test/bench/aggregator.
+export class ShardHasher {
+  #hash = 0;
+  /** The bytes since the last whole block of four. */
+  #rest = 0;
+  #length = 0;
+
+  add(bytes: DataView, begin: number, end: number): void {
+    let hash = this.#hash;
+    let rest = this.#rest;
+    let length = this.#length;
+    let at = begin;
+    for (; at < end && (length & 3) !== 0; at++) {
+      rest |= bytes.getUint8(at) << (8 * (length++ & 3));
+      if ((length & 3) !== 0) continue;
+      hash = withBlock(hash, rest);
+      rest = 0;
+    }
+    this.#length = length + end - at;
+    for (; at + 4 <= end; at += 4) hash = withBlock(hash, bytes.getInt32(at, true));
+    for (let shift = 0; at < end; at++, shift += 8) rest |= bytes.getUint8(at) << shift;
+    this.#hash = hash;
+    this.#rest = rest;
+  }
+
+  /** Returns the shard of the bytes so far, and begins the next id. */
+  finish(shards: number): number {
+    const shard = finish(this.#hash, this.#rest, this.#length, shards);
+    this.#hash = this.#rest = this.#length = 0;
+    return shard;
+  }
 }
 
 function withBlock(hash: number, block: number): number {

@@ -8,7 +8,7 @@
  * ```
  */
 import { shardOf } from "@quorate/placement";
-import { shardOfBytes } from "@quorate/placement/internal";
+import { ShardHasher } from "@quorate/placement/internal";
 import { type Plan, planFor, type PlanOptions, resultKeysOf, lastKeyOf } from "@quorate/planner";
 import { type CompiledRules, prometheusMetric, type Tag } from "@quorate/rules";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
@@ -16,12 +16,20 @@ import { RuleIndex } from "../aggregate/matching/rule-index.ts";
 import { type Selection, Selector } from "../aggregate/matching/selector.ts";
 import { type SeriesType, typeLabel } from "../aggregate/matching/series-type.ts";
 import { shardKeyOf } from "../model/ownership.ts";
-import { copyBytes, viewOf } from "../series/interner.ts";
+import { viewOf } from "../series/interner.ts";
 import { maxLabelBytes, SeriesIndex } from "../series/series-index.ts";
-import { fieldEnd, type SeriesRef } from "../series/series-ref.ts";
+import type { SeriesRef } from "../series/series-ref.ts";
+import { LabelPlaces } from "./label-places.ts";
 
-/** The labels that decide a shard: the position of an input label, or the bytes of a label that a rule sets. */
-type Shape = readonly (number | DataView)[];
+/** The labels that decide a shard, in order. */
+type Shape = readonly Piece[];
+
+/** The input labels from position `first` to before `end`, or else the `end` bytes of a label that a rule sets. */
+interface Piece {
+  readonly given: DataView | undefined;
+  readonly first: number;
+  end: number;
+}
 
 /** What all series of one selection have in common. */
 interface Outputs {
@@ -34,9 +42,6 @@ interface Outputs {
 /** A router plans as if pass-through were on. An instance that has it off ignores what it then gets. */
 const options: PlanOptions = { passesOriginals: true, latenessMillis: 0 };
 
-const key = viewOf(new Uint8Array(4 * maxLabelBytes));
-const offsets = new Int32Array(maxLabelBytes / 8 + 2);
-
 /** Matches series against one state of the rules. */
 export class ShardFinder {
   /** The window lengths of the outputs so far. */
@@ -44,10 +49,43 @@ export class ShardFinder {
   readonly selector: Selector;
   readonly #rules: RuleIndex;
   readonly #outputs: (Outputs | undefined)[] = [];
+  readonly #hasher = new ShardHasher();
+  readonly #places = new LabelPlaces();
+  /** Says for each label of a selection's series whether rules can depend on its value, by the selection's id. */
+  readonly #reads: (readonly boolean[] | undefined)[] = [];
+  /** The selection of the series in `#places`, and the type that it was made for. */
+  #last: Selection | undefined;
+  #lastType: SeriesType | undefined;
 
   constructor(namespaces: ReadonlyMap<string, CompiledRules>) {
     this.#rules = new RuleIndex(namespaces, "");
     this.selector = new Selector(this.#rules, new SeriesIndex(), options, () => undefined);
+  }
+
+  /** Works like {@link Selector.select}, and is faster for a series that resembles the one before it. */
+  // Hot: test/bench/aggregator.
+  select(series: SeriesRef, type: SeriesType | undefined, atMillis: number): Selection {
+    const last = this.#last;
+    if (last !== undefined && type === this.#lastType) {
+      const isInScope = last.scope.fromMillis <= atMillis && atMillis < last.scope.untilMillis;
+      if (isInScope && this.#places.moveIfAlike(series, this.#reads[last.id] ?? [])) return last;
+    }
+    const selection = this.selector.select(series, type, atMillis);
+    // The selector needs only the name of a series that no rule can match.
+    this.#last = selection.scope.isEmpty ? undefined : selection;
+    this.#lastType = type;
+    if (selection.scope.isEmpty) return selection;
+    this.#places.offsetsOf(series);
+    this.#reads[selection.id] ??= decodeLabels(series.key()).map(
+      ({ name }) => name === "__name__" || this.#rules.reads(name),
+    );
+    return selection;
+  }
+
+  /** Forgets the last series. The caller must call it before the bytes of that series change. */
+  endBatch(): void {
+    this.#last = undefined;
+    this.#places.clear();
   }
 
   /**
@@ -70,19 +108,13 @@ export class ShardFinder {
         shards.push(shardOf(shardKeyOf(lastKeyOf(plan)), shardCount));
       return;
     }
-    const { bytes, end } = series;
-    let count = 0;
-    for (let at = series.begin; at < end; at = fieldEnd(bytes, at)) offsets[count++] = at;
-    offsets[count] = end;
+    const [hasher, offsets] = [this.#hasher, this.#places.offsetsOf(series)];
     for (const shape of shapes) {
-      let length = 0;
-      for (const part of shape) {
-        length =
-          typeof part === "number"
-            ? copyBytes(bytes, offsets[part] ?? 0, offsets[part + 1] ?? 0, key, length)
-            : copyBytes(part, 0, part.byteLength, key, length);
+      for (const { given, first, end } of shape) {
+        if (given === undefined) hasher.add(series.bytes, offsets[first] ?? 0, offsets[end] ?? 0);
+        else hasher.add(given, 0, end);
       }
-      shards.push(shardOfBytes(key, length, shardCount));
+      shards.push(hasher.finish(shardCount));
     }
   }
 
@@ -149,9 +181,15 @@ function hasPlainLabels(output: SeriesKey, input: readonly Tag[]): boolean {
 }
 
 function shapeOf(output: SeriesKey, input: readonly Tag[]): Shape {
-  return decodeLabels(output).map((label) => {
-    const place = input.findIndex(({ name }) => name === label.name);
-    const isGiven = place < 0 || label.name === "__name__";
-    return isGiven ? viewOf(Buffer.from(encodeLabels([label]), "latin1")) : place;
-  });
+  const pieces: Piece[] = [];
+  for (const label of decodeLabels(output)) {
+    const first = input.findIndex(({ name }) => name === label.name);
+    const last = pieces.at(-1);
+    if (first < 0 || label.name === "__name__") {
+      const given = viewOf(Buffer.from(encodeLabels([label]), "latin1"));
+      pieces.push({ given, first: 0, end: given.byteLength });
+    } else if (last?.given === undefined && last?.end === first) last.end += 1;
+    else pieces.push({ given: undefined, first, end: first + 1 });
+  }
+  return pieces;
 }

@@ -120,7 +120,8 @@ export class Splitter {
     receivedMillis: number,
   ): void {
     const { numbers, histograms, seriesCount } = batch;
-    const layout = hashedLayoutOf(batch);
+    const { layout } = batch;
+    let isHashed = false;
     const [series, shards, notes] = [this.#series, this.#shards, new NotesReader(batch)];
     const shardCount = table.originals.length;
     series.bytes = viewOf(batch.bytes);
@@ -135,7 +136,6 @@ export class Splitter {
       );
       const statedType = notes.kind === "gauge" && !canRepeat ? "level" : notes.kind;
       let passes = false;
-      shards.length = 0;
       // Remote write 1.0 carries exemplars as series without samples.
       for (let at = first; at < end || at === first; at++) {
         const atMillis = at < end ? (numbers[2 * at] ?? 0) : receivedMillis;
@@ -152,13 +152,17 @@ export class Splitter {
         }
       }
       first = end;
-      for (const shard of shards)
-        for (const shardSet of table.results[shard] ?? []) addTo(laneOf(results, shardSet), index);
+      while (shards.length > 0)
+        for (const shardSet of table.results[shards.pop() ?? 0] ?? [])
+          addTo(laneOf(results, shardSet), index);
       if (!passes) continue;
+      if (!isHashed) hashedLayoutOf(batch);
+      isHashed = true;
       const shard = spreadOfLabels(layout, place + seriesLayout.hash) % shardCount;
       addTo(laneOf(originals, table.originals[shard] ?? 0), index);
     }
     series.bytes = noBytes;
+    this.#finder.endBatch();
   }
 
   /**
@@ -168,14 +172,14 @@ export class Splitter {
    */
   #route(type: SeriesType | undefined, atMillis: number, shardCount: number): boolean {
     const [finder, series] = [this.#finder, this.#series];
-    const selection = finder.selector.select(series, type, atMillis);
+    const selection = finder.select(series, type, atMillis);
     // The outputs of rules that begin soon get the sample too, so that they know a counter's first increase.
     for (let each = selection, fromMillis = atMillis; shardCount > 0;) {
       if (each.isTracked)
         finder.addShards(series, each, type, fromMillis, shardCount, this.#shards);
       fromMillis = each.scope.untilMillis;
       if (fromMillis > atMillis + lookbackMillis) break;
-      each = finder.selector.select(series, type, fromMillis);
+      each = finder.select(series, type, fromMillis);
     }
     if (selection.isPassedThrough || selection.isUnfit) return true;
     const needsMarker =
@@ -225,7 +229,7 @@ function laneOf(lanes: Lanes, shardSet: number): number[] {
 }
 
 function addTo(lane: number[], index: number): void {
-  if (lane.at(-1) !== index) lane.push(index);
+  if (lane.length === 0 || lane[lane.length - 1] !== index) lane.push(index);
 }
 
 function countSamples({ layout }: SeriesBatch, lane: readonly number[]): number {
