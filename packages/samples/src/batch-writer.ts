@@ -17,6 +17,7 @@ import { encodeHistogram } from "./encode-histogram.ts";
 import type { Skipped, SkipReason } from "./input-counts.ts";
 import type { InputBudget } from "./input-limits.ts";
 import type { SeriesKey } from "./labels.ts";
+import { maxLabelOverhead, writeLabel } from "./message-buffer.ts";
 import type { NativeHistogram } from "./native-histogram.ts";
 import type { SeriesKind } from "./sample-sink.ts";
 import { isStaleMarker } from "./stale-marker.ts";
@@ -103,7 +104,8 @@ export class BatchWriter {
   raw(fields: string | Uint8Array): void {
     this.#reserve(fields.length);
     if (typeof fields === "string") this.#bytes.write(fields, this.#at, "latin1");
-    else this.#bytes.set(fields, this.#at);
+    else if (fields.length > 16) this.#bytes.set(fields, this.#at);
+    else for (let at = 0; at < fields.length; at++) this.#bytes[this.#at + at] = fields[at] ?? 0;
     this.#at += fields.length;
   }
 
@@ -111,6 +113,11 @@ export class BatchWriter {
   text(fields: Text): void {
     this.#reserve(fields.length);
     this.#at = fields.copyTo(this.#view, this.#at);
+  }
+
+  label(name: Text, value: Text): void {
+    this.#reserve(name.length + value.length + maxLabelOverhead);
+    this.#at = writeLabel(this.#bytes, this.#view, this.#at, name, value);
   }
 
   sample(timestampMillis: number, value: number): void {

@@ -28,27 +28,19 @@ export class MessageBuffer {
 
   /** Appends a label of a series or an exemplar, encoded as in a `SeriesKey`. */
   label(name: Text, value: Text): void {
-    const size = name.length + value.length;
-    this.#reserve(size + 18);
-    const view = this.#view;
-    const at = this.length;
-    if (size > 123) {
-      this.integer(0x0a, 2 + varintSize(name.length) + varintSize(value.length) + size);
-      this.text(0x0a, name);
-      this.text(0x12, value);
-      return;
-    }
-    // Fast path: the label is so short that each of its three lengths fits in one byte.
-    view.setInt32(at, 0x0a000a | ((size + 4) << 8) | (name.length << 24), true);
-    const valueAt = name.copyTo(view, at + 4);
-    view.setUint16(valueAt, 0x12 | (value.length << 8), true);
-    this.length = value.copyTo(view, valueAt + 2);
+    this.#reserve(name.length + value.length + maxLabelOverhead);
+    this.length = writeLabel(this.#bytes, this.#view, this.length, name, value);
+  }
+
+  /** Appends fields that are already encoded. */
+  raw(fields: Text): void {
+    this.#reserve(fields.length);
+    this.length = fields.copyTo(this.#view, this.length);
   }
 
   text(tag: number, text: Text): void {
     this.integer(tag, text.length);
-    this.#reserve(text.length);
-    this.length = text.copyTo(this.#view, this.length);
+    this.raw(text);
   }
 
   /** Appends a copy of this buffer's own bytes from `begin` to `end`. */
@@ -135,4 +127,38 @@ export class MessageBuffer {
     this.#view = new DataView(this.#buffer);
     this.#bytes.set(before);
   }
+}
+
+/** The most bytes that the tags and lengths of one label take. */
+export const maxLabelOverhead = 18;
+
+/** Encodes a label at offset `at` of a buffer that has room for it. @returns The end offset. */
+export function writeLabel(
+  bytes: Uint8Array,
+  view: DataView,
+  at: number,
+  name: Text,
+  value: Text,
+): number {
+  const size = name.length + value.length;
+  if (size > 123) {
+    const nameAt = writeHead(
+      bytes,
+      at,
+      0x0a,
+      2 + varintSize(name.length) + varintSize(value.length) + size,
+    );
+    const valueAt = name.copyTo(view, writeHead(bytes, nameAt, 0x0a, name.length));
+    return value.copyTo(view, writeHead(bytes, valueAt, 0x12, value.length));
+  }
+  // Fast path: the label is so short that each of its three lengths fits in one byte.
+  view.setInt32(at, 0x0a000a | ((size + 4) << 8) | (name.length << 24), true);
+  const valueAt = name.copyTo(view, at + 4);
+  view.setUint16(valueAt, 0x12 | (value.length << 8), true);
+  return value.copyTo(view, valueAt + 2);
+}
+
+function writeHead(bytes: Uint8Array, at: number, tag: number, length: number): number {
+  bytes[at] = tag;
+  return writeVarint(bytes, at + 1, length);
 }

@@ -23,6 +23,29 @@ describe("readInput of OTLP", () => {
       request({ gauge: { dataPoints: [{ ...time, asInt: "-5" }, { asDouble: 1.5 }] } }),
       [`a_b gauge -5${at}`, `a_b gauge 1.5@${receivedMillis}`],
     ],
+    "points of one metric whose attributes change": [
+      request(
+        {
+          gauge: {
+            dataPoints: [
+              [text("z", "1"), text("A", "2")],
+              [text("z", "3"), text("A", "")],
+              [text("A", "4"), text("z", "5")],
+              [text("A", "6"), text("job", "own")],
+              [text("A", "7"), text("z", "8")],
+            ].map((attributes) => ({ ...time, asInt: "1", attributes })),
+          },
+        },
+        [text("service.name", "s")],
+      ),
+      [
+        `a_b{A="2",job="s",z="1"} gauge 1${at}`,
+        `a_b{job="s",z="3"} gauge 1${at}`,
+        `a_b{A="4",job="s",z="5"} gauge 1${at}`,
+        `a_b{A="6",job="s"} gauge 1${at}`,
+        `a_b{A="7",job="s",z="8"} gauge 1${at}`,
+      ],
+    ],
     "a total": [
       request({
         unit: "By",

@@ -9,6 +9,7 @@ import { staleMarker } from "../stale-marker.ts";
 import { Text } from "../text.ts";
 import { type Attribute, Key } from "./attributes.ts";
 import { encodeExemplar, type Exemplar } from "./exemplar.ts";
+import { LabelTemplate } from "./label-template.ts";
 import { PointLabels, printBound } from "./point-labels.ts";
 import type { Point } from "./point.ts";
 import type { MetricType } from "./schema.ts";
@@ -17,12 +18,14 @@ import type { MetricType } from "./schema.ts";
 export class SeriesNames {
   readonly family: string;
   readonly #labels: Partial<Record<Suffix, Text>> = {};
+  #plain: Text | undefined;
 
   constructor(family: string) {
     this.family = family;
   }
 
   label(suffix: Suffix): Text {
+    if (suffix === "") return (this.#plain ??= encodeLabel("__name__", this.family));
     return (this.#labels[suffix] ??= encodeLabel("__name__", this.family + suffix));
   }
 }
@@ -44,6 +47,7 @@ export class SeriesWriter {
   readonly #writer: BatchWriter;
   readonly #allowance: SeriesAllowance;
   readonly #labels = new PointLabels();
+  readonly #template = new LabelTemplate();
   readonly #message = new MessageBuffer();
   readonly #gaps: Partial<Record<MetricType, Key>> = {
     histogram: new Key(Text.of("le")),
@@ -78,7 +82,11 @@ export class SeriesWriter {
     let count = 1;
     if (type === "histogram") count = Number(point.hasSum) + 1 + Math.max(1, point.values.length);
     if (type === "summary") count = 2 + point.values.length;
-    if (!this.#begin(point.attributes, this.#gaps[type], names, count)) return;
+    const { attributes } = point;
+    this.#spend(attributes, names, count);
+    const isNumber = type === "gauge" || type === "sum";
+    const isBegun = isNumber && this.#template.begin(this.#writer, names.label(""), attributes);
+    if (!isBegun && !this.#encode(attributes, this.#gaps[type], names, count)) return;
     const notes = this.#notes;
     notes.kind = kind;
     notes.stream = metric.stream;
@@ -87,7 +95,8 @@ export class SeriesWriter {
     // is unknown.
     const hasStart = kind !== "gauge" && point.startMillis < point.timeMillis;
     notes.startMillis = hasStart ? point.startMillis : 0;
-    if (type === "histogram") this.#histogram(point, names);
+    if (isBegun) this.#finish(point, point.value, point.exemplars);
+    else if (type === "histogram") this.#histogram(point, names);
     else if (type === "summary") this.#summary(point, names);
     else if (type === "exponentialHistogram" && !point.isStale) this.#exponential(point, names);
     else this.#series(point, names.label(""), undefined, point.value, point.exemplars);
@@ -100,24 +109,29 @@ export class SeriesWriter {
     stream: Uint8Array,
     times: readonly number[],
   ): void {
-    if (!this.#begin(labels, undefined, names, 1)) return;
+    this.#spend(labels, names, 1);
+    if (!this.#encode(labels, undefined, names, 1)) return;
     this.#allowance.samples.spend(times.length);
     this.#beginSeries(names.label(""), undefined);
     for (const timeMillis of times) this.#writer.sample(timeMillis, 1);
     this.#writer.endSeries({ kind: "gauge", stream });
   }
 
-  /**
-   * Encodes the labels shared by `count` series, and counts them towards the request's limits.
-   *
-   * @returns Whether the labels are valid. If not, the series are recorded as skipped.
-   */
-  #begin(labels: Attribute[], gap: Key | undefined, names: SeriesNames, count: number): boolean {
-    const encoded = this.#labels;
+  /** Counts `count` series with these labels towards the request's limits. */
+  #spend(labels: readonly Attribute[], names: SeriesNames, count: number): void {
     this.#allowance.series.spend(count);
     let size = names.family.length;
     for (const { key, value } of labels) size += key.text.length + value.length;
     this.#allowance.spendLabels(count * (labels.length + 1), count * size);
+  }
+
+  /**
+   * Encodes the labels shared by `count` series.
+   *
+   * @returns Whether the labels are valid. If not, the series are recorded as skipped.
+   */
+  #encode(labels: Attribute[], gap: Key | undefined, names: SeriesNames, count: number): boolean {
+    const encoded = this.#labels;
     encoded.encode(labels, gap);
     if (!encoded.hasNameless) return true;
     const problem = `A point of "${names.family.slice(0, 200)}" has an attribute without a name`;
@@ -188,6 +202,10 @@ export class SeriesWriter {
     exemplars: readonly Exemplar[],
   ): void {
     this.#beginSeries(name, bound);
+    this.#finish(point, value, exemplars);
+  }
+
+  #finish(point: Point, value: number, exemplars: readonly Exemplar[]): void {
     this.#writer.sample(point.timeMillis, point.isStale ? staleMarker : value);
     this.#endSeries(point, exemplars);
   }
