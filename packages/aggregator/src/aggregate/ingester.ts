@@ -18,6 +18,7 @@ import { type Rejection, rejections, Sample } from "../model/sample.ts";
 import type { Share } from "../model/routed-part.ts";
 import { lookbackMillis } from "./counter.ts";
 import { countNameRun } from "./name-run.ts";
+import { RowFinder } from "./row-finder.ts";
 
 /** The circumstances in which a batch of samples was received. */
 export interface Arrival {
@@ -59,6 +60,7 @@ const maxFutureMillis = 600_000;
 /** Ingests batches: looks up each series' row and binding, and hands its samples to the tracker. */
 export class Ingester {
   readonly #aggregation: Aggregation;
+  readonly #rows: RowFinder;
   readonly #series = new SeriesRef();
   readonly #sample = new Sample();
   /**
@@ -82,6 +84,7 @@ export class Ingester {
 
   constructor(aggregation: Aggregation) {
     this.#aggregation = aggregation;
+    this.#rows = new RowFinder(aggregation.table);
   }
 
   /** @param share - What the batch is for, if a router has split it from a request. */
@@ -107,11 +110,13 @@ export class Ingester {
     series.bytes = viewOf(batch.bytes);
     series.tenant = tenant;
     sample.canRepeat = canRepeat;
+    this.#rows.begin(batch, tenant);
     let newestMillis = -Infinity;
     let rejectedExemplars = 0;
     for (let index = 0, at = 0; index < batch.seriesCount; index++) {
       const end = layout[index * seriesLayout.stride + seriesLayout.samplesEnd] ?? 0;
-      const isTooLong = !this.#begin(layout, index * seriesLayout.stride, notes);
+      const isTooLong = !this.#begin(batch, index, notes);
+      const isNew = this.#row === absent;
       const type = notes.kind === "gauge" && !canRepeat ? "level" : notes.kind;
       // Remote write 1.0 carries exemplars as series without samples.
       if (at === end && passesUntimed && !isTooLong) {
@@ -144,6 +149,7 @@ export class Ingester {
         } else if (disposition.wasPassedThrough)
           this.#markDroppedSeriesStale(disposition, passThrough);
       }
+      if (isNew && this.#row !== absent) this.#rows.learn(batch, index, series, this.#row);
       if (isRejectable && this.#notRejected === 0)
         rejectedExemplars += layout[index * seriesLayout.stride + seriesLayout.exemplars] ?? 0;
       if (this.#untouched === undefined) continue;
@@ -175,10 +181,12 @@ export class Ingester {
   }
 
   /**
-   * Makes the series at `place` in the layout the current one. @returns Whether its labels are within
+   * Makes the series at `index` in the batch the current one. @returns Whether its labels are within
    * the size limit.
    */
-  #begin(layout: Int32Array, place: number, notes: NotesReader): boolean {
+  #begin(batch: SeriesBatch, index: number, notes: NotesReader): boolean {
+    const { layout } = batch;
+    const place = index * seriesLayout.stride;
     const series = this.#series;
     const sample = this.#sample;
     series.begin = layout[place + seriesLayout.labelsBegin] ?? 0;
@@ -192,7 +200,7 @@ export class Ingester {
     sample.deltaId = notes.deltaId;
     const isShort = series.end - series.begin <= maxLabelBytes;
     const isLookedUp = isShort && this.#share.use !== "originals";
-    this.#row = isLookedUp ? this.#aggregation.table.index.find(series) : absent;
+    this.#row = isLookedUp ? this.#rows.find(batch, index, series) : absent;
     return isShort;
   }
 

@@ -282,6 +282,7 @@ export class Pipeline {
       mayForward ? { ...batch, compressed } : batch,
       { ...samples, isRouted: true },
       receivedMillis,
+      compressed,
     );
   }
 
@@ -289,6 +290,7 @@ export class Pipeline {
     batch: SeriesBatch,
     origin: Omit<RoutedSamples, "isPlain"> & BatchOrigin,
     wallMillis: number,
+    packed?: Uint8Array,
   ): Promise<InputCounts> {
     const { source, tenant, canRepeat } = origin;
     // After a jump of the system clock, it is not known at first whether the old or the new time is
@@ -296,7 +298,7 @@ export class Pipeline {
     const receivedMillis = Math.max(wallMillis - this.clock.stepMillis(), wallMillis);
     let ingested;
     try {
-      ingested = this.#durable.ingest(batch, { tenant, receivedMillis, canRepeat }, origin);
+      ingested = this.#durable.ingest(batch, { tenant, receivedMillis, canRepeat }, origin, packed);
     } catch (error) {
       throw error instanceof FileSystemError ? this.#waitForDisk(error) : error;
     }

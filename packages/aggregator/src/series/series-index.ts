@@ -30,7 +30,7 @@ const tenantMark = "\0\0\0\0";
 export class SeriesIndex {
   /** Counts the labels that were removed. When it changes, label ids cached elsewhere may be out of date. */
   removedLabels = 0;
-  /** Counts the rows that needed a hash lookup, which takes twice as long as guessing the next row. */
+  /** Counts the rows that needed a lookup of each label, which takes twice as long as a right guess. */
   searchedRows = 0;
   readonly #labels: Interner;
   readonly #rows: Interner;
@@ -78,9 +78,15 @@ export class SeriesIndex {
     return this.#labels.find(bytes, begin, end) !== absent;
   }
 
-  /** Looks up a series with at most {@link maxLabelBytes} of labels. @returns Its row, or {@link absent}. */
-  find(series: SeriesRef): number {
-    if (this.#guesses && this.#isIn(this.#lastRow + 1, series)) return ++this.#lastRow;
+  /**
+   * Looks up a series with at most {@link maxLabelBytes} of labels.
+   *
+   * @param hint - The row to try first.
+   * @returns Its row, or {@link absent}.
+   */
+  find(series: SeriesRef, hint: number = absent): number {
+    const guess = hint === absent && this.#guesses ? this.#lastRow + 1 : hint;
+    if (guess !== absent && this.#isIn(guess, series)) return (this.#lastRow = guess);
     const count = (this.#idCount = this.#readIds(series, false));
     const row = count === absent ? absent : this.#rows.find(this.#idBytes, 0, 4 * count);
     this.#guesses = row === this.#lastRow + 1;

@@ -1,6 +1,7 @@
 import type { NativeHistogram } from "@quorate/samples";
 import { History } from "./history.ts";
 import { roomFor } from "./interner.ts";
+import { RowHints } from "./row-hints.ts";
 import { type IndexImage, SeriesIndex } from "./series-index.ts";
 import type { SeriesRef } from "./series-ref.ts";
 import { SeriesState, StateArray } from "./series-state.ts";
@@ -10,6 +11,7 @@ import { shortLived } from "./short-lived.ts";
 export interface TableImage extends IndexImage {
   readonly states: Uint8Array;
   readonly history: ReturnType<History["image"]>;
+  readonly hints?: Uint8Array | undefined;
   readonly histograms: ReadonlyMap<number, NativeHistogram>;
 }
 
@@ -18,6 +20,7 @@ export class SeriesTable {
   readonly index: SeriesIndex;
   readonly states: StateArray;
   readonly history: History;
+  readonly hints: RowHints;
   /** The last native histogram of each series that has any, by row. */
   readonly histograms: Map<number, NativeHistogram>;
 
@@ -26,6 +29,7 @@ export class SeriesTable {
     this.index = new SeriesIndex(image);
     this.states = new StateArray(image?.states);
     this.history = new History(image?.history);
+    this.hints = new RowHints(image?.hints);
     this.histograms = new Map(image?.histograms);
   }
 
@@ -52,6 +56,7 @@ export class SeriesTable {
       ...this.index.image(),
       states,
       history: this.history.image(),
+      hints: this.hints.image(),
       histograms: new Map(this.histograms),
     };
   }

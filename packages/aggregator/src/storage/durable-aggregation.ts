@@ -97,14 +97,18 @@ export class DurableAggregation {
     this.#journalSamples = Infinity;
   }
 
-  /** Aggregates a batch and appends it to the journal. On return, it survives a crash of the process. */
-  ingest(batch: SeriesBatch, arrival: Arrival, share?: Share): IngestResult {
+  /**
+   * Aggregates a batch and appends it to the journal. On return, it survives a crash of the process.
+   *
+   * @param packed - The batch's bytes compressed with Snappy, if the caller has them.
+   */
+  ingest(batch: SeriesBatch, arrival: Arrival, share?: Share, packed?: Uint8Array): IngestResult {
     const { index } = this.#aggregation.table;
     const searchedBefore = index.searchedRows;
     const ingested = this.#ingester.ingest(batch, arrival, share);
     if (ingested.isWithoutEffect || this.#journal === undefined) return ingested;
     this.receivedMillis = arrival.receivedMillis;
-    const compressed = batch.compressed ?? compressSync(batch.bytes);
+    const compressed = packed ?? batch.compressed ?? compressSync(batch.bytes);
     this.#journal.append({ kind: "batch", compressed, ...arrival });
     this.#journalSamples += batch.sampleCount + index.searchedRows - searchedBefore;
     return ingested;

@@ -19,7 +19,7 @@ import {
   decodeEntry,
   decodeState,
   encodeEntry,
-  encodeState,
+  encodeStateChunks,
   StateFormatError,
   type JournalEntry,
 } from "./state-format.ts";
@@ -156,7 +156,7 @@ export class Journal {
     try {
       let blocks = 0;
       for (const part of state) {
-        writer.append([encodeState(part)]);
+        writer.append(encodeStateChunks(part));
         // Pause less often between blocks: they are quick to write, and input that arrives during a
         // pause must be replayed after a crash.
         if (part.part !== "block" || ++blocks % 12 === 0) await pause();

@@ -111,6 +111,7 @@ export class Restorer {
       rows: { arena: bytesOf("row-arena"), places: new Int32Array(bytesOf("row-places").buffer) },
       states: bytesOf("states"),
       history: { entries: bytesOf("history"), next: this.#tail?.historyNext ?? 0 },
+      hints: this.#tail?.hints,
       histograms: this.#histograms,
     });
     const aggregation = new Aggregation(this.#options, { table, outputs: this.#outputSet });

@@ -38,6 +38,8 @@ export type SavedState =
       readonly part: "tail";
       readonly historyNext: number;
       readonly typeExceptions: readonly TypeException[];
+      /** The hash of each row's series, which speeds up the journal's replay; absent in earlier releases. */
+      readonly hints?: Uint8Array | undefined;
     }
   /** A record of the older checkpoint format 1. Such a checkpoint has only a head and these records. */
   | { readonly part: "format-1"; readonly old: OldPart };

@@ -7,10 +7,11 @@
  * can still fetch a state. Version 1, whose records have no `version`, is still read.
  *
  * Records hold only objects, arrays, maps, numbers, strings, booleans and bytes, in the encoding of
- * `node:v8`, which all supported versions of Node share. The parts of a state are compressed with
+ * `node:v8`, which all supported versions of Node share. The parts of a state are in the format of
  * Snappy; in a journal entry, only the samples are.
  */
-import { deserialize, serialize } from "node:v8";
+import { DefaultSerializer, deserialize, serialize } from "node:v8";
+import { writeVarint } from "@quorate/encoding";
 import { messageOf } from "@quorate/platform";
 import { type Input, type NativeHistogram, type Scratch, unpack } from "@quorate/samples";
 import { compressSync } from "snappy";
@@ -85,6 +86,37 @@ const version = 3;
 /** Encodes one part of a state. */
 export function encodeState(state: TransferredState): Uint8Array {
   return compressSync(encode(statePart, state, state.part === "totals"));
+}
+
+/**
+ * Encodes one part of a checkpoint as chunks, which joined are read like the output of {@link encodeState}.
+ * An array of the series table is a chunk of its own, within one literal of Snappy: compressing and
+ * serializing the arrays would take half the time of a checkpoint.
+ */
+export function encodeStateChunks(state: TransferredState): readonly Uint8Array[] {
+  const content =
+    state.part === "block" ? state.bytes : state.part === "tail" ? state.hints : undefined;
+  if (content === undefined) return [encodeState(state)];
+  const serializer = new FrameSerializer();
+  serializer.writeHeader();
+  serializer.writeValue(Object.assign({ version: 2 }, statePart.write(state)));
+  const frame = serializer.releaseBuffer();
+  // The bytes are the record's last field. Only its end tag and its number of fields follow.
+  const [before, after] = [frame.subarray(0, -2), frame.subarray(-2)];
+  return [literalHead(frame.length + content.length), before, content, after];
+}
+
+/** Serializes a record with the length of its byte array, but without the content. */
+class FrameSerializer extends DefaultSerializer {
+  override writeRawBytes(): void {}
+}
+
+/** The start of Snappy data that is one literal: the length as a varint, then the literal's tag and length. */
+function literalHead(length: number): Uint8Array {
+  const head = Buffer.alloc(10);
+  const at = writeVarint(head, 0, length);
+  head[at] = 63 << 2;
+  return head.subarray(0, head.writeUInt32LE(length - 1, at + 1));
 }
 
 /** Decodes the output of {@link encodeState}. @throws {@link StateFormatError} */
@@ -262,6 +294,7 @@ const statePart = union<"part", TransferredState>("part", {
       "typeExceptions",
       list(record({ tenant: ["tenant", text], name: ["name", text] })),
     ],
+    hints: ["rowHashes", optional(bytes)],
   }),
   "format-1": record({ part: ["part", oneOf("format-1")], old: ["old", oldPartCodec] }),
   results: record({

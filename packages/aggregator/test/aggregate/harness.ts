@@ -17,7 +17,7 @@ import type { Share } from "../../src/model/routed-part.ts";
 import { Restorer } from "../../src/storage/restorer.ts";
 import type { SavedState } from "../../src/storage/saved-state.ts";
 import { snapshotOf } from "../../src/storage/snapshot.ts";
-import { decodeState, encodeState } from "../../src/storage/state-format.ts";
+import { decodeState, encodeStateChunks } from "../../src/storage/state-format.ts";
 import { rulesOf } from "./rules-of.ts";
 
 export type Value = number | NativeHistogram | "stale";
@@ -124,7 +124,8 @@ export class Harness {
     const parts = snapshotOf(this.aggregation, {});
     meanwhile();
     const restorer = new Restorer(this.aggregation.options);
-    for (const part of parts) restorer.add(decodeState(encodeState(part)) as SavedState);
+    for (const part of parts)
+      restorer.add(decodeState(Buffer.concat(encodeStateChunks(part))) as SavedState);
     this.aggregation = restorer.finish();
     this.#ingester = new Ingester(this.aggregation);
   }

@@ -29,6 +29,34 @@ test("samples over a limit are rejected, while known series and unmatched series
   assert.deepEqual(it.close(60), { "by_route{route=/a} @60": 6 });
 });
 
+test("series that come in any order are found by their hashes, also after a restart, and a wrong hint does no harm", () => {
+  const it = new Harness(rollup());
+  const scrape = (seconds: number, step: number): number => {
+    const { index } = it.aggregation.table;
+    const before = index.searchedRows;
+    const pods = Array.from({ length: 401 }, (_, at) => (at * step) % 401);
+    for (const tenant of ["", "shop"]) {
+      const samples = pods.map((name): Given => [pod(name), seconds, name]);
+      assert.deepEqual(it.add(samples, { tenant }), {});
+    }
+    return index.searchedRows - before;
+  };
+  scrape(1, 1);
+  scrape(2, 7);
+  scrape(3, 11);
+  assert.ok(scrape(4, 13) < 10, "with hints");
+  it.restart();
+  assert.ok(scrape(5, 17) < 140, "after a restart, only the first hundred series lack hints");
+  const { hints } = it.aggregation.table;
+  const hashes = new Int32Array(hints.image().slice().buffer);
+  for (const [row, hash] of hashes.entries()) hints.set(hashes.length - 1 - row, hash);
+  assert.ok(scrape(6, 19) > 700, "with wrong hints");
+  assert.equal(it.aggregation.seriesCount, 802);
+  const sum = (400 * 401) / 2;
+  const results = { "by_route{route=/a} @60": sum, "shop by_route{route=/a} @60": sum };
+  assert.deepEqual(it.close(60), results);
+});
+
 test("the shortcut for consecutive series of an unmatched metric still checks limits and names", () => {
   const rules = "rules: [{ match: up2, without: [pod], interval: 1m }]";
   const it = new Harness(rules, { passesOriginals: true });
