@@ -44,7 +44,7 @@ export class AggregatorProgram implements AsyncDisposable {
     await store.change("default", (present) => planChanges(present, document), options);
     const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
     const aggregator = new AggregatorProgram(url, cluster, setup);
-    await aggregator.#ready().catch(async (error: unknown) => {
+    await whenReady(aggregator.#program, url).catch(async (error: unknown) => {
       await aggregator[Symbol.asyncDispose]();
       throw error;
     });
@@ -69,7 +69,17 @@ export class AggregatorProgram implements AsyncDisposable {
   async restart(): Promise<void> {
     await this.#program[Symbol.asyncDispose]();
     this.#program = this.#spawn();
-    await this.#ready();
+    await whenReady(this.#program, this.url);
+  }
+
+  /** Starts another process with the same store, and waits until it takes samples. The caller must end it. */
+  async startOther(id: string, url: string, flags: readonly string[]): Promise<ChildProgram> {
+    const program = this.#spawn(id, url, flags);
+    await whenReady(program, url).catch(async (error: unknown) => {
+      await program[Symbol.asyncDispose]();
+      throw error;
+    });
+    return program;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -77,23 +87,24 @@ export class AggregatorProgram implements AsyncDisposable {
     await this.#cluster.close();
   }
 
-  #spawn(): ChildProgram {
+  #spawn(id = "a", url = this.url, flags = this.#setup.flags): ChildProgram {
     const { endpoints, directory } = this.#cluster;
-    const { flags, environment = {} } = this.#setup;
-    const own = ["--id=a", `--endpoints=${endpoints.join()}`, `--listen-url=${this.url}`];
-    return new ChildProgram(
-      process.execPath,
-      [main, ...own, `--data-dir=${join(directory, "aggregator")}`, ...flags],
-      { timeoutMillis: waitMillis, environment },
-    );
-  }
-
-  async #ready(): Promise<void> {
-    await this.#program.errorOutput(/"serving"/);
-    await until(waitMillis, "the aggregator to be ready", async () => {
-      const response = await fetch(`${this.url}/readyz`);
-      await response.text();
-      return response.ok || undefined;
+    const { environment = {} } = this.#setup;
+    const own = [`--id=${id}`, `--endpoints=${endpoints.join()}`, `--listen-url=${url}`];
+    if (!flags.includes("--role=router"))
+      own.push(`--data-dir=${join(directory, `aggregator-${id}`)}`);
+    return new ChildProgram(process.execPath, [main, ...own, ...flags], {
+      timeoutMillis: waitMillis,
+      environment,
     });
   }
+}
+
+async function whenReady(program: ChildProgram, url: string): Promise<void> {
+  await program.errorOutput(/"serving"/);
+  await until(waitMillis, "the aggregator to be ready", async () => {
+    const response = await fetch(`${url}/readyz`);
+    await response.text();
+    return response.ok || undefined;
+  });
 }

@@ -12,6 +12,7 @@ import { cpuSeconds, memoryOf } from "../process-usage.ts";
 import { digits, layOut } from "../table.ts";
 import {
   type Contender,
+  keptSeries,
   startAggregator,
   startVmagent,
   summed,
@@ -28,6 +29,8 @@ type Row = readonly [title: string, figures: readonly number[]];
 
 /** How the series of a load get to a contender. */
 interface Delivery {
+  /** Called before each scrape. */
+  prepare?(scrape: number): void;
   body(request: number, scrape: number): Uint8Array;
   send(to: Contender, body: Uint8Array): Promise<void>;
   /** How many samples it has finished with. */
@@ -40,7 +43,9 @@ export async function* measureAggregator(counts: readonly number[]): AsyncGenera
   for (const count of counts) {
     const load = new SeriesLoad(summed, count);
     const rows = [...(await measureSums(load)), await measurePassing(count)];
-    if (count === counts[0]) rows.push(await measureStatsd(load), await measureOtlp(load));
+    rows.push(...(await measureRouting(load)));
+    if (count === counts[0])
+      rows.push(await measureStatsd(load), await measureOtlp(load), await measureChurn(load));
     const columns = ["aggregator", "vmagent", "ratio"].map((title) => {
       return { title, align: "right" as const };
     });
@@ -86,6 +91,42 @@ async function measurePassing(count: number): Promise<Row> {
   return ["us a sample passed on", await new Run(load, aggregator, peer).whenWarm(delivery)];
 }
 
+/** Measures a router beside vmagent's `shardByURL`, and the busiest of its shard sets beside one instance alone. */
+async function measureRouting(load: SeriesLoad): Promise<readonly Row[]> {
+  await using alone = await startAggregator("drop");
+  await using router = await alone.startRouter();
+  await using peer = vmagent === undefined ? undefined : await startVmagent(vmagent, "router");
+  const run = new Run(load, alone, router, peer);
+  const secondsOfSets = () => Promise.all(router.shardSets.map(({ pid }) => cpuSeconds([pid])));
+  await run.scrape(2, remoteWrite(load));
+  const [before, scrapes] = [await secondsOfSets(), 6];
+  const [aloneMicros = 0, ...routers] = await run.scrape(scrapes, remoteWrite(load));
+  const seconds = Math.max(...(await secondsOfSets()).map((all, at) => all - (before[at] ?? 0)));
+  const kept = await Promise.all(router.shardSets.map(({ url }) => keptSeries(url)));
+  return [
+    ["us a sample in a router", routers],
+    ["resident MiB of a router", [(await memoryOf([router.pid])).residentBytes / 2 ** 20]],
+    [
+      "time of one of four shard sets, share",
+      [(seconds * 1e6) / (scrapes * run.series) / aloneMicros],
+    ],
+    [
+      "series of one of four shard sets, share",
+      [Math.max(...kept) / (await keptSeries(alone.url))],
+    ],
+  ];
+}
+
+/** Changes the pods of `load`. */
+async function measureChurn(load: SeriesLoad): Promise<Row> {
+  await using aggregator = await startAggregator("drop");
+  await using peer = vmagent === undefined ? undefined : await startVmagent(vmagent);
+  const run = new Run(load, aggregator, peer);
+  await run.scrape(3, remoteWrite(load));
+  const delivery: Delivery = { ...remoteWrite(load), prepare: (scrape) => load.churn(scrape) };
+  return ["us a sample with churn", await run.scrape(10, delivery)];
+}
+
 /** Measures StatsD over TCP, where no line is lost. vmagent has no StatsD. */
 async function measureStatsd(load: SeriesLoad): Promise<Row> {
   await using aggregator = await startAggregator("drop");
@@ -128,8 +169,8 @@ class Run {
   readonly #requests: number;
   #scrapes = 0;
 
-  constructor({ requests }: SeriesLoad, aggregator: Contender, peer?: Contender) {
-    this.contenders = peer === undefined ? [aggregator] : [aggregator, peer];
+  constructor({ requests }: SeriesLoad, ...contenders: readonly (Contender | undefined)[]) {
+    this.contenders = contenders.filter((each) => each !== undefined);
     this.series = requests * requestSeries;
     this.slowestMillis = this.contenders.map(() => 0);
     this.#requests = requests;
@@ -145,6 +186,7 @@ class Run {
   async scrape(times: number, delivery: Delivery): Promise<readonly number[]> {
     const before = await Promise.all(this.contenders.map(({ pid }) => cpuSeconds([pid])));
     for (let left = times; left > 0; left -= 1) {
+      delivery.prepare?.(this.#scrapes);
       let next = 0;
       const work = async (): Promise<void> => {
         while (next < this.#requests) await this.#send(delivery, next++);

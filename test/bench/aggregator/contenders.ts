@@ -5,6 +5,8 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { connect } from "@quorate/client";
+import { PlacementStore } from "@quorate/placement";
 import protobuf from "protobufjs";
 import { uncompressSync } from "snappy";
 import { AggregatorProgram } from "../../support/aggregator-program.ts";
@@ -15,13 +17,14 @@ import { freePorts } from "../../support/free-port.ts";
 /** The metric that is summed without the labels of its pod, by the minute. */
 export const summed = "http_server_requests_total";
 const podLabels = ["instance", "node", "pod"];
+const shardSetCount = 4;
 
 /** A program that is measured. */
 export interface Contender extends AsyncDisposable {
   readonly url: string;
   readonly otlpPath: string;
   readonly pid: number;
-  /** How many samples have reached its rule. */
+  /** How many samples have reached its rule, or else the receivers behind a router. */
   aggregated(): Promise<number>;
   /** How many samples its receiver has got. */
   sent(): number;
@@ -31,6 +34,13 @@ export interface Contender extends AsyncDisposable {
 export interface Aggregator extends Contender {
   readonly statsd: { readonly host: string; readonly port: number };
   restart(): Promise<void>;
+  /** Starts a router and four shard sets of one replica, with this instance's rules but apart from it. */
+  startRouter(): Promise<Router>;
+}
+
+/** A router. What has reached the rule is counted at the shard sets. */
+export interface Router extends Contender {
+  readonly shardSets: readonly { readonly url: string; readonly pid: number }[];
 }
 
 /** @param originals - What becomes of samples that no rule is about. */
@@ -54,11 +64,43 @@ export async function startAggregator(originals: "drop" | "send"): Promise<Aggre
     },
     aggregated: () => sumOf(program.url, "quorate_aggregator_samples_total"),
     restart: () => program.restart(),
+    startRouter: () => startRouter(program, receiver.url),
     async [Symbol.asyncDispose]() {
       await program[Symbol.asyncDispose]();
       receiver.close();
     },
   };
+}
+
+async function startRouter(beside: AggregatorProgram, receiverUrl: string): Promise<Router> {
+  const prefix = "routed/";
+  const [url = "", ...urls] = (await freePorts(1 + shardSetCount)).map(
+    (port) => `http://127.0.0.1:${port}`,
+  );
+  const instances = urls.map((own, at) => ({ id: `s${at}`, url: own, isolationGroup: "a" }));
+  await using client = connect({ endpoints: beside.endpoints });
+  await new PlacementStore(client, { prefix }).create(instances, { replicas: 1 });
+  const flags = [`--prefix=${prefix}`, `--remote-write-url=${receiverUrl}`];
+  const shardSets = await Promise.all(
+    instances.map((instance) => beside.startOther(instance.id, instance.url, flags)),
+  );
+  const router = await beside.startOther("router", url, [`--prefix=${prefix}`, "--role=router"]);
+  return {
+    ...{ url, otlpPath: "/v1/metrics", pid: router.pid, sent: () => 0 },
+    shardSets: shardSets.map(({ pid }, at) => ({ url: urls[at] ?? "", pid })),
+    aggregated: async () => {
+      const each = urls.map((own) => sumOf(own, "quorate_aggregator_samples_total"));
+      return (await Promise.all(each)).reduce((sum, samples) => sum + samples);
+    },
+    async [Symbol.asyncDispose]() {
+      for (const program of [router, ...shardSets]) await program[Symbol.asyncDispose]();
+    },
+  };
+}
+
+/** The number of input series that an instance keeps. */
+export async function keptSeries(url: string): Promise<number> {
+  return ((await (await fetch(`${url}/status`)).json()) as { series: number }).series;
 }
 
 /** Returns a text such as `vmagent-20260101-000000-tags-v1.154.1`. */
@@ -67,7 +109,11 @@ export async function vmagentVersion(binary: string): Promise<string> {
   return (stdout + stderr).trim() || "vmagent of an unknown version";
 }
 
-export async function startVmagent(binary: string): Promise<Contender> {
+/** @param role - Whether it has the rule, or splits the series among four URLs as a router does. */
+export async function startVmagent(
+  binary: string,
+  role: "aggregator" | "router" = "aggregator",
+): Promise<Contender> {
   const receiver = await startReceiver();
   const directory = await mkdtemp(join(tmpdir(), "quorate-bench-"));
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
@@ -75,17 +121,29 @@ export async function startVmagent(binary: string): Promise<Contender> {
   // It keeps series as long as the aggregator does.
   const rule = { match: summed, interval: "1m", staleness_interval: "1h", without };
   await writeFile(join(directory, "rules.yml"), JSON.stringify([{ ...rule, outputs: ["total"] }]));
+  const flags = {
+    aggregator: [
+      `-remoteWrite.url=${receiver.url}`,
+      `-remoteWrite.streamAggr.config=${join(directory, "rules.yml")}`,
+    ],
+    router: [
+      ...Array.from({ length: shardSetCount }, (_, at) => `-remoteWrite.url=${receiver.url}?${at}`),
+      "-remoteWrite.shardByURL",
+      `-remoteWrite.shardByURL.ignoreLabels=${podLabels.join()}`,
+    ],
+  };
   const program = new ChildProgram(binary, [
-    ...[`-httpListenAddr=${address}`, `-remoteWrite.url=${receiver.url}`],
-    "-remoteWrite.forcePromProto",
-    `-remoteWrite.streamAggr.config=${join(directory, "rules.yml")}`,
+    ...[`-httpListenAddr=${address}`, "-remoteWrite.forcePromProto", ...flags[role]],
     `-remoteWrite.tmpDataPath=${join(directory, "data")}`,
   ]);
   const url = `http://${address}`;
   await until(120_000, "vmagent", () => fetch(`${url}/health`).catch(() => undefined));
   return {
     ...{ url, otlpPath: "/opentelemetry/v1/metrics", pid: program.pid, sent: receiver.samples },
-    aggregated: () => sumOf(url, "vm_streamaggr_matched_samples_total"),
+    aggregated: async () =>
+      role === "router"
+        ? receiver.samples()
+        : await sumOf(url, "vm_streamaggr_matched_samples_total"),
     async [Symbol.asyncDispose]() {
       await program[Symbol.asyncDispose]();
       receiver.close();

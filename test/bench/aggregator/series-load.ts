@@ -38,17 +38,13 @@ export class SeriesLoad {
     this.requests = count / requestSeries;
     this.#name = name;
     this.#services = Math.ceil(count / podSeries / servicePods);
-    for (let request = 0; request < this.requests; request += 1) {
-      const samples = this.#podsOf(request).flatMap((pod) =>
-        ownLabels.map((own) => {
-          return { labels: { __name__: name, ...pod, ...own }, atMillis: Date.now(), value: 0 };
-        }),
-      );
-      const bytes = Buffer.from(encodeSamples(samples));
-      const reader = new protobuf.Reader(bytes);
-      const ends = Uint32Array.from(samples, () => reader.skipType(reader.uint32() & 7).pos);
-      this.#encoded.push({ bytes, ends });
-    }
+    for (let request = 0; request < this.requests; request += 1) this.#encode(request, 0);
+  }
+
+  /** Replaces a tenth of the pods in remote write by new ones, another tenth for each scrape. */
+  churn(scrape: number): void {
+    for (let request = scrape % 10; request < this.requests; request += 10)
+      this.#encode(request, scrape + 1);
   }
 
   /** A compressed request of remote write 1.0. */
@@ -108,11 +104,23 @@ export class SeriesLoad {
     return writer.finish();
   }
 
-  #podsOf(request: number): readonly Labels[] {
+  #encode(request: number, generation: number): void {
+    const samples = this.#podsOf(request, generation).flatMap((pod) =>
+      ownLabels.map((own) => {
+        return { labels: { __name__: this.#name, ...pod, ...own }, atMillis: Date.now(), value: 0 };
+      }),
+    );
+    const bytes = Buffer.from(encodeSamples(samples));
+    const reader = new protobuf.Reader(bytes);
+    const ends = Uint32Array.from(samples, () => reader.skipType(reader.uint32() & 7).pos);
+    this.#encoded[request] = { bytes, ends };
+  }
+
+  #podsOf(request: number, generation = 0): readonly Labels[] {
     const count = requestSeries / podSeries;
     return Array.from({ length: count }, (_, index) => {
-      const pod = request * count + index;
-      const number = pod % this.#services;
+      const pod = (generation * this.requests + request) * count + index;
+      const number = (request * count + index) % this.#services;
       const service = `checkout-${suffixOf(number, 5)}`;
       return {
         ...{ cluster: "prod-eu-west-1", container: "application", job: "kubernetes-pods", service },
