@@ -44,7 +44,16 @@ export interface Plan extends Pick<Explosion, "state" | "detail"> {
 
 type Condition = Pick<LabelMatcher, "label" | "operator" | "value">;
 
-const protectedLabels = ["job", "instance", "le", "quantile", "vmrange", "namespace", "cluster"];
+const protectedLabels = [
+  "job",
+  "instance",
+  "pod",
+  "le",
+  "quantile",
+  "vmrange",
+  "namespace",
+  "cluster",
+];
 const protectedMetrics = ["up", "scrape_.*", "ALERTS.*", "target_info", "quorate_.*"];
 const histogramParts = ["_bucket", "_count", "_sum"];
 const opposites = { "=": "!=", "!=": "=", "=~": "!~", "!~": "=~" } as const;

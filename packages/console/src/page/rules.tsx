@@ -16,6 +16,7 @@ import { post, withQuery } from "./requests.ts";
 import { RuleCosts } from "./rule-costs.tsx";
 import { RuleEditor } from "./rule-editor.tsx";
 import { Changes, CutOverEffects } from "./rule-results.tsx";
+import { SeriesHistory } from "./series-history.tsx";
 
 const views = { "": "Editor", savings: "Savings", history: "History", aggregators: "Aggregators" };
 const signs = { add: "+", change: "~", delete: "−" } as const;
@@ -56,6 +57,7 @@ export function RulesPage({ place }: { place: Place }): VNode {
                 <div class="stack" hidden={view !== ""}>
                   <RuleEditor {...shared} />
                 </div>
+                {view === "savings" && <SeriesHistory />}
                 {view === "savings" && <RuleCosts key={namespace} namespace={namespace} />}
                 {view === "history" && version === 0 && (
                   <Empty

@@ -23,6 +23,7 @@ import { CatalogError } from "@quorate/registry";
 import { z } from "zod";
 import { Catalogs } from "./catalogs.ts";
 import { clusterRoutes } from "./cluster.ts";
+import { countRoutes } from "./counts.ts";
 import { endpoints } from "./endpoint.ts";
 import { keyRoutes } from "./keys.ts";
 import { queueRoutes } from "./queues.ts";
@@ -70,6 +71,7 @@ export async function createConsole(options: ConsoleOptions): Promise<WebConsole
       ...serviceRoutes(made, catalogs),
       ...queueRoutes(made),
       ...new RuleRoutes({ tls: options.anonymousTls, now, signal: closed.signal }).routes(made),
+      ...countRoutes(made, options.anonymousTls),
       ...keyRoutes(made),
       ...clusterRoutes(made, options.tls),
     ],

@@ -1,0 +1,21 @@
+import type { ConnectionOptions } from "node:tls";
+import { HttpError, type Route } from "@quorate/http";
+import { readSeriesCounts } from "@quorate/operations/aggregators";
+import { OperationError } from "@quorate/operations/io";
+import type { Endpoints } from "./endpoint.ts";
+
+/** The route for the aggregators' counts of series. It responds with null if no aggregator runs. */
+export function countRoutes(
+  { get }: Endpoints,
+  tls: () => Promise<ConnectionOptions | undefined>,
+): readonly Route[] {
+  return [
+    get("/counts", async ({ client }) => {
+      try {
+        return (await readSeriesCounts(client, { tls: await tls() })) ?? null;
+      } catch (error) {
+        throw error instanceof OperationError ? new HttpError(503, error.message) : error;
+      }
+    }),
+  ];
+}
