@@ -37,6 +37,7 @@ export interface BudgetSyncDependencies {
 }
 
 const roundMillis = 1_000;
+const retryMillis = 3_000;
 /** The pause between copies from the same instance, while nothing is known to have changed. */
 const pauseMillis = 10_000;
 /** How long after a move the former owner is still asked, since it closes its last windows later. */
@@ -79,7 +80,7 @@ export class BudgetSync {
       if (problem !== undefined && this.#problem === undefined && !signal.aborted)
         logger.warn("Cannot copy the series that budgets have admitted", { reason: problem });
       this.#problem = problem;
-    } while (await sleep(client.runtime.timers, roundMillis, signal));
+    } while (await sleep(client.runtime.timers, this.#problem ? retryMillis : roundMillis, signal));
   }
 
   async #followLeader(shardSet: number, signal: AbortSignal): Promise<void> {
@@ -109,7 +110,7 @@ export class BudgetSync {
         (pool) => replaced.has(pool),
       );
     this.#copiedSet = shardSet;
-    // A pool that differed is compared again, as the leader may have been in the middle of the same samples.
+    // Noting the digest from before has a pool that differed compared again, in case the leader was behind.
     for (const [pool, digest] of before) this.#compared.set(pool, { digest, atMillis: nowMillis });
   }
 
