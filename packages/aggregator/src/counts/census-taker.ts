@@ -125,9 +125,11 @@ function encodeName(name: string): Uint8Array {
 
 /** The offset of the label with an encoded name; -1 if the series has none. */
 function findLabel(bytes: DataView, begin: number, end: number, name: Uint8Array): number {
+  const length = name[0];
   for (let label = begin; label < end; label = fieldEnd(bytes, label)) {
     const first = contentOf(bytes, label) + 1;
-    let equal = 0;
+    if (bytes.getUint8(first) !== length) continue;
+    let equal = 1;
     while (equal < name.length && bytes.getUint8(first + equal) === name[equal]) equal++;
     if (equal === name.length) return label;
   }

@@ -14,13 +14,19 @@ import { CensusTaker, mix } from "./census-taker.ts";
 /** The number of closed epochs in the window. */
 export const epochsInWindow = 5;
 
-const fingerprintBits = 20;
+const fingerprintBits = 21;
 /** A fingerprint may lie in any of this many neighbouring slots, which share a cache line. */
 const ways = 4;
+const slotShift = 32 - fingerprintBits;
+/** Series are looked up in runs of this many. */
+const runLength = 256;
+const { stride, hash: hashColumn, labelsBegin, labelsEnd } = seriesLayout;
 
 export class SeriesCounter {
   readonly #countBy: string;
   readonly #fingerprints = new Int32Array(1 << fingerprintBits);
+  readonly #hashes = new Int32Array(runLength);
+  readonly #fetched = new Int32Array(runLength);
   #open: CensusTaker;
   #isEmpty = true;
   /** The encoded censuses of the closed epochs, oldest first, and their union. */
@@ -36,23 +42,15 @@ export class SeriesCounter {
   /** Counts the series of a batch. Series of different tenants are different series. */
   // Hot: test/bench/aggregator.
   add(tenant: string, batch: SeriesBatch): void {
-    const { stride, hash: column, labelsBegin, labelsEnd } = seriesLayout;
     const [layout, bytes] = [hashedLayoutOf(batch), viewOf(batch.bytes)];
-    const [fingerprints, open] = [this.#fingerprints, this.#open];
     let seed = 0;
     for (let at = 0; at < tenant.length; at++) seed = mix(seed + tenant.charCodeAt(at));
     this.#isEmpty = false;
-    for (let place = 0, end = batch.seriesCount * stride; place < end; place += stride) {
-      const low = layout[place + column] ?? 0;
-      const hash = mix(Math.imul(low, 0x9e37_79b1) ^ (layout[place + column + 1] ?? 0) ^ seed);
-      const fingerprint = (low ^ seed) | 1;
-      let slot = (hash >>> (32 - fingerprintBits)) & -ways;
-      const last = slot + ways - 1;
-      let found = fingerprints[slot];
-      while (found !== fingerprint && found !== 0 && slot < last) found = fingerprints[++slot];
-      if (found === fingerprint) continue;
-      if (found === 0) fingerprints[slot] = fingerprint;
-      open.add(bytes, layout[place + labelsBegin] ?? 0, layout[place + labelsEnd] ?? 0, hash);
+    for (let first = 0; first < batch.seriesCount; first += runLength) {
+      const count = Math.min(runLength, batch.seriesCount - first);
+      this.#hashRun(layout, first, count, seed);
+      this.#fetchRun(count);
+      this.#addRun(layout, bytes, first, count);
     }
   }
 
@@ -70,5 +68,40 @@ export class SeriesCounter {
   /** The encoded census of the window. */
   encode(): Uint8Array {
     return Buffer.concat([this.#open.census.encode(), this.#union]);
+  }
+
+  #hashRun(layout: Int32Array, first: number, count: number, seed: number): void {
+    const hashes = this.#hashes;
+    for (let index = 0; index < count; index++) {
+      const place = (first + index) * stride + hashColumn;
+      const low = layout[place] ?? 0;
+      hashes[index] = mix(Math.imul(low, 0x9e37_79b1) ^ (layout[place + 1] ?? 0) ^ seed);
+    }
+  }
+
+  /** Reads each series' first slot. In a loop that does nothing else, the waits for memory overlap. */
+  #fetchRun(count: number): void {
+    const hashes = this.#hashes;
+    const fetched = this.#fetched;
+    const fingerprints = this.#fingerprints;
+    for (let index = 0; index < count; index++)
+      fetched[index] = fingerprints[((hashes[index] ?? 0) >>> slotShift) & -ways] ?? 0;
+  }
+
+  #addRun(layout: Int32Array, bytes: DataView, first: number, count: number): void {
+    const fingerprints = this.#fingerprints;
+    for (let index = 0; index < count; index++) {
+      const place = (first + index) * stride;
+      const hash = this.#hashes[index] ?? 0;
+      const fingerprint = ((layout[place + hashColumn] ?? 0) ^ hash) | 1;
+      if (this.#fetched[index] === fingerprint) continue;
+      let slot = (hash >>> slotShift) & -ways;
+      const last = slot + ways - 1;
+      let found = fingerprints[slot];
+      while (found !== fingerprint && found !== 0 && slot < last) found = fingerprints[++slot];
+      if (found === fingerprint) continue;
+      if (found === 0) fingerprints[slot] = fingerprint;
+      this.#open.add(bytes, layout[place + labelsBegin] ?? 0, layout[place + labelsEnd] ?? 0, hash);
+    }
   }
 }

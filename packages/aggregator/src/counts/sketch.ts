@@ -41,7 +41,8 @@ export class Sketch {
   /** @param hash - Its bits must be well mixed. */
   // Hot: test/bench/aggregator.
   add(hash: number): void {
-    const [registers, hashes, kept] = [this.#registers, this.#hashes, hash === 0 ? 1 : hash];
+    const registers = this.#registers;
+    const kept = hash === 0 ? 1 : hash;
     if (registers !== undefined) {
       const precision = this.#precision;
       const index = kept >>> (32 - precision);
@@ -49,6 +50,7 @@ export class Sketch {
       if (rank > (registers[index] ?? 0)) registers[index] = rank;
       return;
     }
+    const hashes = this.#hashes;
     const mask = hashes.length - 1;
     let slot = kept & mask;
     for (; hashes[slot] !== 0; slot = (slot + 1) & mask) if (hashes[slot] === kept) return;
