@@ -75,9 +75,10 @@ function countsOf(
   countBy: string,
 ): Omit<SeriesCounts, "atMillis" | "windowSeconds" | "explosions" | "history"> {
   const { tables } = census;
+  const total = tables.total.get("")?.count ?? 0;
   const largest = (table: "metrics" | "groups"): readonly (readonly [string, number])[] =>
     [...tables[table]]
-      .map(([key, { count }]) => [key, count] as const)
+      .map(([key, { count }]) => [key, Math.min(count, total)] as const)
       .sort(([one, series], [other, others]) => others - series || (one < other ? -1 : 1));
   const labels = new Map<string, Map<string, number>>();
   for (const cell of cells) {
@@ -98,7 +99,7 @@ function countsOf(
       "There are too many metrics and jobs to watch the labels of all: an explosion may go unseen",
   ];
   return {
-    series: tables.total.get("")?.count ?? 0,
+    series: total,
     metricCount: tables.metrics.size,
     countBy,
     metrics: largest("metrics")

@@ -1,4 +1,5 @@
 import type { CallOptions } from "@quorate/client";
+import { compareUtf8 } from "@quorate/encoding";
 import { automaticAuthor, type Explosion } from "@quorate/placement/internal";
 import { codeOf, type Logger, messageOf } from "@quorate/platform";
 import type { RuleStore } from "@quorate/rule-store";
@@ -41,11 +42,7 @@ export async function respond(
   const ruleSet = live.find(({ namespace }) => namespace === defaultNamespace);
   const context = { ...findings, ruleSet, otherRuleSets: live.filter((each) => each !== ruleSet) };
   const explosions: Explosion[] = [];
-  const families = new Set<string>();
-  for (const growth of growths) {
-    const family = JSON.stringify([growth.job, familyOf(growth.metric, findings.metrics)]);
-    if (families.has(family) || families.size >= explosionsMax) continue;
-    families.add(family);
+  for (const growth of oneOfEachFamily(growths, findings.metrics).slice(0, explosionsMax)) {
     let plan = planRemoval(growth, context);
     if (options.applies && plan.state === "proposed") {
       try {
@@ -63,6 +60,22 @@ export async function respond(
     explosions.push({ ...growth, state, detail, ...(changes.length > 0 && { rules }) });
   }
   return explosions;
+}
+
+/** Keeps the part of a histogram that exploded first, so that an alert keeps its labels while sizes change. */
+function oneOfEachFamily(
+  growths: readonly Growth[],
+  metrics: ReadonlySet<string>,
+): readonly Growth[] {
+  const families = new Map<string, Growth>();
+  for (const growth of growths) {
+    const family = JSON.stringify([growth.job, familyOf(growth.metric, metrics)]);
+    const other = families.get(family) ?? growth;
+    const order =
+      growth.sinceMillis - other.sinceMillis || compareUtf8(growth.metric, other.metric);
+    if (order <= 0) families.set(family, growth);
+  }
+  return [...families.values()];
 }
 
 /** Writes the rule, unless the stored rules speak against it. @returns The plan for the rules afterwards. */

@@ -39,9 +39,13 @@ export class SeriesCounter {
     this.#open = new CensusTaker(countBy);
   }
 
-  /** Counts the series of a batch. Series of different tenants are different series. */
+  /**
+   * Counts the series of a batch. Series of different tenants are different series.
+   *
+   * @returns The batch, marked as hashed, so that later steps do not hash its labels again.
+   */
   // Hot: test/bench/aggregator.
-  add(tenant: string, batch: SeriesBatch): void {
+  add(tenant: string, batch: SeriesBatch): SeriesBatch {
     const [layout, bytes] = [hashedLayoutOf(batch), viewOf(batch.bytes)];
     let seed = 0;
     for (let at = 0; at < tenant.length; at++) seed = mix(seed + tenant.charCodeAt(at));
@@ -52,6 +56,7 @@ export class SeriesCounter {
       this.#fetchRun(count);
       this.#addRun(layout, bytes, first, count);
     }
+    return batch.isHashed ? batch : { ...batch, isHashed: true };
   }
 
   /** Closes the open epoch, and forgets the oldest one. */

@@ -72,7 +72,7 @@ export interface PipelineDependencies extends Pick<AggregationOptions, "rules"> 
     | { offer(tenant: string, batch: SeriesBatch, types: MetricTypes): void }
     | undefined;
   /** Counts the series that senders write. Routers count those of their parts. @default none */
-  readonly counter?: { add(tenant: string, batch: SeriesBatch): void } | undefined;
+  readonly counter?: { add(tenant: string, batch: SeriesBatch): SeriesBatch } | undefined;
   /** Whether the known rules and placement are certainly current. If not, senders are asked to retry. */
   hasCurrentRules(): boolean;
   /** Called when a write to the data directory starts failing. */
@@ -250,8 +250,8 @@ export class Pipeline {
     const steadyMillis = input.receivedMillis - this.clock.stepMillis();
     const isSteady = steadyMillis === input.receivedMillis;
     const steady = isSteady ? input : { ...input, receivedMillis: steadyMillis };
-    const batch = readBatch(steady, { scratch: this.#scratch });
-    this.#dependencies.counter?.add(tenant, batch);
+    const read = readBatch(steady, { scratch: this.#scratch });
+    const batch = this.#dependencies.counter?.add(tenant, read) ?? read;
     return await this.#ingest(
       batch,
       { use: "all", source, tenant, canRepeat, isRouted: false },

@@ -119,11 +119,11 @@ export class Router {
     const { source, tenant = "" } = input;
     const canRepeat = input.format !== "statsd";
     const receivedMillis = input.receivedMillis - this.#clock.stepMillis();
-    const batch = readBatch({ ...input, receivedMillis }, { scratch: this.#scratch });
+    const read = readBatch({ ...input, receivedMillis }, { scratch: this.#scratch });
+    const batch = this.#dependencies.counter?.add(tenant, read) ?? read;
     // The batch is valid only until the next request is read, so all that is needed of it is read at once.
     const { oldestMillis, newestMillis } = timesOf(batch);
     if (canRepeat && batch.sampleCount > 0) this.#clock.observe(newestMillis, batch.sampleCount);
-    this.#dependencies.counter?.add(tenant, batch);
     const counts = countsOf(batch);
     const isPlain = batch.compressed !== undefined;
     try {

@@ -31,11 +31,7 @@ export function SeriesHistory(): VNode | null {
       <Card
         title={`${numberText(series)} series were active in the last ${durationText(1_000 * windowSeconds)}`}
         aside={views.map(([each, name]) => (
-          <button
-            class={view === each ? "primary" : undefined}
-            aria-pressed={view === each}
-            onClick={() => setView(each)}
-          >
+          <button aria-pressed={view === each} onClick={() => setView(each)}>
             {name}
           </button>
         ))}
