@@ -21,7 +21,7 @@ import { maxLabelOverhead, writeLabel } from "./message-buffer.ts";
 import type { NativeHistogram } from "./native-histogram.ts";
 import type { SeriesKind } from "./sample-sink.ts";
 import { isStaleMarker } from "./stale-marker.ts";
-import type { Text } from "./text.ts";
+import { Text } from "./text.ts";
 
 /**
  * Properties of a series that remote write 1.0 cannot express. They apply to all samples of one
@@ -39,7 +39,7 @@ export interface SeriesNotes {
   readonly startMillis?: number;
   /** The number of measurements that each timer value stands for: 1 / sample rate. @default 1 */
   readonly weight?: number;
-  /** An id that distinguishes series with equal labels, such as those from two OTLP resources (processes). */
+  /** An id that distinguishes series with equal labels, such as those from two OTLP resources. Its bytes must not change. */
   readonly stream?: Uint8Array | undefined;
   /**
    * Tells apart and orders the OTLP deltas of a series that lie within one millisecond: 2^52, plus the
@@ -62,6 +62,14 @@ export const noteTags = {
 /** The types of series. A type is encoded in protobuf as its index in this list, so do not reorder it. */
 export const noteKinds = [undefined, "counter", "gauge", "delta", "timer", "set"] as const;
 
+interface LastNotes {
+  kind: SeriesNotes["kind"];
+  startMillis: number;
+  stream: Uint8Array | undefined;
+  end: number;
+  length: number;
+}
+
 /** Encodes series, samples and metadata in the normal form: remote write 1.0 with extra fields (notes). */
 // Hot: runs for every sample that does not arrive as remote write 1.0.
 export class BatchWriter {
@@ -71,6 +79,14 @@ export class BatchWriter {
   #at = 0;
   /** The offset of the current series' content. The two bytes before it are reserved for its length. */
   #seriesBegin = 0;
+  /** The notes that were written last, and where they lie. The next series mostly has the same. */
+  readonly #last: LastNotes = {
+    kind: undefined,
+    startMillis: 0,
+    stream: undefined,
+    end: 0,
+    length: 0,
+  };
   readonly #skipped = new Map<SkipReason, Skipped>();
 
   /** @param room - The initial buffer. A larger one replaces it when it is full. */
@@ -104,8 +120,7 @@ export class BatchWriter {
   raw(fields: string | Uint8Array): void {
     this.#reserve(fields.length);
     if (typeof fields === "string") this.#bytes.write(fields, this.#at, "latin1");
-    else if (fields.length > 16) this.#bytes.set(fields, this.#at);
-    else for (let at = 0; at < fields.length; at++) this.#bytes[this.#at + at] = fields[at] ?? 0;
+    else this.#bytes.set(fields, this.#at);
     this.#at += fields.length;
   }
 
@@ -161,7 +176,9 @@ export class BatchWriter {
   }
 
   endSeries(notes?: SeriesNotes): void {
-    if (notes !== undefined) this.#notes(notes);
+    const notesBegin = this.#at;
+    const mayRepeat = notes !== undefined && this.#notes(notes);
+    this.#last.length = mayRepeat ? this.#at - notesBegin : 0;
     const begin = this.#seriesBegin;
     const length = this.#at - begin;
     const shift = varintSize(length) - 2;
@@ -171,6 +188,7 @@ export class BatchWriter {
       this.#at += shift;
     }
     writeVarint(this.#bytes, begin - 2, length);
+    this.#last.end = this.#at;
   }
 
   /**
@@ -187,8 +205,22 @@ export class BatchWriter {
     return this.#bytes.subarray(0, this.#at);
   }
 
-  #notes(notes: SeriesNotes): void {
+  /** @returns Whether `#last` describes these notes in full, so that the next series may copy them. */
+  #notes(notes: SeriesNotes): boolean {
     const { kind, isChange, startMillis = 0, weight = 1, stream, deltaId = 0 } = notes;
+    const last = this.#last;
+    const mayRepeat = stream !== undefined && isChange !== true && weight === 1 && deltaId === 0;
+    if (mayRepeat) {
+      const isSame =
+        last.stream === stream && last.kind === kind && last.startMillis === startMillis;
+      if (isSame && last.length > 0) {
+        this.text(new Text(this.#view, last.end - last.length, last.length));
+        return true;
+      }
+      last.kind = kind;
+      last.startMillis = startMillis;
+      last.stream = stream;
+    }
     this.#reserve(36);
     if (kind !== undefined) this.#integer(noteTags.kind, noteKinds.indexOf(kind));
     if (isChange === true) this.#integer(noteTags.isChange, 1);
@@ -204,6 +236,7 @@ export class BatchWriter {
       this.#at += 8;
     }
     if (stream !== undefined) this.field(noteTags.stream, stream);
+    return mayRepeat;
   }
 
   #integer(tag: number, value: number): void {

@@ -91,6 +91,9 @@ export class NotesReader implements SeriesNotes {
   streamEnd = 0;
   readonly #reader: Reader;
   readonly #view: DataView;
+  /** The offsets of the notes that were read last. */
+  #begin = 0;
+  #end = 0;
 
   constructor({ bytes }: SeriesBatch) {
     this.#reader = new Reader(bytes);
@@ -102,6 +105,27 @@ export class NotesReader implements SeriesNotes {
    * `begin` and `end` are the offsets of those fields in the batch's bytes.
    */
   read(begin: number, end: number): void {
+    const isSame = this.#isLikeLast(begin, end);
+    const shift = this.streamEnd === 0 ? 0 : begin - this.#begin;
+    this.#begin = begin;
+    this.#end = end;
+    if (!isSame) return this.#decode(begin, end);
+    this.streamBegin += shift;
+    this.streamEnd += shift;
+  }
+
+  /** Whether some notes have the bytes of the last ones, as the series of an OTLP metric mostly do. */
+  #isLikeLast(begin: number, end: number): boolean {
+    const length = end - begin;
+    if (length !== this.#end - this.#begin) return false;
+    if (length < 4) return length === 0;
+    const [view, last] = [this.#view, this.#begin];
+    for (let at = length - 4; at > 0; at -= 4)
+      if (view.getInt32(begin + at, true) !== view.getInt32(last + at, true)) return false;
+    return view.getInt32(begin, true) === view.getInt32(last, true);
+  }
+
+  #decode(begin: number, end: number): void {
     const reader = this.#reader;
     this.kind = undefined;
     this.isChange = false;

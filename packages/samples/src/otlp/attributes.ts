@@ -50,6 +50,8 @@ export class AttributeReader {
   readonly #maxCount: number;
   /** A small hash table that caches attribute names. A new name evicts an old one if its slots are full. */
   readonly #keys: (Key | undefined)[] = Array<Key | undefined>(260).fill(undefined);
+  /** The last name at each position of a list, which the next list most likely has there too. */
+  readonly #lastKeys: (Key | undefined)[] = Array<Key | undefined>(32).fill(undefined);
   /** Caches the text of numbers and booleans, since values such as status codes and ports repeat. */
   readonly #printed = new Map<number | boolean, Text>();
   /**
@@ -104,7 +106,11 @@ export class AttributeReader {
     reader.spend();
     wire.offset = end;
     const value = reader.checked(new Text(view, valueAt, length));
-    list.push({ key: this.#key(new Text(view, offset + 3, keyLength)), value, rank: ranks.own });
+    const place = list.length & 31;
+    let key = this.#lastKeys[place];
+    if (key === undefined || key.text.length !== keyLength || !key.text.isAt(view, offset + 3))
+      key = this.#lastKeys[place] = this.#key(new Text(view, offset + 3, keyLength));
+    list.push({ key, value, rank: ranks.own });
     return true;
   }
 
