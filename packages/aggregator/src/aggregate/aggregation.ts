@@ -159,6 +159,7 @@ export class Aggregation {
    * windows are late.
    */
   *close(windowMillis: number, endMillis: number, emit: Emit): Generator<undefined> {
+    this.bindings.pending.settleAll();
     const schedule = this.outputs.scheduleOf(windowMillis);
     const due = schedule.groups.flatMap((group) =>
       endsOf(group, schedule.closedMillis, endMillis).map((end) => ({ group, end })),

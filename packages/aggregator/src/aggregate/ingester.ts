@@ -258,6 +258,12 @@ export class Ingester {
       this.#isWithoutEffect = false;
     }
     if (this.#row === absent) return this.#ingestFirst(statedType);
+    const passes = tracker.ingestUsual(this.#row, statedType, sample);
+    if (passes !== undefined) {
+      this.#isWithoutEffect = false;
+      if (atMillis < this.#oldestMillis) this.#oldestMillis = atMillis;
+      return passes ? passed : dropped;
+    }
     const known = bindings.get(table.states.ownerAt(this.#row));
     // A staleness marker states no type, so it gets the type that its series has.
     const type = sample.isMarker && known !== undefined ? known.statedType : statedType;
@@ -386,6 +392,14 @@ const noBytes = new DataView(new ArrayBuffer(0));
 const dropped: Disposition = {
   isTracked: false,
   isPassedThrough: false,
+  wasPassedThrough: false,
+  isUnfit: false,
+  fromMillis: -Infinity,
+};
+
+const passed: Disposition = {
+  isTracked: false,
+  isPassedThrough: true,
   wasPassedThrough: false,
   isUnfit: false,
   fromMillis: -Infinity,

@@ -12,6 +12,7 @@
  */
 import type { Binding, BindingTable } from "./matching/binding.ts";
 import type { Binder } from "./matching/binder.ts";
+import type { SeriesType } from "./matching/series-type.ts";
 import { absent } from "../series/interner.ts";
 import { isOverdue, noteInterval, seriesFlags, SeriesState } from "../series/series-state.ts";
 import type { SeriesTable } from "../series/series-table.ts";
@@ -86,7 +87,43 @@ export class Tracker {
     else this.#advance(row, binding, state, sample);
     if (sample.histogram !== undefined) histograms.set(row, sample.histogram);
     states.write(row, state, this.#ownerAfter(state, binding));
+    if (sample.canRepeat && Number.isFinite(sample.value))
+      this.#bindings.pending.open(binding, this.#binder.generation, atMillis);
     return this.#count(row, binding, sample);
+  }
+
+  /**
+   * Ingests a float sample like {@link Tracker.ingest}, if it can take the shortcut of `pending-sums.ts`.
+   *
+   * @param type - The type that the request states, if any.
+   * @returns Whether the sample passes through; undefined if it was not ingested.
+   */
+  // Hot: test/bench/aggregator.
+  ingestUsual(row: number, type: SeriesType | undefined, sample: Sample): boolean | undefined {
+    const { states, history } = this.#table;
+    const { pending } = this.#bindings;
+    const { atMillis, value } = sample;
+    const lastMillis = states.lastMillisAt(row);
+    const owner = states.ownerAt(row);
+    if (!pending.covers(owner, this.#binder.generation, type, lastMillis, atMillis))
+      return undefined;
+    const millis = atMillis - lastMillis;
+    if (millis <= 0 || millis > this.#options.seriesTtlMillis) return undefined;
+    if (!sample.canRepeat || sample.isChange || sample.deltaId !== 0) return undefined;
+    const state = states.read(row, this.#state);
+    const increase = value - state.baseline;
+    if (state.flags !== 0 || !Number.isFinite(increase) || sample.startMillis > lastMillis)
+      return undefined;
+    if (pending.needsIncreases(owner)) {
+      if (increase < 0) return undefined;
+      pending.add(owner, increase, atMillis);
+    }
+    history.push(row, state, atMillis, this.openMillis);
+    noteInterval(state, millis);
+    state.lastMillis = atMillis;
+    state.lastValue = state.baseline = value;
+    states.write(row, state, owner);
+    return pending.passesThrough(owner);
   }
 
   /**

@@ -24,6 +24,7 @@ export function snapshotOf(
   }: Pick<Extract<SavedState, { part: "head" }>, "shardSet" | "receivedMillis">,
 ): Iterable<SavedState> {
   const { closed, tracker, binder } = aggregation;
+  aggregation.bindings.pending.settleAll();
   const head = {
     part: "head",
     beganMillis: tracker.beganMillis,

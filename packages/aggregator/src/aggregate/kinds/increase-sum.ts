@@ -22,6 +22,13 @@ export class IncreaseSum implements Accumulator, ExactSum {
     this.#count += weight;
   }
 
+  /** Adds an `ExactSum` of `count` increases. */
+  merge(high: number, low: number, count: number): void {
+    addTo(this, high);
+    this.low += low;
+    this.#count += count;
+  }
+
   result(_type: unknown, isLive: boolean): number | undefined {
     return isLive || this.#count > 0 ? totalOf(this) : undefined;
   }

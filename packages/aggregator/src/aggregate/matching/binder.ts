@@ -66,6 +66,11 @@ export class Binder {
     this.#outputs = outputs;
   }
 
+  /** Changes whenever bindings may have become invalid. */
+  get generation(): number {
+    return this.#generation;
+  }
+
   /** Clears the cached matches. The caller must call it after each change of rules or shards. */
   invalidate(): void {
     this.#caches = undefined;

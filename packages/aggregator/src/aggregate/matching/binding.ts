@@ -1,4 +1,5 @@
 import type { Output } from "../output.ts";
+import { PendingSums } from "../pending-sums.ts";
 import { absent } from "../../series/interner.ts";
 import type { Scope } from "./rule-index.ts";
 import type { Disposition } from "./selector.ts";
@@ -79,6 +80,7 @@ export class Binding implements Disposition, BindingDefinition {
 
 /** The bindings in use, by id. Each row of the series table stores the id of its binding. */
 export class BindingTable {
+  readonly pending: PendingSums = new PendingSums();
   readonly #bindings: (Binding | undefined)[] = [];
   readonly #free: number[] = [];
 
@@ -103,6 +105,7 @@ export class BindingTable {
     }
     const from = this.get(id);
     if (from !== undefined && --from.rows === 0) {
+      this.pending.settle(id);
       this.#bindings[id] = undefined;
       this.#free.push(id);
       from.id = absent;
