@@ -57,10 +57,10 @@ function redact(status: AggregatorStatus): AggregatorStatus {
   return {
     ...status,
     leftOut: leftOut.map((each) => ({ ...each, metric: hidden })),
-    budgets: status.budgets?.map(({ budget: _, pool, exceeded, ...numbers }) => ({
+    budgets: status.budgets?.map(({ pool, exceeded, ...rest }) => ({
+      ...rest,
       budget: hidden,
       pool: pool && hidden,
-      ...numbers,
       exceeded: exceeded && { ...exceeded, metric: hidden, label: hidden },
     })),
     receivers: receivers.map((each) =>

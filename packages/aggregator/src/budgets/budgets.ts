@@ -44,18 +44,18 @@ export interface BudgetsOptions {
 /** A series on its way to the receivers. */
 export interface Candidate {
   readonly series: SeriesRef;
-  /** The hash of its labels and tenant. */
+  /** The 64-bit hash of the series' labels and tenant. */
   readonly low: number;
   readonly high: number;
   readonly isOutput: boolean;
-  /** Whether it is a pass-through series that did not come through a router. */
+  /** Whether this is a pass-through series that did not come through a router. */
   readonly isDirect: boolean;
-  /** Whether it has a sample other than a staleness marker, and whether it ends with such a marker. */
+  /** Whether the series has a sample other than a staleness marker, and whether it ends with such a marker. */
   readonly hasValue: boolean;
   readonly hasEnded: boolean;
-  /** The time between its samples that is not silence: the window of an output series, else 0. */
+  /** The time between samples that does not count as silence: the window of an output series, else 0. */
   readonly intervalMillis: number;
-  /** Its kind of place, and the hash that gives its shard. Called only when the series gets a place. */
+  /** Computes the kind of place, and the hash that gives the shard. Called only when a place is assigned. */
   locate(): readonly [kind: number, spread: number];
 }
 

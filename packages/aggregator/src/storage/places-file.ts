@@ -13,7 +13,7 @@ export class PlacesFile {
   readonly #path: string;
   readonly #ledger: Ledger;
   readonly #dependencies: { files: FileSystem; clock: Clock; logger: Logger };
-  #saved = { version: 0, atMillis: -Infinity };
+  readonly #saved = { version: 0, atMillis: -Infinity };
 
   constructor(
     directory: string,
