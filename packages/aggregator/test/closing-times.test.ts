@@ -32,7 +32,7 @@ function createTimes(wrongBy = 0) {
     });
     return [Math.min(...lags), lags.at(-1)];
   };
-  return { clock, run };
+  return { clock, run, times };
 }
 
 const sound = { a: () => 0 };
@@ -45,6 +45,27 @@ test("after an interruption, windows wait until senders have caught up", () => {
   assert.deepEqual(run(65, sound), [Infinity, Infinity]);
   assert.deepEqual(run(100, { ...sound, b: (second) => -300 + 2 * second }), [112, 112]);
   assert.deepEqual(run(1, { ...sound, b: () => 0 }), [10, 10]);
+});
+
+test("windows wait for a router's backlog, for ten minutes at most", () => {
+  const { run, times } = createTimes();
+  run(20, sound);
+  times.awaitBacklog(true);
+  assert.deepEqual(run(100, sound), [11, 110]);
+  assert.deepEqual(run(600, sound), [111, 600]);
+  times.awaitBacklog(false);
+  assert.deepEqual(run(1, sound), [10, 10]);
+});
+
+test("windows wait while all routers are silent, and then for the senders", () => {
+  const { run, times } = createTimes();
+  run(20, sound);
+  times.heardFrom("router");
+  assert.deepEqual(run(8, {}), [10, Infinity]);
+  times.heardFrom("router");
+  assert.deepEqual(run(3, sound), [Infinity, Infinity]);
+  times.heardFrom("sender");
+  assert.deepEqual(run(10, sound), [10, 10]);
 });
 
 test("while all senders are silent, windows wait for twenty latenesses", () => {

@@ -28,4 +28,6 @@ export interface RouteStatus {
   readonly sentSamples: number;
   /** Number of samples that it will never get, because it was down. */
   readonly droppedSamples: number;
+  /** When the last of them was dropped, in Unix milliseconds. */
+  readonly lastDroppedMillis?: number | undefined;
 }

@@ -32,7 +32,8 @@ import { endWith, OutputSet } from "./output-set.ts";
 import { Tracker, type TrackerOptions } from "./tracker.ts";
 
 export interface AggregationOptions extends BinderOptions, TrackerOptions {
-  readonly ownership: Pick<Ownership, "has" | "owns" | "passesThrough" | "signature">;
+  readonly ownership: Pick<Ownership, "has" | "owns" | "passesThrough" | "signature"> &
+    Partial<Pick<Ownership, "routedSince">>;
   /** The most input series that rules may aggregate. Samples of further series are rejected. */
   readonly maxSeries: number;
   /** Whether its budget lets a new input series have a row in `index`. @default always */
@@ -165,7 +166,7 @@ export class Aggregation {
       endsOf(group, schedule.closedMillis, endMillis).map((end) => ({ group, end })),
     );
     for (const { group, end } of due) {
-      this.tracker.carryInto(group, end);
+      this.tracker.carryInto(group, end, this.options.ownership.routedSince?.(end));
       group.closedMillis = end;
     }
     schedule.closedMillis = endMillis;

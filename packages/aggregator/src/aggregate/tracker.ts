@@ -44,6 +44,9 @@ export interface TrackerOptions {
  */
 const maxReordered = 256;
 
+/** A shorter pause before a cut-over is no sign that a series has ended, whatever its interval. */
+const minSilenceMillis = 10_000;
+
 /** The lowest `deltaId` of a delta with a timestamp. The states of earlier releases hold no such id. */
 const deltaIdMin = 2 ** 52;
 
@@ -159,12 +162,23 @@ export class Tracker {
     }
   }
 
-  /** Carries the last sample of each series that is not stale into the window that is about to be closed. */
-  carryInto(group: WindowGroup, endMillis: number): void {
+  /**
+   * Carries the last sample of each series that is not stale into the window that is about to be closed.
+   *
+   * @param routedMillis - When shards last moved to this instance, if it is behind routers.
+   */
+  carryInto(group: WindowGroup, endMillis: number, routedMillis?: number): void {
     for (let row = 0; row < this.#table.index.end; row++) {
       const binding = this.#liveBinding(row, endMillis);
       if (binding === undefined) continue;
-      for (const output of this.#bindingAt(row, binding, endMillis - 1).outputs) {
+      const { outputs, fromMillis } = this.#bindingAt(row, binding, endMillis - 1);
+      // A shard or a rule can come back. The staleness markers of the time between went to other shard sets.
+      if (
+        routedMillis !== undefined &&
+        wasSilentAt(this.#state, Math.max(routedMillis, fromMillis), group)
+      )
+        continue;
+      for (const output of outputs) {
         if (output.group !== group) continue;
         this.#carry(row, output, this.#state, endMillis - 1, endMillis, 1);
       }
@@ -501,6 +515,20 @@ export class Tracker {
     const series = this.#table.index.read(row);
     return series.key() + series.stream();
   }
+}
+
+/** Whether a series had missed a sample at a cut-over, and has had none since. */
+function wasSilentAt(
+  { lastMillis, intervalMillis }: SeriesState,
+  cutoverMillis: number,
+  { windowMillis }: WindowGroup,
+): boolean {
+  const millis = cutoverMillis - lastMillis;
+  if (millis <= minSilenceMillis) return false;
+  // A series with a single sample has no interval yet.
+  return intervalMillis === 0
+    ? millis > Math.min(4 * windowMillis, 60_000)
+    : isGap(millis, intervalMillis);
 }
 
 /** Whether the time from a state to the next sample says how often the series is scraped. */

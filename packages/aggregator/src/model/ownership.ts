@@ -27,6 +27,8 @@ const always: readonly PassThroughPeriod[] = [{ fromMillis: -Infinity, untilMill
  * it computes all of them.
  */
 export class Ownership {
+  /** Whether routers send to this instance, so that it gets only the samples of its own output series. */
+  isRouted = false;
   readonly #id: string;
   #placement: Placement | undefined;
   #shardCount = 0;
@@ -38,6 +40,7 @@ export class Ownership {
    */
   #shards: ReadonlyMap<number, readonly Shard[]> | undefined;
   #shardSet: number | undefined = 0;
+  #cutoversMillis: readonly number[] = [];
   #formerOwners: readonly FormerOwner[] = [];
   #periods: readonly PassThroughPeriod[] = always;
 
@@ -82,6 +85,7 @@ export class Ownership {
     this.#shardCount = placement?.shardCount ?? 0;
     this.#wholeHistogramsMillis = placement?.wholeHistogramsMillis ?? Infinity;
     this.#formerOwners = [];
+    this.#cutoversMillis = [];
     this.#periods = always;
     this.#shards = undefined;
     this.#shardSet = 0;
@@ -95,6 +99,7 @@ export class Ownership {
       ...formerOwnersOf(shards, this.#shardSet, instances),
       ...formerHistogramOwnersOf(shards, this.#shardSet, placement),
     ];
+    this.#cutoversMillis = [...new Set(shards.map(({ cutoverMillis }) => cutoverMillis))];
     this.#periods = passThroughPeriodsOf(this.#shardSet, instances);
     const byId = new Map<number, Shard[]>();
     for (const shard of shards) byId.set(shard.id, [...(byId.get(shard.id) ?? []), shard]);
@@ -118,6 +123,15 @@ export class Ownership {
     if (this.#shards === undefined) return true;
     const shards = this.#shards.get(this.#shardOf(key, startMillis)) ?? [];
     return shards.some((shard) => isOwnedAt(shard, startMillis));
+  }
+
+  /**
+   * The last time before `endMillis` at which this instance's shard set got shards from routers; 0 if there is
+   * none, and undefined without routers.
+   */
+  routedSince(endMillis: number): number | undefined {
+    if (!this.isRouted) return undefined;
+    return Math.max(0, ...this.#cutoversMillis.filter((millis) => millis < endMillis));
   }
 
   /**

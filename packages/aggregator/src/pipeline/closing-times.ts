@@ -42,6 +42,10 @@ export class ClosingTimes {
   #delays = { sinceMillis: -Infinity, presentMillis: 0, previousMillis: 0 };
   /** The monotonic time at which the first aggregated sample arrived. */
   #firstMillis = Infinity;
+  /** The monotonic time of the last message, if a router sent it. */
+  #routedMillis = -Infinity;
+  /** The time up to which windows may be closed while a router has a backlog; Infinity if none has. */
+  #backlogMillis = Infinity;
 
   /** @param clock - A clock whose wall time never jumps, such as `SteadyClock`. */
   constructor(latenessMillis: number, clock: Clock) {
@@ -93,6 +97,18 @@ export class ClosingTimes {
     known.gainedMillis = now;
   }
 
+  /** Reports any message. Routers send one each second, so their silence is an interruption. */
+  heardFrom(origin: "router" | "sender"): void {
+    const now = this.#clock.monotonicMillis();
+    if (origin === "router" && this.#areRoutersSilent(now)) this.#wake(now, this.#routedMillis);
+    this.#routedMillis = origin === "router" ? now : -Infinity;
+  }
+
+  /** Says whether a router has confirmed samples that it still has to deliver. */
+  awaitBacklog(isOwed: boolean): void {
+    this.#backlogMillis = isOwed ? Math.min(this.#backlogMillis, this.#closedMillis) : Infinity;
+  }
+
   /** Reports that a router has had requests, though perhaps with nothing for this instance. */
   heardOf(newestMillis: number): void {
     this.#rhythm.note(this.#clock.monotonicMillis(), newestMillis);
@@ -118,18 +134,22 @@ export class ClosingTimes {
    */
   closableMillis(): number {
     const now = this.#clock.monotonicMillis();
-    if (this.#isInterrupted(now)) this.#wake(now);
+    if (this.#isInterrupted(now)) this.#wake(now, this.#seenMillis);
     this.#seenMillis = now;
     // After an interruption, no window is closed until senders have had time to retry and show their
     // backlog.
-    if (this.#isWaking(now)) return -Infinity;
+    if (this.#isWaking(now) || this.#areRoutersSilent(now)) return -Infinity;
     let until = this.nowMillis;
     for (const [source, { sinceMillis, seenMillis, gainedMillis, newestMillis }] of this.#behind) {
       if (now - seenMillis > silenceMillis) this.#behind.delete(source);
       else if (now - gainedMillis < silenceMillis && now - sinceMillis < patienceMillis)
         until = Math.min(until, newestMillis);
     }
-    const closableMillis = Math.min(until - this.#latenessMillis, this.#rhythm.limitMillis(now));
+    const closableMillis = Math.min(
+      until - this.#latenessMillis,
+      this.#rhythm.limitMillis(now),
+      Math.max(this.#backlogMillis, this.nowMillis - patienceMillis),
+    );
     this.#closedMillis = Math.max(this.#closedMillis, closableMillis);
     return closableMillis;
   }
@@ -151,6 +171,7 @@ export class ClosingTimes {
    */
   earlyMillis(): number {
     const now = this.#clock.monotonicMillis();
+    if (this.#backlogMillis < Infinity || this.#areRoutersSilent(now)) return -Infinity;
     // After an interruption, a complete window shows that its senders are back, and need not wait for others.
     if (this.#isWaking(now) && this.#observedMillis > this.#awakeMillis) {
       const behind = [...this.#behind.values()].map(({ newestMillis }) => newestMillis);
@@ -169,6 +190,11 @@ export class ClosingTimes {
     return now - this.#seenMillis > this.#latenessMillis / 2;
   }
 
+  #areRoutersSilent(now: number): boolean {
+    const millis = now - this.#routedMillis;
+    return millis > routerSilenceMillis && millis < observedLatenesses * this.#latenessMillis;
+  }
+
   #isWaking(now: number): boolean {
     // After a start, a long gap since the last closed window may mean that this instance's clock is
     // wrong. So it waits longer for a first batch, whose timestamps show the senders' time.
@@ -179,14 +205,14 @@ export class ClosingTimes {
   }
 
   /** Handles an interruption of this instance: all senders have a backlog now, and get time to deliver it. */
-  #wake(now: number): void {
+  #wake(now: number, sinceMillis: number): void {
     this.#awakeMillis = now;
     // Senders double their backoff after each failure, so their current pause is about as long as the
     // interruption.
-    const isFirst = this.#seenMillis === -Infinity;
+    const isFirst = sinceMillis === -Infinity;
     const awayMillis = isFirst
       ? this.#clock.wallMillis() - this.#restoredMillis
-      : now - this.#seenMillis;
+      : now - sinceMillis;
     const pauseMillis = Math.min(1.1 * awayMillis, maxRetryMillis);
     this.#wakingMillis = Math.max(pauseMillis, Math.min(this.#latenessMillis, retryMillis));
     for (const sender of this.#behind.values())
@@ -216,6 +242,8 @@ const maxRetryMillis = 70_000;
  * catching up.
  */
 const silenceMillis = 30_000;
+/** Routers that are all silent this long are down or cut off. */
+const routerSilenceMillis = 5_000;
 /** The longest that windows wait for a sender that catches up. */
 const patienceMillis = 600_000;
 /**

@@ -238,6 +238,11 @@ export class Pipeline {
     this.budgets.invalidate();
   }
 
+  /** Says whether a router has confirmed samples that it still has to deliver. Windows wait meanwhile. */
+  awaitBacklog(isOwed: boolean): void {
+    this.#closingTimes.awaitBacklog(isOwed);
+  }
+
   /**
    * Ingests a request. When the promise resolves, the accepted samples survive a crash of this process.
    *
@@ -247,6 +252,7 @@ export class Pipeline {
     const { source, tenant = "" } = input;
     const canRepeat = input.format !== "statsd";
     this.#checkReady(canRepeat);
+    this.#closingTimes.heardFrom("sender");
     const steadyMillis = input.receivedMillis - this.clock.stepMillis();
     const isSteady = steadyMillis === input.receivedMillis;
     const steady = isSteady ? input : { ...input, receivedMillis: steadyMillis };
@@ -271,6 +277,7 @@ export class Pipeline {
       throw new NotReadyError(
         `Cannot accept samples: this instance is not in shard set ${shardSet} yet`,
       );
+    this.#closingTimes.heardFrom("router");
     for (const windowMillis of windowsMillis) this.aggregation.outputs.scheduleOf(windowMillis);
     if (newestMillis !== undefined) this.#closingTimes.heardOf(newestMillis);
     if (held !== undefined) this.#closingTimes.hold(held.source, held.oldestMillis);

@@ -29,6 +29,7 @@ import { warmUp } from "../pipeline/warm-up.ts";
 import { Ownership } from "../model/ownership.ts";
 import { type ComparisonStatus, encodeCandidate } from "@quorate/placement/internal";
 import { BudgetSync, type FetchPlaces } from "./budget-sync.ts";
+import { watchBacklogMarks } from "./backlog-marks.ts";
 import type { Peers } from "./peers.ts";
 import { Reconciler } from "./reconciler.ts";
 import { type ResultReceiver, ShardSet } from "./shard-set.ts";
@@ -106,6 +107,7 @@ export class Replica {
   #followed: Promise<void> = Promise.resolve();
   #joined: Promise<void> = Promise.resolve();
   #synced: Promise<void> = Promise.resolve();
+  #marksWatched: Promise<void> | undefined;
   #url = "";
   #startProblem: string | undefined;
   /** The monotonic times of a router's last message, and of its last word that a sender reorders requests. */
@@ -203,6 +205,13 @@ export class Replica {
       // Resigns, so that a replica with a working disk can send the results.
       onDiskProblem: () => void this.#shardSet?.resign().catch(() => undefined),
     });
+    const onMarks = (isMarked: boolean): void => this.#pipeline?.awaitBacklog(isMarked);
+    this.#marksWatched = watchBacklogMarks(
+      this.#options,
+      this.#dependencies,
+      onMarks,
+      this.#closed.signal,
+    );
     const { replayedSamples } = await this.#pipeline.start();
     if (this.#dependencies.warmsUp === true && replayedSamples < warmSamples)
       await warmUp(this.#options, this.#dependencies);
@@ -236,6 +245,7 @@ export class Replica {
       throw new NotReadyError("Cannot accept samples: this instance is starting");
     const nowMillis = this.#clock.monotonicMillis();
     this.#routed.heardMillis = nowMillis;
+    this.#ownership.isRouted = true;
     if (part.expectsDisorder === true) this.#routed.disorderMillis = nowMillis;
     const counts = await this.#pipeline.writePart(part);
     const isLeading = this.#shardSet?.isLeading === true;
@@ -256,6 +266,7 @@ export class Replica {
   /** Gives up the leadership, and saves the state for the next start. */
   async close(): Promise<void> {
     this.#closed.abort();
+    await this.#marksWatched;
     await this.#followed.catch(() => undefined);
     await this.#synced;
     await this.#shardSet?.close();

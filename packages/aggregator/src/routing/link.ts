@@ -70,6 +70,7 @@ export class Link {
   #isClosed = false;
   #sentSamples = 0;
   #droppedSamples = 0;
+  #lastDroppedMillis: number | undefined;
 
   constructor(target: Target, dependencies: LinkDependencies) {
     this.target = target;
@@ -90,6 +91,7 @@ export class Link {
       backlogBytes: this.backlogBytes,
       sentSamples: this.#sentSamples,
       droppedSamples: this.#droppedSamples,
+      lastDroppedMillis: this.#lastDroppedMillis,
     };
   }
 
@@ -103,7 +105,7 @@ export class Link {
       const isDown = this.#problem !== undefined;
       if (isDown) resolve(undefined);
       // A backlog of StatsD lines could count twice, on top of a state that was copied from a replica.
-      if (isDown && part.samples?.canRepeat === false) this.#droppedSamples += samples;
+      if (isDown && part.samples?.canRepeat === false) this.#countDropped(samples);
       else this.#queue(part, samples, isDown ? undefined : resolve);
     });
   }
@@ -129,7 +131,7 @@ export class Link {
     const entry = this.#waiting.shift();
     if (entry === undefined) return;
     this.backlogBytes -= entry.part.compressed.length;
-    this.#droppedSamples += entry.samples;
+    this.#countDropped(entry.samples);
     entry.settle?.(undefined);
   }
 
@@ -137,6 +139,11 @@ export class Link {
     this.#isClosed = true;
     this.#markDown("it has left");
     this.#attempt?.abort();
+  }
+
+  #countDropped(samples: number): void {
+    this.#droppedSamples += samples;
+    if (samples > 0) this.#lastDroppedMillis = this.#dependencies.clock.wallMillis();
   }
 
   #queue(part: RoutedPart, samples: number, settle: Entry["settle"]): void {
@@ -228,7 +235,7 @@ export class Link {
       if (entry.part.samples?.canRepeat === true) {
         this.#waiting.push(entry);
         this.backlogBytes += entry.part.compressed.length;
-      } else this.#droppedSamples += entry.samples;
+      } else this.#countDropped(entry.samples);
     }
   }
 }

@@ -15,6 +15,7 @@ import { Election } from "@quorate/recipes";
 import type { InputCounts } from "@quorate/samples";
 import type { RoutedPart } from "../model/routed-part.ts";
 import { NotReadyError } from "../pipeline/pipeline.ts";
+import type { BacklogMark } from "../replica/backlog-marks.ts";
 import type { Link } from "./link.ts";
 
 export interface ReplicaSetDependencies {
@@ -27,6 +28,7 @@ export interface ReplicaSetDependencies {
   needsLeader(): boolean;
   /** Called for each term of a leader that this router ends. */
   onDeposed(): void;
+  createMark(id: string): BacklogMark;
 }
 
 const deadlineMillis = 2_000;
@@ -41,6 +43,8 @@ export class ReplicaSet {
   readonly #dependencies: ReplicaSetDependencies;
   /** The election key that was last deleted for each instance, and the monotonic time of that. */
   readonly #deposed = new Map<string, { readonly key: string; readonly atMillis: number }>();
+
+  readonly #marks = new WeakMap<Link, BacklogMark>();
 
   /** @param prefix - The prefix of the shard set's keys in the store. */
   constructor(shardSet: number, prefix: string, dependencies: ReplicaSetDependencies) {
@@ -66,6 +70,8 @@ export class ReplicaSet {
   async send(part: RoutedPart, samples: number): Promise<InputCounts | undefined> {
     const { links } = this;
     const receipts = await Promise.all(links.map((link) => link.send(part, samples)));
+    if (receipts.some(Boolean))
+      for (const [at, link] of links.entries()) if (!receipts[at]) this.#markOf(link).noteMissed();
     const leading = receipts.find((receipt) => receipt?.isLeading);
     if (leading !== undefined) return leading.counts;
     const holders = links.filter((_, at) => receipts[at]).map(({ target }) => target.id);
@@ -78,6 +84,20 @@ export class ReplicaSet {
         this.#refuse(`the leader of shard set ${this.#shardSet} is unknown: ${messageOf(error)}`);
     }
     return receipts.find(Boolean)?.counts;
+  }
+
+  /** Watches the deadlines of the links. The caller must call it as often as {@link Link.tick} asks. */
+  tick(): void {
+    for (const link of this.links) {
+      link.tick();
+      this.#marks.get(link)?.update(link.problem === undefined);
+    }
+  }
+
+  #markOf(link: Link): BacklogMark {
+    const mark = this.#marks.get(link) ?? this.#dependencies.createMark(link.target.id);
+    this.#marks.set(link, mark);
+    return mark;
   }
 
   /** Ends terms until one of the holders leads, or nobody. @throws NotReadyError; the store's error. */

@@ -23,6 +23,7 @@ import { MetricTypes } from "../aggregate/matching/series-type.ts";
 import type { RoutedPart } from "../model/routed-part.ts";
 import { NotReadyError, type PipelineDependencies } from "../pipeline/pipeline.ts";
 import { SteadyClock } from "../pipeline/steady-clock.ts";
+import { BacklogMark } from "../replica/backlog-marks.ts";
 import { StoreWatch, type StoreWatchOptions } from "../replica/store-watch.ts";
 import { Link, type LinkDependencies, maxBacklogMillis, type Target, tickMillis } from "./link.ts";
 import { ReplicaSet } from "./replica-set.ts";
@@ -185,8 +186,15 @@ export class Router {
       const needsLeader = (): boolean =>
         this.#options.fixedPlacement === undefined && this.watch.oldRulesMillis === undefined;
       const onDeposed = (): void => void (this.tally.deposedLeaders += 1);
+      const createMark = (id: string): BacklogMark =>
+        new BacklogMark(this.#dependencies.client, this.#options.prefix, id);
       const prefix = shardSetPrefix(this.#options.prefix, shardSet);
-      set = new ReplicaSet(shardSet, prefix, { ...this.#dependencies, needsLeader, onDeposed });
+      set = new ReplicaSet(shardSet, prefix, {
+        ...this.#dependencies,
+        needsLeader,
+        onDeposed,
+        createMark,
+      });
       this.#sets.set(shardSet, set);
     }
     return set;
@@ -273,7 +281,7 @@ export class Router {
       await sleep(client.runtime.timers, tickMillis, this.#closed.signal);
       ticks++
     ) {
-      for (const link of this.#links()) link.tick();
+      for (const set of this.#sets.values()) set.tick();
       if (ticks % heartbeatTicks !== 0) continue;
       const windowsMillis = [...(this.#splitter?.windowsMillis ?? [])];
       const newestMillis =

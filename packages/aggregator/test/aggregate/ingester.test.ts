@@ -159,6 +159,26 @@ test("a changed rule takes effect at its cut-over, even for series without a sam
   });
 });
 
+test("a shard that comes back behind routers does not sum series that ended while it was away", () => {
+  const owns = (_: string, startMillis: number) => startMillis < 60_000 || startMillis >= 180_000;
+  const routedSince = (endMillis: number) => (endMillis > 180_000 ? 180_000 : 0);
+  const ownership = {
+    has: () => true,
+    owns,
+    passesThrough: () => true,
+    signature: "",
+    routedSince,
+  };
+  const it = new Harness(rollup(), { ownership });
+  for (const seconds of [25, 40, 55])
+    it.add([
+      [pod(1), seconds, 3],
+      [pod(2), seconds, 4],
+    ]);
+  for (const seconds of [160, 175]) it.add([[pod(1), seconds, 5]]);
+  assert.deepEqual(it.close(240), { "by_route{route=/a} @60": 7, "by_route{route=/a} @240": 5 });
+});
+
 test("an output series gets its staleness marker even if a changed rule produces the same series", () => {
   const it = new Harness(rollup());
   it.add([[pod(1), 5, 3]]);
