@@ -322,3 +322,32 @@ tests:
         exp_samples:
           - { labels: '{alertname="QuorateInstanceCritical", instance="down"}', value: 1 }
           - { labels: '{alertname="QuorateInstanceFlapping", instance="flaps"}', value: 1 }
+
+  - name: routers that are down, refuse samples or miss replicas are named, and so is an exploding label
+    interval: 1m
+    input_series:
+      - { series: 'up{job="quorate-router", instance="down"}', values: "0x6" }
+      - { series: 'quorate_router_is_ready{instance="refusing"}', values: "0x6" }
+      - { series: 'quorate_router_is_ready{instance="half"}', values: "1x6" }
+      - series: 'quorate_router_replica_is_up{instance="half", shard_set="1", replica="a"}'
+        values: "1x6"
+      - series: 'quorate_router_replica_is_up{instance="half", shard_set="1", replica="b"}'
+        values: "0x6"
+      - series: 'quorate_router_dropped_samples_total{instance="half", shard_set="1", replica="b"}'
+        values: "0 0 0 0 0 7 9"
+      - series: 'quorate_router_replica_is_up{instance="cut", shard_set="1", replica="a"}'
+        values: "1 1 1 1 0 0 0"
+      - series: 'quorate_aggregator_exploding_series{metric="a", label="id", state="proposed"}'
+        values: "20000x6"
+      - series: 'quorate_aggregator_exploding_series{metric="b", label="id", state="removed"}'
+        values: "20000x6"
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="QuorateRouterDown", instance="down"}', value: 1 }
+          - { labels: '{alertname="QuorateRouterNotReady", instance="refusing"}', value: 1 }
+          - { labels: '{alertname="QuorateRouterReplicaDown", instance="half"}', value: 1 }
+          - { labels: '{alertname="QuorateRouterDropsBacklog", instance="half"}', value: 1 }
+          - { labels: '{alertname="QuorateRouterShardSetDown", instance="cut"}', value: 1 }
+          - { labels: '{alertname="QuorateLabelExploding"}', value: 1 }

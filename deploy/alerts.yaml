@@ -198,6 +198,49 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} heard of a change of the rules too late"
           description: Some results follow the rules of before. Change rules with a longer propagation delay.
+      - alert: QuorateLabelExploding
+        expr: max by (metric, label, sender_job, state) (quorate_aggregator_exploding_series{state!="removed"}) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.label }} gives {{ $labels.metric }} of {{ $labels.sender_job }} {{ $value | humanize }} series"
+          description: "`quoratectl rules explosions` shows the rule that would remove the label, or why there is none."
+
+  - name: quorate-router
+    rules:
+      - alert: QuorateRouterDown
+        expr: up{job="quorate-router"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Router {{ $labels.instance }} does not respond"
+          description: Senders use the other routers. Start this one before those fail, too.
+      - alert: QuorateRouterNotReady
+        expr: quorate_router_is_ready == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Router {{ $labels.instance }} accepts no samples"
+          description: It cannot read the store, or the placement needs an upgrade. Its /status says which.
+      - alert: QuorateRouterShardSetDown
+        expr: max by (job, instance, shard_set) (quorate_router_replica_is_up) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reaches no replica of shard set {{ $labels.shard_set }}"
+          description: It asks senders to retry, which holds back the samples of all shard sets. Start a replica of that set.
+      - alert: QuorateRouterReplicaDown
+        expr: quorate_router_replica_is_up == 0
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot deliver to {{ $labels.replica }}"
+          description: That replica cannot take over, and its backlog is dropped after ten minutes. The router's /status says why.
+      - alert: QuorateRouterDropsBacklog
+        expr: increase(quorate_router_dropped_samples_total[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has dropped samples for {{ $labels.replica }}"
+          description: The leader of its shard set has them. Do not let that replica lead until five minutes after it has caught up.
 
   # Every agent reports the whole catalog, so alerts on services take one value for all agents.
   - name: quorate-agent

@@ -24,6 +24,11 @@ scrape_configs:
     static_configs:
       - targets: [a1:7206, a2:7206]
 
+  # Routers, if senders write to those.
+  - job_name: quorate-router
+    static_configs:
+      - targets: []
+
   - job_name: quorate-agent
     static_configs:
       - targets: [agent:8500]

@@ -4,6 +4,7 @@
  * A key is written as text. `\xNN` stands for a byte that is not part of a visible character, and `\\`
  * for a backslash.
  */
+import type { RouterSummary } from "@quorate/operations/aggregators";
 import type { AggregatorStatus } from "@quorate/placement/internal";
 
 /** One page of a long list. */
@@ -248,6 +249,9 @@ export interface AggregatorView extends Partial<AggregatorStatus> {
   readonly url: string;
   readonly error?: string;
 }
+
+/** A router with the sums of its backlogs, and its problems. */
+export type RouterView = RouterSummary;
 
 /** Users and roles. Root sees all of them; other users see only their own. */
 export interface AccessView {

@@ -39,11 +39,9 @@ function aggregator(...words: readonly string[]): Promise<Outcome> {
   return quoratectl(["aggregator", ...words], { environment });
 }
 
-async function start(id: string): Promise<{ program: ChildProgram; url: string }> {
-  const flags = {
+function start(id: string): Promise<{ program: ChildProgram; url: string }> {
+  return run({
     id,
-    endpoints: store.endpoints.join(),
-    "listen-url": "http://127.0.0.1:0",
     "remote-write-url": `${urlOf(other)}/api/v1/write`,
     originals: "drop",
     "data-dir": join(scratch, id),
@@ -51,7 +49,11 @@ async function start(id: string): Promise<{ program: ChildProgram; url: string }
     lateness: "100ms",
     // A killed instance stays in the store until its lease expires.
     "leader-ttl": "10m",
-  };
+  });
+}
+
+async function run(own: Record<string, string>): Promise<{ program: ChildProgram; url: string }> {
+  const flags = { endpoints: store.endpoints.join(), "listen-url": "http://127.0.0.1:0", ...own };
   const words = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
   const program = new ChildProgram(process.execPath, [main, ...words], {
     timeoutMillis,
@@ -104,11 +106,24 @@ test("status lists all instances, and resign hands the leadership to another rep
   );
 
   await using _a1 = a1.program;
+  const router = await run({ id: "r1", role: "router" });
+  await using _router = router.program;
+  await untilShown(/^a1 .*\n\nROUTER +STATE +SAMPLES +BACKLOG +DROPPED SAMPLES\nr1 +routing +0 /m);
+  const byUrl = await aggregator("status", "--url", router.url, "-o", "json");
+  assert.deepEqual(
+    JSON.parse(byUrl.stdout).map(({ role }: Record<string, unknown>) => role),
+    ["router"],
+  );
+  router.program.signal("SIGKILL");
+  await router.program.end();
   a2.program.signal("SIGKILL");
   await a2.program.end();
   const silent = await aggregator("status");
   assert.match(silent.stdout, /^a2 +0 +no answer/m);
-  assert.match(silent.stderr, /^Cannot reach http:\/\/127\.0\.0\.1:\d+: ECONNREFUSED, .*\n$/);
+  assert.match(
+    silent.stderr,
+    /^Cannot reach http:\/\/127\.0\.0\.1:\d+: ECONNREFUSED, .*\nRouter "r1" does not respond: .*\n$/,
+  );
   assert.equal(silent.code, 1);
   const doctor = await quoratectl([
     "doctor",
@@ -119,6 +134,7 @@ test("status lists all instances, and resign hands the leadership to another rep
     doctor.stdout,
     /Aggregators do not respond.\n {2}- "a2": Cannot reach [^\n]*\n {2}Start/,
   );
+  assert.match(doctor.stdout, /CRITICAL: Routers do not respond.\n {2}- "r1": Cannot reach/);
 });
 
 test("errors say which instance is meant, and what would be right", async () => {
@@ -133,6 +149,17 @@ test("errors say which instance is meant, and what would be right", async () => 
     assert.match(outcome.stderr, message);
     assert.equal(outcome.code, code, words.join(" "));
   }
+});
+
+test("status warns of a follower whose results keep differing", async (t) => {
+  const comparison = { differingInARow: 2 };
+  const said = { id: "a2", state: "follower", leader: {}, queue: {}, receivers: [], comparison };
+  const listener = new HttpListener((_request, response) => response.end(JSON.stringify(said)));
+  t.after(() => listener.close());
+  const { port } = await listener.listen("127.0.0.1", 0);
+  const { code, stderr } = await aggregator("status", `--url=http://127.0.0.1:${port}`);
+  assert.match(stderr, /^Warning of "a2": its last 2 flushes differed from the leader's/);
+  assert.equal(code, 0);
 });
 
 test("status reaches an instance that serves HTTPS with --cacert, --cert and --key", async (t) => {

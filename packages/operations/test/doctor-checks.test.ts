@@ -1,7 +1,8 @@
 /** The doctor's findings for facts that are too slow to bring about in a real cluster. */
+import type { RouterReport } from "../src/aggregators/routers.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { AggregatorStatus } from "@quorate/placement/internal";
+import type { AggregatorStatus, RouteStatus } from "@quorate/placement/internal";
 import { checkFacts } from "../src/doctor/diagnose.ts";
 import type { Facts } from "../src/doctor/facts/gather.ts";
 import type { MemberFacts } from "../src/members/member-facts.ts";
@@ -109,6 +110,19 @@ function aggregator(fields: Partial<AggregatorStatus>, placedIds: string[] = [])
     },
   };
 }
+const routed = (...routers: readonly Partial<RouterReport>[]) => {
+  const { aggregators } = aggregator({});
+  const all = routers.map(
+    (each, at) => ({ id: `r${at}`, role: "router", url: "http://r", ...each }) as const,
+  );
+  return { aggregators: { ...aggregators, routers: all } } as Partial<Facts>;
+};
+const route = (fields: Partial<RouteStatus>) => {
+  const counts = { backlogBytes: 0, sentSamples: 9, droppedSamples: 4 };
+  return routed({
+    routes: [{ id: "y", url: "http://y", shardSet: 1, isLeading: false, ...counts, ...fields }],
+  });
+};
 const rejecting = (ageMillis: number) =>
   aggregator({
     receivers: [
@@ -221,6 +235,14 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["totals restarted yesterday", comparing({ lastRestartedMillis: now - day }), ""],
   ["increases left out", leavingOut(minute), "increases-left-out", /60 of x_total/],
   ["increases left out yesterday", leavingOut(day), ""],
+  ["one of two routers down", routed({ error: "refused" }, {}), "router-down", /"warning".*quoratectl del a\/routers\/r0/],
+  ["the only router down", routed({ error: "refused" }), "router-down", /"critical"/],
+  ["a placement that routers refuse", routed({ problem: "expected an upgrade" }), "router-refusing", /an upgrade/],
+  ["a shard set that a router misses", routed({ warnings: ["set 2 is down"] }), "router-refusing", /set 2/],
+  ["a router with old rules", routed({ oldRulesSeconds: 720 }), "router-old-rules", /for 12m/],
+  ["a replica that a router misses", route({ problem: "no CA" }), "router-cannot-deliver", /http:..y: no CA/],
+  ["a dropped backlog", route({ lastDroppedMillis: now - minute }), "router-dropped-backlog", /4 samples/],
+  ["a backlog dropped yesterday", route({ lastDroppedMillis: now - day }), "", /1 router/],
   ["lost rules", aggregator({ rules: { unreadable: [], lost: { namespaces: ["web"], sinceMillis: now } } }), "aggregator-misconfigured"],
 ];
 

@@ -13,6 +13,7 @@ import { useAction, useLive } from "./live.ts";
 import { Ago, ConfirmDialog, Badge, Card, Empty, Heading, Loaded, Table, Tabs } from "./parts.tsx";
 import type { Place } from "./place.ts";
 import { post, withQuery } from "./requests.ts";
+import { Routers } from "./routers.tsx";
 import { RuleCosts } from "./rule-costs.tsx";
 import { RuleEditor } from "./rule-editor.tsx";
 import { Changes, CutOverEffects } from "./rule-results.tsx";
@@ -46,6 +47,7 @@ export function RulesPage({ place }: { place: Place }): VNode {
       </Heading>
       <Tabs place={place} views={views} />
       {view === "aggregators" && <Aggregators />}
+      {view === "aggregators" && <Routers />}
       <div class="stack" hidden={view === "aggregators"}>
         <Loaded live={live}>
           {(namespaces) => {

@@ -7,6 +7,8 @@ import {
   flattenReport,
   readInstanceStatus,
   readOverview,
+  readRouters,
+  summarizeRouter,
 } from "@quorate/operations/aggregators";
 import {
   applyFile,
@@ -115,6 +117,10 @@ export class RuleRoutes {
         const store = storeOf(visitor);
         const plan = await planRollback(store, namespace, { to, ifVersion: version });
         return await rollBack(store, plan, await this.#change(visitor, reason));
+      }),
+      get("/routers", async ({ client }) => {
+        const options = { tls: await this.#options.tls(), signal: this.#options.signal };
+        return (await readRouters(client, undefined, options)).map(summarizeRouter);
       }),
       get("/aggregators", async ({ client }) => {
         const options = { tls: await this.#options.tls(), signal: this.#options.signal };

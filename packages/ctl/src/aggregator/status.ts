@@ -1,12 +1,16 @@
 import {
   describeExplosion,
   findInstances,
+  findRouters,
   flattenReport,
   type InstanceReport,
   readOverview,
+  readRouterReports,
+  type RouterSummary,
+  summarizeRouter,
 } from "@quorate/operations/aggregators";
-import { formatInstant } from "@quorate/operations/text";
-import type { ReceiverStatus } from "@quorate/placement/internal";
+import { formatInstant, sizeText } from "@quorate/operations/text";
+import type { AggregatorStatus, ReceiverStatus } from "@quorate/placement/internal";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
@@ -18,7 +22,7 @@ export interface StatusFlags {
   readonly prefix: string | undefined;
 }
 
-/** Prints the status of the instances, and fails if one does not respond or a shard set has no leader. */
+/** Prints the status of the instances and routers, and fails if one has a problem or a shard set has no leader. */
 export async function status(context: Context, { url: urls, prefix }: StatusFlags): Promise<void> {
   const { output } = context;
   checkUrls(urls);
@@ -26,19 +30,38 @@ export async function status(context: Context, { url: urls, prefix }: StatusFlag
     urls.length === 0
       ? await findInstances(await context.client(), prefix)
       : { instances: urls.map((url) => ({ url })) };
+  const candidates =
+    urls.length === 0
+      ? await findRouters(await context.client(), prefix, await requestOptionsOf(context, []))
+      : targets.instances;
   const options = await requestOptionsOf(
     context,
-    targets.instances.map(({ url }) => url),
+    [...targets.instances, ...candidates].map(({ url }) => url),
   );
-  const { instances, problems } = await readOverview(targets, {
-    ...options,
-    store: async () => ({ client: await context.client(), prefix }),
-  });
-  await output.print(instances.map(flattenReport), () =>
-    instances.length === 0 ? "" : describe(instances),
+  const store = async () => ({ client: await context.client(), prefix });
+  const [overview, reports] = await Promise.all([
+    readOverview(targets, { ...options, store }),
+    readRouterReports(candidates, options),
+  ]);
+  // A URL of --url is a router's only if one responds there.
+  const routers = reports.filter(({ error }) => urls.length === 0 || error === undefined);
+  const mistaken = overview.instances.filter(
+    ({ url, error }) => error !== undefined && routers.some((each) => each.url === url),
+  );
+  const instances = overview.instances.filter((each) => !mistaken.includes(each));
+  const summaries = routers.map(summarizeRouter);
+  const problems = [
+    ...overview.problems.filter((problem) => !mistaken.some(({ error }) => error === problem)),
+    ...summaries.flatMap((summary) => summary.problems),
+  ];
+  await output.print([...instances.map(flattenReport), ...routers], () =>
+    [
+      ...(instances.length === 0 ? [] : [describe(instances)]),
+      ...(summaries.length === 0 ? [] : [describeRouters(summaries)]),
+    ].join("\n"),
   );
   for (const { status: reported } of instances)
-    for (const warning of reported?.warnings ?? [])
+    for (const warning of reported === undefined ? [] : warningsOf(reported))
       output.note(`Warning of ${JSON.stringify(reported?.id)}: ${warning}`);
   const explosions = instances
     .map((each) => each.status?.explosions ?? [])
@@ -68,6 +91,24 @@ function describe(rows: readonly InstanceReport[]): string {
   });
   const heading = ["id", "shard set", "state", "windows sent until", "lag", "series", "queue"];
   return formatTable([...heading, "last error of a receiver"], cells);
+}
+
+function describeRouters(routers: readonly RouterSummary[]): string {
+  const cells = routers.map(({ id, state, samples, backlogBytes, droppedSamples }) => [
+    id,
+    state,
+    String(samples ?? "-"),
+    backlogBytes === undefined ? "-" : sizeText(backlogBytes),
+    String(droppedSamples ?? "-"),
+  ]);
+  return formatTable(["router", "state", "samples", "backlog", "dropped samples"], cells);
+}
+
+function warningsOf({ state, comparison, warnings = [] }: AggregatorStatus): readonly string[] {
+  // One flush differs whenever a sample comes too late for one replica. A leader's count is from before it led.
+  const count = state === "leader" ? 0 : (comparison?.differingInARow ?? 0);
+  const differs = `its last ${count} flushes differed from the leader's, so one of the two misses samples`;
+  return count > 1 ? [...warnings, differs] : warnings;
 }
 
 function timeOf(text: string | null): string {

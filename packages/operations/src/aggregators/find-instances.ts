@@ -76,7 +76,7 @@ export async function findRecentInstances(
 }
 
 /** Parses an instance's id and URL; undefined if another program wrote the value. */
-function parseInstance(text: string): Omit<FoundInstance, "shardSet"> | undefined {
+export function parseInstance(text: string): Omit<FoundInstance, "shardSet"> | undefined {
   const { id, url } = parseFields(text);
   const isOurs =
     typeof id === "string" && typeof url === "string" && parseHttpUrl(url) !== undefined;

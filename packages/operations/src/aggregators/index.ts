@@ -3,3 +3,10 @@ export { type InstanceReport, readInstanceReports, readInstanceStatus } from "./
 export { flattenReport, instanceTimeoutMillis, readOverview } from "./overview.ts";
 export { describeExplosion, readSeriesCounts } from "./series-counts.ts";
 export { budgetUsageOf, suspectOf } from "./budget-usage.ts";
+export {
+  findRouters,
+  readRouterReports,
+  readRouters,
+  type RouterSummary,
+  summarizeRouter,
+} from "./routers.ts";

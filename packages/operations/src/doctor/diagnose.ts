@@ -9,6 +9,7 @@ import { checkBackups, checkDeletions, checkSpace } from "./checks/data.ts";
 import { checkExplosions } from "./checks/explosions.ts";
 import { checkCertificates, checkClocks, checkDisks } from "./checks/hosts.ts";
 import { checkMembers } from "./checks/members.ts";
+import { checkRouters } from "./checks/routers.ts";
 import { checkRuleChanges } from "./checks/rule-changes.ts";
 import { type DoctorOptions, type Facts, gatherFacts } from "./facts/gather.ts";
 import type { Diagnosis, Finding } from "./finding.ts";
@@ -23,6 +24,7 @@ const checks: readonly ((facts: Facts) => readonly Finding[])[] = [
   checkBackups,
   checkCatalog,
   checkAggregators,
+  checkRouters,
   checkExplosions,
   checkBudgets,
   checkRuleChanges,

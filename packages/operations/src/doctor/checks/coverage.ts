@@ -20,6 +20,8 @@ export function coverageOf(facts: Facts): Pick<Diagnosis, "checked" | "unchecked
       counted(catalog.services.length, "service"),
     );
   if (!("error" in aggregators)) checked.push(counted(aggregators.instances.length, "aggregator"));
+  const routers = "error" in aggregators ? 0 : (aggregators.routers?.length ?? 0);
+  if (routers > 0) checked.push(counted(routers, "router"));
   if (!("error" in ruleChanges)) checked.push("changes of rules");
   const unread = new Map<string, string[]>();
   for (const [what, part] of [
