@@ -19,6 +19,7 @@ jobs:
           - npm run bad-day -- --scenario far-apart
           - npm run bad-day -- --scenario metrics
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario metrics
+          - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario routers
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run test:interop -- interop/alerts
           - npm run soak
           - npm run mutants

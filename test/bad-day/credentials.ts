@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { type Client, prefixEnd, toBytes } from "@quorate/client";
 import { issue, save } from "../support/certificates.ts";
-import { addressOf, type Hosts, spareAggregator } from "./hosts.ts";
+import { addressOf, type Hosts, operator } from "./hosts.ts";
 
 const password = "secret";
 
@@ -49,9 +49,8 @@ export class Credentials {
 
   /** Replaces the certificates of all servers, and returns the serial number of the new ones. */
   renew(): number {
-    const { members, aggregators } = this.#hosts;
     const serial = Date.now();
-    for (const host of [...members, ...aggregators, spareAggregator]) {
+    for (const host of [...this.#hosts.all, operator]) {
       const profile = { hosts: [addressOf(host)], serial };
       save(this.#folder, issue(host, { ...profile, issuer: this.clientCa }));
       save(this.#folder, issue(`${host}-peer`, { ...profile, issuer: this.peerCa }));

@@ -7,11 +7,12 @@ import { setTimeout as pause } from "node:timers/promises";
 import { promisify } from "node:util";
 import { type Client, connect } from "@quorate/client";
 import { Tmpfs } from "../support/tmpfs.ts";
+import { startBalancer } from "./balancer.ts";
 import { Credentials } from "./credentials.ts";
-import { aggregatorUrlOf, clientUrlOf, type Hosts, operator } from "./hosts.ts";
+import { aggregatorUrlOf, clientUrlOf, type Hosts, instanceOf, operator } from "./hosts.ts";
 import { type Journal, now } from "./journal.ts";
 import { type Network, on } from "./network.ts";
-import { agentCommand, aggregatorCommand, memberCommand } from "./platform.ts";
+import { agentCommand, aggregatorCommand, memberCommand, routerCommand } from "./platform.ts";
 import { currentRelease } from "./prepare.ts";
 import { Program, type ProgramOptions } from "./program.ts";
 
@@ -51,7 +52,7 @@ export class Day {
 
   /** Starts the platform, and returns when all of it is ready. */
   async begin(): Promise<void> {
-    const { members, clients, aggregators } = this.hosts;
+    const { members, clients, aggregators, routers } = this.hosts;
     await Promise.all(members.map((host) => this.#install(host, "member", memberCommand)));
     await using root = this.connect();
     await this.credentials.enableUsers(root);
@@ -64,6 +65,10 @@ export class Day {
       ...clients.map((host) => this.#install(host, "agent", agentCommand)),
       ...aggregators.map((host) => this.#install(host, "aggregator", aggregatorCommand)),
     ]);
+    if (routers.length === 0) return;
+    await this.quoratectl(["aggregator", "placement", "init", ...aggregators.map(instanceOf)]);
+    await Promise.all(routers.map((host) => this.#install(host, "router", routerCommand)));
+    await startBalancer(this);
   }
 
   /** Starts a further replica, and returns when it is ready. */
@@ -71,7 +76,7 @@ export class Day {
     return this.#install(host, "aggregator", aggregatorCommand);
   }
 
-  /** The member, agent or aggregator of a host. */
+  /** The member, agent, aggregator or router of a host. */
   programOf(host: string): Program {
     const program = this.#programs.get(host);
     if (program === undefined) throw new Error(`Cannot find a program on "${host}"`);

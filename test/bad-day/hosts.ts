@@ -4,6 +4,8 @@ export interface Hosts {
   /** Each has an agent, a service and witnesses. */
   readonly clients: readonly string[];
   readonly aggregators: readonly string[];
+  /** If there are any, the aggregators form shard sets of two, and senders write to a load balancer. */
+  readonly routers: readonly string[];
   readonly all: readonly string[];
 }
 
@@ -16,7 +18,13 @@ export function hostsOf(memberCount: number): Hosts {
     ["h1", "h2", "h3"],
     ["a1", "a2"],
   ];
-  return { members, clients, aggregators, all: [...members, ...clients, ...aggregators] };
+  return {
+    members,
+    clients,
+    aggregators,
+    routers: [],
+    all: [...members, ...clients, ...aggregators],
+  };
 }
 
 /** The host of the Prometheus that scrapes. */
@@ -28,7 +36,21 @@ export const spareAggregator = "a3";
 export function metricHosts(): Hosts {
   const { members, aggregators } = hostsOf(1);
   const all = [...members, ...aggregators, spareAggregator, scraper];
-  return { members, clients: [], aggregators, all };
+  return { members, clients: [], aggregators, routers: [], all };
+}
+
+/** The hosts of a shard set that is added during the day. */
+export const spareShardSet = ["a5", "a6"];
+
+/** The hosts of a day on which two routers stand in front of two shard sets. */
+export function routedHosts(): Hosts {
+  const { members } = hostsOf(1);
+  const [aggregators, routers] = [
+    ["a1", "a2", "a3", "a4"],
+    ["r1", "r2"],
+  ];
+  const all = [...members, ...aggregators, ...spareShardSet, ...routers, scraper];
+  return { members, clients: [], aggregators, routers, all };
 }
 
 export function siteOf(host: string): string {
@@ -46,6 +68,11 @@ export function clientUrlOf(member: string): string {
 
 export function aggregatorUrlOf(host: string): string {
   return `https://${addressOf(host)}:7206`;
+}
+
+/** An aggregator as an operand of `quoratectl aggregator placement`. */
+export function instanceOf(host: string): string {
+  return `${host}=${aggregatorUrlOf(host)}`;
 }
 
 export function peerUrlOf(member: string): string {

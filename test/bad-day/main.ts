@@ -12,15 +12,12 @@ import { parseArgs } from "node:util";
 import { sourceArguments } from "../support/typescript/arguments.mjs";
 import { describePlan, drawPlan, type PlanOptions, scenarios } from "./plan.ts";
 import { prepare, unshareArguments } from "./prepare.ts";
-import { troubles } from "./troubles/index.ts";
-import { troublesWithoutSamples, troublesWithSamples } from "./troubles/metrics.ts";
 
 const usage = `Usage: npm run bad-day -- [flags]
 
   --seed N          repeats a plan (default: a new seed)
-  --scenario NAME   ${Object.keys(scenarios).join(" or ")} (default: everything)
-  --only LIST       plays only the steps with these troubles:
-                    ${Object.keys({ ...troubles, ...troublesWithSamples, ...troublesWithoutSamples }).join(", ")}
+  --scenario NAME   ${Object.keys(scenarios).join(", ")} (default: everything)
+  --only LIST       plays only the steps with these troubles, by their names in the plan
   --plan            prints the plan and ends
   --keep            keeps records and logs of a run that passes`;
 

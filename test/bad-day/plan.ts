@@ -1,12 +1,22 @@
 /** What happens on a day. The seed decides everything but the moment of each packet. */
 import { SeededRandom } from "@quorate/platform/sim";
-import { type Hosts, hostsOf, metricHosts } from "./hosts.ts";
+import { type Hosts, hostsOf, metricHosts, routedHosts } from "./hosts.ts";
 import { distance } from "./troubles/distance.ts";
+import { explosion } from "./troubles/explosion.ts";
 import { harmless, troubles } from "./troubles/index.ts";
-import { troublesWithoutSamples, troublesWithSamples } from "./troubles/metrics.ts";
+import { changedRules, troublesWithoutSamples, troublesWithSamples } from "./troubles/metrics.ts";
 import { loseDisk } from "./troubles/replacement.ts";
+import {
+  addedShardSet,
+  cutOffLeader,
+  killedRouters,
+  removedShardSet,
+  whileShardsMove,
+} from "./troubles/routing.ts";
 import type { Episode } from "./troubles/trouble.ts";
 import { alerts } from "./witnesses/alerts.ts";
+import { explosion as contained } from "./witnesses/explosion.ts";
+import { passThrough } from "./witnesses/pass-through.ts";
 import type { Witness } from "./witnesses/witness.ts";
 
 export interface PlanOptions {
@@ -69,6 +79,29 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
     });
     return { hosts, steps, witnesses: { alerts } };
   },
+  /** The same alerts behind one URL, while routers fail, shards move and a label explodes. */
+  routers: (random) => {
+    const hosts = routedHosts();
+    const tables: readonly (typeof troubles)[] = [
+      { "added-shard-set": addedShardSet, "killed-routers": whileShardsMove(killedRouters) },
+      {
+        "removed-shard-set": removedShardSet,
+        "cut-off-leader": whileShardsMove(cutOffLeader),
+        "changed-rules": whileShardsMove(changedRules),
+      },
+      { explosion },
+    ];
+    const steps = tables.map((table) => {
+      return Object.fromEntries(
+        Object.entries(table).map(([name, draw]) => [name, draw(random.split(name), hosts)]),
+      );
+    });
+    return {
+      hosts,
+      steps,
+      witnesses: { alerts, "pass-through": passThrough, explosion: contained },
+    };
+  },
 };
 
 /** @throws Error for an unknown scenario or trouble, or a seed that is no number */
@@ -97,6 +130,7 @@ export function describePlan({ command, hosts, beginsWithRelease, setting, steps
   return [
     `${command}\n`,
     `Members on ${hosts.members.join(" ")}, aggregators on ${hosts.aggregators.join(" ")}` +
+      `${hosts.routers.length === 0 ? "" : `, routers on ${hosts.routers.join(" ")}`}` +
       `${hosts.clients.length === 0 ? "" : `, agents and witnesses on ${hosts.clients.join(" ")}`}${release}.`,
     ...(setting === undefined ? [] : [`All day, ${setting.says}.`]),
     ...steps.flatMap((step, index) => {

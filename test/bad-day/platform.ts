@@ -53,15 +53,27 @@ export function agentCommand(day: Day, host: string): string[] {
 }
 
 export function aggregatorCommand(day: Day, host: string): string[] {
+  return [
+    ...aggregatorProgram(day, host),
+    `--data-dir=${day.diskOf(host).path}/data`,
+    `--remote-write-url=http://${receiver.host}:${receiver.port}/api/v1/write`,
+    // The receiver of a scraping Prometheus needs the series that no rule names, too.
+    ...(day.hosts.all.includes(scraper) ? ["--originals=send"] : []),
+  ];
+}
+
+export function routerCommand(day: Day, host: string): string[] {
+  return [...aggregatorProgram(day, host), "--role=router"];
+}
+
+/** The program `quorate-aggregator`, with the flags of both roles. */
+function aggregatorProgram(day: Day, host: string): string[] {
   const file = (name: string): string => day.credentials.file(name);
   return [
     `${day.releaseOf(host)}/quorate-aggregator`,
     `--id=${host}`,
-    `--data-dir=${day.diskOf(host).path}/data`,
     `--listen-url=${aggregatorUrlOf(host)}`,
-    `--remote-write-url=http://${receiver.host}:${receiver.port}/api/v1/write`,
-    // The receiver of a scraping Prometheus needs the series that no rule names, too.
-    ...(day.hosts.all.includes(scraper) ? ["--originals=send"] : []),
+    ...(day.hosts.routers.length > 0 ? ["--explosions=apply"] : []),
     `--endpoints=${day.endpoints.join()}`,
     ...day.credentials.flagsOf("aggregator"),
     ...[`--tls-cert-file=${file(`${host}.crt`)}`, `--tls-key-file=${file(`${host}.key`)}`],

@@ -85,7 +85,7 @@ const delayedToAll: Trouble = (random, { aggregators }) => {
   };
 };
 
-const changedRules: Trouble = (random) => {
+export const changedRules: Trouble = (random) => {
   const seconds = random.between(30, 50);
   return {
     says: `a rule is removed, and that is rolled back after ${seconds} s`,
@@ -131,10 +131,11 @@ async function resign(day: Day, ...flags: string[]): Promise<void> {
   ]);
 }
 
-function leaderOf(day: Day): Promise<string> {
+/** The leader of the shard set that `replica` is in. */
+export function leaderOf(day: Day, replica = day.hosts.aggregators[0] ?? ""): Promise<string> {
   const files = day.credentials.flagsOf("root").flatMap((flag) => flag.split("="));
   return day.until("a leading aggregator", async () => {
-    const url = `${aggregatorUrlOf(day.hosts.aggregators[0] ?? "")}/status`;
+    const url = `${aggregatorUrlOf(replica)}/status`;
     const status = await day.execute(operator, ["curl", "--silent", "--fail", url, ...files]);
     const { leader } = JSON.parse(status) as { leader: { id: string } | null };
     if (leader === null) throw new Error("none leads");

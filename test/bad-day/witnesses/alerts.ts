@@ -8,10 +8,14 @@ import { addressOf, aggregatorUrlOf, operator, scraper } from "../hosts.ts";
 import { now } from "../journal.ts";
 import { on } from "../network.ts";
 import { receiver } from "../platform.ts";
+import { Jobs } from "./jobs.ts";
 import type { Witness } from "./witness.ts";
 
 /** Long enough for every alert to fire, and to resolve. */
 const incidentMillis = { during: 150_000, between: 110_000 };
+
+/** The further jobs that are scraped on a day with routers. */
+export const jobs = new Jobs();
 
 let started: Judge | undefined;
 
@@ -30,11 +34,14 @@ export const alerts: Witness = {
       cert_file: file("witness.crt"),
       key_file: file("witness.key"),
     };
+    const isRouted = day.hosts.routers.length > 0;
+    if (isRouted) await jobs.start();
     started = await Judge.start({
       ...{ binary: prometheusBinaries.at(-1) ?? "", directory: tmpdir() },
       ...{ scrapeSeconds: 15, rangeSeconds: 60, marginSeconds: 0 },
       quoratectl: (words) => day.quoratectl(words),
-      replicaUrls: day.hosts.aggregators.map(aggregatorUrlOf),
+      replicaUrls: (isRouted ? [operator] : day.hosts.aggregators).map(aggregatorUrlOf),
+      otherJobs: isRouted ? Jobs.scrapeConfigs : [],
       remoteWrite: { tls_config: tls },
       fleetHost: addressOf(operator),
       raw: { address: `${addressOf(scraper)}:9090`, wrapper: on(scraper, []) },

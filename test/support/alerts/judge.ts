@@ -32,6 +32,8 @@ export interface JudgeOptions {
   /** Further keys of each `remote_write` entry. */
   readonly remoteWrite: object;
   readonly fleetHost: string;
+  /** Further entries of `scrape_configs`, which no alert reads. */
+  readonly otherJobs?: readonly object[];
   readonly raw?: PrometheusOptions;
   readonly results: PrometheusOptions;
 }
@@ -105,9 +107,14 @@ export class Judge implements AsyncDisposable {
     return new Judge(options, { fleet, advice, raw, results, isOld });
   }
 
+  /** The Prometheus that scrapes, and the one that receives what the replicas send. */
+  get servers(): { readonly raw: Prometheus; readonly results: Prometheus } {
+    return { raw: this.#raw, results: this.#results };
+  }
+
   /** Waits until a whole range of results of all pods exists. The verdict covers the time from then on. */
   async warmUp(): Promise<void> {
-    const query = `count(up) == ${podCount} and on () requests_total{instance=""}`;
+    const query = `count(up{job="shop"}) == ${podCount} and on () requests_total{instance=""}`;
     await until(waitMillis, "the first results", async () => {
       const now = Date.now();
       const steps = { firstMillis: now, lastMillis: now, stepMillis: 1_000 };
@@ -134,6 +141,16 @@ export class Judge implements AsyncDisposable {
   async rollBack(): Promise<void> {
     await this.#cutOver(() => {
       return this.#options.quoratectl(["rules", "rollback", "default", "--propagation-delay=1s"]);
+    });
+  }
+
+  /** Says that totals restart from 0, as when shards move. The manual states that `rate()` can be too low for one range. */
+  restartTotals(atMillis: number): void {
+    this.#excuses.push({
+      checks: ["live rate"],
+      metric: "",
+      beginMillis: atMillis,
+      endMillis: atMillis,
     });
   }
 
@@ -267,7 +284,10 @@ function commonConfiguration(options: JudgeOptions, advice: Advice, isOld: boole
 function senderConfiguration(options: JudgeOptions, fleet: Fleet, isOld: boolean): object {
   const native = isOld ? {} : { scrape_native_histograms: true };
   return {
-    scrape_configs: [{ job_name: "shop", static_configs: fleet.targets, ...native }],
+    scrape_configs: [
+      { job_name: "shop", static_configs: fleet.targets, ...native },
+      ...(options.otherJobs ?? []),
+    ],
     remote_write: options.replicaUrls.map((url) => ({
       url: `${url}/api/v1/write`,
       send_native_histograms: true,

@@ -1,0 +1,43 @@
+/** A label of one job explodes while the leaders are killed. A budget and an automatic rule must contain it. */
+import { writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { setTimeout as pause } from "node:timers/promises";
+import { until } from "../../support/deadline.ts";
+import type { Day } from "../day.ts";
+import { operator } from "../hosts.ts";
+import { jobs, judge } from "../witnesses/alerts.ts";
+import { share, totalsSelector } from "../witnesses/explosion.ts";
+import { restart, type Trouble, wait } from "./trouble.ts";
+
+const budgets = [{ name: "jobs", match: '{job!=""}', per: "job", share }];
+/** Two rounds of counting, the propagation delay, the wait for a window, that window, and its lateness. */
+const answerMillis = 360_000;
+
+export const explosion: Trouble = (random) => {
+  const [after, seconds] = [random.between(5, 40), random.between(5, 25)];
+  return {
+    says: `user_id gets 12,000 values in 45 s, and after ${after} s all leaders are killed for ${seconds} s`,
+    play: async (day) => {
+      const file = `${tmpdir()}/budgets.json`;
+      writeFileSync(file, JSON.stringify({ budgets }));
+      await day.quoratectl(["rules", "apply", "-f", file, "--propagation-delay=10s"]);
+      await wait(15);
+      jobs.explode(4_000, 3);
+      await wait(after);
+      await restart(day, await leadersOf(day), "SIGKILL", () => wait(seconds));
+      await until(answerMillis, "the totals of an automatic rule", async () => {
+        const { size } = await judge().servers.results.samples(totalsSelector);
+        return size > 0 || pause(2_000, undefined);
+      });
+      day.journal.announce(operator, "the receiver has totals without user_id");
+    },
+  };
+};
+
+function leadersOf(day: Day): Promise<readonly string[]> {
+  return day.until("the leading aggregators", async () => {
+    const output = await day.quoratectl(["aggregator", "status", "--output=json"]);
+    const all = JSON.parse(output) as readonly { id: string; state?: string }[];
+    return all.filter(({ state }) => state === "leader").map(({ id }) => id);
+  });
+}

@@ -1,0 +1,46 @@
+/** A job whose label explodes keeps its known series, gets few more, and then has right totals without the label. */
+import { operator } from "../hosts.ts";
+import { type Finding, now } from "../journal.ts";
+import { jobs, judge } from "./alerts.ts";
+import { regions } from "./jobs.ts";
+import { compareSamples } from "./pass-through.ts";
+import type { Witness } from "./witness.ts";
+
+/** The series that the budget grants each job. */
+export const share = 1_000;
+export const totalsSelector = 'logins_total{user_id=""}';
+/** A leader that dies as the label explodes can double the share, and three shard sets add some more. */
+const maxSeries = 2 * share + 5 * Math.sqrt(2 * share);
+/** The scrapes in one window of an automatic rule. */
+const scrapesPerWindow = 4;
+
+export const explosion: Witness = {
+  start: () => undefined,
+  async check({ journal }, source) {
+    const { results } = judge().servers;
+    const { size } = await results.samples('logins_total{user_id!=""}');
+    const totals = [...(await results.samples(totalsSelector)).values()].map((own) => [...own]);
+    const increase = totals.reduce(
+      (sum, own) => sum + (own.at(-1)?.[1] ?? 0) - (own.at(-2)?.[1] ?? 0),
+      0,
+    );
+    const says = `the receiver has ${size} of ${jobs.userCount} series with user_id, and ${totals.length} totals`;
+    console.log(says);
+    journal.add({ at: now(), host: operator, source, kind: "says", says });
+    if (!jobs.hasExploded) return [];
+    const expected = scrapesPerWindow * jobs.userCount;
+    const faults = [
+      size > maxSeries && `${says}; expected at most ${Math.floor(maxSeries)} series`,
+      totals.length !== regions.length && `${says}; expected a total for each region`,
+      increase !== expected &&
+        `the totals rose by ${increase} in the last window, expected ${expected}`,
+    ].flatMap((text): Finding[] =>
+      text === false ? [] : [{ at: now(), says: text, evidence: [] }],
+    );
+    // The rule drops the input series from the start of its first window.
+    const cutoverMillis =
+      Math.min(Date.now(), ...totals.map(([first]) => first?.[0] ?? Infinity)) - 2;
+    const known = await compareSamples('logins_total{user_id=~"[0-9]"}', cutoverMillis);
+    return [...faults, ...known.findings];
+  },
+};
