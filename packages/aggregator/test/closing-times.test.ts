@@ -57,6 +57,14 @@ test("windows wait for a router's backlog, for ten minutes at most", () => {
   assert.deepEqual(run(1, sound), [10, 10]);
 });
 
+test("new samples from the same address do not end the wait for a request that a router has refused", () => {
+  const { run, times } = createTimes();
+  run(20, sound);
+  times.hold("a", (start + 20) * 1_000);
+  assert.deepEqual(run(6, sound), [11, 16]);
+  assert.deepEqual(run(1, sound), [10, 10]);
+});
+
 test("windows wait while all routers are silent, and then for the senders", () => {
   const { run, times } = createTimes();
   run(20, sound);

@@ -78,11 +78,12 @@ export class ClosingTimes {
     this.#observedMillis = now;
     this.#rhythm.note(now, newestMillis);
     const lagMillis = this.#clock.wallMillis() - newestMillis;
+    const known = this.#behind.get(source);
     if (lagMillis <= this.#latenessMillis) {
-      this.#behind.delete(source);
+      // Other queues of a sender, and other senders behind one load balancer, say nothing of a request that is held.
+      if (now - (known?.heldMillis ?? -Infinity) > holdMillis) this.#behind.delete(source);
       return;
     }
-    const known = this.#behind.get(source);
     if (known === undefined || now - known.seenMillis > silenceMillis) {
       const isWaking = this.#isInterrupted(now) || this.#isWaking(now);
       const gainedMillis = isWaking || newestMillis >= this.#closedMillis ? now : -Infinity;
@@ -123,6 +124,7 @@ export class ClosingTimes {
       sinceMillis,
       seenMillis: now,
       gainedMillis: now,
+      heldMillis: now,
       lagMillis: Infinity,
       newestMillis: Math.min(newestMillis, oldestMillis),
     });
@@ -231,6 +233,8 @@ interface Sender {
   gainedMillis: number;
   lagMillis: number;
   newestMillis: number;
+  /** The monotonic time at which a router last asked it to retry. */
+  readonly heldMillis?: number;
 }
 
 /** Senders retry within this time after a short interruption. */
@@ -242,6 +246,8 @@ const maxRetryMillis = 70_000;
  * catching up.
  */
 const silenceMillis = 30_000;
+/** Prometheus retries a request within five seconds. */
+const holdMillis = 6_000;
 /** Routers that are all silent this long are down or cut off. */
 const routerSilenceMillis = 5_000;
 /** The longest that windows wait for a sender that catches up. */
