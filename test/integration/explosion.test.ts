@@ -92,7 +92,7 @@ test("an explosion behind a router gets one rule, although the collector is kill
   await when("further rounds", (counts) => counts.atMillis > undoneMillis + 3_000);
   assert.equal((await store.get("default")).version, 3);
   const survivor = urls.find((each) => each !== collector?.url);
-  const line = 'series{metric="requests_total",label="user",sender_job="api",state="rolled-back"}';
+  const line = 'series{label="user",metric="requests_total",sender_job="api",state="rolled-back"}';
   await until(waitMillis, "the metric", async () => {
     await when("any counts", () => true);
     return (await (await fetch(`${survivor}/metrics`)).text()).includes(line) || undefined;

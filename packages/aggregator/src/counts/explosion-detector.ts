@@ -54,8 +54,12 @@ const smallSeries = 200;
 const valuesMin = 50;
 /** Labels that name a target. More of their values are a rollout, or more replicas. */
 const targetLabels = ["instance", "pod"];
-/** In windows: how long a new job or metric settles, how slowly usual sizes follow, and when an explosion becomes usual. */
-const [settlingWindows, followingWindows, lastingWindows] = [0.2, 6, 144];
+/** A new job or metric takes its present size as the usual one for this many windows. */
+const settlingWindows = 0.2;
+/** The time constant, in windows, with which usual sizes follow the real ones. */
+const followingWindows = 6;
+/** An explosion that has lasted this many windows becomes the usual size. */
+const lastingWindows = 144;
 const sightingsMax = 50_000;
 
 /** Compares the cells with their usual sizes. @returns The explosions, and the baselines for the next call. */
