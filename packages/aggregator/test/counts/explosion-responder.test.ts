@@ -58,7 +58,8 @@ async function explode(
 /** Applies rules as `quoratectl rules apply --prune` does. */
 async function apply(rules: string): Promise<void> {
   const [file] = await withAutomaticRules(store, [parseNamespaceRules("default", rules)], () => {});
-  await applyFile(store, file!, { author: "ann", prune: true, nowMillis: Date.now() });
+  assert.ok(file);
+  await applyFile(store, file, { author: "ann", prune: true, nowMillis: Date.now() });
 }
 
 async function stored(): Promise<readonly string[]> {
