@@ -151,11 +151,25 @@ export async function bundleConsole() {
   const page = "packages/console/src/page";
   await build({
     absWorkingDir: root,
-    entryPoints: ["main.tsx", "style.css", "index.html", "icon.svg"].map(
+    entryPoints: ["main.tsx", "editor.ts", "style.css", "index.html", "icon.svg"].map(
       (name) => `${page}/${name}`,
     ),
     outdir: "packages/console/dist/site",
     loader: { ".html": "copy", ".svg": "copy" },
+    // The editor is loaded by the one page that has it.
+    plugins: [
+      {
+        name: "editor",
+        setup: (own) =>
+          own.onResolve({ filter: /^\.\/editor\.ts$/ }, () => ({
+            path: "./editor.js",
+            external: true,
+          })),
+      },
+    ],
+    define: {
+      ruleSchema: await readFile(join(root, "packages/rules/schema/rules.schema.json"), "utf8"),
+    },
     bundle: true,
     minify: true,
     target: "es2023",

@@ -1,9 +1,12 @@
 /** The console of a cluster with an agent and an aggregator, in a real browser. The tests build on each other. */
 import assert from "node:assert/strict";
+import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, afterEach, before, describe, test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
 import axe from "axe-core";
 import type { Browser, Locator, Page } from "playwright-core";
+import { compressSync } from "snappy";
 import { type Client, connect, prefixEnd, toBytes } from "@quorate/client";
 import { Election, Mutex, openSession } from "@quorate/recipes";
 import { type AgentProgram, startAgent } from "../support/agent-program.ts";
@@ -12,6 +15,7 @@ import { ChildProgram } from "../support/child-program.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
 import { until } from "../support/deadline.ts";
 import { freePorts } from "../support/free-port.ts";
+import { encodeMetadata, encodeSamples } from "../support/traffic/write-request.ts";
 
 const markup = "<img src=x onerror=alert(1)>";
 const waitMillis = 90_000;
@@ -42,6 +46,38 @@ async function tellAgent(path: string, body?: object): Promise<void> {
     body: JSON.stringify(body) ?? null,
   });
   assert.equal(response.status, 200, await response.text());
+}
+
+/** Writes the series of 40 pods every second, with a sender's token. */
+function keepSending(url: string): AsyncDisposable {
+  const series = Array.from({ length: 40 }, (_, pod) =>
+    [
+      ...["200", "404", "500"].map((code) => ({ __name__: "requests_total", code })),
+      ...["up", "hits_total", "queue_length", "debug_bytes"].map((name) => ({ __name__: name })),
+    ].map((own) => ({ ...own, job: "shop", instance: `10.0.0.${pod}`, pod: `shop-${pod}` })),
+  ).flat();
+  const types = encodeMetadata({ requests_total: "counter", queue_length: "gauge", up: "gauge" });
+  const headers = {
+    authorization: "Bearer secret",
+    "content-encoding": "snappy",
+    "content-type": "application/x-protobuf",
+  };
+  const stopped = new AbortController();
+  const sending = (async () => {
+    for (let value = 0; !stopped.signal.aborted; value++, await pause(1_000)) {
+      const samples = encodeSamples(
+        series.map((labels) => ({ labels, atMillis: Date.now(), value })),
+      );
+      const body = compressSync(Buffer.concat([samples, types]));
+      await (await fetch(`${url}/api/v1/write`, { method: "POST", headers, body })).text();
+    }
+  })();
+  return {
+    async [Symbol.asyncDispose]() {
+      stopped.abort();
+      await sending;
+    },
+  };
 }
 
 /** Checks the present view: by day on a wide screen, and by night on a narrow one. */
@@ -110,6 +146,10 @@ describe("the console", () => {
     const sizes =
       "performance.getEntries().reduce((sum, each) => sum + (each.encodedBodySize ?? 0), 0)";
     assert.ok((await page.evaluate<number>(sizes)) < 250_000);
+    assert.doesNotMatch(
+      await page.evaluate("JSON.stringify(performance.getEntries())"),
+      /editor\.js/,
+    );
     await checkAccessible();
     for (const [place, command] of [
       ["locks", "quoratectl elect"],
@@ -300,41 +340,92 @@ describe("the console", () => {
     await see("it is at version 4, not 3");
     await press("Cancel");
     await press("Discard");
-    assert.match(await editor.inputValue(), /without/);
+    assert.match(await editor.innerText(), /without/);
   });
 
-  test("Rules: the aggregators, what each rule saves, and the costliest metrics", async () => {
-    const url = `http://127.0.0.1:${(await freePorts(1))[0]}`;
-    const flags = [
-      `--endpoints=${cluster.endpoints.join()}`,
-      `--listen-url=${url}`,
-      "--remote-write-url=none",
-    ];
-    aggregator = new ChildProgram(
-      bin("quorate-aggregator"),
-      [...flags, "--id=a-1", `--data-dir=${cluster.directory}/a`],
-      { timeoutMillis: 600_000 },
+  test("Rules: the costliest metric becomes a rule in force without typing", async () => {
+    const [instance, entrance] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+    const tokens = join(cluster.directory, "tokens");
+    await writeFile(tokens, "secret\n");
+    const start = (...flags: string[]): ChildProgram =>
+      new ChildProgram(
+        bin("quorate-aggregator"),
+        [`--endpoints=${cluster.endpoints.join()}`, `--sender-token-file=${tokens}`, ...flags],
+        { timeoutMillis: 600_000 },
+      );
+    aggregator = start(
+      ...["--id=a-1", `--listen-url=${instance}`, `--data-dir=${cluster.directory}/a`],
+      ...["--remote-write-url=none", "--originals=send"],
     );
+    await using router = start("--role=router", "--id=r-1", `--listen-url=${entrance}`);
     await open("rules?view=aggregators");
     await see("leader", row("a-1"));
     await checkAccessible();
+    await router.errorOutput(/"serving"/);
+    await using _sender = keepSending(entrance ?? "");
+
     await follow("Savings");
-    await until(waitMillis, "the plots", async () => {
-      for (const pod of ["a", "b", "c"]) {
-        const sample = {
-          tags: { __name__: "hits_total", pod },
-          timestamp: String(Date.now() / 1_000),
-          value: 1,
-        };
-        await (
-          await fetch(`${url}/api/v1/json/write`, { method: "POST", body: JSON.stringify(sample) })
-        ).text();
-      }
-      const [cells] = await row(markup).allInnerTexts();
-      return /\s3\s+1$/.test(cells ?? "") || (await page.waitForTimeout(200));
-    });
-    await see("pod", row("hits_total"));
+    await see("No dashboards or alerts were given");
+    await see("readers unknown", row("requests_total"));
+    await see(/^40$/, row(markup).first());
+    const alerts = [
+      { alert: `Errors ${markup}`, expr: "sum by (code) (rate(requests_total[10m])) > 1" },
+      { alert: "Full", expr: "max(queue_length) > 1" },
+      { alert: "PodFull", expr: "queue_length > 9" },
+    ];
+    const buffer = Buffer.from(JSON.stringify({ groups: [{ name: "shop", rules: alerts }] }));
+    await page
+      .getByLabel("Add dashboards")
+      .setInputFiles({ name: "shop.json", mimeType: "text/json", buffer });
+    await see("max without (instance, pod) (queue_length) > 9");
+    await press("Suggest dropping them");
+    await see("dropped", row("debug_bytes"));
+    const advised = page.getByRole("group", { name: "Suggested rules" }).locator("code");
+    assert.deepEqual(await advised.allTextContents(), ["requests_total", "debug_bytes"]);
+    await row("requests_total").getByText("1 reader").click();
+    await see(`Errors ${markup}`, row("requests_total"));
     await checkAccessible();
+    await press("Review requests_total");
+    await see("instance, pod", page.getByLabel("Changes"));
+    await see(`Alerts that read these metrics: Errors ${markup}`);
+    await checkAccessible();
+    await press("Apply");
+    await see("is at version 5");
+    await see(/the stored rule "requests_total" covers it/);
+    const headers = { authorization: "Bearer secret" };
+    await until(3 * waitMillis, "results of the rule", async () => {
+      await page.waitForTimeout(1_000);
+      const results = await (await fetch(`${instance}/results`, { headers })).text();
+      return results.includes('requests_total{code="500",job="shop"}') || undefined;
+    });
+  });
+
+  test("Rules: the editor completes keys, outputs, metrics and labels", async () => {
+    await follow("Editor");
+    const editor = page.getByLabel("Rules in YAML");
+    await editor.fill("rules:");
+    for (const [typed, offered] of [
+      ["\n- mat", "match"],
+      ["queue_l", "queue_length"],
+      ["\nwitho", "without"],
+      ["[inst", "instance"],
+      ["]\noutputs: [stdd", "stddev"],
+    ] as const) {
+      await editor.pressSequentially(typed);
+      await page.getByRole("option", { name: offered, exact: true }).click();
+    }
+    await editor.pressSequentially("] # a/b");
+    assert.match(
+      await editor.innerText(),
+      /^rules:\n *- match: queue_length\n +without: \[instance\]\n +outputs: \[stddev\] # a\/b$/,
+    );
+    await see(/Line 4: .*stddev/);
+    const colourOf = (text: string): Promise<string> =>
+      editor
+        .getByText(text)
+        .evaluate((node) => node.ownerDocument.defaultView.getComputedStyle(node).color);
+    assert.notEqual(await colourOf("without"), await colourOf("# a/b"));
+    await press("Discard");
   });
 
   test("Cluster: a member that dies meanwhile, and then the console's own", async () => {

@@ -16,6 +16,7 @@ import { collectCountMetrics } from "./count-metrics.ts";
 import { Counting } from "./counts/counting.ts";
 import type { ProgramOptions } from "./options.ts";
 import { Inputs } from "./input/inputs.ts";
+import { sendersOrTicket } from "./input/sender-credentials.ts";
 import {
   instanceTls,
   listen,
@@ -251,7 +252,7 @@ export class AggregatorProcess {
         },
       }),
       ...this.counting.routes(credentials),
-      taps.route(credentials, () => otherEntrances(client, this.#options)),
+      taps.route(sendersOrTicket(credentials, writer), () => otherEntrances(client, this.#options)),
       partRoute(
         client,
         () => this.#shardSetPrefix(),

@@ -1,10 +1,12 @@
 import { anyone, guardOf, HttpListener, type Route, route } from "@quorate/http";
 import { createApp } from "@quorate/http/express";
+import { shardSetPrefix, shardSetWriter } from "@quorate/placement";
 import { routerPrefix, type RouterStatus } from "@quorate/placement/internal";
 import { Matcher } from "@quorate/rule-store";
 import { collectProcessMetrics, MetricRegistry } from "@quorate/telemetry";
 import { Counting } from "./counts/counting.ts";
 import { Inputs } from "./input/inputs.ts";
+import { sendersOrTicket } from "./input/sender-credentials.ts";
 import type { ProgramOptions } from "./options.ts";
 import {
   instanceTls,
@@ -76,6 +78,8 @@ export class RouterProcess {
       instruments.quorate_router_dropped_statsd_lines_total.value =
         inputs.statsd?.droppedLines ?? 0;
     });
+    // A router belongs to no shard set, so its tickets are among the keys of the first.
+    const writer = shardSetWriter(client, () => shardSetPrefix(options.prefix, 0));
     const own = [
       route({
         methods: ["GET"],
@@ -84,7 +88,9 @@ export class RouterProcess {
         handle: ({ response }) => respondWithJson(response, 200, this.#status()),
       }),
       ...counting.routes(inputs.credentials),
-      inputs.taps.route(inputs.credentials, () => otherEntrances(client, options)),
+      inputs.taps.route(sendersOrTicket(inputs.credentials, writer), () =>
+        otherEntrances(client, options),
+      ),
     ];
     const tables = routeTables(own, options, {
       client,

@@ -5,6 +5,8 @@
  * for a backslash.
  */
 import type { RouterSummary } from "@quorate/operations/aggregators";
+import type { DryRunResult } from "@quorate/operations/advice";
+import type { AppliedFile } from "@quorate/operations/rules";
 import type { AggregatorStatus } from "@quorate/placement/internal";
 
 /** One page of a long list. */
@@ -229,6 +231,7 @@ export interface Costs {
   readonly series: number;
   /** Why the sample of series is incomplete. */
   readonly problem?: string | undefined;
+  /** The metrics with the most series, whoever reads them. Empty if the request says `metrics=none`. */
   readonly metrics: readonly {
     readonly name: string;
     readonly series: number;
@@ -242,6 +245,70 @@ export interface Costs {
     readonly matches: number;
     readonly makes: number;
   }[];
+}
+
+/** The label names of each metric that has arrived. */
+export type MetricLabels = Readonly<Record<string, readonly string[]>>;
+
+/** The advice of `quoratectl rules suggest`. */
+export interface AdviceView {
+  /** The number of expressions that the advice was checked against. */
+  readonly expressions: number;
+  readonly warnings: readonly string[];
+  readonly suggestions: readonly SuggestionView[];
+  /** The series that no known expression reads, and that no suggestion concerns. */
+  readonly unreadSeries: number;
+  /** What a larger `rule_query_offset` would gain. */
+  readonly withOffset?:
+    | { readonly queryOffsetSeconds: number; readonly rules: number; readonly savedSeries: number }
+    | undefined;
+  /** The single expressions that prevent a large saving. */
+  readonly blockers: readonly {
+    readonly metric: string;
+    readonly savedSeries: number;
+    readonly place: string;
+    readonly expression: string;
+    readonly reason: string;
+    /** The new expression, and the rule file that must be applied before it is used. */
+    readonly rewrite?:
+      | {
+          readonly expression: string;
+          readonly effect: string;
+          readonly rules?: string | undefined;
+        }
+      | undefined;
+  }[];
+  /** The largest metrics without a suggestion. */
+  readonly leftAlone: readonly {
+    readonly metric: string;
+    readonly series: number;
+    readonly reason: string;
+  }[];
+}
+
+/** A suggested rule, with its saving and its readers. */
+export interface SuggestionView {
+  readonly metric: string;
+  readonly series: number;
+  readonly seriesAfter: number;
+  /** The rule's output, such as `sum`; absent if it drops the metric. */
+  readonly output?: string | undefined;
+  readonly removedLabels: readonly string[];
+  readonly intervalSeconds: number;
+  /** The places of the first few expressions that read the metric. */
+  readonly readers: readonly string[];
+  readonly readerCount: number;
+  readonly caveats: readonly string[];
+  /** A rule file with only this rule. */
+  readonly rules: string;
+}
+
+/** What adding some rules to the stored ones would do. */
+export interface ReviewedRules {
+  /** The whole namespace with the rules added, to be applied at the version of `preview`. */
+  readonly text: string;
+  readonly preview: AppliedFile;
+  readonly dryRun: DryRunResult;
 }
 
 /** An aggregator instance with its status, or with the reason why that could not be read. */

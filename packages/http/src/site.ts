@@ -7,6 +7,7 @@ import { anyone, type Route, route } from "./route.ts";
 const files = [
   ["/", "index.html", "text/html"],
   ["/main.js", "main.js", "text/javascript"],
+  ["/editor.js", "editor.js", "text/javascript"],
   ["/style.css", "style.css", "text/css"],
   ["/icon.svg", "icon.svg", "image/svg+xml"],
 ] as const;

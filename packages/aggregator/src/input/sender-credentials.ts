@@ -97,6 +97,24 @@ export class SenderCredentials implements Access<undefined> {
   }
 }
 
+/**
+ * Admits senders, and callers with a ticket: the console has no sender's credentials.
+ *
+ * @param writer - Checks a ticket.
+ */
+export function sendersOrTicket(
+  senders: Access<undefined>,
+  writer: Access<unknown>,
+): Access<undefined> {
+  return {
+    name: senders.name,
+    admit: (request, serve) =>
+      /^Ticket \w+$/.test(request.headers.authorization ?? "")
+        ? writer.admit(request, () => serve(undefined))
+        : senders.admit(request, serve),
+  };
+}
+
 type Scheme = "bearer" | "basic";
 
 interface CredentialFile {

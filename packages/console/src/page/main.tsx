@@ -107,8 +107,9 @@ function SignIn({ onDone }: { onDone: () => void }): VNode {
 }
 
 addEventListener("keydown", (event) => {
+  const [target] = event.composedPath();
   const isTyping =
-    event.target instanceof Element && event.target.matches("input, textarea, select");
+    target instanceof Element && target.matches("input, textarea, select, [contenteditable]");
   if (event.key !== "/" || isTyping) return;
   event.preventDefault();
   document.querySelector<HTMLElement>("input[type=search]")?.focus();

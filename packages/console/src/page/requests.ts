@@ -14,6 +14,8 @@ export class RequestError extends Error {
 export type Parameters = Readonly<Record<string, string | number | undefined>>;
 
 const responseMillis = 60_000;
+/** The time limit for a request that goes through all sampled series. */
+export const analysisMillis = 300_000;
 
 /** Fires `denied` when the user has to sign in. */
 export const sessionEvents: EventTarget = new EventTarget();
@@ -49,8 +51,12 @@ export function get<Result>(url: string, signal?: AbortSignal): Promise<Result> 
 }
 
 /** Posts JSON to the API. @throws {@link RequestError} */
-export function post<Result>(path: string, body: object): Promise<Result> {
-  const signal = AbortSignal.timeout(responseMillis);
+export function post<Result>(
+  path: string,
+  body: object,
+  limitMillis: number = responseMillis,
+): Promise<Result> {
+  const signal = AbortSignal.timeout(limitMillis);
   return send(path, { method: "POST", body: JSON.stringify(body), signal });
 }
 

@@ -1,13 +1,74 @@
 import type { VNode } from "preact";
-import type { Costs } from "../api.ts";
+import { useState } from "preact/hooks";
+import type { AppliedFile, Costs } from "../api.ts";
+import { AdviceReview, type Proposal } from "./advice-review.tsx";
 import { numberText } from "./format.ts";
 import { useAction, useLive } from "./live.ts";
 import { Ago, Bar, Card, Empty, Failure, Figure, Loaded, Notice, Table } from "./parts.tsx";
+import { ReadersForm, useReaders } from "./readers.tsx";
 import { post, withQuery } from "./requests.ts";
+import { Advice } from "./rule-advice.tsx";
+import { Applied } from "./rule-results.tsx";
+import { SeriesHistory } from "./series-history.tsx";
 
-/** What each rule saves, and which metrics cost the most, by the series that arrive at an aggregator. */
-export function RuleCosts({ namespace }: { namespace: string }): VNode {
-  const live = useLive<Costs | null>(withQuery("rules/costs", { namespace }));
+interface CostsProps {
+  readonly namespace: string;
+  /** A text that changes with the rules of any namespace. */
+  readonly versions: string;
+  onChange(): void;
+}
+
+/** The view "Savings": suggested rules and what the stored ones save, by the series that arrive. */
+export function RuleCosts({ namespace, versions, onChange }: CostsProps): VNode {
+  const [readers, setReaders] = useReaders();
+  const [proposal, setProposal] = useState<Proposal | undefined>(undefined);
+  const [applied, setApplied] = useState<AppliedFile | undefined>(undefined);
+  const finish = (outcome: AppliedFile): void => {
+    setProposal(undefined);
+    setApplied(outcome);
+    onChange();
+    scrollTo(0, 0);
+  };
+  return (
+    <>
+      {applied && <Applied applied={applied} />}
+      <SeriesHistory onReview={setProposal} />
+      <Sampled namespace={namespace}>
+        {(costs) => (
+          <>
+            <Totals costs={costs} />
+            <ReadersForm readers={readers} onChange={setReaders} />
+            <Advice
+              basis={JSON.stringify([costs.fromMillis, costs.series, costs.isListening, versions])}
+              readers={readers}
+              onReaders={setReaders}
+              onReview={setProposal}
+            />
+            <StoredRules rules={costs.rules} />
+          </>
+        )}
+      </Sampled>
+      {proposal && (
+        <AdviceReview
+          proposal={proposal}
+          readers={readers}
+          onDone={finish}
+          onClose={() => setProposal(undefined)}
+        />
+      )}
+    </>
+  );
+}
+
+/** Shows the state of sampling, and its children once series have arrived. */
+function Sampled({
+  namespace,
+  children,
+}: {
+  namespace: string;
+  children: (costs: Costs) => VNode;
+}): VNode {
+  const live = useLive<Costs | null>(withQuery("rules/costs", { namespace, metrics: "none" }));
   const action = useAction();
   const listen = (): void => action.run(() => post("rules/listen", {}).then(live.refresh));
   return (
@@ -16,9 +77,9 @@ export function RuleCosts({ namespace }: { namespace: string }): VNode {
         costs === null ? (
           <Empty
             title="No aggregator runs"
-            command="quoratectl rules top --prometheus http://127.0.0.1:9090"
+            command="quoratectl rules suggest --prometheus http://127.0.0.1:9090 --expressions dashboards"
           >
-            These plots show the series that arrive at one. For those of a Prometheus, type:
+            Advice is based on the series that arrive at one. For those of a Prometheus, type:
           </Empty>
         ) : (
           <>
@@ -46,7 +107,7 @@ export function RuleCosts({ namespace }: { namespace: string }): VNode {
                 They show here after the next scrape, if Prometheus' configuration has this:
               </Empty>
             ) : (
-              <Plots costs={costs} />
+              children(costs)
             )}
           </>
         )
@@ -55,69 +116,42 @@ export function RuleCosts({ namespace }: { namespace: string }): VNode {
   );
 }
 
-function Plots({ costs: { series, stored, rules, metrics } }: { costs: Costs }): VNode {
+function Totals({ costs: { series, stored } }: { costs: Costs }): VNode {
   const saved = Math.round(100 * (1 - stored / series));
+  return (
+    <div class="figures">
+      <Figure name="series arrive">{numberText(series)}</Figure>
+      <Figure name="series are sent on">{numberText(stored)}</Figure>
+      <Figure name={saved < 0 ? "more" : "fewer"} tone={saved < 0 ? "warn" : "good"}>
+        {Math.abs(saved)} %
+      </Figure>
+    </div>
+  );
+}
+
+function StoredRules({ rules }: Pick<Costs, "rules">): VNode | null {
   const best = rules.toSorted((a, b) => b.matches - b.makes - (a.matches - a.makes)).slice(0, 30);
   const most = Math.max(1, ...best.flatMap(({ matches, makes }) => [matches, makes]));
+  if (best.length === 0) return null;
   return (
-    <>
-      <div class="figures">
-        <Figure name="series arrive">{numberText(series)}</Figure>
-        <Figure name="series are sent on">{numberText(stored)}</Figure>
-        <Figure name={saved < 0 ? "more" : "fewer"} tone={saved < 0 ? "warn" : "good"}>
-          {Math.abs(saved)} %
-        </Figure>
-      </div>
-      {best.length > 0 && (
-        <Card
-          title="What each rule makes of its series"
-          aside={<Legend names={["matched", "made"]} />}
-        >
-          <Table label="Rules by what they save" columns={["Rule", "Series", ">Matched", ">Made"]}>
-            {best.map(({ name, matches, makes }) => (
-              <tr>
-                <td class="label">{name}</td>
-                <td class="plot">
-                  <Bar parts={[["plain", matches]]} whole={most} />
-                  <Bar parts={[["info", makes]]} whole={most} />
-                </td>
-                <td class="number">{numberText(matches)}</td>
-                <td class="number">{numberText(makes)}</td>
-              </tr>
-            ))}
-          </Table>
-        </Card>
-      )}
-      <Card
-        title="The costliest metrics, as they arrive"
-        aside={<Legend names={["could be saved", "would stay"]} />}
-      >
-        <Table
-          label="Metrics by their series"
-          columns={["Metric", "Share", ">Series", "Without these labels", ">Saves"]}
-        >
-          {metrics.map(({ name, series: count, removals: [removal] }) => (
-            <tr>
-              <td class="label">
-                <code>{name}</code>
-              </td>
-              <td class="plot">
-                <Bar
-                  parts={[
-                    ["info", count - (removal?.saved ?? 0)],
-                    ["plain", removal?.saved ?? 0],
-                  ]}
-                  whole={metrics[0]?.series ?? 1}
-                />
-              </td>
-              <td class="number">{numberText(count)}</td>
-              <td>{removal?.without.join(", ")}</td>
-              <td class="number">{numberText(removal?.saved)}</td>
-            </tr>
-          ))}
-        </Table>
-      </Card>
-    </>
+    <Card
+      title="What each stored rule makes of its series"
+      aside={<Legend names={["matched", "made"]} />}
+    >
+      <Table label="Rules by what they save" columns={["Rule", "Series", ">Matched", ">Made"]}>
+        {best.map(({ name, matches, makes }) => (
+          <tr>
+            <td class="label">{name}</td>
+            <td class="plot">
+              <Bar parts={[["plain", matches]]} whole={most} />
+              <Bar parts={[["info", makes]]} whole={most} />
+            </td>
+            <td class="number">{numberText(matches)}</td>
+            <td class="number">{numberText(makes)}</td>
+          </tr>
+        ))}
+      </Table>
+    </Card>
   );
 }
 

@@ -1,6 +1,6 @@
 /** Edits all rules of a namespace as one file, and tries them before they are applied. */
 import type { VNode } from "preact";
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type {
   AppliedFile,
   DryRunResult,
@@ -9,17 +9,19 @@ import type {
   SeriesExplanation,
 } from "../api.ts";
 import { draftHook } from "./drafts.ts";
+import type { Editor } from "./editor.ts";
 import { counted } from "./format.ts";
 import { useAction } from "./live.ts";
-import { Ago, ConfirmDialog, Badge, Card, Failure, Notice } from "./parts.tsx";
+import { ConfirmDialog, Badge, Card, Failure, Notice } from "./parts.tsx";
 import { get, post, withQuery } from "./requests.ts";
-import { DryRun, Explanation, Preview } from "./rule-results.tsx";
+import { Applied, DryRun, Explanation, Preview } from "./rule-results.tsx";
 
 const example = `rules:
   - match: http_requests_total
     without: [instance, pod]
     dropInputs: true
 `;
+const noProblems: readonly RuleProblem[] = [];
 const typingMillis = 300;
 const shownProblems = 20;
 const useDraft = draftHook<RuleText>();
@@ -96,8 +98,8 @@ export function RuleEditor({
         >
           <Code
             text={text}
-            isReadOnly={stored.result === undefined}
-            problems={problems.result ?? []}
+            isReady={stored.result !== undefined}
+            problems={problems.result ?? noProblems}
             onInput={type}
           />
           {problems.error && (
@@ -121,53 +123,47 @@ export function RuleEditor({
   );
 }
 
-function Applied({ applied }: { applied: AppliedFile }): VNode {
-  const { namespace, version, cutoverMillis, isWritten } = applied;
-  if (!isWritten || cutoverMillis === undefined)
-    return <Notice tone="info">No rule differs, so nothing was stored.</Notice>;
-  return (
-    <Notice tone="good">
-      Namespace "{namespace}" is at version {version}. Cut-over: <Ago millis={cutoverMillis} />.
-    </Notice>
-  );
-}
-
 interface CodeProps {
   readonly text: string;
-  readonly isReadOnly: boolean;
+  /** Whether the stored text has been read. */
+  readonly isReady: boolean;
   readonly problems: readonly RuleProblem[];
   onInput(text: string): void;
 }
 
-/** A text field with line numbers, and its problems below. Each problem leads to its place. */
-function Code({ text, isReadOnly, problems, onInput }: CodeProps): VNode {
-  const field = useRef<HTMLTextAreaElement>(null);
-  const numbers = useRef<HTMLDivElement>(null);
-  const lines = text.split("\n");
-  const goTo = ({ line = 1, column = 1 }: RuleProblem): void => {
-    const at = lines.slice(0, line - 1).reduce((sum, { length }) => sum + length + 1, column - 1);
-    field.current?.setSelectionRange(at, at);
-    field.current?.focus();
-  };
-  const faulty = new Set(problems.map(({ line }) => line));
+/** The text editor, and its problems below. Each problem leads to its place. */
+function Code({ text, isReady, problems, onInput }: CodeProps): VNode {
+  const host = useRef<HTMLDivElement>(null);
+  const latest = useRef(onInput);
+  latest.current = onInput;
+  const loading = useAction<Editor>();
+  const { result: editor } = loading;
+  useEffect(() => {
+    if (!isReady || editor !== undefined || loading.isBusy) return;
+    loading.run(async () => {
+      const { createEditor } = await import("./editor.ts");
+      if (host.current === null) throw new Error("The page was left");
+      return createEditor(host.current, {
+        label: "Rules in YAML",
+        text,
+        placeholder: example,
+        loadMetrics: () => get("rules/metrics"),
+        onInput: (typed) => latest.current(typed),
+      });
+    });
+  }, [isReady]);
+  useEffect(() => () => editor?.destroy(), [editor]);
+  // A later effect could put back a text that the user has changed since.
+  useLayoutEffect(() => editor?.setText(text), [editor, text]);
+  useEffect(
+    () => editor?.markLines(problems.flatMap(({ line }) => line ?? [])),
+    [editor, problems],
+  );
+  const goTo = ({ line = 1, column = 1 }: RuleProblem): void => editor?.goTo(line, column);
   return (
     <>
-      <div class="editor">
-        <div ref={numbers} aria-hidden="true">
-          {lines.map((_, at) => `${faulty.has(at + 1) ? "● " : ""}${at + 1}\n`).join("")}
-        </div>
-        <textarea
-          ref={field}
-          aria-label="Rules in YAML"
-          wrap="off"
-          spellcheck={false}
-          placeholder={example}
-          readOnly={isReadOnly}
-          value={text}
-          onInput={(event) => onInput(event.currentTarget.value)}
-          onScroll={(event) => numbers.current?.scrollTo(0, event.currentTarget.scrollTop)}
-        />
-      </div>
+      <Failure of={loading} />
+      <div class="editor" ref={host} />
       <div class="problems" role="status">
         {problems.length === 0 && text.trim() !== "" && <Badge tone="good">no problems</Badge>}
         {problems.slice(0, shownProblems).map((problem) => (

@@ -2,7 +2,7 @@
 import type { VNode } from "preact";
 import type { AppliedFile, ChangedRule, DryRunResult, SeriesExplanation } from "../api.ts";
 import { counted, numberText } from "./format.ts";
-import { Badge, Figure, Notice, Table } from "./parts.tsx";
+import { Ago, Badge, Figure, Notice, Table } from "./parts.tsx";
 
 const operations = {
   add: ["good", "new"],
@@ -70,6 +70,18 @@ export function Preview({
       ))}
       <CutOverEffects effects={cutOverEffects} />
     </>
+  );
+}
+
+/** Says that rules were stored, and when they take effect. */
+export function Applied({ applied }: { applied: AppliedFile }): VNode {
+  const { namespace, version, cutoverMillis, isWritten } = applied;
+  if (!isWritten || cutoverMillis === undefined)
+    return <Notice tone="info">No rule differs, so nothing was stored.</Notice>;
+  return (
+    <Notice tone="good">
+      Namespace "{namespace}" is at version {version}. Cut-over: <Ago millis={cutoverMillis} />.
+    </Notice>
   );
 }
 

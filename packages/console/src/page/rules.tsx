@@ -17,7 +17,6 @@ import { Routers } from "./routers.tsx";
 import { RuleCosts } from "./rule-costs.tsx";
 import { RuleEditor } from "./rule-editor.tsx";
 import { Changes, CutOverEffects } from "./rule-results.tsx";
-import { SeriesHistory } from "./series-history.tsx";
 
 const views = { "": "Editor", savings: "Savings", history: "History", aggregators: "Aggregators" };
 const signs = { add: "+", change: "~", delete: "−" } as const;
@@ -59,8 +58,14 @@ export function RulesPage({ place }: { place: Place }): VNode {
                 <div class="stack" hidden={view !== ""}>
                   <RuleEditor {...shared} />
                 </div>
-                {view === "savings" && <SeriesHistory />}
-                {view === "savings" && <RuleCosts key={namespace} namespace={namespace} />}
+                {view === "savings" && (
+                  <RuleCosts
+                    key={namespace}
+                    namespace={namespace}
+                    versions={JSON.stringify(namespaces)}
+                    onChange={live.refresh}
+                  />
+                )}
                 {view === "history" && version === 0 && (
                   <Empty
                     title="These rules have no history yet"

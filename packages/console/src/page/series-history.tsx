@@ -1,15 +1,20 @@
 import type { Explosion, SeriesCounts } from "@quorate/placement/internal";
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import type { Proposal } from "./advice-review.tsx";
 import { durationText, numberText } from "./format.ts";
 import { type Line, LineChart, linesMax } from "./line-chart.tsx";
 import { useLive } from "./live.ts";
 import { Ago, Card, Notice } from "./parts.tsx";
 
+interface Reviewing {
+  onReview(proposal: Proposal): void;
+}
+
 type View = "total" | "metrics" | "groups";
 
 /** The active series of all aggregators over time, and the labels that explode. */
-export function SeriesHistory(): VNode | null {
+export function SeriesHistory({ onReview }: Reviewing): VNode | null {
   const { data: counts, error } = useLive<SeriesCounts | null>("counts", { pauseMillis: 10_000 });
   const [view, setView] = useState<View>("metrics");
   if (error) return <Notice tone="info">{error.message}</Notice>;
@@ -23,7 +28,7 @@ export function SeriesHistory(): VNode | null {
   return (
     <>
       {explosions.map((each) => (
-        <ExplosionNotice explosion={each} />
+        <ExplosionNotice explosion={each} onReview={onReview} />
       ))}
       {warnings.map((warning) => (
         <Notice tone="warn">{warning}</Notice>
@@ -60,8 +65,16 @@ function linesOf({ history }: SeriesCounts, view: View): readonly Line[] {
     .map(([name]) => ({ name: name || "(none)", values: points.map((point) => point.get(name)) }));
 }
 
-function ExplosionNotice({ explosion }: { explosion: Explosion }): VNode {
+function ExplosionNotice({ explosion, onReview }: Reviewing & { explosion: Explosion }): VNode {
   const { metric, job, labels, series, usualSeries, sinceMillis, state, detail, rules } = explosion;
+  const review = (text: string): void =>
+    onReview({
+      rules: [text],
+      reason: `${labels.join(", ")} exploded in ${metric}`,
+      effects: [`${metric} loses ${labels.join(", ")}.`],
+      isUnread: true,
+      mayBreak: true,
+    });
   return (
     <Notice tone={state === "removed" ? "info" : "warn"}>
       <p>
@@ -70,6 +83,9 @@ function ExplosionNotice({ explosion }: { explosion: Explosion }): VNode {
         to {numberText(series)} series; {state === "removed" ? `removed ${detail}` : detail}.
       </p>
       {rules !== undefined && <pre>{rules}</pre>}
+      {rules !== undefined && state !== "removed" && (
+        <button onClick={() => review(rules)}>Review this rule</button>
+      )}
     </Notice>
   );
 }

@@ -1,9 +1,13 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import type { ConnectionOptions } from "node:tls";
-import type { Client } from "@quorate/client";
-import { findInstances } from "@quorate/operations/aggregators";
+import { type Client, op } from "@quorate/client";
+import { findInstances, findRouters } from "@quorate/operations/aggregators";
+import { OperationError } from "@quorate/operations/io";
 import { openArrivals, type TextSource } from "@quorate/operations/series";
+import { createTicket, shardSetPrefix } from "@quorate/placement";
 import { messageOf } from "@quorate/platform";
 import type { Costs } from "../api.ts";
+import { ArrivalList } from "./arrival-list.ts";
 
 /** When sampling began and ends, and why series are missing. */
 export type SamplingState = Pick<Costs, "fromMillis" | "untilMillis" | "isListening" | "problem">;
@@ -13,6 +17,8 @@ export interface ArrivalSample {
   readonly state: SamplingState;
   /** A list of the series that no longer changes, with an id for caches; undefined before the first series. */
   readonly series: (TextSource & { readonly id: number }) | undefined;
+  /** The label names of each metric. */
+  readonly labels: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
 /** Options of an {@link ArrivalSampler}. */
@@ -23,18 +29,27 @@ export interface SamplerOptions {
   readonly signal: AbortSignal;
 }
 
+/** A router or instance, with the key prefix under which a ticket for it is written. */
+interface Entrance {
+  readonly url: string;
+  readonly keys: string;
+}
+
 /** Prometheus scrapes at least once a minute by default, and sends its metadata as often. */
 const listenMillis = 70_000;
-const maxSeries = 200_000;
-const maxBytes = 64 * 1024 * 1024;
-const maxLineLength = 1024 * 1024;
 /** While sampling runs, the list is first published after this long, and then each time the elapsed time doubles. */
 const firstStepMillis = 1_000;
+/** How long the request that starts sampling waits for the routers and instances to respond. */
+const openMillis = 20_000;
 
-/** Lists the series that arrive at an aggregator, in memory. All visitors share one sample. */
+/** Lists the series that arrive at the routers and aggregators, in memory. All visitors share one sample. */
 export class ArrivalSampler {
   readonly #options: SamplerOptions;
   #sample: ArrivalSample | undefined;
+  /** The key prefixes of the tickets that the sample has needed. */
+  #ticketKeys = new Set<string>();
+  /** Settles once each entrance has responded or failed, or after `openMillis`. */
+  #opened: Promise<unknown> = Promise.resolve();
   #lastId = 0;
 
   constructor(options: SamplerOptions) {
@@ -42,8 +57,9 @@ export class ArrivalSampler {
   }
 
   /**
-   * Returns the sample so far, and starts sampling on first use. The aggregator is looked up with the
-   * visitor's client, so only visitors who may read its keys see the sample.
+   * Returns the sample so far, and starts sampling on first use. The aggregators are looked up with the
+   * visitor's client, so only visitors who may read their keys see the sample. If senders need
+   * credentials, a visitor must also be allowed to write those keys.
    *
    * @param options - `restarts` takes a new sample, unless sampling is still running.
    * @returns Undefined if no aggregator runs.
@@ -52,56 +68,92 @@ export class ArrivalSampler {
     client: Client,
     { restarts = false }: { readonly restarts?: boolean } = {},
   ): Promise<ArrivalSample | undefined> {
-    const [instance] = (await findInstances(client)).instances;
-    if (instance === undefined) return undefined;
+    const entrances = await entrancesOf(client);
+    if (entrances.length === 0) return undefined;
     if (this.#sample === undefined || (restarts && !this.#sample.state.isListening))
-      void this.#listen(instance.url);
-    return this.#sample;
+      void this.#listen(client, entrances);
+    const [sample, ticketKeys] = [this.#sample, this.#ticketKeys];
+    // The visitor's client ends with this request, so the tickets must be written before that.
+    await this.#opened;
+    // The store checks the permission for a branch that it does not run, too.
+    const puts = [...ticketKeys].map((keys) => op.put(`${keys}tickets/`, ""));
+    if (puts.length > 0)
+      await client
+        .txn()
+        .else(...puts)
+        .commit();
+    return sample;
   }
 
-  async #listen(url: string): Promise<void> {
-    const { tls, now, signal } = this.#options;
+  async #listen(client: Client, entrances: readonly Entrance[]): Promise<void> {
+    const { now } = this.#options;
     const fromMillis = now();
     const state = { fromMillis, untilMillis: fromMillis + listenMillis, isListening: true };
-    const chunks: Uint8Array[] = [];
-    let [count, sizeBytes, published, dueMillis] = [0, 0, 0, firstStepMillis];
+    const list = new ArrivalList();
+    const problems: string[] = [];
+    let [published, dueMillis] = [0, firstStepMillis];
     let series: ArrivalSample["series"];
-    this.#sample = { state, series };
+    this.#sample = { state, series, labels: list.labels };
+    this.#ticketKeys = new Set();
     const publish = (): void => {
-      if (count === published) return;
-      const snapshot = [...chunks];
-      series = { id: ++this.#lastId, name: "the aggregator", open: () => snapshot };
-      this.#sample = { state, series };
-      published = count;
-      dueMillis = 2 * (now() - fromMillis);
-    };
-    let problem: string | undefined;
-    const timer = setInterval(() => now() - fromMillis >= dueMillis && publish(), firstStepMillis);
-    try {
-      let rest = "";
-      for await (const piece of await openArrivals(
-        { url, tls: await tls(), signal },
-        listenMillis,
-      )) {
-        const lines = (rest + piece).split("\n");
-        rest = lines.pop() ?? "";
-        const chunk = Buffer.from(lines.map((line) => `${line}\n`).join(""));
-        chunks.push(chunk);
-        sizeBytes += chunk.length;
-        count += lines.filter((line) => /^[^#]/.test(line)).length;
-        problem ??= lines.find((line) => line.startsWith("# CUT "))?.slice(6);
-        if (count < maxSeries && sizeBytes < maxBytes && rest.length < maxLineLength) continue;
-        problem = `These are only the first ${count} series; quoratectl rules top takes all`;
-        break;
+      if (list.chunks.length !== published && list.count > 0) {
+        const snapshot = [...list.chunks];
+        series = { id: ++this.#lastId, name: "the aggregators", open: () => snapshot };
+        published = snapshot.length;
+        dueMillis = 2 * (now() - fromMillis);
       }
-      publish();
-    } catch (error) {
-      problem = messageOf(error);
-    }
-    clearInterval(timer);
-    this.#sample = {
-      state: { fromMillis, untilMillis: now(), isListening: false, problem },
-      series,
+      const problem = problems[0] ?? list.problem;
+      this.#sample = { state: { ...state, problem }, series, labels: list.labels };
     };
+    const timer = setInterval(() => now() - fromMillis >= dueMillis && publish(), firstStepMillis);
+    const opening = entrances.map((entrance) => this.#open(client, entrance));
+    this.#opened = Promise.race([
+      Promise.allSettled(opening),
+      sleep(openMillis, undefined, { ref: false }),
+    ]);
+    await Promise.all(
+      opening.map((opened) =>
+        opened
+          .then((text) => list.read(text))
+          .catch((error: unknown) => void problems.push(messageOf(error))),
+      ),
+    );
+    clearInterval(timer);
+    publish();
+    const ended = { ...this.#sample.state, untilMillis: now(), isListening: false };
+    this.#sample = { ...this.#sample, state: ended };
   }
+
+  /** Asks for the list, and asks again with a ticket if it is only for senders. */
+  async #open(client: Client, { url, keys }: Entrance): Promise<AsyncIterable<string>> {
+    const { tls, signal } = this.#options;
+    const ticketKeys = this.#ticketKeys;
+    const source = { url, tls: await tls(), signal };
+    try {
+      return await openArrivals(source, listenMillis);
+    } catch (error) {
+      if (!(error instanceof OperationError) || error.remedy !== "credentials") throw error;
+    }
+    const ticket = await createTicket(client, keys).catch((error: unknown) => {
+      throw new Error(
+        `Senders need credentials at ${url}, so you need the permission to write ${keys}: ${messageOf(error)}`,
+      );
+    });
+    ticketKeys.add(keys);
+    return await openArrivals({ ...source, ticket }, listenMillis);
+  }
+}
+
+/** Lists all routers, since each gets a part of the requests, and one instance of each shard set. */
+async function entrancesOf(client: Client): Promise<readonly Entrance[]> {
+  const { prefix, instances } = await findInstances(client);
+  if (instances.length === 0) return [];
+  const leaders = instances.filter(
+    (each) => instances.find(({ shardSet }) => shardSet === each.shardSet) === each,
+  );
+  const routers = (await findRouters(client, prefix)).map(({ url }) => ({ url, shardSet: 0 }));
+  return [...routers, ...leaders].map(({ url, shardSet }) => ({
+    url,
+    keys: shardSetPrefix(prefix, shardSet),
+  }));
 }

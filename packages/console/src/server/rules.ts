@@ -1,7 +1,14 @@
 /** The routes of the page "Rules". The editor holds a whole namespace, so every change prunes. */
+import { createHash } from "node:crypto";
 import type { ConnectionOptions } from "node:tls";
 import { HttpError, type Route } from "@quorate/http";
-import type { DryRunRequest, DryRunResult, SeriesExplanation } from "@quorate/operations/advice";
+import type {
+  AggregatorSettings,
+  DryRunRequest,
+  DryRunResult,
+  FoundExpressions,
+  SeriesExplanation,
+} from "@quorate/operations/advice";
 import {
   findInstances,
   flattenReport,
@@ -30,9 +37,10 @@ import { type TextSource, textSource } from "@quorate/operations/series";
 import { RuleStore } from "@quorate/rule-store";
 import { MetricError, parseMetric } from "@quorate/rules";
 import { z } from "zod";
-import type { Costs, RuleText } from "../api.ts";
+import type { AdviceView, Costs, MetricLabels, ReviewedRules, RuleText } from "../api.ts";
 import { ArrivalSampler, type SamplingState } from "./arrival-sampler.ts";
 import { type Endpoints, wholeNumber } from "./endpoint.ts";
+import { adviceNamespace, adviceViewOf, withRules } from "./savings.ts";
 import { userOf, type Visitor } from "./visitor.ts";
 
 /** Options of {@link RuleRoutes}. */
@@ -48,10 +56,14 @@ export interface RuleRouteOptions {
 const edited = z.object({ namespace: z.string().min(1), text: z.string() });
 const change = { version: z.int().min(0), reason: z.string() };
 const explained = edited.extend({ series: z.string() });
-const tried = explained.extend({
+const readers = z.object({
   dashboards: z.array(z.object({ name: z.string(), text: z.string() })).max(200),
   queryOffsetSeconds: z.int().min(0).max(86_400).default(0),
+  scrapeIntervalSeconds: z.int().min(1).max(86_400).default(15),
 });
+const tried = explained.extend(readers.shape);
+const suggested = readers.extend({ unread: z.enum(["keep", "aggregate", "drop"]).default("keep") });
+const reviewed = readers.extend({ rules: z.array(z.string()).min(1).max(5_000) });
 const rollback = z.object({ namespace: z.string(), to: z.int(), ...change });
 
 type Figures = Omit<Costs, keyof SamplingState>;
@@ -69,6 +81,8 @@ export class RuleRoutes {
   readonly #sampler: ArrivalSampler;
   /** The figures computed last, under a key that identifies their series and rule versions. */
   #cached: { readonly key: string; readonly figures: Figures } | undefined;
+  /** The expressions of the files that were parsed last, under the hash of those files. */
+  #parsed: { readonly key: string; readonly found: Promise<FoundExpressions> } | undefined;
 
   constructor(options: RuleRouteOptions) {
     this.#options = options;
@@ -88,7 +102,15 @@ export class RuleRoutes {
         const versions = { from: wholeNumber(query("from")), to: wholeNumber(query("to")) };
         return cutOverEffects(await diffVersions(storeOf(visitor), query("namespace"), versions));
       }),
-      get("/rules/costs", (visitor, query) => this.#costs(visitor, query("namespace"))),
+      get("/rules/costs", (visitor, query) =>
+        this.#costs(visitor, query("namespace"), query("metrics") !== "none"),
+      ),
+      get("/rules/metrics", async ({ client }): Promise<MetricLabels> => {
+        const { labels = [] } = (await this.#sampler.sample(client)) ?? {};
+        return Object.fromEntries([...labels].map(([name, own]) => [name, [...own]]));
+      }),
+      post("/rules/suggest", suggested, (visitor, body) => this.#suggest(visitor, body)),
+      post("/rules/review", reviewed, (visitor, body) => this.#review(visitor, body)),
       post("/rules/listen", z.object({}), async ({ client }) => {
         await this.#sampler.sample(client, { restarts: true });
       }),
@@ -168,21 +190,94 @@ export class RuleRoutes {
   }
 
   /** The figures of the view "Savings"; null if no aggregator runs. */
-  async #costs(visitor: Visitor, namespace: string): Promise<Costs | null> {
+  async #costs(visitor: Visitor, namespace: string, hasMetrics: boolean): Promise<Costs | null> {
     const sample = await this.#sampler.sample(visitor.client);
     if (sample === undefined) return null;
     const { series, state } = sample;
     if (series === undefined) return { ...state, ...noFigures };
-    const key = JSON.stringify([series.id, namespace, await listNamespaces(storeOf(visitor))]);
+    const key = JSON.stringify([
+      series.id,
+      namespace,
+      hasMetrics,
+      await listNamespaces(storeOf(visitor)),
+    ]);
     if (this.#cached?.key === key) return { ...state, ...this.#cached.figures };
     const { topMetrics } = await loadAdvice();
-    const top = await topMetrics({ texts: [series] }, shownMetrics);
+    const top = hasMetrics ? await topMetrics({ texts: [series] }, shownMetrics) : undefined;
     // A dry run of no change counts the series of each stored rule.
     const files = [{ namespace, rules: {}, text: undefined }];
     const { series: counts, rules } = await this.#dryRun(visitor, series, { files, prune: false });
-    const figures = { series: top.series, metrics: top.metrics, stored: counts.after, rules };
+    const figures = {
+      series: counts.sampled,
+      metrics: top?.metrics ?? [],
+      stored: counts.after,
+      rules,
+    };
     this.#cached = { key, figures };
     return { ...state, ...figures };
+  }
+
+  /** Without dashboards, only counters and histograms get a rule, and they lose only their pods. */
+  async #suggest(visitor: Visitor, body: z.infer<typeof suggested>): Promise<AdviceView> {
+    const sample = await this.#sampler.sample(visitor.client);
+    if (sample?.series === undefined) throw new HttpError(409, "No series has arrived yet");
+    const { findReaders, suggest } = await loadAdvice();
+    const found = await this.#expressionsOf(body.dashboards);
+    const known = await findReaders(found, { ignoresUnreadable: true });
+    const isBlind = known.readers.count === 0;
+    const isUnsure = known.warnings.some(({ kind }) => kind === "unreadable");
+    const scrapeIntervalMillis = 1_000 * body.scrapeIntervalSeconds;
+    const advice = await suggest({
+      readers: found === undefined ? { ...known, warnings: [] } : known,
+      stored: await readStoredRules(storeOf(visitor)),
+      settings: await this.#settings(visitor),
+      sources: { texts: [sample.series] },
+      options: {
+        intervalMillis: Math.max(60_000, scrapeIntervalMillis),
+        scrapeIntervalMillis,
+        queryOffsetMillis: 1_000 * body.queryOffsetSeconds,
+        keptLabels: ["job"],
+        leastSaving: 10,
+        aggregatesUnread: isBlind || body.unread === "aggregate",
+        dropsUnread: body.unread === "drop" && !isUnsure,
+      },
+    });
+    const view = adviceViewOf(advice);
+    const noDrops = "No metric is dropped while a file or an expression cannot be read.";
+    return body.unread === "drop" && isUnsure
+      ? { ...view, warnings: [...view.warnings, noDrops] }
+      : view;
+  }
+
+  async #review(visitor: Visitor, body: z.infer<typeof reviewed>): Promise<ReviewedRules> {
+    const store = storeOf(visitor);
+    const stored = await findNamespace(store, adviceNamespace);
+    const text = withRules(stored, body.rules);
+    const preview = await applyFile(store, parseNamespaceRules(adviceNamespace, text), {
+      ...(await this.#change(visitor, "")),
+      prune: true,
+      isPreview: true,
+      // The text must be of the version that the preview names, or applying it would undo a change.
+      ifVersion: stored === undefined || stored.ruleSet.tombstoned ? 0 : stored.version,
+    });
+    const dryRun = await this.#try(visitor, {
+      ...body,
+      namespace: adviceNamespace,
+      text,
+      series: "",
+    });
+    return { text, preview, dryRun };
+  }
+
+  /** Parses dashboards and alerts; undefined if there are none. The page sends the same ones many times. */
+  async #expressionsOf(
+    files: z.infer<typeof readers>["dashboards"],
+  ): Promise<FoundExpressions | undefined> {
+    if (files.length === 0) return undefined;
+    const { parseExpressions } = await loadAdvice();
+    const key = createHash("sha256").update(JSON.stringify(files)).digest("hex");
+    if (this.#parsed?.key !== key) this.#parsed = { key, found: parseExpressions(files) };
+    return await this.#parsed.found;
   }
 
   /** A dry run of the editor's rules, on the typed series or else on those that arrive at an aggregator. */
@@ -198,13 +293,11 @@ export class RuleRoutes {
           : (sample.state.problem ?? "No series has arrived yet");
       throw new HttpError(409, `${why}. Paste some series, or a page of /metrics.`);
     }
-    const { parseExpressions } = await loadAdvice();
-    const expressions =
-      body.dashboards.length > 0 ? await parseExpressions(body.dashboards) : undefined;
     const result = await this.#dryRun(visitor, series, {
       files,
       prune: true,
-      expressions,
+      expressions: await this.#expressionsOf(body.dashboards),
+      scrapeIntervalMillis: 1_000 * body.scrapeIntervalSeconds,
       queryOffsetMillis: 1_000 * body.queryOffsetSeconds,
     });
     const gap =
@@ -218,28 +311,35 @@ export class RuleRoutes {
   async #dryRun(
     visitor: Visitor,
     series: TextSource,
-    request: Pick<DryRunRequest, "files" | "prune" | "expressions" | "queryOffsetMillis">,
+    request: Pick<
+      DryRunRequest,
+      "files" | "prune" | "expressions" | "queryOffsetMillis" | "scrapeIntervalMillis"
+    >,
   ): Promise<DryRunResult> {
-    const { aggregatorSettings, dryRun } = await loadAdvice();
-    const { tls, now, signal } = this.#options;
+    const { dryRun } = await loadAdvice();
     const store = storeOf(visitor);
-    const settings = await aggregatorSettings(
-      {},
-      {
-        urls: async () => (await findInstances(visitor.client)).instances.map(({ url }) => url),
-        statusOf: async (url) => await readInstanceStatus(url, { tls: await tls(), signal }),
-        signal,
-      },
-    );
     return await dryRun({
       ...request,
       stored: await readStoredRules(store),
       validation: store.validation,
-      settings,
+      settings: await this.#settings(visitor),
       sources: { texts: [series] },
       maxIds: shownIds,
-      nowMillis: now(),
+      nowMillis: this.#options.now(),
     });
+  }
+
+  async #settings({ client }: Visitor): Promise<AggregatorSettings> {
+    const { aggregatorSettings } = await loadAdvice();
+    const { tls, signal } = this.#options;
+    return await aggregatorSettings(
+      {},
+      {
+        urls: async () => (await findInstances(client)).instances.map(({ url }) => url),
+        statusOf: async (url) => await readInstanceStatus(url, { tls: await tls(), signal }),
+        signal,
+      },
+    );
   }
 }
 

@@ -79,7 +79,11 @@ export async function openArrivals(
     const problem = isTold
       ? error
       : `it responds with ${status}, expected an aggregator of this release`;
-    throw new OperationError("bad-response", `Cannot read series from ${origin}: ${problem}`);
+    const failure = new OperationError(
+      "bad-response",
+      `Cannot read series from ${origin}: ${problem}`,
+    );
+    throw status === 401 ? failure.withRemedy("credentials") : failure;
   }
   return text;
 }

@@ -8,13 +8,15 @@ export interface RemoteSource {
   readonly url: string;
   readonly tenant?: string | undefined;
   readonly token?: string | undefined;
+  /** A ticket for one request to an aggregator, as the value of the `Authorization` header. */
+  readonly ticket?: string | undefined;
   readonly tls?: ConnectionOptions | undefined;
   readonly signal: AbortSignal;
 }
 
 /** A request for a path below the address of a source. */
 export function requestTo(
-  { url: base, tenant, token, tls, signal }: RemoteSource,
+  { url: base, tenant, token, ticket, tls, signal }: RemoteSource,
   path: string,
   parameters: readonly (readonly [string, string])[],
   timeoutMillis: number,
@@ -29,6 +31,7 @@ export function requestTo(
   const headers = {
     ...(login !== "" && { authorization: `Basic ${Buffer.from(login).toString("base64")}` }),
     ...(token !== undefined && { authorization: `Bearer ${token}` }),
+    ...(ticket !== undefined && { authorization: ticket }),
     ...(tenant !== undefined && { "x-scope-orgid": tenant }),
   };
   return {

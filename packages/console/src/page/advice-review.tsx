@@ -1,0 +1,134 @@
+import type { VNode } from "preact";
+import { useEffect } from "preact/hooks";
+import type { AppliedFile, ReviewedRules } from "../api.ts";
+import { counted, numberText } from "./format.ts";
+import { useAction } from "./live.ts";
+import { ConfirmDialog, Figure, Notice } from "./parts.tsx";
+import type { Readers } from "./readers.tsx";
+import { analysisMillis, post } from "./requests.ts";
+import { DryRun, Preview } from "./rule-results.tsx";
+
+/** Rules that the console proposes to add. */
+export interface Proposal {
+  /** Rule files for the namespace `default`. */
+  readonly rules: readonly string[];
+  /** The default reason for the history. */
+  readonly reason: string;
+  /** What the rules do, as sentences. */
+  readonly effects: readonly string[];
+  /** Whether a rule concerns a metric of which no reader is known. */
+  readonly isUnread: boolean;
+  /** Whether the user may apply the rules although they break an expression. */
+  readonly mayBreak: boolean;
+}
+
+const shownEffects = 8;
+
+interface ReviewProps {
+  readonly proposal: Proposal;
+  readonly readers: Readers;
+  onDone(applied: AppliedFile): void;
+  onClose(): void;
+}
+
+/**
+ * Shows a dry run of proposed rules, and applies them. Suggestions are checked together, and an alert can
+ * need two of them, so the dry run judges exactly those that were chosen.
+ */
+export function AdviceReview({ proposal, readers, onDone, onClose }: ReviewProps): VNode {
+  const review = useAction<ReviewedRules>();
+  const action = useAction();
+  useEffect(
+    () =>
+      review.run(() => post("rules/review", { ...readers, rules: proposal.rules }, analysisMillis)),
+    [],
+  );
+  const { result } = review;
+  const broken = result?.dryRun.expressions?.broken.length ?? 0;
+  const isRefused = (broken > 0 && !proposal.mayBreak) || (result?.dryRun.colliding.count ?? 0) > 0;
+  const apply = (reason: string): void =>
+    action.run(async () => {
+      const { text, preview } = result ?? {};
+      const body = { namespace: preview?.namespace, version: preview?.version, text, reason };
+      onDone(await post<AppliedFile>("rules/apply", body));
+    });
+  const isBusy = action.isBusy || result === undefined || isRefused;
+  return (
+    <ConfirmDialog
+      title={`Apply ${counted(proposal.rules.length, "rule")}?`}
+      verb="Apply"
+      action={{ error: action.error ?? review.error, isBusy }}
+      onConfirm={(field) => apply(field("reason"))}
+      onClose={onClose}
+    >
+      {review.isBusy && (
+        <p class="quiet" role="status">
+          Trying the rules on the series that have arrived…
+        </p>
+      )}
+      {result && <Outcome reviewed={result} effects={[...new Set(proposal.effects)]} />}
+      {isRefused && (
+        <Notice tone="bad">
+          These rules are not safe by themselves: see the dry run. An alert that compares two
+          metrics needs the rules of both, so select them together.
+        </Notice>
+      )}
+      {result && !isRefused && (proposal.isUnread || broken > 0) && (
+        <label class="inline">
+          <input type="checkbox" required />
+          <span>I accept that queries which need the removed labels or metrics stop working.</span>
+        </label>
+      )}
+      <label>
+        Reason
+        <input name="reason" defaultValue={proposal.reason} />
+      </label>
+    </ConfirmDialog>
+  );
+}
+
+function Outcome({
+  reviewed,
+  effects,
+}: {
+  reviewed: ReviewedRules;
+  effects: readonly string[];
+}): VNode {
+  const { dryRun, preview } = reviewed;
+  const { series, expressions, cutOverEffects } = dryRun;
+  const broken = expressions?.broken.length ?? 0;
+  return (
+    <>
+      <div class="figures">
+        <Figure name="series are sent now">{numberText(series.before)}</Figure>
+        <Figure name="would be sent" tone={series.after > series.before ? "warn" : "good"}>
+          {numberText(series.after)}
+        </Figure>
+        {expressions ? (
+          <Figure name="expressions would change" tone={broken > 0 ? "bad" : "good"}>
+            {numberText(broken)}
+          </Figure>
+        ) : (
+          <Figure name="expressions were checked" tone="warn">
+            No
+          </Figure>
+        )}
+      </div>
+      <div class="prose">
+        {effects.slice(0, shownEffects).map((effect) => (
+          <p>{effect}</p>
+        ))}
+        {effects.length > shownEffects && (
+          <p class="quiet">and {effects.length - shownEffects} more</p>
+        )}
+      </div>
+      <Preview preview={{ ...preview, cutOverEffects }} />
+      <details open={broken > 0}>
+        <summary>The dry run in full</summary>
+        <div class="stack">
+          <DryRun result={{ ...dryRun, cutOverEffects: [] }} />
+        </div>
+      </details>
+    </>
+  );
+}
