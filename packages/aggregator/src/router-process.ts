@@ -95,7 +95,8 @@ export class RouterProcess {
     const tables = routeTables(own, options, {
       client,
       registry: metrics ?? registry,
-      problem: () => router.problem,
+      // All routers would fail together for a shard set, so only workers report one: their machine has a replica.
+      problem: () => router.problem ?? (options.fixedPlacement && router.setProblems[0]),
     });
     const hot = { routes: inputs.handler.routes() };
     const app = createApp(tables, { guard: guardOf(options), logger, notFound, hot });

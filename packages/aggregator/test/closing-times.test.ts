@@ -65,6 +65,17 @@ test("new samples from the same address do not end the wait for a request that a
   assert.deepEqual(run(1, sound), [10, 10]);
 });
 
+test("after long refusals, windows wait as long again for senders that back off", () => {
+  const { run, times } = createTimes();
+  run(20, sound);
+  for (let second = 0; second < 40; second++) {
+    times.hold("a", (start + 20) * 1_000);
+    run(1, sound);
+  }
+  assert.equal(run(40, sound).at(-1), 90);
+  assert.equal(run(5, sound).at(-1), 10);
+});
+
 test("windows wait while all routers are silent, and then for the senders", () => {
   const { run, times } = createTimes();
   run(20, sound);

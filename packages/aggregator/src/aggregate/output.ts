@@ -326,6 +326,7 @@ export class Output {
 
   /** Continues from the totals of another replica. */
   adopt(totals: OutputTotals): void {
+    const [own, other] = [sizeOf(this.totals()), sizeOf(totals)];
     this.#memories = totals.memories;
     this.#histogramTotal = totals.histogramTotal;
     this.#restartMillis = totals.restartMillis;
@@ -338,8 +339,10 @@ export class Output {
     this.#windows = this.#windows.filter(({ period }) => period.endMillis > closedMillis);
     this.#current = noWindow;
     this.#noteSilence(closedMillis);
-    // A sender that is often late there is late here too, and neither replica has counted its samples yet.
-    if (!isOftenLate(totals.lateWindows ?? 0)) this.#adoptedMillis = closedMillis;
+    // If the other replica has counted no more, or its sender is often late, it lacks the late samples too.
+    const hasMore = other > own && !isOftenLate(totals.lateWindows ?? 0);
+    if (this.#resultMillis === -Infinity) this.#adoptedMillis = closedMillis;
+    else if (hasMore) this.#adoptedMillis = Math.min(closedMillis, this.#resultMillis);
   }
 
   takeSaved(): SavedOutput {
@@ -613,6 +616,10 @@ export class Output {
 
 function noteMixedBuckets(window: Window | undefined, results: Results): void {
   if (window?.accumulator.hasMixedBuckets?.() === true) results.adjustHistogram("mixed_buckets");
+}
+
+function sizeOf({ memories, histogramTotal }: OutputTotals): number {
+  return memories.reduce((sum, { total }) => sum + total, histogramTotal?.count ?? 0);
 }
 
 function hasSamples(window: Window | undefined): boolean {

@@ -79,9 +79,14 @@ export class ClosingTimes {
     this.#rhythm.note(now, newestMillis);
     const lagMillis = this.#clock.wallMillis() - newestMillis;
     const known = this.#behind.get(source);
+    // Other queues of a sender, and other senders behind one load balancer, say nothing of a request that is held.
+    if (known !== undefined && isHeld(known, now)) {
+      known.seenMillis = now;
+      if (lagMillis > this.#latenessMillis) known.gainedMillis = now;
+      return;
+    }
     if (lagMillis <= this.#latenessMillis) {
-      // Other queues of a sender, and other senders behind one load balancer, say nothing of a request that is held.
-      if (now - (known?.heldMillis ?? -Infinity) > holdMillis) this.#behind.delete(source);
+      this.#behind.delete(source);
       return;
     }
     if (known === undefined || now - known.seenMillis > silenceMillis) {
@@ -142,8 +147,10 @@ export class ClosingTimes {
     // backlog.
     if (this.#isWaking(now) || this.#areRoutersSilent(now)) return -Infinity;
     let until = this.nowMillis;
-    for (const [source, { sinceMillis, seenMillis, gainedMillis, newestMillis }] of this.#behind) {
-      if (now - seenMillis > silenceMillis) this.#behind.delete(source);
+    for (const [source, sender] of this.#behind) {
+      const { sinceMillis, seenMillis, gainedMillis, newestMillis } = sender;
+      if (isHeld(sender, now)) until = Math.min(until, newestMillis);
+      else if (now - seenMillis > silenceMillis) this.#behind.delete(source);
       else if (now - gainedMillis < silenceMillis && now - sinceMillis < patienceMillis)
         until = Math.min(until, newestMillis);
     }
@@ -175,8 +182,10 @@ export class ClosingTimes {
     const now = this.#clock.monotonicMillis();
     if (this.#backlogMillis < Infinity || this.#areRoutersSilent(now)) return -Infinity;
     // After an interruption, a complete window shows that its senders are back, and need not wait for others.
-    if (this.#isWaking(now) && this.#observedMillis > this.#awakeMillis) {
-      const behind = [...this.#behind.values()].map(({ newestMillis }) => newestMillis);
+    if ((this.#isWaking(now) && this.#observedMillis > this.#awakeMillis) || this.#hasHeld(now)) {
+      const behind = [...this.#behind.values()].flatMap((each) =>
+        isHeld(each, now) ? [] : each.newestMillis,
+      );
       return (
         behind.reduce((one, other) => Math.min(one, other), this.nowMillis) - this.#latenessMillis
       );
@@ -186,6 +195,16 @@ export class ClosingTimes {
     const { presentMillis, previousMillis } = this.#delays;
     const marginMillis = this.#latenessMillis / 20;
     return this.nowMillis - 1.2 * Math.max(presentMillis, previousMillis) - marginMillis;
+  }
+
+  /** Whether windows wait for samples that may not come for a long time, as no sender is delivering them. */
+  isStalled(): boolean {
+    const now = this.#clock.monotonicMillis();
+    return this.#hasHeld(now) || this.#rhythm.limitMillis(now) < Infinity;
+  }
+
+  #hasHeld(now: number): boolean {
+    return [...this.#behind.values()].some((sender) => isHeld(sender, now));
   }
 
   #isInterrupted(now: number): boolean {
@@ -235,6 +254,15 @@ interface Sender {
   newestMillis: number;
   /** The monotonic time at which a router last asked it to retry. */
   readonly heldMillis?: number;
+}
+
+/** Whether a sender that a router has refused may not have retried yet. Its pause is as long as the refusals were. */
+function isHeld({ sinceMillis, heldMillis }: Sender, now: number): boolean {
+  if (heldMillis === undefined || now - sinceMillis >= patienceMillis) return false;
+  return (
+    now - heldMillis <=
+    Math.max(holdMillis, Math.min(1.1 * (heldMillis - sinceMillis), maxRetryMillis))
+  );
 }
 
 /** Senders retry within this time after a short interruption. */

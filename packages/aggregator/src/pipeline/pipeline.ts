@@ -336,7 +336,11 @@ export class Pipeline {
   async *state(): AsyncGenerator<TransferredState> {
     const { client, queue } = this.#dependencies;
     const askedMillis = this.#closingTimes.nowMillis;
-    while (this.#closableMillis < askedMillis) {
+    // Senders may be held back by the very replica that asks, and then would never let the wait end.
+    const isOver = (): boolean =>
+      this.#closingTimes.isStalled() &&
+      this.#closingTimes.nowMillis > askedMillis + this.#options.latenessMillis;
+    while (this.#closableMillis < askedMillis && !isOver()) {
       if (this.#isClosed)
         throw new NotReadyError("Cannot transfer the state: this instance is stopping");
       yield { part: "waiting" };

@@ -65,6 +65,7 @@ export class Router {
   readonly #sets = new Map<number, ReplicaSet>();
   /** The instances that have registered in the store, with the monotonic time at which they left, if they have. */
   readonly #present = new Map<string, { readonly url: string; leftMillis: number }>();
+  #gone: readonly number[] = [];
   #splitter: Splitter | undefined;
   /** The newest timestamp in the requests that were confirmed since the last heartbeat. */
   #newestMillis: number | undefined;
@@ -91,11 +92,15 @@ export class Router {
 
   /** Why some shard sets take no samples. */
   get setProblems(): readonly string[] {
-    return [...this.#sets.values()].flatMap(({ problem }) => problem ?? []);
+    return [...this.#sets].flatMap(([number, { problem }]) =>
+      this.#gone.includes(number) ? [] : (problem ?? []),
+    );
   }
 
   get routes(): readonly RouteStatus[] {
-    return this.#links().map(({ status }) => status);
+    return this.#links()
+      .map(({ status }) => status)
+      .filter(({ shardSet }) => !this.#gone.includes(shardSet));
   }
 
   /** Reads the rules and the placement, and follows them from then on. */
@@ -130,10 +135,18 @@ export class Router {
     try {
       const splits = this.#split(batch, canRepeat, receivedMillis);
       this.#dependencies.taps?.offer(tenant, batch, this.#types);
-      const sent = splits.map(async ({ shardSet, compressed, samples: count, ...share }) => {
-        const samples = { ...share, tenant, source, canRepeat, isPlain };
-        return await this.#setOf(shardSet).send({ shardSet, samples, compressed }, count);
-      });
+      const sent = splits.map(
+        async ({ shardSet, isEarly, compressed, samples: count, ...share }) => {
+          const samples = { ...share, tenant, source, canRepeat, isPlain };
+          const confirmed = this.#setOf(shardSet).send({ shardSet, samples, compressed }, count);
+          return await (isEarly === true
+            ? confirmed.then(
+                () => undefined,
+                () => undefined,
+              )
+            : confirmed);
+        },
+      );
       this.#boundBacklogs();
       const outcomes = await Promise.all(sent);
       this.tally.samples += counts.samples + counts.histograms;
@@ -172,12 +185,33 @@ export class Router {
             } as const,
           ]
         : this.#splitterOf(placement).split(batch, canRepeat, receivedMillis);
-    if (canRepeat) for (const { shardSet } of splits) refuse(this.#setOf(shardSet).problem);
+    if (canRepeat)
+      for (const { shardSet, isEarly } of splits)
+        if (isEarly !== true) refuse(this.#setOf(shardSet).problem);
     return splits;
   }
 
   #splitterOf(placement: Placement): Splitter {
-    return (this.#splitter ??= new Splitter(this.#dependencies.matcher.rules, placement));
+    return (this.#splitter ??= new Splitter(
+      this.#dependencies.matcher.rules,
+      placement,
+      this.#gone,
+    ));
+  }
+
+  /** Notes the shard sets that have given all their shards away and are down. Late samples must not wait for them. */
+  #findGone(): void {
+    const nowMillis = this.#clock.wallMillis();
+    const instances = this.watch.placement?.placement.instances;
+    const staying = instances?.filter(({ shards }) =>
+      shards.some(({ cutoffMillis = Infinity }) => cutoffMillis > nowMillis),
+    );
+    const gone = [...this.#sets].flatMap(([number, { problem }]) =>
+      problem !== undefined && staying?.every(({ shardSet }) => shardSet !== number) === true
+        ? number
+        : [],
+    );
+    if (gone.join() !== this.#gone.join()) [this.#gone, this.#splitter] = [gone, undefined];
   }
 
   #setOf(shardSet: number): ReplicaSet {
@@ -226,6 +260,7 @@ export class Router {
   #onPlacement(): void {
     this.#splitter = undefined;
     this.#updateLinks();
+    this.#findGone();
   }
 
   /** Links to the instances of the placement, or without one to all that have registered. */
@@ -283,6 +318,7 @@ export class Router {
     ) {
       for (const set of this.#sets.values()) set.tick();
       if (ticks % heartbeatTicks !== 0) continue;
+      this.#findGone();
       const windowsMillis = [...(this.#splitter?.windowsMillis ?? [])];
       const newestMillis =
         this.#newestMillis && Math.min(this.#newestMillis, this.#clock.wallMillis());

@@ -11,13 +11,29 @@ export interface ShardTable {
   readonly results: readonly (readonly number[])[];
   /** The one shard set that passes the samples through, by shard. */
   readonly originals: readonly number[];
+  /** The shard sets that own any shard. */
+  readonly owners: ReadonlySet<number>;
 }
 
-/** The tables of a placement for all times, in order. */
-export function shardTablesOf({ instances, shardCount }: Placement): readonly ShardTable[] {
-  const entries = instances.flatMap(({ shardSet, shards }) =>
+/**
+ * The tables of a placement for all times, in order.
+ *
+ * @param gone - Shard sets that have given all their shards away and stopped. Their successors get their samples.
+ */
+export function shardTablesOf(
+  { instances, shardCount }: Placement,
+  gone: readonly number[],
+): readonly ShardTable[] {
+  const all = instances.flatMap(({ shardSet, shards }) =>
     shards.map((shard) => ({ ...shard, shardSet })),
   );
+  const left = all.filter(({ shardSet }) => gone.includes(shardSet));
+  const entries = all.filter(({ shardSet }) => !gone.includes(shardSet));
+  for (const former of left.sort((one, other) => other.cutoverMillis - one.cutoverMillis)) {
+    for (const entry of entries)
+      if (entry.id === former.id && entry.cutoverMillis === former.cutoffMillis)
+        entry.cutoverMillis = former.cutoverMillis;
+  }
   // A range in PromQL includes its end, so the former owner also gets the samples right at its cut-off.
   const instants = entries.flatMap(({ cutoverMillis, cutoffMillis }) =>
     cutoffMillis === undefined ? [cutoverMillis] : [cutoverMillis, cutoffMillis, cutoffMillis + 1],
@@ -33,6 +49,12 @@ export function shardTablesOf({ instances, shardCount }: Placement): readonly Sh
       if (isOwnedAt(entry, startMillis)) originals[id] = shardSet;
     }
     const fromMillis = index === 0 ? -Infinity : startMillis;
-    return { fromMillis, untilMillis: starts[index + 1] ?? Infinity, results, originals };
+    return {
+      fromMillis,
+      untilMillis: starts[index + 1] ?? Infinity,
+      results,
+      originals,
+      owners: new Set(originals),
+    };
   });
 }

@@ -25,6 +25,8 @@ import { type ShardTable, shardTablesOf } from "./shard-table.ts";
 export interface Split extends Share {
   readonly shardSet: number;
   readonly compressed: Uint8Array;
+  /** Whether the shard set only prepares to own shards, so that no result depends on the part yet. */
+  readonly isEarly?: boolean;
   /** The number of samples in it. */
   readonly samples: number;
 }
@@ -46,10 +48,14 @@ export class Splitter {
   /** Holds the batch's bytes, and behind them the part that is being put together. */
   #work = new Uint8Array(0);
 
-  /** @param placement - It must keep histograms whole. */
-  constructor(rules: ReadonlyMap<string, CompiledRules>, placement: Placement) {
+  /** @param placement - It must keep histograms whole. @param gone - See {@link shardTablesOf}. */
+  constructor(
+    rules: ReadonlyMap<string, CompiledRules>,
+    placement: Placement,
+    gone: readonly number[] = [],
+  ) {
     this.#rules = rules;
-    this.#tables = shardTablesOf(placement);
+    this.#tables = shardTablesOf(placement, gone);
     this.#finder = new ShardFinder(rules);
   }
 
@@ -91,7 +97,15 @@ export class Splitter {
           if (!isWhole && !isCopied) this.#copyToWork(batch.bytes);
           isCopied ||= !isWhole;
           const compressed = isWhole ? compressedOf(batch) : compressSync(this.#copy(batch, lane));
-          splits.push({ shardSet, use, ...bounds, compressed, samples: countSamples(batch, lane) });
+          const isEarly = !table.owners.has(shardSet);
+          splits.push({
+            shardSet,
+            isEarly,
+            use,
+            ...bounds,
+            compressed,
+            samples: countSamples(batch, lane),
+          });
         }
       }
     }

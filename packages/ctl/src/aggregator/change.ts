@@ -1,3 +1,4 @@
+import { findRecentInstances } from "@quorate/operations/aggregators";
 import {
   addInstances,
   removeInstances,
@@ -86,7 +87,18 @@ export async function upgrade(context: Context, flags: ChangeFlags): Promise<voi
 
 async function change(context: Context, flags: ChangeFlags, edit: PlacementEdit): Promise<void> {
   const store = await openPlacement(context, flags);
-  await report(context, flags, await store.change(edit, toOptions(context, flags)));
+  const changed = await store.change(edit, toOptions(context, flags));
+  await report(context, flags, changed);
+  const running = await findRecentInstances(store.client, store.prefix, { signal: context.signal });
+  const absent = changed.placement.instances.filter(
+    ({ id, shards }) =>
+      shards.some(({ state }) => state === "initializing") &&
+      !running.some((each) => each.id === id),
+  );
+  if (running.length > 0 && absent.length > 0)
+    context.output.note(
+      `Not running: ${absent.map(({ id }) => `"${id}"`).join(", ")}. Start them before their shards move.`,
+    );
 }
 
 function toOptions({ signal }: Context, flags: ChangeFlags): PlacementChangeOptions {

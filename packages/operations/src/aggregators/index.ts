@@ -10,3 +10,4 @@ export {
   type RouterSummary,
   summarizeRouter,
 } from "./routers.ts";
+export { findRecentInstances } from "./find-instances.ts";
