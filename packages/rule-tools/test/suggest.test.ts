@@ -198,8 +198,8 @@ test("suggestRules names the one expression in the way of a large saving, with a
   const cases: readonly (readonly [
     others: string[],
     text: string,
-    rewrite?: string,
-    saved?: number,
+    rewrite: string | undefined,
+    saved: number,
   ])[] = [
     [
       ["sum by (code) (rate(c_total[5m]))", 'sum(rate(c_total{code="1"}[5m]))'],

@@ -104,7 +104,7 @@ export interface Blocker {
   readonly expression: string;
   /** Why the expression prevents the saving. */
   readonly reason: string;
-  /** Absent if no rewrite is known. `savedSeries` then holds if the expression is deleted. */
+  /** The way around the expression. If none is known, `savedSeries` holds once the expression is deleted. */
   readonly rewrite?: Rewrite;
 }
 
