@@ -1,0 +1,53 @@
+import assert from "node:assert/strict";
+import fc from "fast-check";
+import { fuzz } from "../../../../test/support/fuzz.ts";
+import { type Given, Harness } from "./harness.ts";
+import { rulesOf } from "./rules-of.ts";
+
+const ruleFiles = [
+  "rules: [{ match: a_total, without: [pod], interval: 1m }]",
+  "rules: [{ match: b, without: [pod], interval: 1m }, { match: a_total, by: [pod], interval: 30s }]",
+  "rules: [{ match: a_total, without: [pod], interval: 1m }, { match: a_total, without: [pod, shop], interval: 20s }]",
+];
+const series = ["a_total", "b"].flatMap((name) =>
+  [1, 2, 3].map((pod) => `${name}{pod="${pod}",shop="${pod % 2}"}`),
+);
+const rare = <T extends string>(...events: T[]) =>
+  fc.nat(24).map((choice): T | undefined => events[choice]);
+const step = fc.tuple(
+  rare("restart", "pause", "rules"),
+  fc.array(rare("missing", "stale", "reset", "late"), { minLength: 6, maxLength: 6 }),
+);
+
+fuzz(
+  "the shortcut for usual samples changes no result, through restarts, gaps and changes of rules",
+  { inputs: fc.array(step, { minLength: 60, maxLength: 60 }), runs: 30 },
+  (steps) => {
+    let rules = rulesOf(ruleFiles[0]!);
+    const create = () => new Harness(rules, { passesOriginals: true });
+    const [quick, plain] = [create(), create()];
+    plain.aggregation.tracker.ingestUsual = () => undefined;
+    let [seconds, changes] = [0, 0];
+    for (const [event, fates] of steps) {
+      seconds += event === "pause" ? 100 : 7;
+      if (event === "rules") {
+        rules = rulesOf(ruleFiles[++changes % ruleFiles.length]!, rules, seconds + 3);
+        for (const each of [quick, plain]) {
+          each.rules = rules;
+          each.aggregation.binder.invalidate();
+        }
+      }
+      const samples = series.flatMap((id, at): Given[] => {
+        const fate = fates[at];
+        const time = fate === "late" ? seconds - 9 : seconds;
+        const value = fate === "stale" ? fate : fate === "reset" ? 1 : 100 + (time * at) / 4;
+        return fate === "missing" ? [] : [[id, time, value]];
+      });
+      assert.deepEqual(quick.add(samples), plain.add(samples));
+      if (event === "restart") quick.restart();
+      assert.deepEqual(quick.close(seconds - 10), plain.close(seconds - 10));
+    }
+    const values = ({ passed }: Harness) => Object.entries(passed).filter(([, v]) => v !== "stale");
+    assert.deepEqual(values(quick), values(plain));
+  },
+);
