@@ -43,17 +43,23 @@ export async function* measureAggregator(counts: readonly number[]): AsyncGenera
   for (const count of counts) {
     const load = new SeriesLoad(summed, count);
     const rows = [...(await measureSums(load)), await measurePassing(count)];
-    rows.push(...(await measureRouting(load)));
     if (count === counts[0])
       rows.push(await measureStatsd(load), await measureOtlp(load), await measureChurn(load));
-    const columns = ["aggregator", "vmagent", "ratio"].map((title) => {
-      return { title, align: "right" as const };
-    });
-    const lines = rows.map(([title, [ours = Number.NaN, theirs = Number.NaN]]) => {
-      return { cells: [title, ...[ours, theirs, ours / theirs].map(digits)] };
-    });
-    yield `\n${layOut([{ title: `${digits(count)} series`, align: "left" }, ...columns], lines)}`;
+    yield tableOf(count, rows);
   }
+  // Each of the four shard sets gets as many series as the first table has.
+  const count = 4 * (counts[0] ?? 0);
+  yield tableOf(count, await measureRouting(new SeriesLoad(summed, count)));
+}
+
+function tableOf(count: number, rows: readonly Row[]): string {
+  const columns = ["aggregator", "vmagent", "ratio"].map((title) => {
+    return { title, align: "right" as const };
+  });
+  const lines = rows.map(([title, [ours = Number.NaN, theirs = Number.NaN]]) => {
+    return { cells: [title, ...[ours, theirs, ours / theirs].map(digits)] };
+  });
+  return `\n${layOut([{ title: `${digits(count)} series`, align: "left" }, ...columns], lines)}`;
 }
 
 async function measureSums(load: SeriesLoad): Promise<readonly Row[]> {
@@ -98,7 +104,7 @@ async function measureRouting(load: SeriesLoad): Promise<readonly Row[]> {
   await using peer = vmagent === undefined ? undefined : await startVmagent(vmagent, "router");
   const run = new Run(load, alone, router, peer);
   const secondsOfSets = () => Promise.all(router.shardSets.map(({ pid }) => cpuSeconds([pid])));
-  await run.scrape(2, remoteWrite(load));
+  await run.scrape(3, remoteWrite(load));
   const [before, scrapes] = [await secondsOfSets(), 6];
   const [aloneMicros = 0, ...routers] = await run.scrape(scrapes, remoteWrite(load));
   const seconds = Math.max(...(await secondsOfSets()).map((all, at) => all - (before[at] ?? 0)));
