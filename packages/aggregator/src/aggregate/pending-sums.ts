@@ -13,9 +13,19 @@
 import { roomFor } from "../series/interner.ts";
 import { lookbackMillis } from "./counter.ts";
 import { IncreaseSum } from "./kinds/increase-sum.ts";
-import type { Binding } from "./matching/binding.ts";
-import { typeNumber } from "./matching/selector.ts";
+import { type Disposition, typeNumber } from "./matching/selector.ts";
 import type { SeriesType } from "./matching/series-type.ts";
+import type { Output } from "./output.ts";
+
+/** The fields of a binding that decide whether its slot can be opened. */
+interface Binding extends Disposition {
+  readonly id: number;
+  readonly type: SeriesType;
+  readonly statedType: SeriesType | undefined;
+  readonly outputs: readonly Output[];
+  readonly generation: number;
+  readonly untilMillis: number;
+}
 
 /** The columns of a slot. `high` and `low` are an `ExactSum`. A slot whose `stamp` is 0 is closed. */
 const from = 0;

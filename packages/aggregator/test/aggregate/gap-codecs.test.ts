@@ -19,7 +19,14 @@ test("gaps of counters and of histograms, and missed samples, are read as they w
     [2, { ...times, increase: 3, isLate: false, series: "a", histogram }],
   ]);
   for (let row = 100; row < 20_000; row += 100)
-    gaps.set(row, { ...gaps.get(7)!, increase: row, fromMillis: row % 300, isLate: row > 900 });
+    gaps.set(row, {
+      ...times,
+      series: "",
+      histogram: undefined,
+      increase: row,
+      fromMillis: row % 300,
+      isLate: row > 900,
+    });
   const table = new GapTable();
   for (const [row, gap] of gaps) table.set(row, gap);
   const copy = table.copy();

@@ -23,7 +23,7 @@ fuzz(
   "the shortcut for usual samples changes no result, through restarts, gaps and changes of rules",
   { inputs: fc.array(step, { minLength: 60, maxLength: 60 }), runs: 30 },
   (steps) => {
-    let rules = rulesOf(ruleFiles[0]!);
+    let rules = rulesOf(ruleFiles[0] ?? "");
     const create = () => new Harness(rules, { passesOriginals: true });
     const [quick, plain] = [create(), create()];
     plain.aggregation.tracker.ingestUsual = () => undefined;
@@ -31,7 +31,7 @@ fuzz(
     for (const [event, fates] of steps) {
       seconds += event === "pause" ? 100 : 7;
       if (event === "rules") {
-        rules = rulesOf(ruleFiles[++changes % ruleFiles.length]!, rules, seconds + 3);
+        rules = rulesOf(ruleFiles[++changes % ruleFiles.length] ?? "", rules, seconds + 3);
         for (const each of [quick, plain]) {
           each.rules = rules;
           each.aggregation.binder.invalidate();
