@@ -104,7 +104,9 @@ export class Ingester {
     const seriesBefore = table.index.size;
     this.#rejected = new Map();
     this.#oldestMillis = Infinity;
-    this.#isWithoutEffect = !binder.begin(tenant, batch.metadata);
+    // Pass-through parts are not journaled, so a type that was learned from one would be lost in a crash.
+    const metadata = share.use === "originals" ? [] : batch.metadata;
+    this.#isWithoutEffect = !binder.begin(tenant, metadata);
     for (const fromMillis of this.#ended.keys())
       if (receivedMillis > fromMillis + 2 * lookbackMillis) this.#ended.delete(fromMillis);
     series.bytes = viewOf(batch.bytes);

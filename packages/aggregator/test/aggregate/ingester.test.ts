@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { CompiledRules } from "@quorate/rules";
 import { observe } from "../../../samples/test/observe.ts";
-import { type Given, Harness, rollup } from "./harness.ts";
+import { batchOf, type Given, Harness, rollup } from "./harness.ts";
 import { rulesOf } from "./rules-of.ts";
 
 const pod = (name: string | number) => `requests{route="/a",pod="${name}"}`;
@@ -157,6 +157,16 @@ test("a changed rule takes effect at its cut-over, even for series without a sam
     "renamed{route=/a} @180": 7,
     "renamed{route=/a} @240": 9,
   });
+});
+
+test("a type is not learned from a pass-through part, which a restart would not replay", () => {
+  const it = new Harness(rollup());
+  const metadata = Uint8Array.of(0x08, 1, 0x12, 8, ...Buffer.from("requests"));
+  const arrival = { tenant: "", receivedMillis: 0, canRepeat: true };
+  it.ingest(batchOf([], metadata), arrival, { use: "originals" });
+  assert.equal(it.aggregation.binder.types.typeOf("", "requests"), "gauge");
+  it.ingest(batchOf([], metadata), arrival, { use: "results" });
+  assert.equal(it.aggregation.binder.types.typeOf("", "requests"), "counter");
 });
 
 test("a shard that comes back behind routers does not sum series that ended while it was away", () => {
