@@ -16,13 +16,13 @@ const answerMillis = 360_000;
 export const explosion: Trouble = (random) => {
   const [after, seconds] = [random.between(5, 40), random.between(5, 25)];
   return {
-    says: `user_id gets 12,000 values in 45 s, and after ${after} s all leaders are killed for ${seconds} s`,
+    says: `user_id gets 24,000 values in 45 s, and after ${after} s all leaders are killed for ${seconds} s`,
     play: async (day) => {
       const file = `${tmpdir()}/budgets.json`;
       writeFileSync(file, JSON.stringify({ budgets }));
       await day.quoratectl(["rules", "apply", "-f", file, "--propagation-delay=10s"]);
       await wait(15);
-      jobs.explode(4_000, 3);
+      jobs.explode(8_000, 3);
       await wait(after);
       await restart(day, await leadersOf(day), "SIGKILL", () => wait(seconds));
       await until(answerMillis, "the totals of an automatic rule", async () => {
