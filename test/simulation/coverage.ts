@@ -26,6 +26,7 @@ const promises: readonly string[] = [
     "R6",
     "R7",
     "R8",
+    "R9",
     "S3",
     "B3",
     "B14",

@@ -58,13 +58,17 @@ export function checkAggregator(
   const rules = rulesOf(decodeRuleSet(fromLatin1(truth.final.get(keys.rules)?.value ?? "")));
   const services = new Set(samples.flatMap(({ labels }) => labels["service"] ?? []));
   let judged = originals.length;
-  for (const [metric, versions] of rules) {
-    for (const service of services) {
-      judged += checkResult(`${metric}:all ${service}`, history, (endMillis) => {
+  for (const versions of rules.values()) {
+    const names = new Set(versions.map(({ name }) => name));
+    for (const [name, service] of [...names].flatMap((each) =>
+      [...services].map((own) => [each, own] as const),
+    )) {
+      judged += checkResult(`${name} ${service}`, history, (endMillis) => {
         const startMillis = endMillis - timing.windowMillis;
-        const [before, rule] = [startMillis - 1, startMillis].map((atMillis) =>
-          versions.findLast(({ cutoverMillis }) => cutoverMillis <= atMillis),
-        );
+        const [before, rule] = [startMillis - 1, startMillis].map((atMillis) => {
+          const version = versions.findLast(({ cutoverMillis }) => cutoverMillis <= atMillis);
+          return version?.name === name ? version : undefined;
+        });
         const isCutover = rule?.is !== before?.is;
         const expected = rule ? model.expected(rule, service, endMillis, isCutover) : "ended";
         return { expected, isTotal: rule?.is === "Total", isCutover };
@@ -176,7 +180,7 @@ export function checkProgress(
 }
 
 /** The versions of each metric's rule, oldest first. A rule is named after its metric. */
-function rulesOf({ rollupRules }: RuleSet): ReadonlyMap<string, readonly ModelRule[]> {
+export function rulesOf({ rollupRules }: RuleSet): ReadonlyMap<string, readonly ModelRule[]> {
   return new Map(
     rollupRules.map(({ snapshots }) => {
       const metric = snapshots[0]?.name ?? "";
@@ -184,7 +188,12 @@ function rulesOf({ rollupRules }: RuleSet): ReadonlyMap<string, readonly ModelRu
       const versions = snapshots.map(({ cutoverNanos, targets }): ModelRule => {
         const rollup = targets[0]?.pipeline.find((step) => step.type === "rollup");
         const is = rollup?.aggregations[0] === "Max" ? "Max" : isCounter ? "Total" : "Sum";
-        return { metric, is, cutoverMillis: Number(cutoverNanos / 1_000_000n) };
+        return {
+          metric,
+          name: rollup?.newName ?? "",
+          is,
+          cutoverMillis: Number(cutoverNanos / 1_000_000n),
+        };
       });
       return [metric, versions];
     }),

@@ -8,6 +8,8 @@ import { type AggregatorTiming, seriesOf } from "../history/aggregator-history.t
 /** A version of a rule, which merges the series of a metric by `service`. */
 export interface ModelRule {
   readonly metric: string;
+  /** The name of the result. */
+  readonly name: string;
   /** What the result is; `Total` is the `Sum` of counters. */
   readonly is: "Sum" | "Max" | "Total";
   readonly cutoverMillis: number;

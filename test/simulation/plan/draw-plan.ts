@@ -14,13 +14,16 @@ import { workloadKinds, type MachinePlan, type Plan, type WorkloadKind } from ".
  */
 export function drawPlan(seed: bigint, focus?: Focus): Plan {
   const random = new SeededRandom(seed).split("focus");
-  const theme = focus ?? (random.chance(0.2) ? random.pick(focuses) : undefined);
+  const theme = focus ?? (random.chance(0.2) ? random.pick(drawnFocuses) : undefined);
   const broad = drawBroadPlan(seed);
   const plan = theme === undefined ? broad : focusPlan(broad, theme);
   if (plan.faults.some(({ kind }) => forgetful.includes(kind))) return withPromptWitnesses(plan);
   const distance = new SeededRandom(seed).split("distance");
   return theme === "distance" || distance.chance(0.15) ? atDistance(plan, distance) : plan;
 }
+
+/** Plans with routers cost several times as much as others, and are played only when asked for. */
+const drawnFocuses = focuses.filter((focus) => focus !== "routers");
 
 /** The faults after which only the others can tell a member what it has forgotten. */
 const forgetful: readonly FaultKind[] = ["stale-copy", "lying-sync", "lost-write"];
@@ -67,7 +70,7 @@ function drawBroadPlan(seed: bigint): Plan {
 /** Where users must sign in, only those of their own workload and backups do. */
 function drawWorkloads(root: SeededRandom, random: SeededRandom): readonly WorkloadKind[] {
   const kinds = workloadKinds.filter((kind) => {
-    if (kind === "users" || kind === "backup") return false;
+    if (kind === "users" || kind === "backup" || kind === "routers") return false;
     if (kind === "rules") return root.split("rules").chance(0.3);
     if (kind === "aggregator") return root.split("aggregator").chance(0.2);
     return kind === "kv" || random.chance(0.4);

@@ -21,6 +21,7 @@ export const focuses = [
   "distance",
   "damage",
   "joining",
+  "routers",
 ] as const;
 
 /** One of {@link focuses}. */
@@ -40,6 +41,17 @@ interface Theme {
 }
 
 const disturbances = ["crash", "crash-at-effect", "isolate", "split", "transfer", "reset"] as const;
+
+/** The replicas have faults of their own. */
+const aggregation: Theme = {
+  faults: [...disturbances, "reset-clients", "cut-clients", "half-open-clients", "pause-client"],
+  workloads: ["aggregator"],
+  members: [1, 1, 3],
+  gapMillis: 6_000,
+  faultyMillis: [20_000, 60_000],
+  // Results can only be recorded where there is space.
+  change: ({ machine }) => ({ machine: { ...machine, quotaBytes: 0 } }),
+};
 
 const themes: Readonly<Record<Focus, Theme>> = {
   membership: {
@@ -160,15 +172,12 @@ const themes: Readonly<Record<Focus, Theme>> = {
     members: [1, 3, 3, 5],
     gapMillis: 600,
   },
-  // The replicas have faults of their own.
-  aggregator: {
-    faults: [...disturbances, "reset-clients", "cut-clients", "half-open-clients", "pause-client"],
-    workloads: ["aggregator"],
-    members: [1, 1, 3],
-    gapMillis: 6_000,
-    faultyMillis: [20_000, 60_000],
-    // Results can only be recorded where there is space.
-    change: ({ machine }) => ({ machine: { ...machine, quotaBytes: 0 } }),
+  aggregator: aggregation,
+  routers: {
+    ...aggregation,
+    workloads: ["routers"],
+    members: [1, 1, 1, 3],
+    faultyMillis: [25_000, 50_000],
   },
   // Each takes its time, so there are fewer of them and they have longer.
   forgetful: {

@@ -21,6 +21,7 @@ export const workloadKinds = [
   "maintenance",
   "mutex",
   "registry",
+  "routers",
   "rules",
   "users",
   "watch",

@@ -4,7 +4,12 @@ import type { SeededRandom } from "@quorate/platform/sim";
 
 import { decodeQueued, plainBody } from "../../../packages/aggregator/src/model/queued-request.ts";
 import { decodeSamples, type Sample } from "../../support/traffic/write-request.ts";
-import { type SentSample, type SentWindow, seriesOf } from "../history/aggregator-history.ts";
+import {
+  type ReceiverHistory,
+  type SentSample,
+  type SentWindow,
+  seriesOf,
+} from "../history/aggregator-history.ts";
 import type { ProcessTimers } from "../world/process-timers.ts";
 import type { World } from "../world/world.ts";
 import { pause } from "./pacing.ts";
@@ -38,6 +43,15 @@ export class AggregatorReceiver {
     this.name = name;
     this.#world = world;
     this.#random = random;
+  }
+
+  /** The history without the samples that are newer than `lastMillis`. */
+  until(lastMillis: number): ReceiverHistory {
+    const stored = [...this.stored].map(([series, values]) => {
+      return [series, new Map([...values].filter(([atMillis]) => atMillis <= lastMillis))] as const;
+    });
+    const sent = this.sent.filter(({ atMillis }) => atMillis <= lastMillis);
+    return { name: this.name, windows: this.windows, sent, stored: new Map(stored) };
   }
 
   /** Sends a flush until all of it has been answered. @throws The reason of the signal */

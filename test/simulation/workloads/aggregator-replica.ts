@@ -2,7 +2,7 @@
 import { onAbort } from "@quorate/platform";
 import type { Input } from "@quorate/aggregator";
 import { SimFileSystem, type SeededRandom } from "@quorate/platform/sim";
-import { Matcher, type RuleKeys } from "@quorate/rule-store";
+import { Matcher } from "@quorate/rule-store";
 
 import type { TransferredState } from "../../../packages/aggregator/src/storage/saved-state.ts";
 import type {
@@ -10,21 +10,19 @@ import type {
   PipelineOptions,
 } from "../../../packages/aggregator/src/pipeline/pipeline.ts";
 import { decodeState, encodeState } from "../../../packages/aggregator/src/storage/state-format.ts";
+import type { Receipt, RoutedPart } from "../../../packages/aggregator/src/model/routed-part.ts";
 import { Replica } from "../../../packages/aggregator/src/replica/replica.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
 import { Disk } from "../world/disk.ts";
 import { describeError } from "../world/machine.ts";
 import type { AggregatorReceiver } from "./aggregator-receiver.ts";
+import { prefix, ruleKeys, ttlSeconds, windowMillis } from "./aggregator-settings.ts";
 import { pause } from "./pacing.ts";
 import type { Surroundings } from "./workload.ts";
 
 /** What all replicas have in common. */
 export interface ReplicaOptions {
   readonly aggregator: Omit<PipelineOptions, "dataDirectory">;
-  readonly ruleKeys: RuleKeys;
-  /** Begins all keys but those of the rules. */
-  readonly prefix: string;
-  readonly ttlSeconds: number;
   readonly receivers: readonly AggregatorReceiver[];
   /** All replicas, this one included. */
   readonly replicas: readonly AggregatorReplica[];
@@ -84,6 +82,20 @@ export class AggregatorReplica {
   /** Begins the keys of its shard set; undefined if it is in none. */
   get shardSetKey(): string | undefined {
     return this.#life?.replica?.shardSet?.prefix;
+  }
+
+  /** Whether its shard set has sent a window. */
+  get hasSetSent(): boolean {
+    return this.#surroundings.world.truth.final.has(`${this.shardSetKey}sent/${windowMillis}/r1`);
+  }
+
+  /** The number of input series that it keeps. */
+  get seriesCount(): number {
+    return this.#life?.replica?.pipeline?.aggregation.seriesCount ?? 0;
+  }
+
+  get url(): string {
+    return `http://${this.name}`;
   }
 
   /** The machine of the present process. */
@@ -170,6 +182,33 @@ export class AggregatorReplica {
     });
   }
 
+  /**
+   * Accepts a router's connection.
+   *
+   * @param respond - Gets a receipt for each part in order, or an error if it is refused or the process ends.
+   * @returns The function that hands a part to the process; undefined if none runs.
+   */
+  accept(respond: (outcome: Receipt | Error) => void): ((part: RoutedPart) => void) | undefined {
+    const life = this.#life;
+    const replica = life?.replica;
+    if (life === undefined || replica === undefined) return undefined;
+    life.callers.add(() => respond(new Error("the connection is lost")));
+    let [responded, hasRefused] = [Promise.resolve(), false];
+    const onError = (error: unknown): Error => {
+      const isRefusal = error instanceof Error && error.name === "NotReadyError";
+      if (!isRefusal && this.#life === life) this.#surroundings.world.fail(error);
+      hasRefused = true;
+      return new Error(describeError(error));
+    };
+    return (part) => {
+      life.machine.timers.run(() => {
+        if (hasRefused) return;
+        const outcome = replica.writePart(part).catch(onError);
+        responded = responded.then(async () => respond(await outcome));
+      });
+    };
+  }
+
   #named(name: string): AggregatorReplica {
     const other = this.#options.replicas.find((each) => each.name === name);
     if (other === undefined) throw new Error(`nobody is called "${name}"`);
@@ -178,7 +217,7 @@ export class AggregatorReplica {
 
   async #run(life: Life): Promise<void> {
     const { world } = this.#surroundings;
-    const { aggregator, ruleKeys, prefix, ttlSeconds, receivers } = this.#options;
+    const { aggregator, receivers } = this.#options;
     const { client, timers } = life.machine;
     const matcher = new Matcher(client, {
       keys: ruleKeys,

@@ -11,6 +11,7 @@ import { kvWorkload } from "./kv-workload.ts";
 import { leaseWorkload } from "./lease-workload.ts";
 import { maintenanceWorkload } from "./maintenance-workload.ts";
 import { registryWorkload } from "./registry-workload.ts";
+import { routersWorkload } from "./routers-workload.ts";
 import { rulesWorkload } from "./rules-workload.ts";
 import { usersWorkload } from "./users-workload.ts";
 import { watchWorkload } from "./watch-workload.ts";
@@ -47,6 +48,7 @@ const workloads: Readonly<Record<WorkloadKind, Workload>> = {
   maintenance: maintenanceWorkload,
   mutex: mutexWorkload,
   registry: registryWorkload,
+  routers: routersWorkload,
   rules: rulesWorkload,
   users: usersWorkload,
   watch: watchWorkload,

@@ -32,6 +32,8 @@ export interface ScraperOptions {
    * series.
    */
   readonly relabelMillis?: number;
+  /** The share of pods that vanish without staleness markers. @default 0.2 */
+  readonly vanishingShare?: number;
 }
 
 /** The place of a pod. */
@@ -87,7 +89,7 @@ export class Scraper {
 
   #scrape(target: Target): readonly ScrapedSample[] {
     const random = this.#random;
-    const { metrics, lifeScrapes, relabelMillis = Infinity } = this.#options;
+    const { metrics, lifeScrapes, relabelMillis = Infinity, vanishingShare = 0.2 } = this.#options;
     const { pod, dueMillis, scrapeMillis, shown } = target;
     const atMillis = dueMillis + (random.chance(0.3) ? 2 * random.nextInt(scrapeMillis / 20) : 0);
     const isGone = random.chance(1 / lifeScrapes);
@@ -103,7 +105,7 @@ export class Scraper {
     if (isGone) {
       const pauseMillis = random.nextInt(lifeScrapes / 2) * Math.min(...this.#options.scrapeMillis);
       Object.assign(target, this.#newTarget(target.service, target.dueMillis + pauseMillis, false));
-      if (random.chance(0.2)) return [];
+      if (random.chance(vanishingShare)) return [];
     }
     const external = atMillis < relabelMillis ? {} : { region: "eu" };
     return [...readings, ...markers].map(({ labels, ...rest }) => {
