@@ -108,6 +108,8 @@ export class Replica {
   #joined: Promise<void> = Promise.resolve();
   #synced: Promise<void> = Promise.resolve();
   #marksWatched: Promise<void> | undefined;
+  /** Whether a router has marked this instance as lacking samples. */
+  #isMarked = false;
   #url = "";
   #startProblem: string | undefined;
   /** The monotonic times of a router's last message, and of its last word that a sender reorders requests. */
@@ -205,7 +207,10 @@ export class Replica {
       // Resigns, so that a replica with a working disk can send the results.
       onDiskProblem: () => void this.#shardSet?.resign().catch(() => undefined),
     });
-    const onMarks = (isMarked: boolean): void => this.#pipeline?.awaitBacklog(isMarked);
+    const onMarks = (isMarked: boolean): void => {
+      this.#isMarked = isMarked;
+      this.#pipeline?.awaitBacklog(isMarked);
+    };
     this.#marksWatched = watchBacklogMarks(
       this.#options,
       this.#dependencies,
@@ -346,6 +351,7 @@ export class Replica {
         logger,
         queue,
         receivers,
+        awaitsBacklog: () => this.#isMarked,
         expectsDisorder: () =>
           isRecent(this.#routed.disorderMillis) || expectsDisorder?.() === true,
         reconciler: new Reconciler(options.prefix, this.#url, {

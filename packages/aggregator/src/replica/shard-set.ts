@@ -63,6 +63,8 @@ export interface ShardSetDependencies {
   ): readonly { readonly prefix: string; readonly cutoverMillis: number }[];
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
   readonly expectsDisorder?: (() => boolean) | undefined;
+  /** Whether a router has confirmed samples that it still has to deliver to this instance. @default false */
+  readonly awaitsBacklog?: () => boolean;
   /** The receivers of results; at least one. */
   readonly receivers: readonly ResultReceiver[];
   readonly reconciler: Reconciler;
@@ -355,7 +357,8 @@ export class ShardSet {
   ): Promise<void> {
     const id = progressId(passThroughWindow, receiver.name);
     const { feed, rounds, repeatedUntilMillis } = sending;
-    for (;;) {
+    // A receiver would reject a router's backlog as out of order, once it has newer samples of those series.
+    while (this.#dependencies.awaitsBacklog?.() !== true) {
       for (let [flush] = rounds; flush !== undefined; [flush] = rounds) {
         const isRepeated = flush.endMillis <= repeatedUntilMillis;
         if (!(await this.#send(leadership, receiver, flush, { isRepeated }))) return;
