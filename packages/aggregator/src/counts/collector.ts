@@ -44,7 +44,10 @@ export class Collector {
     const census = new Census().merge(own).merge(this.#arrived.encode()).merge(this.#earlier);
     const cells = cellsOf(census);
     const metrics = new Set(census.tables.metrics.keys());
-    const found = detectExplosions(this.baselines, { atMillis, cells, metrics }, options);
+    const jobs = [...census.tables.groups.keys()]
+      .map((key) => splitKey(key))
+      .flatMap(([label, value]) => (label === "job" ? [value] : []));
+    const found = detectExplosions(this.baselines, { atMillis, cells, metrics, jobs }, options);
     this.baselines = found.baselines;
     const { isMisnamed } = this.#dependencies;
     const explosions = await respond(

@@ -69,6 +69,8 @@ export function detectExplosions(
     readonly atMillis: number;
     readonly cells: ReadonlyMap<string, Cell>;
     readonly metrics: Iterable<string>;
+    /** Further jobs that have series. A small job may have none in the sample that cells are made of. */
+    readonly jobs?: readonly string[];
   },
   { countWindowMillis: windowMillis, explosionSeries }: DetectorOptions,
 ): { readonly growths: readonly Growth[]; readonly baselines: Baselines } {
@@ -83,7 +85,10 @@ export function detectExplosions(
     return all;
   };
   const metrics = sight(before.metrics, now.metrics);
-  const jobs = sight(before.jobs, new Set([...cells.values()].map(({ job }) => job)));
+  const jobs = sight(
+    before.jobs,
+    new Set([...cells.values()].map(({ job }) => job).concat(now.jobs ?? [])),
+  );
   const isSettled = (sighting: Sighting | undefined): boolean =>
     sighting !== undefined && before.atMillis - sighting[0] >= settlingWindows * windowMillis;
   const usuals = new Map(before.cells.filter(([, { seenMillis }]) => isRecent(seenMillis)));

@@ -106,3 +106,17 @@ for (const [name, seriesAt, expected] of cases) {
     assert.deepEqual(new Set(found), new Set(["", expected]));
   });
 }
+
+test("a job that was too small to have a cell is no new job when it explodes", () => {
+  const options = { countWindowMillis: 600_000, explosionSeries: 10_000 };
+  const cell = { metric: "m", job: "small", series: 20_000, labels: new Map([["user", 20_000]]) };
+  let baselines = noBaselines;
+  const found = [0, 150_000, 180_000].map((atMillis) => {
+    const cells = new Map(atMillis < 180_000 ? [] : [["m", cell]]);
+    const now = { atMillis, cells, metrics: ["m"], jobs: ["small"] };
+    const result = detectExplosions(baselines, now, options);
+    baselines = result.baselines;
+    return result.growths.length;
+  });
+  assert.deepEqual(found, [0, 0, 1]);
+});
