@@ -77,7 +77,7 @@ async function untilShown(rows: RegExp): Promise<Outcome> {
   }
 }
 
-test("status lists all instances, and resign hands the leadership to another replica", async () => {
+test("status lists all instances, and resign hands the leadership to another replica", async (t) => {
   const none = await aggregator("status");
   assert.deepEqual([none.code, none.stdout], [1, ""]);
   assert.match(none.stderr, /^Nobody leads shard set 0: none of its instances runs/);
@@ -107,7 +107,7 @@ test("status lists all instances, and resign hands the leadership to another rep
 
   await using _a1 = a1.program;
   const router = await run({ id: "r1", role: "router" });
-  await using _router = router.program;
+  t.after(() => router.program[Symbol.asyncDispose]());
   await untilShown(/^a1 .*\n\nROUTER +STATE +SAMPLES +BACKLOG +DROPPED SAMPLES\nr1 +routing +0 /m);
   const byUrl = await aggregator("status", "--url", router.url, "-o", "json");
   assert.deepEqual(

@@ -90,7 +90,9 @@ export function summarizeRouter(report: RouterReport): RouterSummary {
   const { id, url, error, problem, warnings = [], samples, routes } = report;
   const isRefusing = problem !== undefined || warnings.length > 0;
   return {
-    ...{ id, url, samples },
+    id,
+    url,
+    samples,
     state: error === undefined ? (isRefusing ? "refusing" : "routing") : "no answer",
     backlogBytes: routes?.reduce((sum, route) => sum + route.backlogBytes, 0),
     droppedSamples: routes?.reduce((sum, route) => sum + route.droppedSamples, 0),
