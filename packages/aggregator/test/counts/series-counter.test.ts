@@ -49,7 +49,7 @@ const fleet = (pods: readonly number[], routes: number, job = "api") =>
       (route) => `requests_total{job="${job}",pod="p${pod}",ip="10.${pod}",route="/${route}"}`,
     ),
   );
-const users = (count: number, first: number, more = (_: number) => "") =>
+const users = (count: number, first: number, more: (user: number) => string = (): string => "") =>
   range(count, first).map(
     (user) =>
       `requests_total{job="api",pod="p${user % 4}",route="/${user % 60}",user_id="${user}"${more(user)}}`,
