@@ -181,6 +181,9 @@ export class ClosingTimes {
   earlyMillis(): number {
     const now = this.#clock.monotonicMillis();
     if (this.#backlogMillis < Infinity || this.#areRoutersSilent(now)) return -Infinity;
+    // A series can look complete by one router's backlog, while another router still has the samples in between.
+    const isRouted = this.#routedMillis > -Infinity;
+    if (isRouted && now - this.#awakeMillis < routerSilenceMillis) return -Infinity;
     // After an interruption, a complete window shows that its senders are back, and need not wait for others.
     if ((this.#isWaking(now) && this.#observedMillis > this.#awakeMillis) || this.#hasHeld(now)) {
       const behind = [...this.#behind.values()].flatMap((each) =>
