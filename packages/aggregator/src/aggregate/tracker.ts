@@ -470,7 +470,8 @@ export class Tracker {
     if (isCovered && (first === undefined || isLate || hasHistograms)) return "repeated";
     if (first === undefined || (hasHistograms && !isDelta)) return isLate ? "late" : "outOfOrder";
     const isCounter = !isDelta && binding.outputs.some(({ consumes }) => consumes === "increase");
-    if (isCounter && makesReset(states, sample.value)) return "outOfOrder";
+    if (isCounter && makesReset(states, sample.value) && !fillsGap(states, atMillis))
+      return "outOfOrder";
     // Pairs each later sample with the state before it. Deltas are independent of earlier samples, and
     // are not redone.
     const later = states.slice(1).map((after, at) => ({
@@ -581,4 +582,15 @@ function makesReset([first, ...later]: readonly SeriesState[], value: number): b
   const after = later.find(({ lastValue }) => Number.isFinite(lastValue))?.lastValue ?? Number.NaN;
   const falls = Number(value < before) + Number(after < value);
   return Number.isFinite(value) && falls > Number(after < before);
+}
+
+/**
+ * Whether a sample is the next one of a scraped series, in a gap of it. The backlogs of two routers fill each
+ * other's gaps, and a counter reset among those samples is real.
+ */
+function fillsGap([first, next]: readonly SeriesState[], atMillis: number): boolean {
+  if (first === undefined || next === undefined || !first.isRegular) return false;
+  const { lastMillis, intervalMillis } = first;
+  const isDue = Math.abs(atMillis - lastMillis - intervalMillis) < intervalMillis / 4;
+  return isDue && isGap(next.lastMillis - lastMillis, intervalMillis);
 }
