@@ -21,7 +21,8 @@ export const explosion: Trouble = (random) => {
       const file = `${tmpdir()}/budgets.json`;
       writeFileSync(file, JSON.stringify({ budgets }));
       await day.quoratectl(["rules", "apply", "-f", file, "--propagation-delay=10s"]);
-      await wait(15);
+      // Growth in the first minutes of a job counts as its start, and this trouble may be the first.
+      await wait(90);
       jobs.explode(8_000, 3);
       await wait(after);
       await restart(day, await leadersOf(day), "SIGKILL", () => wait(seconds));
