@@ -29,6 +29,7 @@ export class CensusTaker {
   readonly #total = this.census.sketchOf("total", "");
   readonly #metrics = new Map<number, Entry>();
   readonly #groups = new Map<number, Entry>();
+  readonly #jobs = new Map<number, Entry>();
   readonly #cells = new Map<number, Entry>();
   /** The hash of the label that was hashed last. */
   readonly #hash = new Int32Array(2);
@@ -44,12 +45,15 @@ export class CensusTaker {
     let name = begin;
     while (name < end && !isMetricName(bytes, name)) name = fieldEnd(bytes, name);
     const metric = this.#entryOf("metrics", bytes, name < end ? name : -1);
-    const group = this.#entryOf("groups", bytes, findLabel(bytes, begin, end, this.#groupName));
+    const job = findLabel(bytes, begin, end, jobName);
+    const grouped = this.#countBy === "job" ? job : findLabel(bytes, begin, end, this.#groupName);
+    const group = this.#entryOf("groups", bytes, grouped);
+    this.#entryOf("jobs", bytes, job).sketch?.add(hash);
     this.#total?.add(hash);
     metric.sketch?.add(hash);
     group.sketch?.add(hash);
     if ((mix(hash ^ 0x2545_f491) & (sampling - 1)) !== 0 || name >= end) return;
-    const cell = this.#cellOf(metric, bytes, findLabel(bytes, begin, end, jobName));
+    const cell = this.#cellOf(metric, bytes, job);
     if (cell.sketch === undefined) return;
     cell.sketch.add(hash);
     if (++cell.series <= unreadSeries) return;
@@ -69,14 +73,15 @@ export class CensusTaker {
     return mix(Math.imul(hash[0] ?? 0, 0x9e37_79b1) ^ (hash[1] ?? 0));
   }
 
-  #entryOf(table: "metrics" | "groups", bytes: DataView, label: number): Entry {
-    const cache = table === "metrics" ? this.#metrics : this.#groups;
+  #entryOf(table: "metrics" | "groups" | "jobs", bytes: DataView, label: number): Entry {
+    const cache =
+      table === "metrics" ? this.#metrics : table === "jobs" ? this.#jobs : this.#groups;
     const slot = this.#hashOf(bytes, label) & smallInteger;
     const check = (this.#hash[0] ?? 0) & smallInteger;
     const known = cache.get(slot);
     if (known?.check === check) return known;
     const value = valueOf(bytes, label);
-    const key = table === "metrics" ? value : joinKey(this.#countBy, value);
+    const key = table === "groups" ? joinKey(this.#countBy, value) : value;
     const sketch = this.census.sketchOf(table, key);
     const entry = { check, key, sketch, series: 0, labels: undefined };
     if (sketch !== undefined && cache.size < cachedMax) cache.set(slot, entry);

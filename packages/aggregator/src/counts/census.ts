@@ -1,5 +1,5 @@
 /**
- * The sketches of the series of some period, in five bounded tables:
+ * The sketches of the series of some period, in six bounded tables:
  *
  * ```text
  * table     key                   counts
@@ -8,6 +8,7 @@
  * groups    label, value          the series with that value of --count-by
  * cells     metric, job           the sampled series of a metric in one job
  * labels    label, metric, job    the values of a label among a cell's sampled series
+ * jobs      job                   its series
  * ```
  *
  * The encoded form is a list of records, so two of them in a row are the encoding of their union.
@@ -21,11 +22,12 @@ const tables = {
   groups: { precision: 12, keysMax: 2_000 },
   cells: { precision: 10, keysMax: 50_000 },
   labels: { precision: 10, keysMax: 30_000 },
+  jobs: { precision: 8, keysMax: 20_000 },
 } as const;
 
 export type Table = keyof typeof tables;
 
-const tableNames: readonly Table[] = ["total", "metrics", "groups", "cells", "labels"];
+const tableNames: readonly Table[] = ["total", "metrics", "groups", "cells", "labels", "jobs"];
 /** A record begins with its table's number, and the lengths of its key and of its sketch. */
 const headBytes = 5;
 const keyLengthMax = 400;
@@ -43,6 +45,7 @@ export class Census {
     groups: new Map(),
     cells: new Map(),
     labels: new Map(),
+    jobs: new Map(),
   };
 
   /** Finds or creates a sketch; undefined if its table is full or its key is too long. */

@@ -44,10 +44,7 @@ export class Collector {
     const census = new Census().merge(own).merge(this.#arrived.encode()).merge(this.#earlier);
     const cells = cellsOf(census);
     const metrics = new Set(census.tables.metrics.keys());
-    const jobs = [...census.tables.groups.keys()]
-      .map((key) => splitKey(key))
-      .flatMap(([label, value]) => (label === "job" ? [value] : []));
-    const found = detectExplosions(this.baselines, { atMillis, cells, metrics, jobs }, options);
+    const found = detectExplosions(this.baselines, { ...census.tables, atMillis, cells }, options);
     this.baselines = found.baselines;
     const { isMisnamed } = this.#dependencies;
     const explosions = await respond(
@@ -98,7 +95,7 @@ function countsOf(
     census.isFull("metrics") && "There are too many metric names: some count only in the total",
     census.isFull("groups") &&
       `The label ${countBy} has too many values: some count only in the total`,
-    (census.isFull("cells") || census.isFull("labels")) &&
+    (census.isFull("cells") || census.isFull("labels") || census.isFull("jobs")) &&
       "There are too many metrics and jobs to watch the labels of all: an explosion may go unseen",
   ];
   return {

@@ -30,7 +30,10 @@ export interface Baselines {
   readonly cells: readonly (readonly [string, Usual])[];
 }
 
-type Sighting = readonly [firstMillis: number, lastMillis: number];
+type Sighting = readonly [firstMillis: number, lastMillis: number, series?: number];
+
+/** The number of series of each metric, or of each job. */
+type Sizes = ReadonlyMap<string, { readonly count: number }>;
 
 interface Usual {
   readonly series: number;
@@ -49,7 +52,7 @@ export const noBaselines: Baselines = { atMillis: 0, metrics: [], jobs: [], cell
 
 /** The growth that makes an explosion. A rollout doubles the series even if no label names its targets. */
 const factor = 3;
-/** The usual size of cells that are too small to have their own. */
+/** Smaller cells have too few sampled series for a usual size of their own. */
 const smallSeries = 200;
 const valuesMin = 50;
 /** Labels that name a target. More of their values are a rollout, or more replicas. */
@@ -68,27 +71,25 @@ export function detectExplosions(
   now: {
     readonly atMillis: number;
     readonly cells: ReadonlyMap<string, Cell>;
-    readonly metrics: Iterable<string>;
-    /** Further jobs that have series. A small job may have none in the sample that cells are made of. */
-    readonly jobs?: readonly string[];
+    /** Metrics and jobs are counted from all series. A small one may have none in the sample that makes cells. */
+    readonly metrics: Sizes;
+    readonly jobs: Sizes;
   },
   { countWindowMillis: windowMillis, explosionSeries }: DetectorOptions,
 ): { readonly growths: readonly Growth[]; readonly baselines: Baselines } {
   const { atMillis, cells } = now;
   // Time without rounds, as during an outage of the store, makes nothing forgotten.
   const isRecent = (millis: number): boolean => before.atMillis - millis < windowMillis / 2;
-  const sight = (known: Baselines["jobs"], names: Iterable<string>): Map<string, Sighting> => {
+  const sight = (known: Baselines["jobs"], sizes: Sizes): Map<string, Sighting> => {
     const all = new Map(known.filter(([, [, lastMillis]]) => isRecent(lastMillis)));
-    for (const name of names)
+    for (const [name, { count }] of sizes)
       if (all.has(name) || all.size < sightingsMax)
-        all.set(name, [all.get(name)?.[0] ?? atMillis, atMillis]);
+        all.set(name, [all.get(name)?.[0] ?? atMillis, atMillis, count]);
     return all;
   };
   const metrics = sight(before.metrics, now.metrics);
-  const jobs = sight(
-    before.jobs,
-    new Set([...cells.values()].map(({ job }) => job).concat(now.jobs ?? [])),
-  );
+  const jobs = sight(before.jobs, now.jobs);
+  const [formerMetrics, formerJobs] = [new Map(before.metrics), new Map(before.jobs)];
   const isSettled = (sighting: Sighting | undefined): boolean =>
     sighting !== undefined && before.atMillis - sighting[0] >= settlingWindows * windowMillis;
   const usuals = new Map(before.cells.filter(([, { seenMillis }]) => isRecent(seenMillis)));
@@ -97,7 +98,12 @@ export function detectExplosions(
     const { metric, job, series } = cell;
     if (series <= smallSeries && !usuals.has(key)) continue;
     const usual = usuals.get(key) ?? {
-      series: smallSeries,
+      // A cell has had no more series than its metric, or than its job.
+      series: Math.min(
+        smallSeries,
+        formerMetrics.get(metric)?.[2] ?? Infinity,
+        formerJobs.get(job)?.[2] ?? Infinity,
+      ),
       labels: [],
       seenMillis: before.atMillis,
     };

@@ -87,9 +87,9 @@ for (const [name, seriesAt, expected] of cases) {
       counter.add("", batch(seriesAt(minute)));
       const census = new Census().merge(counter.encode());
       const now = {
+        ...census.tables,
         atMillis: 60_000 * (minute + 1),
         cells: cellsOf(census),
-        metrics: census.tables.metrics.keys(),
       };
       const result = detectExplosions(baselines, now, {
         countWindowMillis: 600_000,
@@ -107,16 +107,25 @@ for (const [name, seriesAt, expected] of cases) {
   });
 }
 
-test("a job that was too small to have a cell is no new job when it explodes", () => {
-  const options = { countWindowMillis: 600_000, explosionSeries: 10_000 };
-  const cell = { metric: "m", job: "small", series: 20_000, labels: new Map([["user", 20_000]]) };
+test("jobs of a few series explode from their real size, whatever is sampled and counted by", () => {
+  const counter = new SeriesCounter("team");
+  const options = { countWindowMillis: 600_000, explosionSeries: 1_000 };
+  const jobs = range(8).map((number) => `j${number}`);
   let baselines = noBaselines;
-  const found = [0, 150_000, 180_000].map((atMillis) => {
-    const cells = new Map(atMillis < 180_000 ? [] : [["m", cell]]);
-    const now = { atMillis, cells, metrics: ["m"], jobs: ["small"] };
+  const found = [0, 0, 0, 500].map((values, round) => {
+    const series = jobs.flatMap((job) =>
+      range(3).flatMap((pod) =>
+        range(1 + values).map((uid) => `m{job="${job}",pod="${pod}",uid="${uid}"}`),
+      ),
+    );
+    counter.add("", batch(series));
+    const census = new Census().merge(counter.encode());
+    const now = { ...census.tables, atMillis: 60_000 * round, cells: cellsOf(census) };
     const result = detectExplosions(baselines, now, options);
     baselines = result.baselines;
-    return result.growths.length;
+    return result.growths
+      .map((each) => `${each.job} ${each.usualSeries} ${each.labels.join()}`)
+      .sort();
   });
-  assert.deepEqual(found, [0, 0, 1]);
+  assert.deepEqual(found, [[], [], [], jobs.map((job) => `${job} 3 uid`)]);
 });
