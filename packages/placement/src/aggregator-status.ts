@@ -79,7 +79,13 @@ export interface PoolStatus {
   readonly rejectedSamples: number;
   /** The last rejection and its likely cause; absent if there was none in the last five minutes. */
   readonly exceeded?:
-    | { readonly lastMillis: number; readonly metric: string; readonly label: string }
+    | {
+        readonly lastMillis: number;
+        readonly metric: string;
+        readonly label: string;
+        /** The series that had ended and still took room, because only one share is freed in five minutes. */
+        readonly endedSeries?: number;
+      }
     | undefined;
 }
 

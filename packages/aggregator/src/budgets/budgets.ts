@@ -29,6 +29,7 @@ import {
 } from "./places.ts";
 import { keyOfPool, type Pool, type PoolName } from "./pool.ts";
 import { type ActiveBudget, PoolFinder, type PoolMatch } from "./pool-finder.ts";
+import { isScrapeReport } from "./scrape-reports.ts";
 
 export interface BudgetsOptions {
   /** The most places that are given out before a budget's cut-over. */
@@ -130,7 +131,9 @@ export class Budgets {
     this.#sweep();
   }
 
+  /** The pool of a series; undefined if no budget counts or limits the series. */
   poolOf(series: SeriesRef): PoolMatch | undefined {
+    if (isScrapeReport(series)) return undefined;
     this.#finder ??= new PoolFinder(this.#active, (name) => this.#poolWithin(name));
     return this.#finder.find(series);
   }
@@ -150,6 +153,12 @@ export class Budgets {
         if (at >= 0) this.ledger.remove(at);
         return undefined;
       }
+      // A series that ended under earlier rules returns as a new one. Otherwise a rollback would bring back
+      // all that a rule had ended, on top of the series that take their room.
+      if (candidate.hasValue && (state & endedFlag) !== 0 && (state & epochMask) !== 0) {
+        this.ledger.remove(at);
+        at = -1;
+      }
       if (at < 0 && !(candidate.hasValue && this.#hasRoom(match, candidate.isOutput)))
         return match.isEnforced ? match.pool : undefined;
       at = this.#assign(candidate, match.pool, at, state & endedFlag);
@@ -167,6 +176,7 @@ export class Budgets {
   noteRejection(pool: Pool, series: SeriesRef, hash: number, samples: number): void {
     pool.rejectedSamples += samples;
     pool.rejectedMillis = this.nowMillis;
+    pool.endedAtRejection = Math.round(pool.countedEnded(this.ledger.held.fraction));
     pool.suspects.note(series, hash >>> 0, this.nowMillis);
   }
 
@@ -175,6 +185,7 @@ export class Budgets {
     if (!this.begin()) return [];
     return [...this.ledger.pools.values()].flatMap((pool) => {
       const { settings, name, isEnforced, rejectedSamples, rejectedMillis } = pool;
+      const endedSeries = pool.endedAtRejection;
       if (settings === undefined) return [];
       const isExceeded = this.nowMillis - rejectedMillis < exceededMillis;
       return {
@@ -185,7 +196,9 @@ export class Budgets {
         isEnforced,
         series: pool.sent(this.ledger.held.passesDirect),
         rejectedSamples,
-        exceeded: isExceeded ? { lastMillis: rejectedMillis, ...pool.suspects.suspect } : undefined,
+        exceeded: isExceeded
+          ? { lastMillis: rejectedMillis, endedSeries, ...pool.suspects.suspect }
+          : undefined,
       };
     });
   }
@@ -205,6 +218,7 @@ export class Budgets {
   /** Puts a series into a pool. @param at - The offset of its place; -1 if it has none. @returns The offset. */
   #assign(candidate: Candidate, pool: Pool, at: number, flags: number): number {
     const [kind, spread] = candidate.locate();
+    pool.suspects.noteAdmitted(candidate.series, candidate.high >>> 0);
     const state = pool.id | (kind << kindShift) | (this.#epoch << epochShift) | countedFlag | flags;
     if (at < 0) return this.ledger.add(candidate.low, candidate.high, state, spread);
     this.ledger.setState(at, state);

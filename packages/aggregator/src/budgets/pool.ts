@@ -34,6 +34,8 @@ export class Pool {
   rejectedSamples = 0;
   rejectedMillis: number = -Infinity;
   rejectedPassThroughMillis: number = -Infinity;
+  /** {@link Pool.countedEnded} at the last rejection. */
+  endedAtRejection = 0;
   /** The counted places of each kind: those of live series, and those that have ended. */
   readonly #live = new Int32Array(4);
   readonly #ended = new Int32Array(4);
@@ -62,8 +64,12 @@ export class Pool {
    */
   estimate(fraction: number): number {
     if (this.settings === undefined) return 0;
-    const ended = scaled(this.#ended, fraction) - (this.settings.share ?? 0);
-    return scaled(this.#live, fraction) + Math.max(0, ended);
+    return scaled(this.#live, fraction) + this.countedEnded(fraction);
+  }
+
+  /** The series that have ended and still take room, because more than a share has ended in five minutes. */
+  countedEnded(fraction: number): number {
+    return Math.max(0, scaled(this.#ended, fraction) - (this.settings?.share ?? 0));
   }
 
   /** How far {@link Pool.used} may be too high, because more series hash to this shard set than to others. */

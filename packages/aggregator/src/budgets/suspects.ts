@@ -1,7 +1,7 @@
 import { decodeLabels, type SeriesKey } from "@quorate/samples";
 import type { SeriesRef } from "../series/series-ref.ts";
 
-/** The metric with the most rejected series, and its label with the most values; empty if none varies. */
+/** The metric with the most rejected series, and the label that makes them new; empty if there is none. */
 export interface Suspect {
   readonly metric: string;
   readonly label: string;
@@ -14,17 +14,16 @@ const periodMillis = 60_000;
 /** A period with fewer series than this does not replace the suspect of the period before. */
 const minKeys = 32;
 
-/** Samples the rejected series of a pool by their hashes, to name the metric and the label behind them. */
+/** Samples the series of a pool, to name the metric and the label behind its rejections. */
 export class Suspects {
-  readonly #keys = new Map<number, SeriesKey>();
-  /** Only series with a smaller hash are kept. It halves whenever there are too many. */
-  #bound = 2 ** 32;
+  readonly #admitted = new KeySample();
+  #rejected = new KeySample();
   #sinceMillis = -Infinity;
   #previous: Suspect | undefined;
 
   get suspect(): Suspect {
-    if (this.#previous !== undefined && this.#keys.size < minKeys) return this.#previous;
-    const all = [...this.#keys.values()].map((key) => decodeLabels(key));
+    if (this.#previous !== undefined && this.#rejected.size < minKeys) return this.#previous;
+    const all = this.#rejected.labelSets();
     const byMetric = new Map<string, typeof all>();
     for (const labels of all) {
       const metric = labels.find(({ name }) => name === "__name__")?.value ?? "";
@@ -34,27 +33,75 @@ export class Suspects {
     const weightOf = (name: string, count: number): number =>
       name === this.#previous?.metric ? 2 * count : count;
     const metric = largest(byMetric, (name, { length }) => weightOf(name, length));
-    const values = new Map<string, Set<string>>();
-    for (const { name, value } of byMetric.get(metric)?.flat() ?? [])
-      values.set(name, (values.get(name) ?? new Set<string>()).add(value));
-    values.delete("le");
-    return { metric, label: largest(values, (_, { size }) => size - 1) };
+    return { metric, label: this.#labelOf(byMetric.get(metric) ?? []) };
   }
 
-  /** @param hash - The series' hash, from 0 to 2^32. */
+  /** Notes a rejected series. @param hash - The series' hash, from 0 to 2^32. */
   note(series: SeriesRef, hash: number, nowMillis: number): void {
     if (nowMillis - this.#sinceMillis > periodMillis) {
       const isRecent = nowMillis - this.#sinceMillis < 5 * periodMillis;
       this.#previous = isRecent ? this.suspect : undefined;
-      [this.#sinceMillis, this.#bound] = [nowMillis, 2 ** 32];
-      this.#keys.clear();
+      this.#sinceMillis = nowMillis;
+      this.#rejected = new KeySample();
     }
+    this.#rejected.add(series, hash);
+  }
+
+  noteAdmitted(series: SeriesRef, hash: number): void {
+    this.#admitted.add(series, hash);
+  }
+
+  /** The label with the most values, among those whose values are mostly new to the pool if there are any. */
+  #labelOf(rejected: readonly Labels[]): string {
+    const known = valuesByLabel(this.#admitted.labelSets());
+    const values = valuesByLabel(rejected);
+    values.delete("__name__");
+    values.delete("le");
+    const isNew = (label: string): boolean =>
+      2 *
+        rejected
+          .flat()
+          .filter(({ name, value }) => name === label && known.get(name)?.has(value) !== true)
+          .length >
+      rejected.length;
+    // A new pod also has a new instance and address, but operators know it by its name.
+    const fresh = largest(values, (label, { size }) =>
+      isNew(label) ? size + (label === "pod" ? 0.5 : 0) : 0,
+    );
+    return fresh === "" ? largest(values, (_, { size }) => size - 1) : fresh;
+  }
+}
+
+type Labels = ReturnType<typeof decodeLabels>;
+
+/** A bounded sample of series, chosen by their hashes. */
+class KeySample {
+  readonly #keys = new Map<number, SeriesKey>();
+  /** Only series with a smaller hash are kept. It halves whenever there are too many. */
+  #bound = 2 ** 32;
+
+  get size(): number {
+    return this.#keys.size;
+  }
+
+  labelSets(): readonly Labels[] {
+    return [...this.#keys.values()].map((key) => decodeLabels(key));
+  }
+
+  add(series: SeriesRef, hash: number): void {
     if (hash >= this.#bound || this.#keys.has(hash)) return;
     if (series.end - series.begin > maxKeyBytes && this.#keys.size > 0) return;
     if (this.#keys.set(hash, series.key()).size <= maxKeys) return;
     this.#bound /= 2;
     for (const each of this.#keys.keys()) if (each >= this.#bound) this.#keys.delete(each);
   }
+}
+
+function valuesByLabel(series: readonly Labels[]): Map<string, Set<string>> {
+  const values = new Map<string, Set<string>>();
+  for (const { name, value } of series.flat())
+    values.set(name, (values.get(name) ?? new Set<string>()).add(value));
+  return values;
 }
 
 /** The key with the largest weight above 0, the first in the alphabet among equals; empty if there is none. */

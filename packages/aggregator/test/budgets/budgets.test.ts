@@ -116,6 +116,42 @@ test("staleness markers make room for one rollout, and silence for the next, but
   assert.equal(write(users("a", 500, 300)).length, 100);
 });
 
+test("a full pool passes the scraper's reports on a new target, and no metric that resembles them", () => {
+  const { write } = instance(perJob);
+  write(users("a", 100));
+  const reports = ['up{job="a"}', 'scrape_samples_scraped{A="1",job="a"}'];
+  assert.deepEqual(
+    write([...reports, 'uptime{job="a"}', 'scrape_mine{job="a"}', 'u{job="a"}']),
+    reports,
+  );
+});
+
+test("a second rollout is blamed on churn and on the label with new values", () => {
+  const { write, budgets } = instance(perJob);
+  const pod = (name: number) => users("a", 100).map((id) => id.replace(",", `,pod="${name}",`));
+  for (const name of [1, 2]) {
+    write(pod(name));
+    write(pod(name), "stale");
+  }
+  assert.deepEqual(write(pod(3)), []);
+  const exceeded = budgets.status()[0]?.exceeded;
+  assert.deepEqual([exceeded?.label, exceeded?.endedSeries], ["pod", 100]);
+});
+
+test("series return after a failed scrape, but need room after the rollback of a rule", () => {
+  const { write, wait, change } = instance(perJob);
+  write(users("a", 100));
+  write(users("a", 100), "stale");
+  assert.equal(write(users("a", 150).reverse()).length, 150);
+  write(users("b", 300));
+  change("rules: [{ match: 'x_total{job=\"b\"}', without: [user], type: gauge }]", 60);
+  wait(60);
+  write(users("b", 300));
+  change("rules: []", 60);
+  wait(60);
+  assert.equal(write(users("b", 300).reverse()).length, 100);
+});
+
 test("a new or lowered budget cuts off no series, and a deleted one limits none", () => {
   const { write, wait, change } = instance("rules: []");
   change(perJob, 60);

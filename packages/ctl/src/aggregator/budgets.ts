@@ -1,8 +1,8 @@
 import {
   budgetUsageOf,
+  describeRejections,
   findInstances,
   readOverview,
-  suspectOf,
 } from "@quorate/operations/aggregators";
 import type { PoolStatus } from "@quorate/placement/internal";
 import type { Context } from "../program/context.ts";
@@ -28,7 +28,12 @@ export async function budgets(
   const { pools, total } = usage;
   const heading = ["budget", "pool", "series", "share", "used", "limit", "rejected", "state"];
   await output.print(usage, () =>
-    pools.length === 0 ? "" : formatTable(heading, pools.map(cellsOf)),
+    pools.length === 0
+      ? ""
+      : formatTable(
+          heading,
+          pools.map((pool) => cellsOf(pool, context.now())),
+        ),
   );
   const led = new Set(all.flatMap(({ state, shardSet }) => (state === "leader" ? [shardSet] : [])));
   const unled = [...instances, ...targets.missing].some(
@@ -46,15 +51,15 @@ export async function budgets(
     );
 }
 
-function cellsOf(status: PoolStatus): readonly string[] {
+function cellsOf(status: PoolStatus, nowMillis: number): readonly string[] {
   const { budget, pool, series, share, limit, rejectedSamples } = status;
   const used = `${Math.floor((100 * series) / share)}%`;
   const numbers = [series, share, used, limit ?? "-", rejectedSamples].map(String);
-  return [budget, pool === "" ? "-" : pool, ...numbers, stateOf(status)];
+  return [budget, pool === "" ? "-" : pool, ...numbers, stateOf(status, nowMillis)];
 }
 
-function stateOf({ isEnforced, exceeded, series, share }: PoolStatus): string {
+function stateOf({ isEnforced, exceeded, series, share }: PoolStatus, nowMillis: number): string {
   if (!isEnforced) return "not yet in force";
-  if (exceeded !== undefined) return `rejects ${suspectOf(exceeded)}`;
+  if (exceeded !== undefined) return describeRejections(exceeded, nowMillis);
   return series > share ? "above its share" : "ok";
 }

@@ -2,7 +2,7 @@ export { findInstances, type FoundInstance } from "./find-instances.ts";
 export { type InstanceReport, readInstanceReports, readInstanceStatus } from "./instance-status.ts";
 export { flattenReport, instanceTimeoutMillis, readOverview } from "./overview.ts";
 export { describeExplosion, readSeriesCounts } from "./series-counts.ts";
-export { budgetUsageOf, suspectOf } from "./budget-usage.ts";
+export { budgetUsageOf, describeRejections } from "./budget-usage.ts";
 export {
   findRouters,
   readRouterReports,

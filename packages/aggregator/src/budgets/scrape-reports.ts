@@ -1,0 +1,34 @@
+import { contentOf, fieldEnd, isMetricName, type SeriesRef, textOf } from "../series/series-ref.ts";
+
+/** The metrics that Prometheus and vmagent add for each target. */
+const names = new Set([
+  "up",
+  "scrape_body_size_bytes",
+  "scrape_duration_seconds",
+  "scrape_labels_limit",
+  "scrape_response_size_bytes",
+  "scrape_sample_limit",
+  "scrape_samples_limit",
+  "scrape_samples_post_metric_relabeling",
+  "scrape_samples_scraped",
+  "scrape_series_added",
+  "scrape_series_current",
+  "scrape_series_limit",
+  "scrape_series_limit_samples_dropped",
+  "scrape_timeout_seconds",
+]);
+/** The first two bytes of `up` and of `scrape_`. */
+const [up, sc] = [0x7570, 0x7363];
+
+/** Whether a series is a scraper's report on a target, without which the target would look absent. */
+// Hot: once for each sample of a series without a place.
+export function isScrapeReport({ bytes, begin, end }: SeriesRef): boolean {
+  let label = begin;
+  while (label < end && !isMetricName(bytes, label)) label = fieldEnd(bytes, label);
+  if (label >= end) return false;
+  const [value, valueEnd] = [fieldEnd(bytes, contentOf(bytes, label)), fieldEnd(bytes, label)];
+  if (valueEnd - value < 4) return false;
+  const first = contentOf(bytes, value);
+  const start = bytes.getUint16(first);
+  return (start === up || start === sc) && names.has(textOf(bytes, first, valueEnd));
+}
