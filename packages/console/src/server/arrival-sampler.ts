@@ -29,9 +29,10 @@ export interface SamplerOptions {
   readonly signal: AbortSignal;
 }
 
-/** A router or instance, with the key prefix under which a ticket for it is written. */
+/** A router or a shard set, with the key prefix under which a ticket for it is written. */
 interface Entrance {
-  readonly url: string;
+  /** The router's URL, or those of the replicas with the leader's first. Any of them can give the list. */
+  readonly urls: readonly string[];
   readonly keys: string;
 }
 
@@ -50,6 +51,8 @@ export class ArrivalSampler {
   #ticketKeys = new Set<string>();
   /** Settles once each entrance has responded or failed, or after `openMillis`. */
   #opened: Promise<unknown> = Promise.resolve();
+  /** The entrances of the sample, as JSON, if one of them has failed. */
+  #failedEntrances: string | undefined;
   #lastId = 0;
 
   constructor(options: SamplerOptions) {
@@ -70,7 +73,9 @@ export class ArrivalSampler {
   ): Promise<ArrivalSample | undefined> {
     const entrances = await entrancesOf(client);
     if (entrances.length === 0) return undefined;
-    if (this.#sample === undefined || (restarts && !this.#sample.state.isListening))
+    // A sample that failed is taken again once the processes have changed, as after the death of one.
+    const isOutdated = ![undefined, JSON.stringify(entrances)].includes(this.#failedEntrances);
+    if (this.#sample === undefined || ((restarts || isOutdated) && !this.#sample.state.isListening))
       void this.#listen(client, entrances);
     const [sample, ticketKeys] = [this.#sample, this.#ticketKeys];
     // The visitor's client ends with this request, so the tickets must be written before that.
@@ -106,7 +111,7 @@ export class ArrivalSampler {
       this.#sample = { state: { ...state, problem }, series, labels: list.labels };
     };
     const timer = setInterval(() => now() - fromMillis >= dueMillis && publish(), firstStepMillis);
-    const opening = entrances.map((entrance) => this.#open(client, entrance));
+    const opening = entrances.map((entrance) => this.#openAny(client, entrance));
     this.#opened = Promise.race([
       Promise.allSettled(opening),
       sleep(openMillis, undefined, { ref: false }),
@@ -119,13 +124,27 @@ export class ArrivalSampler {
       ),
     );
     clearInterval(timer);
+    this.#failedEntrances = problems.length > 0 ? JSON.stringify(entrances) : undefined;
     publish();
     const ended = { ...this.#sample.state, untilMillis: now(), isListening: false };
     this.#sample = { ...this.#sample, state: ended };
   }
 
+  /** Opens the list of the first replica that responds. A dead leader keeps its key until its lease ends. */
+  async #openAny(client: Client, { urls, keys }: Entrance): Promise<AsyncIterable<string>> {
+    const errors: unknown[] = [];
+    for (const url of urls) {
+      try {
+        return await this.#open(client, url, keys);
+      } catch (error) {
+        errors.push(error);
+      }
+    }
+    throw errors[0];
+  }
+
   /** Asks for the list, and asks again with a ticket if it is only for senders. */
-  async #open(client: Client, { url, keys }: Entrance): Promise<AsyncIterable<string>> {
+  async #open(client: Client, url: string, keys: string): Promise<AsyncIterable<string>> {
     const { tls, signal } = this.#options;
     const ticketKeys = this.#ticketKeys;
     const source = { url, tls: await tls(), signal };
@@ -144,16 +163,17 @@ export class ArrivalSampler {
   }
 }
 
-/** Lists all routers, since each gets a part of the requests, and one instance of each shard set. */
+/** Lists all routers, since each gets a part of the requests, and all shard sets. */
 async function entrancesOf(client: Client): Promise<readonly Entrance[]> {
   const { prefix, instances } = await findInstances(client);
   if (instances.length === 0) return [];
-  const leaders = instances.filter(
-    (each) => instances.find(({ shardSet }) => shardSet === each.shardSet) === each,
-  );
-  const routers = (await findRouters(client, prefix)).map(({ url }) => ({ url, shardSet: 0 }));
-  return [...routers, ...leaders].map(({ url, shardSet }) => ({
-    url,
+  const routers = (await findRouters(client, prefix)).map(({ url }) => ({
+    urls: [url],
+    keys: shardSetPrefix(prefix, 0),
+  }));
+  const shardSets = [...new Set(instances.map(({ shardSet }) => shardSet))].map((shardSet) => ({
+    urls: instances.filter((each) => each.shardSet === shardSet).map(({ url }) => url),
     keys: shardSetPrefix(prefix, shardSet),
   }));
+  return [...routers, ...shardSets];
 }
