@@ -3,10 +3,13 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { connect, prefixEnd } from "@quorate/client";
 import { createRouter, HttpListener } from "@quorate/http";
+import { automaticAuthor } from "@quorate/placement/internal";
 import { RuleStore } from "@quorate/rule-store";
 import { z } from "zod";
 import { ClusterProcesses } from "../../../test/support/cluster-processes.ts";
 import { aggregationRuleRoutes } from "../src/api/index.ts";
+import { applyFile } from "../src/rules/apply.ts";
+import { parseNamespaceRules } from "../src/rules/rule-file.ts";
 
 const root = "/api/v1/rules";
 const byJob = "# Fewer pods.\nrules:\n  - name: hits\n    match: hits_total\n    by: [job]\n";
@@ -108,12 +111,26 @@ test("rules are previewed, applied, read, compared and rolled back, unless the v
   assert.equal((await send("GET /namespaces")).namespaces[0].aggregationRules, 1);
 });
 
+test("pruning keeps the rule that an aggregator wrote, and says so", async () => {
+  await using api = await startApi();
+  const options = { author: automaticAuthor, nowMillis: Date.now(), prune: false };
+  await applyFile(new RuleStore(api.client), parseNamespaceRules("default", other), options);
+  const { sideEffects } = await api.send("POST /namespaces/default/apply?prune=true", byJob);
+  assert.equal(sideEffects[0].kind, "keeps-automatic-rule");
+  assert.match((await api.send("GET /namespaces/default")).text, /other_total/);
+});
+
 test("a wrong request says what is wrong, and writes nothing", async () => {
   await using api = await startApi();
   const misspelt = byJob.replace("by:", "bye:");
   const { isValid, problems } = await api.send("POST /namespaces/web/validate", misspelt);
   assert.deepEqual([isValid, problems[0].line], [false, 5]);
   assert.deepEqual((await api.send("POST /namespaces/web/apply", misspelt)).problems, problems);
+  const budget = await api.send(
+    "POST /namespaces/web/validate",
+    "budgets: [{ name: b, share: 1 }]",
+  );
+  assert.match(budget.problems[0].message, /move it to "default"/);
   for (const [query, body, status, expected] of [
     ["", `namespace: bank\n${byJob}`, 400, /names the namespace "bank"/],
     ["prune=true", "", 400, /empty/],

@@ -20,6 +20,7 @@ import {
   ruleText,
   validationOf,
   versionOf,
+  withAutomaticRules,
 } from "../rules/index.ts";
 import { checkCutover } from "../rules/cutover.ts";
 import {
@@ -28,6 +29,7 @@ import {
   validateFiles,
   validFileOf,
 } from "../rules/rule-file.ts";
+import type { SideEffect } from "../rules/side-effects.ts";
 import { instantForms, parseInstant } from "../text/index.ts";
 import { dryRunLimits, type DryRunner } from "./dry-runner.ts";
 import type { EndpointId } from "./endpoints.ts";
@@ -156,13 +158,18 @@ export const handlers: Readonly<Record<EndpointId, Handler>> = {
     },
     async (call, query) => {
       const { ifVersion, prune = false, preview: isPreview = false } = query;
-      const file = validFileOf(call.namespace, await checkBody(call));
-      return await applyFile(call.store, file, {
+      const given = validFileOf(call.namespace, await checkBody(call));
+      const notes: SideEffect[] = [];
+      const [file = given] = await withAutomaticRules(call.store, [given], (message) =>
+        notes.push({ kind: "keeps-automatic-rule", message }),
+      );
+      const applied = await applyFile(call.store, file, {
         ...changeOf(call, query),
         ifVersion,
         prune,
         isPreview,
       });
+      return { ...applied, sideEffects: [...notes, ...applied.sideEffects] };
     },
   ),
   history: handler(

@@ -164,7 +164,13 @@ export const applied: z.ZodType<AppliedFile> = named(
     kept: strings.describe("Stored rules that stay although the file lacks them."),
     sideEffects: z.array(
       z.object({
-        kind: z.enum(["ignored-by-m3", "stops-default-rules", "overlap", "unknown"]),
+        kind: z.enum([
+          "ignored-by-m3",
+          "stops-default-rules",
+          "overlap",
+          "keeps-automatic-rule",
+          "unknown",
+        ]),
         message: z.string(),
       }),
     ),

@@ -111,7 +111,7 @@ export function validateFiles(
   const problems = files.flatMap(({ namespace, rules }) => {
     const isCompared = comparesNamespaces && common !== undefined && rules !== common;
     const beside = isCompared ? validateBesideDefault({ ...rules, namespace }, common) : [];
-    return rules.locate([...validateRules(rules), ...beside]);
+    return rules.locate([...validateRules({ ...rules, namespace }), ...beside]);
   });
   return { files, problems: [...read.problems, ...problems] };
 }

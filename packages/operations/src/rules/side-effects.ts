@@ -24,9 +24,15 @@ export interface SideEffect {
    * - `ignored-by-m3`: only Quorate's aggregator obeys a part of the file.
    * - `stops-default-rules`: a new namespace takes series away from rules of `default`.
    * - `overlap`: a rule of the file overlaps with a stored rule.
+   * - `keeps-automatic-rule`: what an aggregator wrote against an explosion stays, although the file lacks it.
    * - `unknown`: another namespace cannot be read, so the effect on it is not known.
    */
-  readonly kind: "ignored-by-m3" | "stops-default-rules" | "overlap" | "unknown";
+  readonly kind:
+    | "ignored-by-m3"
+    | "stops-default-rules"
+    | "overlap"
+    | "keeps-automatic-rule"
+    | "unknown";
   readonly message: string;
 }
 
