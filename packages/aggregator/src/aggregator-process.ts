@@ -16,7 +16,7 @@ import { collectCountMetrics } from "./count-metrics.ts";
 import { Counting } from "./counts/counting.ts";
 import type { ProgramOptions } from "./options.ts";
 import { Inputs } from "./input/inputs.ts";
-import { sendersOrTicket } from "./input/sender-credentials.ts";
+import { sendersOrTicket, trustedWriter } from "./input/sender-credentials.ts";
 import {
   instanceTls,
   listen,
@@ -236,7 +236,11 @@ export class AggregatorProcess {
           const status = { ...report, explosions: this.counting.counts?.explosions };
           const { isStoreSilent } = this.#replica;
           const { timers } = client.runtime;
-          const access = { writer, senders: credentials, isStoreSilent, timers };
+          const access = {
+            writer: trustedWriter(writer, credentials, client.auth),
+            isStoreSilent,
+            timers,
+          };
           respondWithJson(response, 200, await statusFor(request, status, access));
         },
       }),

@@ -6,13 +6,11 @@ import type { IncomingMessage } from "node:http";
 import type { Access } from "@quorate/http";
 import type { AggregatorStatus } from "@quorate/placement/internal";
 import { sleep, type Timers } from "@quorate/platform";
-import type { SenderCredentials } from "./input/sender-credentials.ts";
 import { statusDeadlineMillis } from "./status.ts";
 
 export interface StatusAccess {
   /** Admits the callers who may write the shard set's keys. */
   readonly writer: Access<unknown>;
-  readonly senders: Pick<SenderCredentials, "problemOf">;
   readonly isStoreSilent: boolean;
   readonly timers: Timers;
 }
@@ -32,12 +30,8 @@ export async function statusFor(
 }
 
 async function isAdmitted(request: IncomingMessage, access: StatusAccess): Promise<boolean> {
-  const { writer, senders, isStoreSilent, timers } = access;
-  const { authorization } = request.headers;
+  const { writer, isStoreSilent, timers } = access;
   if (isStoreSilent) return false;
-  // A store without users admits everybody, so whoever may not read `/results` needs a ticket.
-  const hasTicket = authorization?.startsWith("Ticket ") === true;
-  if (!hasTicket && senders.problemOf(authorization) !== undefined) return false;
   const done = new AbortController();
   try {
     return await Promise.race([

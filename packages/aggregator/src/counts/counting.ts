@@ -12,18 +12,12 @@
 import { json } from "node:stream/consumers";
 import type { ConnectionOptions } from "node:tls";
 import type { Client } from "@quorate/client";
-import {
-  type Access,
-  HttpError,
-  readBody,
-  respondWithJson,
-  type Route,
-  route,
-} from "@quorate/http";
+import { HttpError, readBody, respondWithJson, type Route, route } from "@quorate/http";
 import { findInstances } from "@quorate/operations/aggregators";
 import { createTicket, shardSetWriter } from "@quorate/placement";
 import { countsPrefix, isSeriesCounts, type SeriesCounts } from "@quorate/placement/internal";
 import { type Logger, messageOf, sleep, toFields } from "@quorate/platform";
+import { type SenderCredentials, trustedWriter } from "../input/sender-credentials.ts";
 import { openRequest, StatusError } from "../storage/state-transfer.ts";
 import { Collector, type CollectorDependencies } from "./collector.ts";
 import type { CountOptions } from "./count-settings.ts";
@@ -102,18 +96,10 @@ export class Counting {
     await this.#running;
   }
 
-  /** @param senders - Admits senders. A store without users admits everybody, so that check comes on top. */
-  routes(senders: Access<undefined>): readonly Route[] {
-    const writer = shardSetWriter(this.#dependencies.client, () =>
-      countsPrefix(this.#options.prefix),
-    );
-    const access: Access<unknown> = {
-      name: writer.name,
-      admit: (request, serve) =>
-        request.headers.authorization?.startsWith("Ticket ") === true
-          ? writer.admit(request, serve)
-          : senders.admit(request, () => writer.admit(request, serve)),
-    };
+  routes(senders: SenderCredentials): readonly Route[] {
+    const { client } = this.#dependencies;
+    const writer = shardSetWriter(client, () => countsPrefix(this.#options.prefix));
+    const access = trustedWriter(writer, senders, client.auth);
     const read = route({
       methods: ["GET"],
       path: "/counts",

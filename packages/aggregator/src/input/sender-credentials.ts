@@ -1,8 +1,9 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
+import type { Client } from "@quorate/client";
 import { type Access, HttpError } from "@quorate/http";
-import { type Clock, type Logger, messageOf } from "@quorate/platform";
+import { type Clock, codeOf, type Logger, messageOf } from "@quorate/platform";
 import { Reloadable } from "@quorate/platform/internal";
 import { type Settings, text } from "@quorate/program";
 
@@ -112,6 +113,38 @@ export function sendersOrTicket(
       /^Ticket \w+$/.test(request.headers.authorization ?? "")
         ? writer.admit(request, () => serve(undefined))
         : senders.admit(request, serve),
+  };
+}
+
+/**
+ * Admits the callers that `writer` admits. A store without users admits everybody, so there a caller also
+ * needs a ticket or a sender's credentials.
+ */
+export function trustedWriter(
+  writer: Access<unknown>,
+  senders: Pick<SenderCredentials, "problemOf">,
+  auth: Pick<Client["auth"], "authenticate">,
+): Access<unknown> {
+  // Every version of the store says whether it has users to an attempt to sign in.
+  const hasUsers = (): Promise<boolean> =>
+    auth.authenticate({ name: "", password: "" }).then(
+      () => false,
+      (error: unknown) => {
+        if (codeOf(error) === "authentication-failed") return true;
+        if (codeOf(error) === "auth-not-enabled") return false;
+        throw error;
+      },
+    );
+  return {
+    name: writer.name,
+    admit: async (request, serve) => {
+      const { authorization } = request.headers;
+      const hasTicket = /^Ticket \w+$/.test(authorization ?? "");
+      const problem = hasTicket ? undefined : senders.problemOf(authorization);
+      if (problem !== undefined && (authorization === undefined || !(await hasUsers())))
+        throw new HttpError(401, problem);
+      await writer.admit(request, serve);
+    },
   };
 }
 

@@ -371,7 +371,7 @@ export class Pipeline {
     // StatsD samples are accepted even without current rules or a working disk, because their senders
     // never retry.
     if (canRepeat && !this.#dependencies.hasCurrentRules())
-      return "this instance cannot read the store, and rules may have changed meanwhile";
+      return "this instance waits for the store to confirm its rules, which may have changed";
     if (canRepeat && this.diskProblem !== undefined)
       return `this instance waits for its disk (${this.diskProblem})`;
     return this.#dependencies.queue.isFull ? "the receivers do not accept the results" : undefined;

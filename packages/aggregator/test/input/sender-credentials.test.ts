@@ -1,11 +1,15 @@
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import type { IncomingMessage } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
+import { connect } from "@quorate/client";
+import { shardSetWriter } from "@quorate/placement";
 import { SimClock, SimScheduler } from "@quorate/platform/sim";
 import { RecordingLogger } from "@quorate/platform/testing";
-import { SenderCredentials } from "../../src/input/sender-credentials.ts";
+import { ClusterProcesses } from "../../../../test/support/cluster-processes.ts";
+import { SenderCredentials, trustedWriter } from "../../src/input/sender-credentials.ts";
 
 test("senders are checked against the current files, or the last valid version of a broken one", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-senders-"));
@@ -42,4 +46,39 @@ test("senders are checked against the current files, or the last valid version o
     assert.deepEqual(admitted(), ["Bearer two", ann]);
   }
   assert.equal(dependencies.logger.records.length, 1);
+});
+
+test("a writer needs a sender's token while the store has no users, and a user's password afterwards", async (t) => {
+  await using cluster = await ClusterProcesses.start(1, { flags: ["--bcrypt-cost=4"] });
+  const client = connect({ endpoints: cluster.endpoints });
+  t.after(() => client.close());
+  const [token, root, wrong] = [
+    "Bearer one",
+    `Basic ${btoa("root:pass")}`,
+    `Basic ${btoa("root:x")}`,
+  ];
+  const senders = {
+    problemOf: (given: string | undefined) => (given === token ? undefined : "no sender"),
+  };
+  const access = trustedWriter(
+    shardSetWriter(client, () => "p/"),
+    senders,
+    client.auth,
+  );
+  const admitted = async (): Promise<unknown> => {
+    const served: unknown[] = [];
+    await Promise.allSettled(
+      [undefined, token, root, wrong].map(async (authorization) => {
+        const request = { headers: { authorization } } as IncomingMessage;
+        await access.admit(request, () => void served.push(authorization));
+      }),
+    );
+    return served;
+  };
+  assert.deepEqual(await admitted(), [token]);
+  await client.auth.userAdd({ name: "root", password: "pass" });
+  await client.auth.roleAdd({ name: "root" });
+  await client.auth.userGrantRole({ user: "root", role: "root" });
+  await client.auth.authEnable({});
+  assert.deepEqual(await admitted(), [root]);
 });
