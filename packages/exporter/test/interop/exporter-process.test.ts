@@ -170,8 +170,10 @@ describe("the exporter beside a real etcd", { skip: !isInstalled("etcd") }, () =
         await until("Prometheus has scraped the service", async () => {
           return (await query("jobs_done_total"))?.includes('"7"') ?? false;
         });
-        const found = (await query("jobs_successes")) ?? "";
-        assert.ok(found.includes('"service":"jobs"'), found);
+        // A scrape that times out makes all series stale until the next one.
+        await until("Prometheus has the service's label", async () => {
+          return (await query("jobs_successes"))?.includes('"service":"jobs"') ?? false;
+        });
         await until("Prometheus has scraped the exporter", async () => {
           return (await query("quorate_exporter_registry_up"))?.includes('"1"') ?? false;
         });
