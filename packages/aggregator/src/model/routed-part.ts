@@ -47,6 +47,8 @@ export interface RoutedPart {
 /** An instance's confirmation that a part would survive a crash of its process. */
 export interface Receipt {
   readonly isLeading: boolean;
+  /** Whether the instance runs without pass-through. */
+  readonly dropsOriginals?: boolean;
   /** What the instance has made of the samples; absent if it has rejected none. */
   readonly counts?: InputCounts | undefined;
 }

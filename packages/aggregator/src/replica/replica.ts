@@ -254,7 +254,8 @@ export class Replica {
     if (part.expectsDisorder === true) this.#routed.disorderMillis = nowMillis;
     const counts = await this.#pipeline.writePart(part);
     const isLeading = this.#shardSet?.isLeading === true;
-    return counts?.skipped.length ? { isLeading, counts } : { isLeading };
+    const receipt = { isLeading, dropsOriginals: !this.#options.passesOriginals };
+    return counts?.skipped.length ? { ...receipt, counts } : receipt;
   }
 
   /** Whether the store has not confirmed the rules and the placement lately, so that a call may hang. */

@@ -55,6 +55,8 @@ export class Link {
   readonly target: Target;
   /** The bytes of the parts that wait to be written. */
   backlogBytes = 0;
+  /** Whether the instance has said that it passes nothing through. One that is down may return with other settings. */
+  dropsOriginals = false;
   readonly #dependencies: LinkDependencies;
   readonly #waiting = new Fifo<Entry>();
   #unconfirmed: Entry[] = [];
@@ -204,6 +206,7 @@ export class Link {
     this.#unconfirmedBytes -= entry.part.compressed.length;
     this.#sentSamples += entry.samples;
     this.#isLeading = receipt.isLeading;
+    this.dropsOriginals = receipt.dropsOriginals === true;
     this.#ticks = 0;
     entry.settle?.(receipt);
     const oldestMillis = (this.#unconfirmed[0] ?? this.#waiting.first)?.queuedMillis ?? Infinity;
@@ -218,7 +221,7 @@ export class Link {
     const wasDown = this.#problem !== undefined;
     if (!wasDown && !this.#isClosed)
       this.#dependencies.logger.warn("An instance is down", { id: this.target.id, problem });
-    [this.#problem, this.#isLeading] = [problem, false];
+    [this.#problem, this.#isLeading, this.dropsOriginals] = [problem, false, false];
     if (wasDown) return;
     for (const entry of [...this.#unconfirmed, ...this.#waiting]) {
       entry.settle?.(undefined);

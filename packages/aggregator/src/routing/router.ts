@@ -192,11 +192,9 @@ export class Router {
   }
 
   #splitterOf(placement: Placement): Splitter {
-    return (this.#splitter ??= new Splitter(
-      this.#dependencies.matcher.rules,
-      placement,
-      this.#gone,
-    ));
+    this.#splitter ??= new Splitter(this.#dependencies.matcher.rules, placement, this.#gone);
+    this.#splitter.passesOriginals = !this.#links().every((link) => link.dropsOriginals);
+    return this.#splitter;
   }
 
   /** Notes the shard sets that have given all their shards away and are down. Late samples must not wait for them. */

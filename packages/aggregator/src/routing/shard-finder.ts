@@ -39,7 +39,7 @@ interface Outputs {
   readonly continuesSeries: boolean;
 }
 
-/** A router plans as if pass-through were on. An instance that has it off ignores what it then gets. */
+/** A router plans as if pass-through were on, since its instances may differ in that. */
 const options: PlanOptions = { passesOriginals: true, latenessMillis: 0 };
 
 /** Matches series against one state of the rules. */

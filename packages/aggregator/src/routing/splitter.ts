@@ -40,6 +40,8 @@ const { stride } = seriesLayout;
 
 /** Splits batches by one placement and one state of the rules. It keeps nothing of their series. */
 export class Splitter {
+  /** Whether any instance may pass samples through. If none does, they get no samples for that. */
+  passesOriginals = true;
   readonly #rules: ReadonlyMap<string, CompiledRules>;
   readonly #tables: readonly ShardTable[];
   readonly #series = new SeriesRef();
@@ -82,7 +84,8 @@ export class Splitter {
         // Metadata that comes without samples concerns every shard set's types, and passes through once.
         if (batch.sampleCount === 0)
           for (const shardSet of new Set(table.results.flat())) laneOf(results, shardSet);
-        if (originals.size === 0) laneOf(originals, table.originals[0] ?? 0);
+        if (this.passesOriginals && originals.size === 0)
+          laneOf(originals, table.originals[0] ?? 0);
       }
       const bounds = {
         fromMillis: Number.isFinite(fromMillis) ? fromMillis : undefined,
@@ -195,7 +198,9 @@ export class Splitter {
       if (fromMillis > atMillis + lookbackMillis) break;
       each = finder.select(series, type, fromMillis);
     }
-    if (selection.isPassedThrough || selection.isUnfit) return true;
+    if (selection.isUnfit) return true;
+    if (!this.passesOriginals) return false;
+    if (selection.isPassedThrough) return true;
     const needsMarker =
       selection.wasPassedThrough && atMillis < selection.fromMillis + lookbackMillis;
     return needsMarker && !finder.continuesSeries(series, selection, type, atMillis);
