@@ -38,26 +38,29 @@ function printScript({ output }: Context, _flags: object, [shell = ""]: readonly
   output.write(script);
 }
 
+function under(heading: string, commands: Group<Context>["commands"]): typeof commands {
+  return commands.map((each) => ({ ...each, heading }));
+}
+
 /** The command tree of `quoratectl`. */
 export const program: Group<Context> = {
   name: "quoratectl",
   summary: "the command line of Quorate; it works with any etcd v3 store",
   commands: [
-    servicesCommands,
-    runCommand,
-    consulCommands,
-    rulesCommands,
-    aggregatorCommands,
-    ...keyCommands,
-    leaseCommands,
-    ...lockCommands,
-    doctorCommand,
-    ...statusCommands,
-    ...memberCommands,
-    snapshotCommands,
-    ...maintenanceCommands,
-    ...authCommands,
-    consoleCommand,
-    completionCommand,
+    ...under("Setting up and checking", [
+      doctorCommand,
+      ...statusCommands,
+      consoleCommand,
+      completionCommand,
+    ]),
+    ...under("Services", [servicesCommands, runCommand, consulCommands]),
+    ...under("Metrics", [rulesCommands, aggregatorCommands]),
+    ...under("Keys, leases and locks", [...keyCommands, leaseCommands, ...lockCommands]),
+    ...under("Maintaining the store", [
+      ...memberCommands,
+      snapshotCommands,
+      ...maintenanceCommands,
+    ]),
+    ...under("Access", authCommands),
   ],
 };

@@ -147,6 +147,12 @@ describe("runProgram", () => {
     assert.deepEqual(await tool("keys fail"), { code: 6, stdout: "", stderr });
   });
 
+  test("lists each command of quoratectl under a heading", async () => {
+    const { stdout } = await quoratectl(["--help"]);
+    assert.match(stdout, /\n\nMetrics:\n {2}rules +metric rules.*\n {2}aggregator +\w.*\n\n/);
+    assert.doesNotMatch(stdout, /^Commands:/m);
+  });
+
   test("prints help with examples for the program, a group and a command", async () => {
     assert.match((await tool("")).stdout, /^A program for tests\.\n\nUsage: tool COMMAND/);
     assert.match(

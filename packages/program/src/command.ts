@@ -9,12 +9,16 @@ export interface Group<Context = never> {
   readonly name: string;
   /** Begins in lower case, without a full stop. */
   readonly summary: string;
+  /** The heading under which the parent's help lists this group. @default "Commands" */
+  readonly heading?: string;
   readonly commands: readonly Node<Context>[];
 }
 
 /** What can be run. Its code is loaded when it is. */
 export interface Command<Context = never> extends Manual {
   readonly flags: Settings;
+  /** The heading under which the parent's help lists this command. @default "Commands" */
+  readonly heading?: string;
   /** @throws {@link CommandLineError} if a flag has a value that it cannot have. */
   readonly run: (context: Context, given: GivenWords) => Promise<void>;
 }

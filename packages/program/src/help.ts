@@ -1,4 +1,4 @@
-import type { Described } from "./command.ts";
+import type { Described, Group } from "./command.ts";
 import { byFlag, type Settings } from "./setting.ts";
 
 /**
@@ -13,7 +13,7 @@ export function helpText(path: string, node: Described, footer: string): string 
     return [
       summary,
       `Usage: ${path} COMMAND [flags]\n`,
-      `Commands:\n${columns(node.commands.map((each) => [each.name, each.summary]))}`,
+      ...commandLists(node),
       footer,
       `"${path} COMMAND --help" explains a command and shows examples.\n`,
     ].join("\n");
@@ -30,6 +30,15 @@ export function helpText(path: string, node: Described, footer: string): string 
     footer,
   ];
   return sections.filter((section) => section !== false).join("\n");
+}
+
+/** A list of commands for each heading. The summaries of all lists begin in the same column. */
+function commandLists({ commands }: Group): readonly string[] {
+  const width = Math.max(...commands.map(({ name }) => name.length));
+  const lists = new Map<string, Array<[string, string]>>();
+  for (const { heading = "Commands", name, summary } of commands)
+    lists.set(heading, [...(lists.get(heading) ?? []), [name.padEnd(width), summary]]);
+  return [...lists].map(([heading, rows]) => `${heading}:\n${columns(rows)}`);
 }
 
 /** A line for each flag. */
