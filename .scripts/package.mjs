@@ -28,9 +28,13 @@ export function copyPackages() {
  */
 export function outdatedManifests() {
   const packages = readPackages();
+  const { version } = readJson("package.json");
   const derived = [
     { path: "package.json", fields: rootFields(packages.map(({ manifest }) => manifest)) },
-    ...packages.map(({ path, manifest }) => ({ path, fields: entryFields(manifest) })),
+    ...packages.map(({ path, manifest }) => ({
+      path,
+      fields: { ...entryFields(manifest), ...versionFields(manifest, version) },
+    })),
   ];
   return derived.flatMap(({ path, fields }) => {
     const manifest = readJson(path);
@@ -45,6 +49,7 @@ export function outdatedManifests() {
  *   files: string[];
  *   bin?: Record<string, string>;
  *   dependencies?: Record<string, string>;
+ *   devDependencies?: Record<string, string>;
  *   exports?: Record<string, { types: string; default: string }>;
  * }} Manifest
  */
@@ -80,6 +85,25 @@ function entryFields({ exports: { ".": entry, ...others } = {} }) {
     types: entry?.types,
     typesVersions: paths.length === 0 ? undefined : { "*": Object.fromEntries(paths) },
   };
+}
+
+/**
+ * All packages have the root's version, and need each other in that version.
+ *
+ * @param {Manifest} manifest
+ * @param {string} version
+ */
+function versionFields({ dependencies, devDependencies }, version) {
+  /** @param {Record<string, string> | undefined} needed */
+  const pin = (needed) =>
+    needed &&
+    Object.fromEntries(
+      Object.entries(needed).map(([name, old]) => [
+        name,
+        name.startsWith("@quorate/") ? version : old,
+      ]),
+    );
+  return { version, dependencies: pin(dependencies), devDependencies: pin(devDependencies) };
 }
 
 /** @returns {{ folder: string; path: string; manifest: Manifest }[]} */
