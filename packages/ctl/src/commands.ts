@@ -4,6 +4,7 @@ import { authCommands } from "./auth/commands.ts";
 import { consoleCommand } from "./console/commands.ts";
 import { consulCommands } from "./consul/commands.ts";
 import { doctorCommand } from "./doctor/commands.ts";
+import { initCommand } from "./init/commands.ts";
 import { keyCommands } from "./keys/commands.ts";
 import { leaseCommands } from "./lease/commands.ts";
 import { lockCommands } from "./lock/commands.ts";
@@ -48,6 +49,7 @@ export const program: Group<Context> = {
   summary: "the command line of Quorate; it works with any etcd v3 store",
   commands: [
     ...under("Setting up and checking", [
+      initCommand,
       doctorCommand,
       ...statusCommands,
       consoleCommand,

@@ -1,3 +1,4 @@
+import { dirname, resolve } from "node:path";
 import {
   CommandLineError,
   configFile,
@@ -71,7 +72,17 @@ const settings: Settings<GlobalValues> = {
 };
 
 /** Flags that every command understands. */
-export const globalFlags: Settings = { ...settings, "config-file": configFile };
+export const globalFlags: Settings = {
+  ...settings,
+  "config-file": configFile,
+  profile: text({
+    placeholder: "FILE",
+    help: "endpoints and credentials, as init writes them; like --config-file, but paths are relative to the file",
+  }),
+};
+
+/** The settings of a profile that name files. */
+const pathFlags = ["cacert", "cert", "key", "password-file"];
 
 /** Fills in the flags that were not given from `QUORATECTL_` and `ETCDCTL_` variables. */
 export function withEnvironment(given: Source, environment: Environment): Source {
@@ -91,18 +102,23 @@ export function withEnvironment(given: Source, environment: Environment): Source
 }
 
 /**
- * Reads the global flags. Flags override variables, and variables override the configuration file.
+ * Reads the global flags. Flags override variables, those the configuration file, and that the profile.
  *
  * @throws {@link CommandLineError} with every problem.
  */
 export async function readGlobals(flags: Source, environment: Environment): Promise<GlobalValues> {
   const given = withEnvironment(flags, environment);
-  const path = given.get("config-file")?.texts.at(-1);
   const problems: string[] = [];
-  const filed = path
-    ? (await import("@quorate/program/file")).readFile(path, settings, problems)
-    : [];
-  const values = toValues(settings, new Map([...filed, ...given]), problems);
+  const read = async (path: string | undefined): Promise<Source> =>
+    path ? (await import("@quorate/program/file")).readFile(path, settings, problems) : new Map();
+  const profilePath = given.get("profile")?.texts.at(-1) ?? "";
+  const profile = [...(await read(profilePath))].map(([flag, entry]) => {
+    if (!pathFlags.includes(flag)) return [flag, entry] as const;
+    const texts = entry.texts.map((path) => resolve(dirname(profilePath), path));
+    return [flag, { ...entry, texts }] as const;
+  });
+  const filed = await read(given.get("config-file")?.texts.at(-1));
+  const values = toValues(settings, new Map([...profile, ...filed, ...given]), problems);
   if (values === undefined) throw new CommandLineError(problems);
   return values;
 }

@@ -1,0 +1,71 @@
+import { chmod, mkdir, readdir, readFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { Readable } from "node:stream";
+import { reasonOf } from "@quorate/operations/io";
+import { codeOf } from "@quorate/platform";
+import { Failure } from "../program/failure.ts";
+import { replaceFile } from "../program/replace-file.ts";
+
+/**
+ * The folder of a cluster. Changes stay in memory until {@link Folder.save}, so that an authority
+ * which fails halfway leaves the folder as it was.
+ */
+export class Folder {
+  readonly path: string;
+  readonly #changes = new Map<string, string>();
+
+  constructor(path: string) {
+    this.path = path;
+  }
+
+  /** The text of a file, or undefined if it does not exist. */
+  async read(name: string): Promise<string | undefined> {
+    return (
+      this.#changes.get(name) ?? (await this.#unlessMissing(name, (at) => readFile(at, "utf8")))
+    );
+  }
+
+  /** The names in a saved directory; none if it does not exist. */
+  async list(name: string): Promise<readonly string[]> {
+    return (await this.#unlessMissing(name, (at) => readdir(at))) ?? [];
+  }
+
+  async write(name: string, text: string): Promise<void> {
+    if ((await this.read(name)) !== text) this.#changes.set(name, text);
+  }
+
+  /** The one line of a file, which `create` supplies if the file is missing or empty. */
+  async keep(name: string, create: () => string): Promise<string> {
+    const present = (await this.read(name))?.trim();
+    if (present) return present;
+    const line = create();
+    this.#changes.set(name, `${line}\n`);
+    return line;
+  }
+
+  /** Writes the changed files, for their owner's eyes only. @returns Their names. */
+  async save(): Promise<readonly string[]> {
+    for (const [name, text] of this.#changes) {
+      const path = join(this.path, name);
+      await mkdir(dirname(path), { recursive: true, mode: 0o700 }).catch((error: unknown) => {
+        throw new Failure("io", `Cannot create "${dirname(path)}": ${reasonOf(error)}`, error);
+      });
+      await replaceFile(path, Readable.from([text]));
+      if (text.startsWith("#!")) await chmod(path, 0o700);
+    }
+    return [...this.#changes.keys()];
+  }
+
+  async #unlessMissing<Result>(
+    name: string,
+    read: (path: string) => Promise<Result>,
+  ): Promise<Result | undefined> {
+    const path = join(this.path, name);
+    try {
+      return await read(path);
+    } catch (error) {
+      if (codeOf(error) === "ENOENT") return undefined;
+      throw new Failure("io", `Cannot read "${path}": ${reasonOf(error)}`, error);
+    }
+  }
+}

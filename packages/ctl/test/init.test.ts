@@ -1,0 +1,174 @@
+import assert from "node:assert/strict";
+import { X509Certificate } from "node:crypto";
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, test } from "node:test";
+import { parse } from "yaml";
+import { issue, save } from "../../../test/support/certificates.ts";
+import { readGlobals } from "../src/program/global-flags.ts";
+import { quoratectl } from "./host.ts";
+
+const scratch = mkdtempSync(join(tmpdir(), "quorate-init-"));
+after(() => rmSync(scratch, { recursive: true }));
+
+const one = "hosts:\n  one: { address: 10.0.0.1, roles: [member] }\n";
+
+/** A directory in which lists of hosts are written, and `init` is run on them. */
+function workplace() {
+  const directory = mkdtempSync(join(scratch, "case-"));
+  const path = (name: string): string => join(directory, "cluster", name);
+  const read = (name: string): string => readFileSync(path(name), "utf8");
+  const run = (list: string, flags: readonly string[] = [], nowMillis = Date.now()) => {
+    writeFileSync(join(directory, "cluster.yaml"), list);
+    const words = ["init", join(directory, "cluster.yaml"), "-o", "json", ...flags];
+    return quoratectl(words, { nowMillis, environment: { PATH: process.env["PATH"] ?? "" } });
+  };
+  /** @returns The folders that have changed. */
+  const init = async (...given: Parameters<typeof run>): Promise<readonly string[]> => {
+    const { code, stdout, stderr } = await run(...given);
+    assert.equal(code, 0, stderr);
+    return JSON.parse(stdout).changed;
+  };
+  const certificate = (name: string): X509Certificate => new X509Certificate(read(name));
+  return { directory, path, read, run, init, certificate };
+}
+
+test("only the owner can read the folder, and no host gets the key of an authority or of root", async () => {
+  const { init, path, read, certificate } = workplace();
+  await init(one);
+  const names = readdirSync(path(""), { recursive: true, encoding: "utf8" });
+  assert.deepEqual(
+    names.filter((name) => statSync(path(name)).mode & 0o077),
+    [],
+  );
+  const shipped = names.filter((name) => name.startsWith("hosts/one/member/")).map(read);
+  for (const secret of ["authority/ca.key", "authority/peer-ca.key", "admin/tls.key"])
+    assert.ok(!shipped.includes(read(secret)), secret);
+  const peers = certificate("hosts/one/member/peer-ca.crt").publicKey;
+  assert.ok(certificate("hosts/one/member/peer.crt").verify(peers));
+  assert.ok(!certificate("admin/tls.crt").verify(peers), "a client could act as a member");
+});
+
+test("a later run changes only what the list changes, and replaces damaged or expired certificates", async () => {
+  const { init, path, read, certificate } = workplace();
+  await init(one);
+  assert.deepEqual(await init(one), []);
+  const two = `${one}  h1: { address: 10.0.0.4, roles: [agent] }\n`;
+  assert.deepEqual(await init(two), ["hosts/h1"]);
+  writeFileSync(path("hosts/h1/agent/tls.key"), read("admin/tls.key"));
+  assert.deepEqual(await init(two), ["hosts/h1"]);
+  const moved = two.replace("10.0.0.1", "fd00::1");
+  await init(moved);
+  assert.ok(certificate("hosts/one/member/tls.crt").checkIP("fd00::1"));
+  assert.deepEqual(parse(read("hosts/h1/agent/settings.yaml")).endpoints, [
+    "https://[fd00::1]:2379",
+  ]);
+  const secrets = ["authority/ca.key", "admin/root-password", "prometheus/token"];
+  const [before, all] = [secrets.map(read), ["admin", "prometheus", "hosts/one", "hosts/h1"]];
+  assert.deepEqual(await init(moved, ["--renew"]), all);
+  assert.deepEqual(await init(moved, [], Date.now() + 400 * 86_400_000), all);
+  assert.deepEqual(secrets.map(read), before);
+});
+
+test("settings override the defaults, and the unit may write where they say", async () => {
+  const { init, read } = workplace();
+  await init(`
+settings: { member: { backup-dir: /mnt/backups, log-level: warn, auto-compaction-retention: null } }
+hosts:
+  one: { address: one.example, roles: [member], settings: { member: { log-level: debug } } }`);
+  const settings = parse(read("hosts/one/member/settings.yaml"));
+  assert.equal(settings["log-level"], "debug");
+  assert.equal(settings["listen-peer-urls"], "https://0.0.0.0:2380");
+  assert.ok(!("auto-compaction-retention" in settings));
+  assert.deepEqual(read("hosts/one/member/unit.conf").match(/^ReadWritePaths=.*/gm), [
+    "ReadWritePaths=/mnt/backups",
+  ]);
+});
+
+test("a new authority is trusted at once, and signs from the next renewal on", async () => {
+  const { directory, init, read, certificate } = workplace();
+  await init(one);
+  const [formerCa, former] = [read("admin/ca.crt"), read("hosts/one/member/tls.crt")];
+  const root = issue("root-ca", { isCa: true });
+  const own = issue("own", { isCa: true, issuer: root });
+  save(directory, { ...own, cert: own.cert + root.cert });
+  const list = `${one}authority: { cert: own.crt, key: own.key }`;
+  await init(list);
+  // The root is not trusted, or any of its certificates could name a user.
+  assert.equal(
+    read("hosts/one/member/ca.crt"),
+    new X509Certificate(own.cert).toString() + formerCa,
+  );
+  assert.equal(read("hosts/one/member/tls.crt"), former);
+  await init(list, ["--renew"]);
+  const renewed = certificate("hosts/one/member/tls.crt");
+  assert.ok(renewed.verify(new X509Certificate(own.cert).publicKey));
+  assert.equal(renewed.validTo, new X509Certificate(own.cert).validTo);
+});
+
+test("a mistake is named with its line, and nothing is written", async () => {
+  const { directory, path, run } = workplace();
+  save(directory, issue("ca", { isCa: true }));
+  save(directory, issue("old", { isCa: true, validDays: [-9, -2] }));
+  save(directory, issue("leaf"));
+  const cases: readonly (readonly [string, RegExp])[] = [
+    ["", /:1: expected a map with hosts/],
+    ["hosts: [", /cluster\.yaml:1: /],
+    [one.replace("member", "server"), /:2: hosts\.one\.roles\.0: expected one of member, agent/],
+    [one.replace("address", "adress"), /:2: hosts\.one: unknown key "adress": expected address/],
+    [one.replace("10.0.0.1", "0.0.0.0"), /:2: hosts\.one\.address: expected an IP address/],
+    [one.replace("one", "../one"), /expected a name of at most 53/],
+    [one.replace("member", "agent"), /none has the role member/],
+    [one.replace("member", "member, aggregator"), /receiver: expected the remote-write URL/],
+    [one.replace("member", "member, router"), /expected an aggregator, too/],
+    [`${one}  two: { address: 10.0.0.1, roles: [member] }`, /:3: hosts\.two: "one" has port 2379/],
+    [`${one}clients: { root: {} }`, /:3: clients\.root: /],
+    [
+      `${one}settings: { member: { backup-dir: /a b } }`,
+      /expected an absolute path without spaces/,
+    ],
+    [`${one}authority: { cert: ca.crt }`, /expected either key or sign-command/],
+    [`${one}authority: { cert: ca.crt, key: leaf.key }`, /the key belongs to another certificate/],
+    [`${one}authority: { cert: leaf.crt, key: leaf.key }`, /expected a certificate with CA:TRUE/],
+    [`${one}authority: { cert: old.crt, key: old.key }`, /it expired on/],
+    [`${one}authority: { cert: ca.crt, sign-command: "echo sealed >&2; exit 1" }`, /\nsealed/],
+    [`${one}authority: { cert: ca.crt, sign-command: cat leaf.crt }`, /it is for another key/],
+  ];
+  for (const [list, expected] of cases) {
+    const { code, stderr } = await run(list);
+    assert.match(stderr, expected, list);
+    assert.deepEqual([code, existsSync(path(""))], [3, false], list);
+  }
+});
+
+test("a folder whose authority is missing does not get a new one", async () => {
+  const { init, path, run } = workplace();
+  await init(one);
+  rmSync(path("authority/ca.key"));
+  assert.match((await run(one)).stderr, /its key is missing/);
+  rmSync(path("authority"), { recursive: true });
+  assert.match((await run(one)).stderr, /Put the folder authority back/);
+});
+
+test("a profile's paths are relative to it, and variables override it", async () => {
+  const { init, path } = workplace();
+  await init(one);
+  const environment = {
+    QUORATECTL_PROFILE: path("admin/profile.yaml"),
+    QUORATECTL_CACERT: "own.crt",
+  };
+  const { endpoints, cacert, key } = await readGlobals(new Map(), environment);
+  assert.deepEqual(
+    { endpoints, cacert, key },
+    { endpoints: ["https://10.0.0.1:2379"], cacert: "own.crt", key: path("admin/tls.key") },
+  );
+});
