@@ -20,7 +20,7 @@ export const stateDirectories = {
 } as const;
 
 /** The URL at which others reach a port of a host. */
-export function urlOf({ address, ports }: Host, port: keyof Host["ports"]): string {
+function urlOf({ address, ports }: Host, port: keyof Host["ports"]): string {
   return `https://${isIPv6(address) ? `[${address}]` : address}:${ports[port]}`;
 }
 

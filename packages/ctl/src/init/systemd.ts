@@ -7,7 +7,7 @@ import type { Host, ProgramSettings, Role } from "./cluster-file.ts";
 import { settingsDirectory, stateDirectories } from "./settings.ts";
 
 /** The name of a role's unit, and of its system user. */
-export function unitOf(role: Role): string {
+function unitOf(role: Role): string {
   return role === "member" ? "quorate" : `quorate-${role}`;
 }
 
