@@ -1,2 +1,7 @@
 // For other packages and for tests. These names may change or go in any release.
 export { isHistoryGrowing, type HistoryFacts } from "./history-growth.ts";
+export {
+  formatRefusedProgram,
+  parseRefusedProgram,
+  type RefusedProgram,
+} from "./refused-program.ts";

@@ -4,3 +4,5 @@ export { holdOptionNames } from "./lease.ts";
 export { checkChoice, checkOptions, optionProblems, type OptionNames } from "./option-names.ts";
 export { callOptionNames } from "./options.ts";
 export { isCertificateRefusal } from "./connect-failure.ts";
+export { type ProgramReport, programReporter } from "./program-report.ts";
+export { RefusalAnnouncer } from "./refusal-announcer.ts";

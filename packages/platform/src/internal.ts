@@ -4,3 +4,4 @@ export { keyBytes, keyText } from "./key-text.ts";
 export { randomMillis } from "./waiting/random-millis.ts";
 export { FailureLog } from "./failure-log.ts";
 export { Reloadable } from "./reloadable.ts";
+export { plainSettings, type PlainSettings } from "./plain-settings.ts";

@@ -10,6 +10,7 @@ import {
 import type { GrpcJsServer } from "@quorate/grpc/grpc-js";
 import type { GuardOptions } from "@quorate/http";
 import { pageGuardOf } from "@quorate/http/internal";
+import { plainSettings } from "@quorate/platform/internal";
 import { RefusalLog } from "@quorate/platform/tls";
 import type { ServerOptions } from "./config/options.ts";
 import { ConsoleProcess } from "./console-process.ts";
@@ -59,6 +60,7 @@ export async function openClientListeners(
   const http = createHttpServer(context, runtime.metrics, {
     ...options.member,
     maxRequestBytes: maxRequestBytesOf(options),
+    settings: plainSettings({ ...options.cluster, ...options.member }),
     client: new EmbeddedClient(methods, context.logger),
     serveConsole: hasConsole === true ? pages.handle.bind(pages) : undefined,
   });
@@ -141,14 +143,17 @@ function consoleGuardOf({ member }: ServerOptions): GuardOptions {
 function createRefusalListener({
   clock,
   logger,
-  metrics: { instruments },
+  metrics: { instruments, refusedClients },
   maxConnections,
 }: NodeRuntime): (reason: RefusedReason, peer: string, tlsProblem?: string) => void {
   const refusals = new RefusalLog({ clock, logger });
   let silentUntilMillis = 0;
   return (reason, peer, tlsProblem) => {
     instruments.quorate_connections_refused_total.with({ reason }).add();
-    if (tlsProblem !== undefined) refusals.add(peer, tlsProblem);
+    if (tlsProblem !== undefined) {
+      refusals.add(peer, tlsProblem);
+      refusedClients.addHandshake(peer);
+    }
     const now = clock.monotonicMillis();
     if (reason !== "connection-cap" || now < silentUntilMillis) return;
     silentUntilMillis = now + 60_000;

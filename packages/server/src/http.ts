@@ -12,6 +12,7 @@ import {
   type MemberHealth,
 } from "@quorate/gateway";
 import type { Member } from "@quorate/member";
+import type { PlainSettings } from "@quorate/platform/internal";
 import { debugVariables } from "./node/debug-variables.ts";
 import type { NodeMetrics } from "./node/node-metrics.ts";
 import type { EmbeddedClient } from "./services/embedded/embedded-client.ts";
@@ -26,6 +27,8 @@ export interface HttpOptions {
   readonly hasJsonGateway?: boolean;
   readonly maxRequestBytes: number;
   readonly client: EmbeddedClient;
+  /** Shown in `/debug/vars`, for `quoratectl doctor --bundle`. @default none */
+  readonly settings?: PlainSettings;
   /** Serves `/console/`. @default there is no console */
   readonly serveConsole?: RequestListener | undefined;
 }
@@ -49,6 +52,7 @@ export function createHttpServer(
     maxRequestBytes,
     client,
     serveConsole,
+    settings: shownSettings,
   }: HttpOptions,
 ): HttpServer {
   const { registry, instruments } = metrics;
@@ -73,7 +77,7 @@ export function createHttpServer(
       cluster: member.state.clusterVersion,
       storage: member.state.clusterVersion,
     }),
-    variables: () => debugVariables(member),
+    variables: () => ({ ...debugVariables(member), "quorate.settings": shownSettings }),
     ...(serveConsole !== undefined && { console: serveConsole }),
     mounts: hasJsonGateway
       ? [

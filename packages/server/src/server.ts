@@ -198,6 +198,8 @@ async function startOn(
   );
   findPeerUrls = () => address.peerUrls(knownPeerUrls() ?? []);
   collectMember(metrics, member, options.member);
+  const { electionTimeoutMillis } = options.cluster;
+  metrics.instruments.quorate_election_timeout_seconds.set(electionTimeoutMillis / 1_000);
   const context = { ...contextOf(member, options, runtime), audit };
   const listeners = await openClientListeners(context, options, runtime);
   member.start();
@@ -292,6 +294,7 @@ function contextOf(member: Member, options: ServerOptions, runtime: NodeRuntime)
     headers: createHeaderEncoder(member),
     access: new Access(member, runtime, options.member.access),
     meter: runtime.metrics.services,
+    refusedClients: runtime.metrics.refusedClients,
     slices: new SliceScheduler(runtime.clock, runtime.timers),
     options: {
       ...options.cluster,

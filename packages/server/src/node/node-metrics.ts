@@ -22,6 +22,7 @@ import type { ServiceMeter } from "../services/service-meter.ts";
 import { commit, protocolVersion, softwareVersion } from "../version.ts";
 import { MassDeletions } from "./mass-deletions.ts";
 import { RecentSyncs } from "./recent-syncs.ts";
+import { RefusedClients } from "./refused-clients.ts";
 
 /** All instruments of a member's process. */
 export interface NodeMetrics extends MemberMetrics {
@@ -32,6 +33,7 @@ export interface NodeMetrics extends MemberMetrics {
   readonly services: ServiceMeter;
   readonly backups: BackupMeter;
   readonly massDeletions: MassDeletions;
+  readonly refusedClients: RefusedClients;
   /** @param local - Id of this member in hex. */
   peers(local: string): PeerTransportMeter;
 }
@@ -48,9 +50,12 @@ export function createNodeMetrics(
   const massDeletions = new MassDeletions(i, clock);
   i.quorate_build_info.with({ version: softwareVersion, commit }).set(1);
   metrics.registry.onCollect(() => i.quorate_time_seconds.set(clock.wallMillis() / 1_000));
+  const refusedClients = new RefusedClients(clock);
+  metrics.registry.onCollect(() => refusedClients.collect(i));
   return {
     ...metrics,
     massDeletions,
+    refusedClients,
     wal: {
       syncSeconds: createSyncMeter(metrics, clock),
       writeSeconds: i.etcd_disk_wal_write_duration_seconds,
@@ -207,6 +212,7 @@ function createPeerMeter(i: MemberInstruments, local: string): PeerTransportMete
   const received = keepEach((from) =>
     i.etcd_network_peer_received_bytes_total.with({ From: hex(from) }),
   );
+  const roundTrips = keepEach((): number[] => []);
   return {
     sentBytes: (to, bytes) => {
       sent(to).add(bytes);
@@ -222,6 +228,11 @@ function createPeerMeter(i: MemberInstruments, local: string): PeerTransportMete
     },
     roundTrip: (to, seconds) => {
       i.etcd_network_peer_round_trip_time_seconds.with({ To: hex(to) }).observe(seconds);
+      // A single round trip may have waited for a busy process.
+      const recent = roundTrips(to);
+      if (recent.push(seconds) < 10) return;
+      i.quorate_peer_recent_round_trip_seconds.with({ To: hex(to) }).set(Math.min(...recent));
+      recent.shift();
     },
     connection: (peer, isUp) => {
       const labels = { Local: local, Remote: hex(peer) };
@@ -243,9 +254,11 @@ export function collectMember(
   i.etcd_server_go_version.with({ server_go_version: process.version }).set(1);
   i.etcd_server_quota_backend_bytes.set(quotaBytes ?? -1);
   i.quorate_auto_compaction_enabled.set(autoCompaction.mode === "off" ? 0 : 1);
+  const { periodMillis = 0, afterCompactionMillis = 0 } = corruptionCheck ?? {};
+  i.quorate_data_comparison_enabled.set(periodMillis + afterCompactionMillis > 0 ? 1 : 0);
   const switched = new Map([
     ["InitialCorruptCheck", corruptionCheck?.isInitial === true],
-    ["CompactHashCheck", (corruptionCheck?.afterCompactionMillis ?? 0) > 0],
+    ["CompactHashCheck", afterCompactionMillis > 0],
     ["LeaseCheckpoint", leaseCheckpointMillis !== undefined],
     ["LeaseCheckpointPersist", leaseCheckpointMillis !== undefined],
   ]);

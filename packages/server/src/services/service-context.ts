@@ -1,4 +1,5 @@
 import type { ResponseHeaderInit } from "@quorate/api";
+import type { RefusedProgram } from "@quorate/api/internal";
 import type { RpcCall } from "@quorate/grpc";
 import type { Member, MemberProposal } from "@quorate/member";
 import type { FileSystem, Runtime } from "@quorate/platform";
@@ -41,6 +42,8 @@ export interface ServiceContext extends Runtime {
   readonly meter?: ServiceMeter;
   /** Learns the caller of each request for the log. @default there is no audit log */
   readonly audit?: { noteCaller(proposal: MemberProposal, call: RpcCall): void } | undefined;
+  /** Learns of the programs that say that the store refuses them. @default nobody does */
+  readonly refusedClients?: { addProgram(peer: string, program: RefusedProgram): void };
   /** Runs long work of all calls in slices. */
   readonly slices: SliceScheduler;
 }

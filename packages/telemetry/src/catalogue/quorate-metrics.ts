@@ -124,6 +124,10 @@ export const quorateMetrics = {
     type: "gauge",
     help: "1 if the member compacts the history by itself while it leads, otherwise 0.",
   },
+  quorate_data_comparison_enabled: {
+    type: "gauge",
+    help: "1 if the member has the members' data compared at intervals or after compactions, otherwise 0.",
+  },
   quorate_quarantined: {
     type: "gauge",
     help: "1 if the member serves no clients because its data differ from the others', otherwise 0.",
@@ -152,6 +156,20 @@ export const quorateMetrics = {
     type: "gauge",
     help: "Unix time of each of the last ten mass deletions since the member started.",
     labels: { revision: "text" },
+  },
+  quorate_refused_clients: {
+    type: "gauge",
+    help: "1 for each program that says that the store refuses it, and each host whose TLS handshakes keep failing.",
+    labels: { program: "text", name: "text", address: "text", reason: "text" },
+  },
+  quorate_election_timeout_seconds: {
+    type: "gauge",
+    help: "The member's --election-timeout.",
+  },
+  quorate_peer_recent_round_trip_seconds: {
+    type: "gauge",
+    help: "The shortest of the last ten round trips to a peer.",
+    labels: { To: "text" },
   },
   quorate_log_lines_dropped_total: {
     type: "counter",

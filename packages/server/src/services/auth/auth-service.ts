@@ -7,6 +7,7 @@ import {
   type Method,
   type ResponseHeaderInit,
 } from "@quorate/api";
+import { parseRefusedProgram } from "@quorate/api/internal";
 import { type RpcMethod, StatusCode } from "@quorate/grpc";
 import { encodeAuthChange, rootName, type AuthChange } from "@quorate/state-machine";
 import { maxRowKeyBytes } from "@quorate/mvcc";
@@ -24,6 +25,8 @@ export function authMethods(context: ServiceContext): readonly RpcMethod[] {
   const { auth } = services;
   return [
     unary(context, auth.authenticate, (request, reply) => {
+      const refused = request.password === "" ? parseRefusedProgram(request.name) : undefined;
+      if (refused !== undefined) context.refusedClients?.addProgram(reply.call.peer, refused);
       const begin = (): void => {
         if (context.access.isEnabled)
           signIn(context, request, reply, signInAttempts).catch(reply.fail);
