@@ -36,7 +36,9 @@ import { debugConfigOf, ownInstanceOf, type Ports } from "./self-description.ts"
 import { serveInstanceSeries } from "./instance-series.ts";
 import type { AgentOptions } from "./options.ts";
 import { Prober } from "./prober.ts";
+import { Reporter } from "./reporter.ts";
 import { serveScrapeTargets, stateOf } from "./scrape-targets.ts";
+import { SelfExamination } from "./self-examination.ts";
 import { tokenOptionsOf } from "./token-options.ts";
 
 /** What an agent gets from the program that runs it. */
@@ -63,6 +65,8 @@ export class Agent {
   readonly #api: ConsulApi;
   readonly #http: HttpListener;
   readonly #dns: DnsServer;
+  readonly #examination: SelfExamination;
+  readonly #reporter: Reporter;
   readonly #metrics = new MetricRegistry();
   readonly #instruments: Instruments<typeof agentCatalogue> = this.#metrics.add(agentCatalogue);
   readonly #descriptors = shareDescriptors();
@@ -108,6 +112,14 @@ export class Agent {
       onLeft,
       debugConfig: () => debugConfigOf(options, this.#ports),
     });
+    this.#examination = new SelfExamination({
+      prefix,
+      local: this.#local,
+      api: this.#api,
+      isStarting: () => this.#problem !== undefined,
+      areFilesApplied: () => this.#files?.problem === undefined,
+    });
+    this.#reporter = new Reporter(options, client, this.#examination);
     const router = createRouter([this.#api.table, { routes: this.#ownRoutes() }], {
       guard: guardOf(options),
       logger,
@@ -128,6 +140,16 @@ export class Agent {
    * @throws For an invalid service file, an address that is taken, and a name that another host has.
    */
   async start(): Promise<{ readonly httpPort: number; readonly dnsPort: number }> {
+    this.#reporter.start();
+    try {
+      return await this.#start();
+    } catch (error) {
+      await this.#reporter.fail(error);
+      throw error;
+    }
+  }
+
+  async #start(): Promise<Ports> {
     const { httpAddress, dnsAddress } = this.#options;
     await this.#files?.read();
     const { port: httpPort } = await this.#http.listen(httpAddress.host, httpAddress.port);
@@ -168,6 +190,7 @@ export class Agent {
       this.#dns.close(),
       this.#local.close(),
       this.#history.close(),
+      this.#reporter.close(),
     ]);
     this.#catalog.close();
     this.#scheduler.close();
@@ -180,8 +203,10 @@ export class Agent {
     return new CheckScheduler(this.#local, {
       prober: new Prober(this.#local, { targets: allowedTargets, scripts, environment }),
       onProbe: (kind, { status, isOwnTrouble }) => {
-        if (isOwnTrouble === true) this.#instruments.quorate_agent_skipped_probes_total.add();
-        else this.#instruments.quorate_agent_probes_total.with({ kind, status }).add();
+        if (isOwnTrouble === true) {
+          this.#instruments.quorate_agent_skipped_probes_total.add();
+          this.#examination.note("skipped-probe");
+        } else this.#instruments.quorate_agent_probes_total.with({ kind, status }).add();
       },
     });
   }
@@ -196,6 +221,7 @@ export class Agent {
       perClient,
       onDropped: (outcome, client) => {
         this.#instruments.quorate_agent_http_dropped_connections_total.with({ outcome }).add();
+        this.#examination.note("dropped-connection");
         if (clock.monotonicMillis() < loggedMillis + 10_000) return;
         loggedMillis = clock.monotonicMillis();
         this.#logger.warn("too many HTTP connections", { outcome, client, total, perClient });
@@ -227,6 +253,7 @@ export class Agent {
       },
       onResponse: (rcode) =>
         this.#instruments.quorate_agent_dns_responses_total.with({ rcode }).add(),
+      onShortfall: (kind) => this.#examination.note(kind),
       logger: this.#logger,
     });
   }

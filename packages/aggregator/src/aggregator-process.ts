@@ -1,5 +1,7 @@
 import type { ServerResponse } from "node:http";
 import { pipeline as pipe } from "node:stream/promises";
+import { programReporter } from "@quorate/client/internal";
+import { versionText } from "@quorate/program";
 import { collectProcessMetrics, MetricRegistry } from "@quorate/telemetry";
 import { anyone, guardOf, HttpError, HttpListener, type Route, route } from "@quorate/http";
 import { layoutWarnings } from "@quorate/operations/rules";
@@ -157,7 +159,7 @@ export class AggregatorProcess {
     await this.#inputs.otlpGrpc?.start();
     this.#warn();
     const { client, logger } = this.#dependencies;
-    const entry = { key: presencePrefix(prefix) + id, value: JSON.stringify({ id, url }) };
+    const entry = { role: "aggregator", prefix: presencePrefix(prefix), id, url } as const;
     this.#present = keepPresent(client, entry, this.#closed.signal).catch((error: unknown) =>
       logger.warn("Cannot register this instance for the doctor", { reason: String(error) }),
     );
@@ -226,6 +228,7 @@ export class AggregatorProcess {
     const { client } = this.#dependencies;
     const { credentials, taps } = this.#inputs;
     const writer = shardSetWriter(client, () => this.#shardSetPrefix());
+    const describe = programReporter(versionText, this.#options);
     return [
       route({
         methods: ["GET"],
@@ -233,7 +236,8 @@ export class AggregatorProcess {
         access: anyone,
         handle: async ({ request, response }) => {
           const report = await this.#status.report([...this.#warnings, ...this.counting.warnings]);
-          const status = { ...report, explosions: this.counting.counts?.explosions };
+          const explosions = this.counting.counts?.explosions;
+          const status = { ...report, explosions, program: await describe() };
           const { isStoreSilent } = this.#replica;
           const { timers } = client.runtime;
           const access = { writer, senders: credentials, isStoreSilent, timers };

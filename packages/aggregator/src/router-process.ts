@@ -1,7 +1,9 @@
+import { programReporter } from "@quorate/client/internal";
 import { anyone, guardOf, HttpListener, type Route, route } from "@quorate/http";
 import { createApp } from "@quorate/http/express";
 import { shardSetPrefix, shardSetWriter } from "@quorate/placement";
 import { routerPrefix, type RouterStatus } from "@quorate/placement/internal";
+import { versionText } from "@quorate/program";
 import { Matcher } from "@quorate/rule-store";
 import { collectProcessMetrics, MetricRegistry } from "@quorate/telemetry";
 import { Counting } from "./counts/counting.ts";
@@ -80,12 +82,14 @@ export class RouterProcess {
     });
     // A router belongs to no shard set, so its tickets are among the keys of the first.
     const writer = shardSetWriter(client, () => shardSetPrefix(options.prefix, 0));
+    const describe = programReporter(versionText, options);
     const own = [
       route({
         methods: ["GET"],
         path: "/status",
         access: anyone,
-        handle: ({ response }) => respondWithJson(response, 200, this.#status()),
+        handle: async ({ response }) =>
+          respondWithJson(response, 200, { ...this.#status(), program: await describe() }),
       }),
       ...counting.routes(inputs.credentials),
       inputs.taps.route(sendersOrTicket(inputs.credentials, writer), () =>
@@ -114,7 +118,7 @@ export class RouterProcess {
     const { client, logger } = this.#dependencies;
     const url = await listen(this.#listener, this.#options);
     await this.#inputs.otlpGrpc?.start();
-    const entry = { key: routerPrefix(prefix) + id, value: JSON.stringify({ id, url }) };
+    const entry = { role: "router", prefix: routerPrefix(prefix), id, url } as const;
     // A worker is found as an instance.
     if (this.#options.fixedPlacement === undefined)
       this.#present = keepPresent(client, entry, this.#closed.signal).catch((error: unknown) =>

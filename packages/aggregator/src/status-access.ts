@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage } from "node:http";
 import type { Access } from "@quorate/http";
-import type { AggregatorStatus } from "@quorate/placement/internal";
+import { type AggregatorStatus, redactStatus } from "@quorate/placement/internal";
 import { sleep, type Timers } from "@quorate/platform";
 import type { SenderCredentials } from "./input/sender-credentials.ts";
 import { statusDeadlineMillis } from "./status.ts";
@@ -25,7 +25,7 @@ export async function statusFor(
   status: AggregatorStatus,
   access: StatusAccess,
 ): Promise<AggregatorStatus> {
-  const redacted = redact(status);
+  const redacted = redactStatus(status, hidden);
   // Most of the time there is nothing to hide, and the store need not be asked.
   if (JSON.stringify(redacted) === JSON.stringify(status)) return status;
   return (await isAdmitted(request, access)) ? status : { ...redacted, isRedacted: true };
@@ -49,42 +49,4 @@ async function isAdmitted(request: IncomingMessage, access: StatusAccess): Promi
   } finally {
     done.abort();
   }
-}
-
-function redact(status: AggregatorStatus): AggregatorStatus {
-  const { receivers, warnings = [], leftOut = [], rules = {} } = status;
-  const { unreadable = [], lost, lastLateChange } = rules;
-  return {
-    ...status,
-    leftOut: leftOut.map((each) => ({ ...each, metric: hidden })),
-    budgets: status.budgets?.map(({ pool, exceeded, ...rest }) => ({
-      ...rest,
-      budget: hidden,
-      pool: pool && hidden,
-      exceeded: exceeded && { ...exceeded, metric: hidden, label: hidden },
-    })),
-    receivers: receivers.map((each) =>
-      each.lastError === undefined
-        ? each
-        : { ...each, lastError: { ...each.lastError, reason: hidden } },
-    ),
-    warnings: warnings.map(() => hidden),
-    explosions: status.explosions?.map((each) => ({
-      ...each,
-      metric: hidden,
-      job: "",
-      labels: [],
-      detail: "",
-      rules: undefined,
-    })),
-    rules: {
-      ...rules,
-      // The entry with the empty key has the store's own error.
-      unreadable: unreadable.map((each) =>
-        each.key === "" ? each : { ...each, key: hidden, problem: hidden },
-      ),
-      lost: lost && { ...lost, namespaces: lost.namespaces.map(() => hidden) },
-      lastLateChange: lastLateChange && { ...lastLateChange, namespace: hidden },
-    },
-  };
 }

@@ -18,6 +18,11 @@ export interface DnsOptions extends ZoneOptions {
   readonly maxAddresses?: number | undefined;
   /** Called for each response, as for a counter. It must not throw. */
   readonly onResponse?: ((rcode: Rcode) => void) | undefined;
+  /**
+   * Called for a response that may leave its client without an address: `denied` for lack of a permission,
+   * `truncated`, or an `alias` to an outside name without recursors. It must not throw.
+   */
+  readonly onShortfall?: ((kind: "denied" | "truncated" | "alias") => void) | undefined;
   readonly logger?: Logger | undefined;
 }
 
@@ -32,6 +37,8 @@ export type Responder = (
   defer?: (response: Promise<Buffer>) => void,
 ) => Buffer | undefined;
 
+/** The flag TC, in the third byte of a message. */
+const truncatedBit = 0x02;
 const classes = { internet: 1, any: 255 } as const;
 
 /** All of DNS but the sockets. @throws RangeError for options that DNS cannot express. */
@@ -47,7 +54,12 @@ export function createResponder(
   const writer = new ResponseWriter({ maxAddresses, isRecursive: recursors !== undefined });
   const write = (query: Query, result: Result, transport: Transport): Buffer => {
     options.onResponse?.(result.rcode);
-    return writer.write(query, result, transport);
+    const response = writer.write(query, result, transport);
+    if (result.isDenied === true) options.onShortfall?.("denied");
+    else if ((response[2] ?? 0) & truncatedBit) options.onShortfall?.("truncated");
+    else if (result.isOutside === true && result.aliases?.length && !recursors)
+      options.onShortfall?.("alias");
+    return response;
   };
   const recurse = async (
     query: Query & { readonly question: Question },

@@ -35,6 +35,8 @@ export interface Result {
   readonly authority?: Buffer;
   /** Whether the name, or its last alias, is in another zone, so that a recursor may know more. */
   readonly isOutside?: boolean;
+  /** Whether the query is refused because clients may not read the service or node. */
+  readonly isDenied?: boolean;
 }
 
 /** The code of another server's response; one that is not known here counts as SERVFAIL. */

@@ -113,7 +113,7 @@ export class Zone {
   /** Resolves a name of the zone. Stub resolvers rely on the server to follow aliases in it. */
   #follow(labels: readonly string[], type: number, aliases: readonly WireRecord[]): Result {
     const owner = this.#lookUp(labels.slice(0, -this.#labels.length));
-    if (owner === "REFUSED") return { rcode: owner };
+    if (owner === "REFUSED") return { rcode: owner, isDenied: true };
     if (owner === "NXDOMAIN") return { rcode: owner, aliases, authority: this.#authority };
     const answers = select(owner, type);
     if (answers.records.length > 0) return { rcode: "NOERROR", aliases, answers };

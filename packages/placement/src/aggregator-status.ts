@@ -1,3 +1,4 @@
+import type { ProgramReport } from "@quorate/client/internal";
 import type { MatcherStatus } from "@quorate/rule-store";
 import type { Explosion } from "./series-counts.ts";
 
@@ -60,6 +61,7 @@ export interface AggregatorStatus {
   readonly receivers: readonly ReceiverStatus[];
   readonly warnings?: readonly string[];
   readonly rules?: Partial<MatcherStatus>;
+  readonly program?: ProgramReport;
   /** Whether texts that may name tenants, metrics or rules were hidden from this caller. */
   readonly isRedacted?: boolean;
 }

@@ -24,3 +24,4 @@ export { encodeCandidate } from "./candidates.ts";
 export { upgradePlacement } from "./change-placement.ts";
 export { splitHistogramsWarning } from "./placement.ts";
 export { otherWorkersProblem, workerPlacement, workerShardSets, workersOf } from "./workers.ts";
+export { redactStatus } from "./redact-status.ts";

@@ -1,3 +1,5 @@
+import type { ProgramReport } from "@quorate/client/internal";
+
 /** The JSON body of a router's `GET /status`. */
 export interface RouterStatus {
   readonly id: string;
@@ -12,6 +14,7 @@ export interface RouterStatus {
   readonly routes: readonly RouteStatus[];
   /** The shard sets of which no replica takes samples, each with the reasons. */
   readonly warnings: readonly string[];
+  readonly program?: ProgramReport;
 }
 
 /** The state of a router's connection to one instance. Counts are since the router started. */

@@ -16,3 +16,9 @@ export { unescape } from "./rows.ts";
 export { zoneOf } from "./views.ts";
 export { runScript } from "./probes/script-probe.ts";
 export { hasResult, nodeItself, ownerIdOf } from "./states.ts";
+export {
+  type AgentProblemCode,
+  type AgentReport,
+  agentReportPrefix,
+  readAgentReports,
+} from "./agent-reports.ts";

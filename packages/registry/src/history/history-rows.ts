@@ -104,6 +104,8 @@ export async function expireRows(
   while (keys.length > 0) {
     const old = (await readRows(client, keys.splice(0, rowsPerTransaction), options))
       .flatMap((kv) => kv ?? [])
+      // The rows with a lease are the reports of agents.
+      .filter((kv) => kv.lease === 0n)
       .filter((kv) => parseHistory(kv).every(({ atMillis }) => atMillis < beforeMillis));
     if (old.length === 0) return;
     await deleteRows(client, old, options);

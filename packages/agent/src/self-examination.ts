@@ -1,0 +1,138 @@
+import { compare, EtcdError, op } from "@quorate/client";
+import type { ConsulApi } from "@quorate/consul-api";
+import { findsOn } from "@quorate/consul-api/internal";
+import { codeOf, messageOf } from "@quorate/platform";
+import { CatalogError, type LocalNode } from "@quorate/registry";
+import type { AgentProblemCode, AgentReport } from "@quorate/registry/internal";
+
+/** Something that has happened once, and is reported for a while. */
+export type Incident = "skipped-probe" | "dropped-connection" | "denied" | "truncated" | "alias";
+
+/** The parts of an agent that can have problems. */
+export interface ExaminedParts {
+  /** The agent's `--prefix`. */
+  readonly prefix: string;
+  readonly local: LocalNode;
+  readonly api: Pick<ConsulApi, "anonymous" | "problem">;
+  isStarting(): boolean;
+  areFilesApplied(): boolean;
+}
+
+const incidentMillis = 10 * 60_000;
+/** A start or a write that takes longer is a problem. A start may wait 15 s for its predecessor's lease. */
+const patienceMillis = 30_000;
+/** The time between two tests of the permissions, while something is amiss. */
+const permissionsMillis = 10_000;
+const writtenParts = ["catalog/", "registry/", "consul/sessions/"];
+
+/** Finds the problems that only an agent itself can see. */
+export class SelfExamination {
+  readonly #parts: ExaminedParts;
+  readonly #incidents = new Map<Incident, number>();
+  #wellMillis: number;
+  #testedMillis: number;
+  #denied: readonly string[] = [];
+  #failure: readonly [AgentProblemCode, string] | undefined;
+
+  constructor(parts: ExaminedParts) {
+    this.#parts = parts;
+    this.#wellMillis = this.#now();
+    this.#testedMillis = this.#now();
+  }
+
+  note(incident: Incident): void {
+    this.#incidents.set(incident, this.#now());
+  }
+
+  /** Starts the wait for a start or a write anew, because the store is to blame so far. */
+  noteStoreFailure(): void {
+    this.#wellMillis = this.#now();
+  }
+
+  /** Records why the start has failed. Other errors than these may quote a service file. */
+  noteFailure(error: unknown): void {
+    const isOfListener = /^EADDR/.test(String(codeOf(error)));
+    this.#failure =
+      error instanceof CatalogError
+        ? ["node-name-taken", error.message]
+        : ["agent-cannot-start", isOfListener ? messageOf(error) : "it has ended; see its log"];
+  }
+
+  /** @throws Errors of the store. */
+  async problems(signal: AbortSignal): Promise<AgentReport["problems"]> {
+    if (this.#failure) return [{ code: this.#failure[0], detail: this.#failure[1] }];
+    const { local, api } = this.#parts;
+    const isStarting = this.#parts.isStarting();
+    const isBehind = local.unsyncedCount > 0 || local.catalog.ageMillis > patienceMillis / 2;
+    const isAmiss = isStarting || isBehind || api.problem !== undefined;
+    if (!isAmiss) [this.#wellMillis, this.#denied] = [this.#now(), []];
+    else if (this.#now() - this.#testedMillis >= permissionsMillis)
+      [this.#denied, this.#testedMillis] = [await this.#findDenied(signal), this.#now()];
+    const isStuck =
+      this.#now() - this.#wellMillis > patienceMillis &&
+      this.#denied.length === 0 &&
+      (local.problem ?? api.problem) === undefined;
+    const isClosed = !isAmiss && this.#isDnsClosed();
+    const isDenying = !isAmiss && this.#had("denied");
+    const found: Record<AgentProblemCode, string | false | undefined> = {
+      "agent-cannot-start":
+        isStuck && isStarting && "it has not read the catalog or written its node",
+      "agent-lacks-permissions": this.#denied.length > 0 && `it needs ${this.#denied.join(", ")}`,
+      "agent-refuses-callers": api.problem,
+      "node-name-taken": local.problem,
+      "agent-not-in-sync": isStuck && !isStarting && "it cannot read or write the catalog",
+      "service-files-invalid": !this.#parts.areFilesApplied() && "a file is invalid or empty",
+      "agent-cannot-probe": this.#had("skipped-probe") && "it has skipped probes",
+      "agent-drops-connections": this.#had("dropped-connection") && "it has reached a limit",
+      "dns-refuses": isClosed && isDenying && "it has refused queries, and may read no service",
+      "dns-restricted":
+        isClosed !== isDenying && (isClosed ? "it may read no service" : "it has refused queries"),
+      "dns-truncates": this.#had("truncated") && "it has truncated responses",
+      "dns-needs-recursors": this.#had("alias") && "it has responded with an alias alone",
+    };
+    return Object.entries(found).flatMap(([code, detail]) => (detail ? { code, detail } : []));
+  }
+
+  /** Whether there are services, and DNS may show none of them. */
+  #isDnsClosed(): boolean {
+    const { anonymous } = this.#parts.api;
+    if (anonymous.kind === "open") return false;
+    const services = this.#parts.local.catalog.services();
+    const isShown = services.some(({ instances: [first] }) => {
+      if (first === undefined) return false;
+      const { definition, node } = first;
+      return anonymous.can("read", "service", definition.service) && findsOn(anonymous, node.name);
+    });
+    return services.length > 0 && !isShown;
+  }
+
+  /** The store checks the permissions for both branches of a transaction, so these change nothing. */
+  async #findDenied(signal: AbortSignal): Promise<readonly string[]> {
+    const { client } = this.#parts.local.catalog;
+    const denied: string[] = [];
+    for (const part of ["acl/", ...writtenParts]) {
+      const [prefix, isWritten] = [this.#parts.prefix + part, writtenParts.includes(part)];
+      try {
+        await client
+          .txn()
+          .if(compare.version(prefix, "<", 0))
+          .then(op.get({ prefix }), ...(isWritten ? [op.put(prefix, "")] : []))
+          .commit({ signal });
+      } catch (error) {
+        const code = error instanceof EtcdError ? error.code : undefined;
+        if (code === "permission-denied")
+          denied.push(`${isWritten ? "readwrite" : "read"} on ${prefix}`);
+        else if (code !== "no-space") throw error;
+      }
+    }
+    return denied;
+  }
+
+  #had(incident: Incident): boolean {
+    return this.#now() - (this.#incidents.get(incident) ?? -Infinity) < incidentMillis;
+  }
+
+  #now(): number {
+    return this.#parts.local.catalog.client.runtime.clock.monotonicMillis();
+  }
+}

@@ -1,0 +1,40 @@
+import type { AggregatorStatus } from "./aggregator-status.ts";
+
+/** A status with `hidden` in place of each text that may quote tenants, labels, rules or a receiver's response. */
+export function redactStatus(status: AggregatorStatus, hidden: string): AggregatorStatus {
+  const { receivers, warnings = [], leftOut = [], rules = {} } = status;
+  const { unreadable = [], lost, lastLateChange } = rules;
+  return {
+    ...status,
+    leftOut: leftOut.map((each) => ({ ...each, metric: hidden })),
+    budgets: status.budgets?.map(({ pool, exceeded, ...rest }) => ({
+      ...rest,
+      budget: hidden,
+      pool: pool && hidden,
+      exceeded: exceeded && { ...exceeded, metric: hidden, label: hidden },
+    })),
+    receivers: receivers.map((each) =>
+      each.lastError === undefined
+        ? each
+        : { ...each, lastError: { ...each.lastError, reason: hidden } },
+    ),
+    warnings: warnings.map(() => hidden),
+    explosions: status.explosions?.map((each) => ({
+      ...each,
+      metric: hidden,
+      job: "",
+      labels: [],
+      detail: "",
+      rules: undefined,
+    })),
+    rules: {
+      ...rules,
+      // The entry with the empty key has the store's own error.
+      unreadable: unreadable.map((each) =>
+        each.key === "" ? each : { ...each, key: hidden, problem: hidden },
+      ),
+      lost: lost && { ...lost, namespaces: lost.namespaces.map(() => hidden) },
+      lastLateChange: lastLateChange && { ...lastLateChange, namespace: hidden },
+    },
+  };
+}
