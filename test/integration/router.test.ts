@@ -9,6 +9,7 @@ import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 import { type Client, connect } from "@quorate/client";
 import { findInstances } from "@quorate/operations/aggregators";
+import { diagnose } from "@quorate/operations/doctor";
 import { PlacementStore } from "@quorate/placement";
 import type { RouterStatus } from "@quorate/placement/internal";
 import { RuleStore } from "@quorate/rule-store";
@@ -201,6 +202,11 @@ test("workers share one port and its metrics, and keep out a replica with anothe
 
   await using other = run("b", "--listen-url=http://127.0.0.1:0");
   await other.errorOutput(/runs with --workers 2, expected 1/);
+  const { findings } = await diagnose(client, { timeoutMillis: waitMillis });
+  const refused = findings.find(({ code }) => code === "aggregator-cannot-start");
+  assert.match(String(refused?.details), /^"b": .* runs with --workers 2, expected 1/);
+  const { checked } = await diagnose(client, { aggregatorUrls: [url], timeoutMillis: waitMillis });
+  assert.ok(checked.includes("2 aggregators"), checked.join());
   machine.signal("SIGTERM");
   assert.equal((await machine.end()).code, 0);
   await other.errorOutput(/"serving"/);

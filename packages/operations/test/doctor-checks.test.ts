@@ -3,6 +3,7 @@ import type { RouterReport } from "../src/aggregators/routers.ts";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { AggregatorStatus, RouteStatus } from "@quorate/placement/internal";
+import type { AgentReport } from "@quorate/registry/internal";
 import { checkFacts } from "../src/doctor/diagnose.ts";
 import type { Facts } from "../src/doctor/facts/gather.ts";
 import type { MemberFacts } from "../src/members/member-facts.ts";
@@ -23,10 +24,12 @@ quorate_build_info{version="1.0.0",commit="abc"} 1
 quorate_time_seconds ${now / 1_000}
 process_start_time_seconds ${(now - 30 * day) / 1_000}
 quorate_auto_compaction_enabled 0
+etcd_debugging_mvcc_compact_revision 1
+grpc_server_started_total{grpc_method="Snapshot"} 1
 etcd_server_quota_backend_bytes 2e+09
 etcd_debugging_mvcc_keys_total 100`),
   ) as MemberMetrics;
-  const urls = { clientUrls: [`http://${id}:2379`], peerUrls: [`http://${id}:2380`] };
+  const urls = { clientUrls: [`https://${id}:2379`], peerUrls: [`https://${id}:2380`] };
   const state = { isLearner: false, isLeader: id === "b", isReachable: true, isRunning: true };
   const clock = { offsetMillis: 0, errorMillis: 5 };
   return { id, name: id, ...urls, ...state, metrics, clock, ...facts };
@@ -147,10 +150,33 @@ const leavingOut = (ageMillis: number) =>
 const refusing = (cause: string, ageMillis: number) =>
   aggregator({ refusedSamples: { [cause]: 4 }, lastRefusedMillis: { [cause]: now - ageMillis } });
 
+const all = (lines: string) => cluster(...["a", "b", "c"].map((id) => member(id, lines)));
+const unkept = `etcd_debugging_mvcc_compact_revision -1
+grpc_server_started_total{grpc_method="Snapshot"} 0`;
+const apart = (seconds: number) =>
+  one(`quorate_election_timeout_seconds 1
+etcd_network_active_peers{Remote="b"} 1
+quorate_peer_recent_round_trip_seconds{To="b"} ${seconds}
+quorate_peer_recent_round_trip_seconds{To="removed"} 9`);
+const program = { version: "1.0.0", nodeVersion: "v24", settings: {}, certificates: [] };
+const agents = (...each: readonly Partial<AgentReport>[]): Partial<Facts> => ({
+  agents: each.map((fields, at) => ({
+    ...{ ...program, node: "h1", address: `10.0.0.${at}`, hasDataDirectory: true, problems: [] },
+    ...fields,
+  })),
+  catalog: {
+    nodes: [{ name: "h1", isAlive: true, isInMaintenance: false, instances: 2 }],
+    ...{ services: [], invalidRows: [], deniedPrefix: undefined },
+  },
+});
+const crashed = { id: "y", url: "http://y", error: "refused" };
+const found = { instances: [], missing: [], placedIds: [], isUsed: true, prefix: "a/" };
+
 const healthy = {
   nowMillis: now,
   hasQuorum: true,
   deletions: [],
+  agents: [],
   catalog: { nodes: [], services: [], invalidRows: [], deniedPrefix: undefined },
   ruleChanges: [],
   ...one(""),
@@ -190,7 +216,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["a client that compacts", one(`${history}\netcd_debugging_mvcc_compact_revision 700000`), ""],
   ["a client that has just begun to compact", compacted(5 * minute), ""],
   ["a client that has stopped compacting", compacted(2 * day), "no-compaction"],
-  ["a history of a tenth of the quota", used(1_000, 2e8), "no-compaction", /1000 revisions of 100 keys take 200.* MB; the quota is 2.0 GB/],
+  ["a history of a tenth of the quota", used(1_000, 2e8), "no-compaction", /999 revisions of 100 keys take 200.* MB; the quota is 2.0 GB/],
   ["a small history", used(1_000, 1e8), ""],
   ["large keys that stay", used(110, 9e8), ""],
   ["unused space", one("etcd_mvcc_db_total_size_in_bytes 9e8\netcd_mvcc_db_total_size_in_use_in_bytes 1e8"), "fragmented"],
@@ -243,6 +269,22 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["a replica that a router misses", route({ problem: "no CA" }), "router-cannot-deliver", /http:..y: no CA/],
   ["a dropped backlog", route({ lastDroppedMillis: now - minute }), "router-dropped-backlog", /4 samples/],
   ["a backlog dropped yesterday", route({ lastDroppedMillis: now - day }), "", /1 router/],
+  ["a crashed aggregator that never led", { aggregators: { ...found, instances: [crashed], isUsed: false } }, "aggregator-down", /quoratectl del a\/instances\/y/],
+  ["a worker that runs nowhere", { aggregators: { ...found, missing: [{ shardSet: 40_002, ids: [] }] } }, "aggregator-no-leader", /worker 2 of --workers 4/],
+  ["an aggregator's certificate", aggregator({ program: { ...program, certificates: [{ flag: "cert", expiresAtMillis: now + day }] } }), "certificate-expiring", /aggregator .*x.*: --cert/],
+  ["failing handshakes", all('quorate_refused_clients{program="",name="",address="10.0.0.7",reason="tls"} 1'), "client-certificate-refused", /"details":\["10.0.0.7"\]/],
+  ["no upkeep", all(unkept), "no-backups compaction-off"],
+  ["upkeep by one member", one(unkept), ""],
+  ["no upkeep on a laptop", cluster(member("b", unkept, { clientUrls: ["http://127.0.0.1:2379"] })), ""],
+  ["no comparisons", all("quorate_data_comparison_enabled 0"), "comparison-off"],
+  ["plain HTTP", one("", { peerUrls: ["http://a:2380"] }), "no-tls", /http:..a:2380/],
+  ["members 320 ms apart", apart(0.32), ""],
+  ["members 450 ms apart", apart(0.45), "members-far-apart", /--election-timeout 2500/],
+  ["a healthy agent", agents({}), ""],
+  ["an agent without a directory", agents({ hasDataDirectory: false }), "agent-without-data-dir"],
+  ["two such agents of one node", agents({ hasDataDirectory: false }, { hasDataDirectory: false }), "node-shared agent-without-data-dir"],
+  ["a clone", agents({}, { problems: [{ code: "node-name-taken", detail: "a living host" }] }), "node-name-taken", /at 10.0.0.1: a living host/],
+  ["a later agent", agents({ problems: [{ code: "constructor", detail: "new" }] }), "agent-problem"],
   ["lost rules", aggregator({ rules: { unreadable: [], lost: { namespaces: ["web"], sinceMillis: now } } }), "aggregator-misconfigured"],
 ];
 

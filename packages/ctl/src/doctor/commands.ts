@@ -6,6 +6,7 @@ import {
   list,
   parseHttpUrl,
   text,
+  toggle,
 } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 
@@ -22,6 +23,7 @@ export const metricsUrls: ReturnType<typeof list> = list(
 export const doctorCommand: Command<Context> = command({
   name: "doctor",
   summary: "say what is wrong with a cluster, and what to do",
+  operands: "[FILE]",
   details:
     "It looks at members, disks, clocks, space, certificates, backups, deletions, agents, aggregators\n" +
     "and rules, and changes nothing. It says what it cannot reach or may not read. The exit code is 1\n" +
@@ -30,6 +32,7 @@ export const doctorCommand: Command<Context> = command({
     ["doctor", "look at everything"],
     ["doctor --since 24h", "also yesterday's deletions and changes of rules"],
     ["doctor --data-dir /var/lib/quorate", "on the host of a member that is down"],
+    ["doctor --bundle report.json", "also write a file for a bug report"],
   ],
   flags: {
     since: duration({
@@ -43,14 +46,18 @@ export const doctorCommand: Command<Context> = command({
     }),
     "metrics-url": metricsUrls,
     "aggregator-url": list(
-      { help: "URLs of the aggregators (default: those in the store)" },
+      { help: "URLs of the aggregators or routers (default: those in the store)" },
       areUrls,
     ),
     "aggregator-prefix": keyPrefix({
+      aliases: ["prefix"],
       default: "quorate-aggregator/",
-      help: "key prefix of the aggregators",
+      help: "key prefix of the aggregators; --prefix is the same",
     }),
     "agent-prefix": keyPrefix({ default: "/quorate/", help: "key prefix of the agents" }),
+    bundle: toggle({
+      help: "write versions, settings, status, metrics and findings to FILE (default quorate-bundle.json), without secrets or values",
+    }),
   },
   load: async () => (await import("./doctor.ts")).doctor,
 });

@@ -1,8 +1,11 @@
-import { diagnose, type Diagnosis, type Finding } from "@quorate/operations/doctor";
+import { Readable } from "node:stream";
+import { collectBundle, diagnose, type Diagnosis, type Finding } from "@quorate/operations/doctor";
 import { counted } from "@quorate/operations/text";
+import { CommandLineError } from "@quorate/program";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import type { Output } from "../program/output.ts";
+import { replaceFile } from "../program/replace-file.ts";
 import { tlsOf } from "../program/tls.ts";
 
 /** Flags of `quoratectl doctor`. */
@@ -12,13 +15,21 @@ export interface DoctorFlags {
   readonly "metrics-url": readonly string[];
   readonly "aggregator-url": readonly string[];
   readonly "aggregator-prefix": string;
+  readonly bundle: boolean;
   readonly "agent-prefix": string;
 }
 
 /** Prints the doctor's findings, and fails if any is a warning or critical. */
-export async function doctor(context: Context, flags: DoctorFlags): Promise<void> {
+export async function doctor(
+  context: Context,
+  flags: DoctorFlags,
+  [file]: readonly string[],
+): Promise<void> {
+  if (file !== undefined && !flags.bundle)
+    throw new CommandLineError([`"${file}" has no effect alone: expected --bundle too`]);
   const { globals, output, signal, now } = context;
-  const diagnosis = await diagnose(await context.client(), {
+  const client = await context.client();
+  const options = {
     tls: await tlsOf(globals),
     timeoutMillis: globals["command-timeout"],
     signal,
@@ -29,8 +40,18 @@ export async function doctor(context: Context, flags: DoctorFlags): Promise<void
     aggregatorUrls: flags["aggregator-url"],
     aggregatorPrefix: flags["aggregator-prefix"],
     agentPrefix: flags["agent-prefix"],
-  });
+  };
+  const { diagnosis, bundle } = flags.bundle
+    ? await collectBundle(client, options)
+    : { diagnosis: await diagnose(client, options), bundle: undefined };
   await output.print(diagnosis, () => describe(output, diagnosis));
+  if (bundle !== undefined) {
+    const path = file ?? "quorate-bundle.json";
+    await replaceFile(path, Readable.from([bundle]));
+    output.note(
+      `Wrote ${path}. It has names and addresses of hosts, services and rules, but no secrets or values.`,
+    );
+  }
   const problems = diagnosis.findings.filter(({ severity }) => severity !== "notice");
   if (problems.length === 0) return;
   const isCutOff = problems.some(({ code }) => code === "store-unreachable");

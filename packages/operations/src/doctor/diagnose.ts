@@ -1,6 +1,7 @@
 import type { Client } from "@quorate/client";
 import { toleranceOfMembers } from "../members/member-tolerance.ts";
 import { oneLine } from "../text/index.ts";
+import { checkAgents } from "./checks/agents.ts";
 import { checkAggregators } from "./checks/aggregators.ts";
 import { checkBudgets } from "./checks/budgets.ts";
 import { checkCatalog } from "./checks/catalog.ts";
@@ -9,8 +10,10 @@ import { checkBackups, checkDeletions, checkSpace } from "./checks/data.ts";
 import { checkExplosions } from "./checks/explosions.ts";
 import { checkCertificates, checkClocks, checkDisks } from "./checks/hosts.ts";
 import { checkMembers } from "./checks/members.ts";
+import { checkRefusals } from "./checks/refusals.ts";
 import { checkRouters } from "./checks/routers.ts";
 import { checkRuleChanges } from "./checks/rule-changes.ts";
+import { checkSettings } from "./checks/settings.ts";
 import { type DoctorOptions, type Facts, gatherFacts } from "./facts/gather.ts";
 import type { Diagnosis, Finding } from "./finding.ts";
 
@@ -22,12 +25,15 @@ const checks: readonly ((facts: Facts) => readonly Finding[])[] = [
   checkCertificates,
   checkClocks,
   checkBackups,
+  checkRefusals,
   checkCatalog,
+  checkAgents,
   checkAggregators,
   checkRouters,
   checkExplosions,
   checkBudgets,
   checkRuleChanges,
+  checkSettings,
 ];
 
 const severities: readonly Finding["severity"][] = ["critical", "warning", "notice"];

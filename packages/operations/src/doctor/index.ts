@@ -1,2 +1,3 @@
 export { diagnose } from "./diagnose.ts";
 export type { Diagnosis, Finding } from "./finding.ts";
+export { collectBundle } from "./bundle.ts";

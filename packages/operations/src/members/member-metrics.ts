@@ -32,6 +32,14 @@ export interface MemberMetrics {
   /** Whether the member reports the time of compactions; etcd 3.4 does not. */
   readonly hasCompactionTime: boolean;
   readonly isAutoCompacting: boolean | undefined;
+  /** Whether the members' data are compared at intervals or after compactions. */
+  readonly isComparingData: boolean | undefined;
+  readonly electionTimeoutMillis: number | undefined;
+  /** The usual round trip to the farthest connected peer; 0 if it is unknown. */
+  readonly roundTripMillis: number;
+  /** Number of backups that clients have fetched since the member started. */
+  readonly sentSnapshots: number;
+  readonly refusedClients: readonly RefusedClient[];
   readonly keys: number | undefined;
   readonly sizeBytes: number | undefined;
   readonly sizeInUseBytes: number | undefined;
@@ -53,6 +61,16 @@ export interface MemberMetrics {
   readonly startedAtMillis: number | undefined;
   /** The member's clock at the scrape. All its other timestamps are by this clock. */
   readonly nowMillis: number | undefined;
+}
+
+/** A client that a member is refusing. Only the address is verified. */
+interface RefusedClient {
+  /** The kind of program and its name; empty if the TLS handshake fails. */
+  readonly program: string;
+  readonly name: string;
+  readonly address: string;
+  /** `sign-in`, `permission` or `tls`. */
+  readonly reason: string;
 }
 
 /** The scheduled backups of a member. */
@@ -108,6 +126,11 @@ export function toMemberMetrics(page: MetricsPage): MemberMetrics | undefined {
     compactedAtMillis: millisOf(compactedAt),
     hasCompactionTime: compactedAt !== undefined,
     isAutoCompacting: compaction === undefined ? undefined : compaction === 1,
+    ...upkeepOf(page),
+    refusedClients: page.samples("quorate_refused_clients").map(({ labels }) => {
+      const { program = "", name = "", address = "", reason = "" } = labels;
+      return { program, name, address, reason };
+    }),
     keys: page.value("etcd_debugging_mvcc_keys_total"),
     sizeBytes: page.value("etcd_mvcc_db_total_size_in_bytes"),
     sizeInUseBytes: page.value("etcd_mvcc_db_total_size_in_use_in_bytes"),
@@ -143,6 +166,24 @@ function versionsOf(page: MetricsPage): Pick<MemberMetrics, "version" | "release
     return { version: "an earlier Quorate", release: undefined };
   const [etcd] = page.labels("etcd_server_version", "server_version");
   return { version: etcd && `etcd ${etcd}`, release: undefined };
+}
+
+function upkeepOf(
+  page: MetricsPage,
+): Pick<
+  MemberMetrics,
+  "isComparingData" | "electionTimeoutMillis" | "roundTripMillis" | "sentSnapshots"
+> {
+  const comparison = page.value("quorate_data_comparison_enabled");
+  const roundTrips = page
+    .labels("etcd_network_active_peers", "Remote")
+    .map((To) => page.value("quorate_peer_recent_round_trip_seconds", { To }) ?? 0);
+  return {
+    isComparingData: comparison === undefined ? undefined : comparison === 1,
+    electionTimeoutMillis: millisOf(page.value("quorate_election_timeout_seconds")),
+    roundTripMillis: Math.round(1_000 * Math.max(0, ...roundTrips)),
+    sentSnapshots: page.value("grpc_server_started_total", { grpc_method: "Snapshot" }) ?? 0,
+  };
 }
 
 function certificatesOf(page: MetricsPage): readonly CertificateFacts[] {

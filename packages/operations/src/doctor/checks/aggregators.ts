@@ -1,5 +1,10 @@
 /** Checks that aggregators run and that their results arrive. */
-import type { AggregatorStatus } from "@quorate/placement/internal";
+import {
+  type AggregatorStatus,
+  presencePrefix,
+  workerShardSets,
+  workersOf,
+} from "@quorate/placement/internal";
 import { parseDuration } from "@quorate/platform";
 import { counted, shellWord } from "../../text/index.ts";
 import type { AggregatorFacts } from "../facts/aggregators.ts";
@@ -26,10 +31,11 @@ export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Fi
   if ("error" in aggregators) return [];
   const all = aggregators.instances.flatMap(({ status }) => status ?? []);
   // The first instance may still be starting.
-  if (!aggregators.isUsed) return checkReplicas(all, nowMillis);
+  if (!aggregators.isUsed) return [...checkDown(aggregators), ...checkReplicas(all, nowMillis)];
   const leaders = all.filter(({ state }) => state === "leader");
   return [
     ...checkLeaders(aggregators, all),
+    ...checkDown(aggregators),
     ...checkReceivers(leaders, nowMillis),
     ...checkReplicas(all, nowMillis),
     ...findingIfAny(leaders.flatMap(lagOf), {
@@ -63,19 +69,43 @@ export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Fi
 }
 
 function checkLeaders(
-  { instances, missing, placedIds, prefix }: AggregatorFacts,
+  { instances, missing, prefix }: AggregatorFacts,
   all: readonly AggregatorStatus[],
 ): readonly Finding[] {
   // A follower that is cut off from the store knows no leader, although there may be one.
   const led = new Set(all.flatMap(({ shardSet, state }) => (state === "leader" ? [shardSet] : [])));
   const leaderless = new Set([
-    ...missing.map(({ shardSet }) => `shard set ${shardSet}: none of its instances runs`),
+    ...missing.map(({ shardSet }) => `${nameOf(shardSet)}: none of its instances runs`),
     ...all.flatMap(({ shardSet, state, leader }) =>
       shardSet !== null && !led.has(shardSet) && state !== "starting" && leader === null
-        ? `shard set ${shardSet}: its instances know no leader`
+        ? `${nameOf(shardSet)}: its instances know no leader`
         : [],
     ),
   ]);
+  const start = step(
+    "Start the instances; they need the store to elect a leader. Then:",
+    showStatus,
+  );
+  const forget = step(
+    "If you run none any more:",
+    `quoratectl del --prefix ${shellWord(prefix, "PREFIX")}`,
+  );
+  return findingIfAny([...leaderless], {
+    code: "aggregator-no-leader",
+    severity: "critical",
+    summary: "No aggregator leads, so no results are sent.",
+    steps: instances.length > 0 ? [start] : [start, forget],
+  });
+}
+
+/** Users of `--workers` never see the numbers of their shard sets. */
+function nameOf(shardSet: number): string {
+  const workers = workersOf(shardSet);
+  if (workers === 1) return `shard set ${shardSet}`;
+  return `worker ${workerShardSets(workers).indexOf(shardSet) + 1} of --workers ${workers}`;
+}
+
+function checkDown({ instances, placedIds, prefix }: AggregatorFacts): readonly Finding[] {
   const down = [
     ...instances.flatMap(({ id, url, error }) =>
       error === undefined ? [] : `${JSON.stringify(id ?? url)}: ${error}`,
@@ -86,33 +116,24 @@ function checkLeaders(
         : `${JSON.stringify(id)} is in the placement, but does not run`,
     ),
   ];
-  const start = step(
-    "Start the instances; they need the store to elect a leader. Then:",
-    showStatus,
+  const gone = instances.flatMap(({ id, shardSet, error }) =>
+    error === undefined || id === undefined || shardSet !== undefined
+      ? []
+      : `quoratectl del ${shellWord(presencePrefix(prefix) + id, "KEY")}`,
   );
-  const forget = step(
-    "If you run none any more:",
-    `quoratectl del --prefix ${shellWord(prefix, "PREFIX")}`,
-  );
-  return [
-    ...findingIfAny([...leaderless], {
-      code: "aggregator-no-leader",
-      severity: "critical",
-      summary: "No aggregator leads, so no results are sent.",
-      steps: instances.length > 0 ? [start] : [start, forget],
-    }),
-    ...findingIfAny(down, {
-      code: "aggregator-down",
-      severity: "warning",
-      summary: "Aggregators do not respond.",
-      steps: [
-        step(
-          "Start them before their replicas fail, too, or check their --advertise-url. Then:",
-          showStatus,
-        ),
-      ],
-    }),
-  ];
+  const forget = "One that is gone for good is forgotten after a day, or at once by:";
+  return findingIfAny(down, {
+    code: "aggregator-down",
+    severity: "warning",
+    summary: "Aggregators do not respond.",
+    steps: [
+      step(
+        "Start them before their replicas fail, too, or check their --advertise-url. With --workers, each worker has one of the ports after that. Then:",
+        showStatus,
+      ),
+      ...(gone.length === 0 ? [] : [step(forget, ...gone.slice(0, 3))]),
+    ],
+  });
 }
 
 function checkReceivers(

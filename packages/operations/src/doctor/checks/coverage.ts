@@ -6,7 +6,7 @@ import { type ScrapedMember, scrapedMembers } from "./scraped-members.ts";
 
 /** Lists what the doctor examined, and what it could not examine and why. */
 export function coverageOf(facts: Facts): Pick<Diagnosis, "checked" | "unchecked"> {
-  const { cluster, catalog, aggregators, ruleChanges, localDisk } = facts;
+  const { cluster, catalog, agents, aggregators, ruleChanges, localDisk } = facts;
   if (cluster.members.length === 0)
     return {
       checked: [],
@@ -26,6 +26,7 @@ export function coverageOf(facts: Facts): Pick<Diagnosis, "checked" | "unchecked
   const unread = new Map<string, string[]>();
   for (const [what, part] of [
     ["agents and services", catalog],
+    ["the agents' own reports", "error" in catalog ? {} : agents],
     ["aggregators", aggregators],
     ["changes of rules", ruleChanges],
     ["the disk of --data-dir", localDisk ?? {}],

@@ -1,4 +1,4 @@
-/** Checks the members' hosts: disks, clocks and certificates. */
+/** Checks the members' disks and clocks, and the certificates of all programs. */
 import { sizeText } from "../../text/index.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, step, findingIfAny } from "../finding.ts";
@@ -105,7 +105,22 @@ export function checkClocks(facts: Facts): readonly Finding[] {
   });
 }
 
-/** Findings about the members' certificates, and that of the user. */
+function programCertificates({ agents, aggregators }: Facts): { what: string; atMillis: number }[] {
+  const { instances = [], routers = [] } = "error" in aggregators ? {} : aggregators;
+  const programs = [
+    ...("error" in agents ? [] : agents).map((each) => ["agent", each.node, each] as const),
+    ...instances.map(({ status }) => ["aggregator", status?.id, status?.program] as const),
+    ...routers.map(({ id, program }) => ["router", id, program] as const),
+  ];
+  return programs.flatMap(([kind, name, report]) =>
+    (report?.certificates ?? []).map(({ flag, expiresAtMillis }) => ({
+      what: `${kind} ${JSON.stringify(name)}: --${flag}`,
+      atMillis: expiresAtMillis,
+    })),
+  );
+}
+
+/** Findings about the certificates of all programs, and that of the user. */
 export function checkCertificates(facts: Facts): readonly Finding[] {
   const members = scrapedMembers(facts);
   const all = members.flatMap(({ name, certificates }) =>
@@ -114,13 +129,19 @@ export function checkCertificates(facts: Facts): readonly Finding[] {
       atMillis: expiresAtMillis,
     })),
   );
+  all.push(...programCertificates(facts));
   if (facts.ownExpiresAtMillis !== undefined)
     all.push({ what: "your own certificate", atMillis: facts.ownExpiresAtMillis });
   const ending = (afterMillis: number, untilMillis: number): readonly string[] =>
     all.flatMap(({ what, atMillis }) =>
       atMillis > afterMillis && atMillis <= untilMillis ? `${what}, at ${timeOf(atMillis)}` : [],
     );
-  const steps = [step("Replace the files. Members need no restart.")];
+  const steps = [
+    step(
+      "Replace the files; no program needs a restart. On a cluster that init has made, install what this writes:",
+      "quoratectl init FILE --renew",
+    ),
+  ];
   const refused = members.flatMap(({ name, failedCertificateReloads }) =>
     failedCertificateReloads.map((listener) => `${name}: those for ${listener}s`),
   );

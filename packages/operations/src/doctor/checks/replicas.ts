@@ -26,6 +26,7 @@ const checks: readonly Check[] = [
     steps: [
       step("They need the store, with permission to read the rules and to write their --prefix."),
       step(reachLeader),
+      step("All replicas need the same --workers, and a placement rules that flag out."),
     ],
     casesOf: ({ state, startProblem, storeProblem }) =>
       state === "starting" ? [startProblem ?? storeProblem ?? []].flat() : [],

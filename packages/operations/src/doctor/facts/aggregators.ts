@@ -5,14 +5,18 @@ import {
   findRecentInstances,
   type FoundInstances,
 } from "../../aggregators/find-instances.ts";
-import { type InstanceReport, readInstanceReports } from "../../aggregators/instance-status.ts";
-import { readRouters, type RouterReport } from "../../aggregators/routers.ts";
+import {
+  type InstanceReport,
+  readInstanceReports,
+  type StatusOptions,
+} from "../../aggregators/instance-status.ts";
+import { readRouterReports, readRouters, type RouterReport } from "../../aggregators/routers.ts";
 import { callOptionsOf, type RequestOptions } from "../../io/remote-calls.ts";
 
 /** The aggregator instances that are registered in the store, or that were given by URL. */
 export interface AggregatorFacts extends Omit<FoundInstances, "instances"> {
   readonly instances: readonly InstanceReport[];
-  /** The routers that are registered in the store; none if instances were given by URL. */
+  /** The routers that are registered in the store, or that were given by URL. */
   readonly routers?: readonly RouterReport[];
 }
 
@@ -29,26 +33,42 @@ export async function readAggregatorFacts(
     client,
     aggregatorPrefix === undefined ? {} : { prefix: aggregatorPrefix },
   );
-  const found =
-    urls.length === 0
-      ? await findInstances(client, prefix, callOptionsOf(options))
-      : {
-          prefix,
-          instances: urls.map((url) => ({ url })),
-          missing: [],
-          placedIds: [],
-          isUsed: true,
-        };
-  const store = () => Promise.resolve({ client, prefix });
-  const recent =
-    urls.length === 0 ? await findRecentInstances(client, prefix, callOptionsOf(options)) : [];
+  const statusOptions = { ...options, store: () => Promise.resolve({ client, prefix }) };
+  if (urls.length > 0) {
+    const given = await readGiven(urls, statusOptions);
+    return { prefix, ...given, missing: [], placedIds: [], isUsed: true };
+  }
+  const found = await findInstances(client, prefix, callOptionsOf(options));
+  const recent = await findRecentInstances(client, prefix, callOptionsOf(options));
   const unelected = recent.filter(({ url }) => !found.instances.some((each) => each.url === url));
   const [elected, others, routers] = await Promise.all([
-    readInstanceReports(found.instances, { ...options, store }),
-    readInstanceReports(unelected, { ...options, store }),
-    urls.length === 0 ? readRouters(client, prefix, options) : [],
+    readInstanceReports(found.instances, statusOptions),
+    readInstanceReports(unelected, statusOptions),
+    readRouters(client, prefix, options),
   ]);
-  // An instance without an election key that does not respond may have been retired.
-  const running = others.filter(({ id, status }) => status?.id === id);
-  return { ...found, instances: [...elected, ...running], routers };
+  // An instance that has crashed is no loss if another one has taken its address.
+  const unreplaced = others.filter(({ id, status }) => status === undefined || status.id === id);
+  return { ...found, instances: [...elected, ...unreplaced], routers };
+}
+
+/** A router responds at the URL of an aggregator with `--workers`, too. It names the instances behind it. */
+async function readGiven(
+  urls: readonly string[],
+  options: StatusOptions,
+): Promise<Pick<AggregatorFacts, "instances" | "routers">> {
+  const targets = urls.map((url) => ({ url }));
+  const [asInstances, asRouters] = await Promise.all([
+    readInstanceReports(targets, options),
+    readRouterReports(targets, options),
+  ]);
+  const routers = asRouters.filter(({ error }) => error === undefined);
+  const direct = asInstances.filter(({ url }) => !routers.some((each) => each.url === url));
+  const behind = new Map(
+    routers.flatMap(({ routes = [] }) =>
+      routes.map(({ id, url, shardSet }) => [id, { id, url, shardSet }] as const),
+    ),
+  );
+  for (const { status } of direct) behind.delete(status?.id ?? "");
+  const routed = await readInstanceReports([...behind.values()], options);
+  return { instances: [...direct, ...routed], routers };
 }

@@ -2,6 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { type Client, EtcdError } from "@quorate/client";
 import { NodeFileSystem } from "@quorate/platform";
+import { type AgentReport, readAgentReports } from "@quorate/registry/internal";
 import {
   askAnyEndpoint,
   callOptionsOf,
@@ -47,6 +48,7 @@ export interface Facts {
   readonly hasQuorum: boolean | undefined;
   readonly deletions: readonly DeletionFacts[];
   readonly catalog: CatalogFacts | ReadFailure;
+  readonly agents: readonly AgentReport[] | ReadFailure;
   readonly aggregators: AggregatorFacts | ReadFailure;
   readonly ruleChanges: readonly RuleChange[] | ReadFailure;
   readonly localDisk:
@@ -60,6 +62,7 @@ export interface Facts {
 /** Reads all facts about a cluster. @throws Only the reason of `options.signal`. */
 export async function gatherFacts(client: Client, options: DoctorOptions): Promise<Facts> {
   const { now = Date.now, sinceMillis = 3_600_000, aggregatorUrls = [], dataDirectory } = options;
+  const { agentPrefix = "/quorate/" } = options;
   const call = callOptionsOf(options);
   const cluster = await readMemberFacts(client, options, options.metricsUrls);
   // The quorum is tested second, so that connecting and signing in do not count against its time limit.
@@ -68,9 +71,10 @@ export async function gatherFacts(client: Client, options: DoctorOptions): Promi
   const store = hasQuorum === false ? undefined : client;
   const read = async <Part>(part: (client: Client) => Promise<Part>): Promise<Part | ReadFailure> =>
     store === undefined ? { error: "the store serves no reads" } : await part(store).catch(unread);
-  const [deletions, catalog, aggregators, ruleChanges, localDisk] = await Promise.all([
+  const [deletions, catalog, agents, aggregators, ruleChanges, localDisk] = await Promise.all([
     readDeletionFacts(store, cluster, sinceMillis, options),
-    read(() => readCatalogFacts(client, options.agentPrefix ?? "/quorate/", call)),
+    read(() => readCatalogFacts(client, agentPrefix, call)),
+    read(() => readAgentReports(client, agentPrefix, call)),
     aggregatorUrls.length > 0
       ? readAggregatorFacts(client, options)
       : read(() => readAggregatorFacts(client, options)),
@@ -85,6 +89,7 @@ export async function gatherFacts(client: Client, options: DoctorOptions): Promi
     hasQuorum,
     deletions,
     catalog,
+    agents,
     aggregators,
     ruleChanges,
     localDisk,
