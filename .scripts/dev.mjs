@@ -41,12 +41,13 @@ const commands = {
       beforeEnd: () => agent?.stop(),
     });
   },
-  test: (given) => test(given, (path) => !/\/(interop|nightly)\//.test(path)),
+  test: (given) => test(given, (path) => !/\/(interop|nightly|release)\//.test(path)),
   "test:interop": async (given) => {
     await run("bash", [".scripts/install-interop.sh"]);
     await test(given, (path) => path.includes("/interop/"));
   },
   "test:nightly": (given) => test(given, (path) => path.includes("/nightly/")),
+  "test:release": (given) => test(given, (path) => path.includes("/release/")),
   demo: (given) =>
     given[0] === "metrics"
       ? program("examples/metrics.ts", given.slice(1))
@@ -66,6 +67,10 @@ const commands = {
   soak: (given) => program("test/soak/main.ts", given),
   "bad-day": (given) => program("test/bad-day/main.ts", given),
   build: () => build(),
+  release: async (given) => {
+    await install();
+    await (await import("./release/main.mjs")).release(given, build, fail);
+  },
   // Runs before an install from a git URL: as `prepare` for npm, as `prepack` for pnpm.
   package: async () => {
     const { npm_config_global, npm_config_install_links, _PACOTE_NO_PREPARE_ } = process.env;

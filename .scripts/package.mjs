@@ -1,13 +1,22 @@
 // Makes the root a package that holds all others, for installs from a git URL or from one file.
 // npm leaves workspaces out, so they are copied to a node_modules folder where they find each other.
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
 const copies = "dist/node_modules";
 
-/** Copies the built packages, and writes the entry points `quorate/NAME`. */
+/** Copies the built packages, and writes the entry points `quorate/NAME` and `quorate/NAME/PATH`. */
 export function copyPackages() {
   rmSync(`${root}dist`, { recursive: true, force: true });
   for (const { folder, manifest } of readPackages()) {
@@ -16,8 +25,12 @@ export function copyPackages() {
       const from = `${root}packages/${folder}/${part}`;
       if (existsSync(from)) cpSync(from, `${root}${copies}/${name}/${part}`, { recursive: true });
     }
-    for (const ending of "." in exports ? ["js", "d.ts"] : [])
-      writeFileSync(`${root}dist/${folder}.${ending}`, `export * from "${name}";\n`);
+    for (const path of Object.keys(exports).map((key) => key.slice(1))) {
+      const entry = `${root}dist/${folder}${path}`;
+      mkdirSync(dirname(entry), { recursive: true });
+      for (const ending of ["js", "d.ts"])
+        writeFileSync(`${entry}.${ending}`, `export * from "${name}${path}";\n`);
+    }
   }
 }
 

@@ -70,7 +70,7 @@ services:
   agent:
     <<: *member
     hostname: agent
-    entrypoint: [node, /opt/quorate/packages/agent/bin/quorate-agent.js]
+    entrypoint: [quorate-agent]
     ports: ["127.0.0.1:8500:8500", "127.0.0.1:8600:8600", "127.0.0.1:8600:8600/udp"]
     command:
       - --endpoints=one:2379,two:2379,three:2379
@@ -81,7 +81,7 @@ services:
   exporter:
     <<: *member
     hostname: exporter
-    entrypoint: [node, /opt/quorate/packages/exporter/bin/quorate-exporter.js]
+    entrypoint: [quorate-exporter]
     command:
       - --endpoints=one:2379,two:2379,three:2379
       - --listen-address=0.0.0.0:9379
@@ -90,7 +90,7 @@ services:
   a1:
     <<: *member
     hostname: a1
-    entrypoint: [node, /opt/quorate/packages/aggregator/bin/quorate-aggregator.js]
+    entrypoint: [quorate-aggregator]
     ports: ["127.0.0.1:7206:7206"]
     volumes: ["a1:/var/lib/quorate"]
     command:
@@ -106,7 +106,7 @@ services:
   a2:
     <<: *member
     hostname: a2
-    entrypoint: [node, /opt/quorate/packages/aggregator/bin/quorate-aggregator.js]
+    entrypoint: [quorate-aggregator]
     ports: ["127.0.0.1:7207:7206"]
     volumes: ["a2:/var/lib/quorate"]
     command:

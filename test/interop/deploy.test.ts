@@ -33,14 +33,12 @@ async function assertFlags(flags: readonly string[]): Promise<void> {
   assert.equal(loaded.kind, "run", JSON.stringify(loaded));
 }
 
-/** A program as it is installed stands for the source that it was built from. */
-function assertProgram(installed: string): void {
-  const path = installed.replace("/opt/quorate/", "");
-  const source = path.replace(/\/dist\/(.*)\.js$/, "/src/$1.ts");
-  assert.ok(existsSync(join(root, source)), `${source} does not exist`);
+function assertProgram(command: string): void {
+  const { bin } = JSON.parse(read("package.json")) as { readonly bin: object };
+  assert.ok(command in bin, `${command} is none of the commands`);
 }
 
-/** @returns The arguments that the unit gives to Node. */
+/** @returns The arguments that the unit gives to its program. */
 async function assertUnit(name: string): Promise<string> {
   const unit = read(`deploy/${name}`);
   for (const setting of [
@@ -56,11 +54,11 @@ async function assertUnit(name: string): Promise<string> {
   const scratch = mkdtempSync(join(tmpdir(), "quorate-deploy-"));
   after(() => rmSync(scratch, { recursive: true }));
   const path = join(scratch, name);
-  writeFileSync(path, unit.replace("/usr/bin/node", process.execPath));
+  writeFileSync(path, unit.replace(/(?<=^ExecStart=)/m, `${root}node_modules/.bin/`));
   const { code, stderr } = await ChildProgram.run("systemd-analyze", ["verify", path]);
   assert.equal(code, 0, stderr);
   assert.ok(!stderr.includes(name), stderr);
-  const [, program = "", flags = ""] = /^ExecStart=\S+ (\S+) ?(.*)$/m.exec(unit) ?? [];
+  const [, program = "", flags = ""] = /^ExecStart=(\S+) ?(.*)$/m.exec(unit) ?? [];
   assertProgram(program);
   return flags;
 }
@@ -198,8 +196,8 @@ test("the Dockerfile copies what exists, and runs programs with flags they accep
   };
   assert.equal(last.get("USER"), "node");
   assert.equal(last.get("STOPSIGNAL"), "SIGTERM");
-  assertProgram(listOf("ENTRYPOINT")[1] ?? "");
-  assertProgram(listOf("HEALTHCHECK")[1] ?? "");
+  assertProgram(listOf("ENTRYPOINT")[0] ?? "");
+  assert.ok(existsSync(listOf("HEALTHCHECK")[1]?.replace("/opt/quorate/", root) ?? ""));
   await assertFlags(listOf("CMD"));
 });
 
@@ -268,11 +266,11 @@ test("compose.yaml gives all programs flags that fit together", async () => {
     parsed.options.endpoints,
     names.map((name) => `${name}:2379`),
   );
-  assertProgram(exporter?.entrypoint?.[1] ?? "");
+  assertProgram(exporter?.entrypoint?.[0] ?? "");
   const agent = agentLine.parse(compose.services["agent"]?.command ?? [], {});
   assert.ok(agent.kind === "run", JSON.stringify(agent));
   assert.deepEqual(agent.options.endpoints, parsed.options.endpoints);
-  assertProgram(compose.services["agent"]?.entrypoint?.[1] ?? "");
+  assertProgram(compose.services["agent"]?.entrypoint?.[0] ?? "");
   for (const name of ["a1", "a2"]) {
     const { command = [], entrypoint, hostname } = compose.services[name] ?? {};
     const aggregator = aggregatorLine.parse(command, {});
@@ -283,7 +281,7 @@ test("compose.yaml gives all programs flags that fit together", async () => {
     const { passesOriginals, receivers } = aggregator.options;
     const receiver = compose.services[new URL(receivers[0]?.url ?? "").hostname];
     assert.ok(passesOriginals && receiver?.volumes?.[0]?.startsWith("./storage.yaml:"), name);
-    assertProgram(entrypoint?.[1] ?? "");
+    assertProgram(entrypoint?.[0] ?? "");
   }
   for (const volume of Object.values(compose.services).flatMap(({ volumes = [] }) => volumes)) {
     const source = volume.split(":")[0] ?? "";

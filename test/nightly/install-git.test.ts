@@ -1,4 +1,4 @@
-/** Every way to install from a git URL that `deploy/manual/production.md` describes. */
+/** Every way to install from a git URL that `deploy/manual/installing.md` describes. */
 import { testInstallation } from "../support/installation.ts";
 
 for (const scope of ["local", "global"] as const) {

@@ -1,7 +1,15 @@
 /** Installs Quorate as a user does, in a scratch folder, and uses it. Needs the npm registry. */
 import assert from "node:assert/strict";
 import { Resolver } from "node:dns/promises";
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -14,13 +22,16 @@ import { ClusterProcesses } from "./cluster-processes.ts";
 export interface Installation {
   readonly manager: "npm" | "pnpm";
   readonly scope: "local" | "global";
-  /** `git URL` installs the last commit, the others what is built. */
-  readonly source: "git URL" | "one file" | "a file per package";
+  /** `git URL` installs the last commit, `release` what `npm run release` made, the others what is built. */
+  readonly source: "git URL" | "release" | "one file" | "a file per package";
+  /** The version of npm to install with. @default the one in the path */
+  readonly npm?: string;
 }
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
-const { bin, engines } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as {
+const { bin, engines, version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as {
   readonly bin: Readonly<Record<string, string>>;
+  readonly version: string;
   readonly engines: { readonly node: string };
 };
 const scratch = mkdtempSync(join(tmpdir(), "quorate-install-"));
@@ -35,31 +46,89 @@ const sources = new Map<Installation["source"], Promise<readonly string[]>>();
 
 /** Declares the test of one way to install. */
 export function testInstallation(way: Installation): void {
-  const { manager, scope, source } = way;
-  test(`${manager}, ${scope}, from ${source}: what is installed works`, async () => {
-    const folder = mkdtempSync(join(scratch, "project-"));
+  const { manager, scope, source, npm } = way;
+  const name = npm === undefined ? manager : `npm ${npm}`;
+  test(`${name}, ${scope}, from ${source}: what is installed works`, async () => {
+    const folder = scratchFolder();
     const commands = await install(way, folder);
-    for (const command of Object.keys(bin)) {
-      const version = await run(join(commands, command), ["--version"], folder);
-      assert.match(version, /\d+\.\d+\.\d+.*(commit|Git SHA:) [\da-f]{7}/s);
-      // pnpm wraps commands in shell scripts.
-      if (manager === "npm") await assertRefusesOldNode(join(commands, command));
-    }
-    await using store = await ClusterProcesses.start(1, { command: [join(commands, "quorate")] });
-    const endpoint = store.endpoints.join();
-    const flags = [`--endpoints=${endpoint}`, "--command-timeout=2m", "--dial-timeout=2m"];
-    const rules = ["rules", "apply", "-f", join(root, "examples/rules/connections.yaml")];
-    await run(join(commands, "quoratectl"), [...flags, ...rules], folder);
-    assert.match(await (await fetch(`http://${endpoint}/console/api/rules`)).text(), /"default"/);
-    await assertAggregates(commands, endpoint, folder);
-    await assertDiscovers(commands, endpoint);
-    if (scope === "local") await assertImports(manager === "npm" ? "@quorate" : "quorate", folder);
+    // pnpm wraps commands in shell scripts.
+    for (const command of manager === "npm" ? Object.keys(bin) : [])
+      await assertRefusesOldNode(join(commands, command));
+    await assertCommands(commands, folder);
+    if (scope === "global") return;
+    await assertImports(manager === "npm" ? "@quorate" : "quorate", folder);
+    const program = `
+      const cluster = await (await import("quorate/server/testing")).startTestCluster();
+      console.log(cluster.endpoints.length);
+      await cluster.close();`;
+    const flags = ["--input-type=module", "--eval", program];
+    assert.equal(await run(process.execPath, flags, folder), "1\n");
   });
 }
 
+/** Makes an empty folder, which is removed after the tests. */
+export function scratchFolder(): string {
+  return mkdtempSync(join(scratch, "project-"));
+}
+
+/** The path of a file that `npm run release` has made, with `VERSION` in place of the version. */
+export function released(name: string): string {
+  const path = join(root, ".cache/release", name.replace("VERSION", version));
+  assert.ok(existsSync(path), `${path} does not exist: type npm run release`);
+  return path;
+}
+
+/** The commands in a folder do their main jobs, with their data in another folder. */
+export async function assertCommands(commands: string, folder: string): Promise<void> {
+  for (const command of Object.keys(bin)) {
+    const text = await run(join(commands, command), ["--version"], folder);
+    assert.match(text, /\d+\.\d+\.\d+.*(commit|Git SHA:) [\da-f]{7}/s);
+  }
+  await using store = await ClusterProcesses.start(1, { command: [join(commands, "quorate")] });
+  const endpoint = store.endpoints.join();
+  const flags = [`--endpoints=${endpoint}`, "--command-timeout=2m", "--dial-timeout=2m"];
+  const rules = ["rules", "apply", "-f", join(root, "examples/rules/connections.yaml")];
+  await run(join(commands, "quoratectl"), [...flags, ...rules], folder);
+  assert.match(await (await fetch(`http://${endpoint}/console/api/rules`)).text(), /"default"/);
+  await assertAggregates(commands, endpoint, folder);
+  await assertDiscovers(commands, endpoint);
+}
+
+/** Compiles a program with TypeScript 5, which must find its types. */
+export async function compile(file: string, module: string, folder: string): Promise<void> {
+  await installTools();
+  const flags = [
+    "--strict",
+    "--skipLibCheck",
+    "--target",
+    "es2022",
+    "--module",
+    module,
+    "--types",
+    "node",
+  ];
+  flags.push("--typeRoots", join(toolModules, "@types"));
+  await run(join(toolModules, ".bin/tsc"), [...flags, file], folder);
+}
+
+function installTools(): Promise<unknown> {
+  return (toolsInstalled ??= run(
+    "npm",
+    ["install", "--prefix=tools", ...quiet, ...tools],
+    scratch,
+  ));
+}
+
+/** @returns The command of that version of npm. */
+async function installNpm(wanted: string): Promise<string> {
+  await run("npm", ["install", `--prefix=npm-${wanted}`, ...quiet, `npm@${wanted}`], scratch);
+  return join(scratch, `npm-${wanted}/node_modules/.bin/npm`);
+}
+
 /** @returns The folder with the commands. */
-async function install({ manager, scope, source }: Installation, folder: string): Promise<string> {
-  await (toolsInstalled ??= run("npm", ["install", "--prefix=tools", ...quiet, ...tools], scratch));
+async function install(way: Installation, folder: string): Promise<string> {
+  const { manager, scope, source } = way;
+  await installTools();
   const packed = sources.get(source) ?? pack(source);
   sources.set(source, packed);
   const packages = await packed;
@@ -68,9 +137,11 @@ async function install({ manager, scope, source }: Installation, folder: string)
   const flags = scope === "global" ? ["--global"] : [];
   if (manager === "npm") {
     if (scope === "global") flags.push(`--prefix=${folder}`, ...(isGit ? ["--install-links"] : []));
-    await run("npm", ["install", ...quiet, ...flags, ...packages], folder);
+    const npm = way.npm === undefined ? "npm" : await installNpm(way.npm);
+    const allowed = isGit ? ["--allow-git=all"] : [];
+    await run(npm, ["install", ...quiet, ...allowed, ...flags, ...packages], folder);
     // A second install must not prune the packages inside the first.
-    if (scope === "local") await run("npm", ["install", ...quiet], folder);
+    if (scope === "local") await run(npm, ["install", ...quiet, ...allowed], folder);
   } else {
     if (isGit) flags.push(`--allow-build=quorate@${packages.join()}`);
     flags.push("--prefer-offline", `--store-dir=${join(scratch, "store")}`);
@@ -82,6 +153,7 @@ async function install({ manager, scope, source }: Installation, folder: string)
 async function pack(source: Installation["source"]): Promise<readonly string[]> {
   if (source === "git URL")
     return [`git+file://${root}#${(await run("git", ["rev-parse", "HEAD"], root)).trim()}`];
+  if (source === "release") return [released("quorate-VERSION.tgz")];
   const files = mkdtempSync(join(scratch, "packed-"));
   if (source === "one file") await run("npm", ["run", "prepack"], root);
   const flags = source === "one file" ? [] : ["--workspaces"];
@@ -89,12 +161,17 @@ async function pack(source: Installation["source"]): Promise<readonly string[]> 
   return readdirSync(files).map((name) => join(files, name));
 }
 
-async function run(command: string, args: readonly string[], folder: string): Promise<string> {
+/** Runs a command in a folder, and returns its output. It must succeed. */
+export async function run(
+  command: string,
+  args: readonly string[],
+  folder: string,
+): Promise<string> {
   // npm needs the certificates to reach its registry from behind some proxies.
   const { npm_config_cafile, PATH } = process.env;
   const home = join(folder, "bin");
   const given = ["-c", 'cd "$0" && exec "$@"', folder, command, ...args];
-  const { code, stdout, stderr } = await ChildProgram.run("sh", given, {
+  const { code, stdout, stderr } = await ChildProgram.run("/bin/sh", given, {
     environment: {
       PNPM_HOME: home,
       PATH: `${PATH}:${home}`,
@@ -115,11 +192,9 @@ async function assertImports(scope: string, folder: string): Promise<void> {
     console.log(new Election(client, "jobs").name);
     client.close();`;
   mkdirSync(join(folder, "src"));
-  const flags = ["--strict", "--skipLibCheck", "--target", "es2022", "--types", "node"];
-  flags.push("--typeRoots", join(toolModules, "@types"));
   for (const [module, file] of Object.entries({ commonjs: "src/a.ts", nodenext: "src/b.mts" })) {
     writeFileSync(join(folder, file), program);
-    await run(join(toolModules, ".bin/tsc"), [...flags, "--module", module, file], folder);
+    await compile(file, module, folder);
     assert.equal(await run(process.execPath, [file.replace(/ts$/, "js")], folder), "jobs\n");
   }
 }

@@ -1,0 +1,67 @@
+name: release
+# Builds and tests what people install. For a tag, the files go into a draft, which the owner publishes.
+on:
+  push:
+    tags: ["v*"]
+  schedule:
+    - cron: "47 2 * * *"
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  build:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04, ubuntu-24.04-arm, macos-15]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: "24"
+          check-latest: true
+      - name: The tag is the version, and the changelog has it
+        if: github.ref_type == 'tag'
+        run: |
+          version=$(node -p 'require("./package.json").version')
+          test "$GITHUB_REF_NAME" = "v$version"
+          grep -Fx "## $version" .github/CHANGELOG.md
+      - if: runner.os == 'Linux'
+        run: sudo apt-get update && sudo apt-get install --yes buildah debian-archive-keyring debootstrap lintian
+      - run: npm run release
+      - if: runner.os == 'Linux'
+        run: sudo --preserve-env=PATH sh -c 'git config --global --add safe.directory "*" && PATH=$0 npm run test:release' "$PATH"
+      - if: runner.os == 'macOS'
+        run: npm run test:release
+      - uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.os }}
+          path: .cache/release
+          include-hidden-files: true
+          retention-days: 3
+  draft:
+    if: github.ref_type == 'tag'
+    needs: build
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          path: .cache/built
+      - name: Gather the files, with the npm packages of one system
+        run: |
+          mkdir .cache/release
+          for folder in .cache/built/*; do (cd "$folder" && sha256sum --check SHA256SUMS); done
+          cp .cache/built/*/*.{tar.gz,deb} .cache/built/ubuntu-24.04/*.tgz .cache/release
+          cd .cache/release
+          sha256sum quorate* > SHA256SUMS
+      - env:
+          GH_TOKEN: ${{ github.token }}
+        run: |
+          changelog="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/.github/CHANGELOG.md"
+          gh release create "$GITHUB_REF_NAME" .cache/release/* --draft --verify-tag \
+            --title "Quorate ${GITHUB_REF_NAME#v}" --notes "Read the [changelog]($changelog) before you upgrade."
