@@ -33,7 +33,7 @@ export interface Authority {
 
 /** Which authority to open. */
 export interface AuthorityOptions {
-  /** Its files in the folder, without their endings. */
+  /** The path of its files in the folder, without their endings. */
   readonly stem: string;
   /** The common name for a new authority. */
   readonly title: string;

@@ -71,7 +71,7 @@ export async function applyUsers(
 interface StoreRole {
   readonly name: string;
   readonly users: readonly string[];
-  /** Absent for root, who may do everything. */
+  /** The permissions; absent for root, who may do everything. */
   readonly grants?: Grants;
 }
 
