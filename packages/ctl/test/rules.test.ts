@@ -182,10 +182,14 @@ describe("quoratectl rules", () => {
       assert.equal(code, 0, stderr);
       return stderr;
     };
+    const plain = file("plain.yaml", "rules: [{ match: y, by: [job] }]\n");
+    assert.equal(await notes("validate", plain), "");
+    assert.doesNotMatch(await notes("apply", "-f", plain, "--dry-run"), /M3/);
     const both = file("both.yaml", `${connections}rules: [{ match: x, by: [job] }]\n`);
     const ignored = `Only for Quorate's aggregator; M3 would ignore aggregation rule "x".\n`;
     assert.equal(await notes("validate", both), ignored);
     assert.ok((await notes("apply", "-f", both)).startsWith(ignored));
+    assert.match(await notes("apply", "-f", plain, "--dry-run"), /M3 would ignore .* "y"/);
     const stops =
       /no longer apply to series with the label namespace="shop": mapping rule "no connections by pod", rollup rule "connections by service"\./;
     const shop = file("shop.yaml", "namespace: shop\nrules: [{ match: x, by: [pod] }]\n");

@@ -5,7 +5,7 @@ import {
   validationOf,
 } from "@quorate/operations/rules";
 import { counted } from "@quorate/operations/text";
-import { formatProblem } from "@quorate/rules";
+import { formatProblem, type RuleDocument } from "@quorate/rules";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { nameOf, readInput } from "../program/text-file.ts";
@@ -17,11 +17,13 @@ export async function validate(
   paths: readonly string[],
 ): Promise<void> {
   const results: Array<Validation & { readonly file: string }> = [];
+  const documents: RuleDocument[] = [];
   for (const path of paths) {
     const checked = checkRuleFile(nameOf(path), await readInput(path, input), {
       comparesNamespaces: true,
     });
     results.push({ file: path, ...validationOf(checked) });
+    documents.push(...checked.files.map(({ rules }) => rules));
   }
   await output.print(results, () =>
     results
@@ -31,8 +33,7 @@ export async function validate(
       })
       .join(""),
   );
-  for (const { message } of ignoredByM3Effects(results.flatMap((each) => each.ignoredByM3)))
-    output.note(message);
+  for (const { message } of ignoredByM3Effects(documents)) output.note(message);
   const errors = results.flatMap(({ problems }) =>
     problems.filter(({ severity }) => severity === "error"),
   );

@@ -21,7 +21,7 @@ import { definitionsAfter, type PlannedChange } from "./planned-change.ts";
 /** An effect of a change that its author may not expect. */
 export interface SideEffect {
   /**
-   * - `ignored-by-m3`: only Quorate's aggregator obeys a part of the file.
+   * - `ignored-by-m3`: only Quorate's aggregator obeys a part of the file, in a namespace that has M3's rules.
    * - `stops-default-rules`: a new namespace takes series away from rules of `default`.
    * - `overlap`: a rule of the file overlaps with a stored rule.
    * - `keeps-automatic-rule`: what an aggregator wrote against an explosion stays, although the file lacks it.
@@ -36,8 +36,18 @@ export interface SideEffect {
   readonly message: string;
 }
 
-/** One side effect that lists what M3 would not obey; none if it obeys everything. */
-export function ignoredByM3Effects(ignored: readonly string[]): readonly SideEffect[] {
+/**
+ * One side effect that lists what M3 would not obey. There is none if M3 obeys everything, or if
+ * nothing suggests that M3 is in use: neither the files nor the stored rules have a rule of its kinds.
+ */
+export function ignoredByM3Effects(
+  files: readonly RuleDocument[],
+  stored: readonly RuleDocument[] = [],
+): readonly SideEffect[] {
+  const hasM3Rules = [...files, ...stored].some((rules) =>
+    allRules(rules).some(({ kind }) => kind === "mapping" || kind === "rollup"),
+  );
+  const ignored = hasM3Rules ? files.flatMap((rules) => ignoredByM3(rules)) : [];
   const message = `Only for Quorate's aggregator; M3 would ignore ${listed(ignored)}.`;
   return ignored.length === 0 ? [] : [{ kind: "ignored-by-m3", message }];
 }
@@ -70,7 +80,12 @@ export async function findSideEffects(
   plans: readonly PlannedChange[],
 ): Promise<readonly SideEffect[]> {
   const changed = plans.filter(({ changes }) => changes.length > 0);
-  const effects = [...ignoredByM3Effects(changed.flatMap(({ file }) => ignoredByM3(file.rules)))];
+  const effects = [
+    ...ignoredByM3Effects(
+      changed.map(({ file }) => file.rules),
+      changed.map(({ ruleSet }) => definitionsOf(ruleSet)),
+    ),
+  ];
   for (const { file, stored } of plans)
     if (stored === undefined)
       effects.push(...(await newNamespaceEffects(store, file.namespace, plans)));
