@@ -2,6 +2,7 @@
 // file, so that one that is too old gets a sentence in place of a syntax error.
 import { spawn } from "child_process";
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "fs";
+import { createInterface } from "readline";
 import { fileURLToPath } from "url";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
@@ -35,8 +36,14 @@ const commands = {
     const program = ["packages/server/bin/quorate.js", ...place, ...given];
     /** @type {Agent | undefined} */
     let agent;
+    const isVerbose =
+      given.some((argument) => /^--?log-(level|format)(=|$)/.test(argument)) ||
+      Object.keys(process.env).some((name) => /^(ETCD|QUORATE)_LOG_(LEVEL|FORMAT)$/.test(name));
     await run(process.execPath, program, {
-      listen: (log) => (agent ??= announceMember(log)),
+      listen: (line) => {
+        if (isVerbose || !line.startsWith('{"level":"info"')) console.error(line);
+        agent ??= announceMember(line, isVerbose);
+      },
       // The agent writes to the member while it stops.
       beforeEnd: () => agent?.stop(),
     });
@@ -202,7 +209,7 @@ function node(given) {
  * @param {string} command
  * @param {string[]} given
  * @param {object} [options]
- * @param {(text: string) => void} [options.listen] - Gets what the program writes to standard error.
+ * @param {(line: string) => void} [options.listen] - Gets the lines of standard error, in place of the terminal.
  * @param {NodeJS.ProcessEnv | undefined} [options.env]
  * @param {() => Promise<void> | undefined} [options.beforeEnd] - Awaited before a signal is passed
  *   on, and after the program has ended.
@@ -215,10 +222,7 @@ function run(command, given, { listen, env, beforeEnd } = {}) {
       env,
       stdio: ["inherit", "inherit", listen ? "pipe" : "inherit"],
     });
-    child.stderr?.on("data", (chunk) => {
-      process.stderr.write(chunk);
-      listen?.(String(chunk));
-    });
+    if (child.stderr && listen) createInterface({ input: child.stderr }).on("line", listen);
     /** @param {NodeJS.Signals} signal */
     const forward = async (signal) => {
       await beforeEnd?.();
@@ -229,7 +233,7 @@ function run(command, given, { listen, env, beforeEnd } = {}) {
     for (const signal of signals) process.on(signal, forward);
     if (process.stdin.isTTY) process.on("SIGINT", () => undefined);
     child.on("error", (error) => fail(`Cannot run ${command}: ${error.message}`));
-    child.on("exit", async (code, signal) => {
+    child.on("close", async (code, signal) => {
       await beforeEnd?.();
       for (const name of signals) process.off(name, forward);
       if (code === 0) resolve();
@@ -243,16 +247,18 @@ function run(command, given, { listen, env, beforeEnd } = {}) {
 /**
  * Once a member serves clients, starts an agent beside it and says what to type next.
  *
- * @param {string} log
+ * @param {string} log - A line of the member's log.
+ * @param {boolean} isVerbose - Whether the agent logs more than warnings and errors.
  * @returns {Agent | undefined}
  */
-function announceMember(log) {
+function announceMember(log, isVerbose) {
   const [, url, endpoint] =
     /"ready to serve client requests".*"((?:http:..)([^"]+))"/.exec(log) ?? [];
   if (url === undefined) return undefined;
   const env = {
     QUORATE_AGENT_ENDPOINTS: endpoint,
     QUORATE_AGENT_ADVERTISE_ADDRESS: "127.0.0.1",
+    QUORATE_AGENT_LOG_LEVEL: isVerbose ? "info" : "warn",
     ...process.env,
   };
   // The member goes on if the agent cannot, for example because Consul has its ports.
@@ -279,7 +285,7 @@ In another terminal:
   curl -X PUT -d '{"Name": "web", "Port": 8080}' http://${http}/v1/agent/service/register
   dig @${dns.replace(/:(\d+)$/, " -p $1")} web.service.consul SRV
 
-Ctrl-C stops both; the data stays.
+Ctrl-C stops both; the data stays. For the whole log: npm start -- --log-level=info
 `);
   return {
     stop: async () => {

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { after, describe, test } from "node:test";
 import { promisify } from "node:util";
 import { connect } from "@quorate/client";
@@ -42,9 +43,10 @@ describe("npm start", () => {
       const child = spawn("npm", ["start", "--", `--data-dir=${directory}`, ...urls], {
         cwd: root,
         env,
-        stdio: ["ignore", "pipe", "ignore"],
+        stdio: ["ignore", "pipe", "pipe"],
         detached: true,
       });
+      const log = text(child.stderr);
       const ended = once(child, "exit");
       const pid = child.pid ?? assert.fail("npm has not started");
       try {
@@ -66,6 +68,7 @@ describe("npm start", () => {
         "the agent's end",
         async () => (await isReady()) === undefined || undefined,
       );
+      assert.doesNotMatch(await log, /"level":"info"/);
     }
   });
 });
