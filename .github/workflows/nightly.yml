@@ -60,11 +60,11 @@ jobs:
           cp -r --no-preserve=mode "$(go mod download -json github.com/prometheus/prometheus@v0.316.0 | jq -r .Dir)" prometheus
           cd prometheus
           go build -tags remove_all_sd -o /tmp/prometheus3 ./cmd/prometheus
-      - name: Install the API server that judges deploy/kubernetes
+      - name: Install Helm and the API server, which judge the chart
         if: matrix.command == 'npm run test:nightly'
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/kubernetes" --override-channels --channel conda-forge \
-            kubernetes-server=1.34.3 kubernetes-client=1.34.3
+            kubernetes-server=1.34.3 kubernetes-client=1.34.3 kubernetes-helm=4.2.0
           echo "KUBERNETES_BINARIES=$RUNNER_TEMP/kubernetes/bin" >> "$GITHUB_ENV"
       - name: Install Consul, whose lock command is a witness
         if: contains(matrix.command, 'bad-day')

@@ -1,4 +1,6 @@
-# An agent on each node. The service quorate-agent leads a pod to the agent of its own node.
+# The output of deploy/helm (7be757ec7f8b); test/README.md says how to renew it.
+---
+# Source: quorate/templates/agents.yaml
 apiVersion: v1
 kind: Service
 metadata:
@@ -12,6 +14,7 @@ spec:
     - { name: dns, port: 53, targetPort: dns, protocol: UDP }
     - { name: dns-tcp, port: 53, targetPort: dns-tcp }
 ---
+# Source: quorate/templates/agents.yaml
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -29,51 +32,72 @@ spec:
       automountServiceAccountToken: false
       # The variables of the services, such as QUORATE_PORT, would look like settings.
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
         runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
       tolerations:
-        - { operator: Exists, effect: NoSchedule }
+      - effect: NoSchedule
+        operator: Exists
       containers:
         - name: agent
-          image: quorate
-          command: [node, /opt/quorate/packages/agent/bin/quorate-agent.js]
+          image: "quorate:0.2.0"
+          command: ["quorate-agent"]
           args:
-            - --node=$(NODE_NAME)
-            - --advertise-address=$(NODE_IP)
-            - --endpoints=quorate-0.quorate-members:2379,quorate-1.quorate-members:2379,quorate-2.quorate-members:2379
-            - --http-address=0.0.0.0:8500
-            - --dns-address=0.0.0.0:8600
+            - "--acl-default-policy=deny"
+            - "--advertise-address=$(NODE_IP)"
+            - "--cacert=/etc/quorate/tls/ca.crt"
+            - "--cert=/etc/quorate/tls/tls.crt"
+            - "--dns-address=0.0.0.0:8600"
+            - "--endpoints=https://quorate-0.quorate-members.quorate.svc:2379,https://quorate-1.quorate-members.quorate.svc:2379,https://quorate-2.quorate-members.quorate.svc:2379"
+            - "--http-address=0.0.0.0:8500"
+            - "--key=/etc/quorate/tls/tls.key"
+            - "--node=$(NODE_NAME)"
+            - "--tls-cert-file=/etc/quorate/tls/tls.crt"
+            - "--tls-key-file=/etc/quorate/tls/tls.key"
           env:
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
             - { name: NODE_IP, valueFrom: { fieldRef: { fieldPath: status.hostIP } } }
           ports:
-            - { name: http, containerPort: 8500 }
-            - { name: dns, containerPort: 8600, protocol: UDP }
-            - { name: dns-tcp, containerPort: 8600 }
+            - containerPort: 8500
+              name: http
+            - containerPort: 8600
+              name: dns
+              protocol: UDP
+            - containerPort: 8600
+              name: dns-tcp
           startupProbe:
-            httpGet: { path: /livez, port: http }
+            httpGet: { path: /livez, port: http, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 300
           livenessProbe:
-            httpGet: { path: /livez, port: http }
+            httpGet: { path: /livez, port: http, scheme: HTTPS }
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: http }
+            httpGet: { path: /readyz, port: http, scheme: HTTPS }
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            requests: { cpu: 100m, memory: 256Mi }
+            requests:
+              cpu: 100m
+              memory: 256Mi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
+            - { name: tls, mountPath: /etc/quorate/tls, readOnly: true }
       volumes:
         - { name: tmp, emptyDir: {} }
+        - name: tls
+          projected:
+            sources:
+              - secret: { name: quorate-agent }

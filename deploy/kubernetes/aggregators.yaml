@@ -1,16 +1,6 @@
-# Two replicas of the aggregator. Senders write to both, by the names of the pods.
-apiVersion: v1
-kind: Service
-metadata:
-  name: quorate-aggregator
-spec:
-  clusterIP: None
-  # A replica that is not ready asks senders to try again.
-  publishNotReadyAddresses: true
-  selector: { app.kubernetes.io/name: quorate-aggregator }
-  ports:
-    - { name: http, port: 7206, targetPort: http }
+# The output of deploy/helm (7be757ec7f8b); test/README.md says how to renew it.
 ---
+# Source: quorate/templates/aggregators.yaml
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -20,6 +10,20 @@ spec:
   selector:
     matchLabels: { app.kubernetes.io/name: quorate-aggregator }
 ---
+# Source: quorate/templates/aggregators.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: quorate-aggregator
+spec:
+  clusterIP: None
+  # Pods must find each other before they are ready.
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: quorate-aggregator }
+  ports:
+    - { name: http, port: 7206, targetPort: http }
+---
+# Source: quorate/templates/aggregators.yaml
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -28,7 +32,6 @@ spec:
   replicas: 2
   serviceName: quorate-aggregator
   podManagementPolicy: Parallel
-  # Time for senders to deliver what a replica has missed, before the other one stops.
   minReadySeconds: 60
   selector:
     matchLabels: { app.kubernetes.io/name: quorate-aggregator }
@@ -57,38 +60,44 @@ spec:
                   matchLabels: { app.kubernetes.io/name: quorate-aggregator }
       containers:
         - name: aggregator
-          image: quorate
-          command: [node, /opt/quorate/packages/aggregator/bin/quorate-aggregator.js]
+          image: "quorate:0.2.0"
+          command: ["quorate-aggregator"]
           args:
-            # Set this to the store that dashboards and alerts read, not to the Prometheus that scrapes.
-            - --remote-write-url=http://storage.monitoring.svc:9090/api/v1/write
-            # Series that no rule replaces or drops go there, too.
-            - --originals=send
-            - --id=$(POD_NAME)
-            - --endpoints=quorate-0.quorate-members:2379,quorate-1.quorate-members:2379,quorate-2.quorate-members:2379
-            - --listen-url=http://0.0.0.0:7206
-            - --advertise-url=http://$(POD_NAME).quorate-aggregator.$(POD_NAMESPACE).svc:7206
-            - --data-dir=/var/lib/quorate/data
+            - "--advertise-url=https://$(POD_NAME).quorate-aggregator.quorate.svc:7206"
+            - "--cacert=/etc/quorate/tls/ca.crt"
+            - "--cert=/etc/quorate/tls/tls.crt"
+            - "--data-dir=/var/lib/quorate/data"
+            - "--endpoints=https://quorate-0.quorate-members.quorate.svc:2379,https://quorate-1.quorate-members.quorate.svc:2379,https://quorate-2.quorate-members.quorate.svc:2379"
+            - "--id=$(POD_NAME)"
+            - "--key=/etc/quorate/tls/tls.key"
+            - "--listen-url=https://0.0.0.0:7206"
+            - "--originals=send"
+            - "--remote-write-url=http://storage.monitoring.svc:9090/api/v1/write"
+            - "--sender-token-file=/etc/quorate/senders/tokens"
+            - "--tls-cert-file=/etc/quorate/tls/tls.crt"
+            - "--tls-key-file=/etc/quorate/tls/tls.key"
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
           ports:
-            - { name: http, containerPort: 7206 }
+            - containerPort: 7206
+              name: http
           startupProbe:
-            httpGet: { path: /livez, port: http }
+            httpGet: { path: /livez, port: http, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 300
           livenessProbe:
-            httpGet: { path: /livez, port: http }
+            httpGet: { path: /livez, port: http, scheme: HTTPS }
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: http }
+            httpGet: { path: /readyz, port: http, scheme: HTTPS }
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            requests: { cpu: 500m, memory: 1Gi }
+            requests:
+              cpu: 500m
+              memory: 1Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -96,8 +105,18 @@ spec:
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
             - { name: data, mountPath: /var/lib/quorate }
+            - { name: tls, mountPath: /etc/quorate/tls, readOnly: true }
+            - { name: senders, mountPath: /etc/quorate/senders, readOnly: true }
       volumes:
         - { name: tmp, emptyDir: {} }
+        - name: tls
+          projected:
+            sources:
+              - secret: { name: quorate-aggregator }
+        - name: senders
+          projected:
+            sources:
+              - secret: { name: quorate-passwords, items: [{ key: sender-token, path: tokens }] }
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

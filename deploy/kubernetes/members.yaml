@@ -1,39 +1,6 @@
-# Three members. Clients use the service quorate, or the members' own names.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: quorate
-# Any flag of a member, as a variable. A pod reads them when it starts.
-data:
-  QUORATE_INITIAL_CLUSTER: quorate-0=http://quorate-0.quorate-members:2380,quorate-1=http://quorate-1.quorate-members:2380,quorate-2=http://quorate-2.quorate-members:2380
-  QUORATE_INITIAL_CLUSTER_STATE: new
-  QUORATE_QUOTA_BACKEND_BYTES: 2GiB
-  QUORATE_AUTO_COMPACTION_RETENTION: 1h
-  QUORATE_BACKUP_INTERVAL: 6h
-  QUORATE_BACKUP_COUNT: "8"
+# The output of deploy/helm (7be757ec7f8b); test/README.md says how to renew it.
 ---
-apiVersion: v1
-kind: Service
-metadata:
-  name: quorate
-spec:
-  selector: { app.kubernetes.io/name: quorate }
-  ports:
-    - { name: client, port: 2379, targetPort: client }
----
-apiVersion: v1
-kind: Service
-metadata:
-  name: quorate-members
-spec:
-  clusterIP: None
-  # A member is ready only after it has found the others.
-  publishNotReadyAddresses: true
-  selector: { app.kubernetes.io/name: quorate }
-  ports:
-    - { name: client, port: 2379, targetPort: client }
-    - { name: peer, port: 2380, targetPort: peer }
----
+# Source: quorate/templates/members.yaml
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -43,6 +10,32 @@ spec:
   selector:
     matchLabels: { app.kubernetes.io/name: quorate }
 ---
+# Source: quorate/templates/members.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: quorate
+spec:
+  selector: { app.kubernetes.io/name: quorate }
+  ports:
+    - { name: client, port: 2379, targetPort: client }
+---
+# Source: quorate/templates/members.yaml
+apiVersion: v1
+kind: Service
+metadata:
+  name: quorate-members
+spec:
+  clusterIP: None
+  # Pods must find each other before they are ready.
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: quorate }
+  ports:
+    - { name: client, port: 2379, targetPort: client }
+    - { name: peer, port: 2380, targetPort: peer }
+    - { name: metrics, port: 2381, targetPort: metrics }
+---
+# Source: quorate/templates/members.yaml
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -50,7 +43,6 @@ metadata:
 spec:
   replicas: 3
   serviceName: quorate-members
-  # The first member cannot become ready alone.
   podManagementPolicy: Parallel
   minReadySeconds: 10
   selector:
@@ -62,7 +54,7 @@ spec:
       automountServiceAccountToken: false
       # The variables of the services, such as QUORATE_PORT, would look like settings.
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 60
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000
@@ -80,57 +72,87 @@ spec:
                   matchLabels: { app.kubernetes.io/name: quorate }
       containers:
         - name: member
-          image: quorate
-          command: [node, /opt/quorate/packages/server/bin/quorate.js]
+          image: "quorate:0.2.0"
+          command: ["quorate"]
           args:
-            - --name=$(POD_NAME)
-            - --data-dir=/var/lib/quorate/data
-            - --backup-dir=/var/backups/quorate
-            - --listen-client-urls=http://0.0.0.0:2379
-            - --advertise-client-urls=http://$(POD_NAME).quorate-members.$(POD_NAMESPACE).svc:2379
-            - --listen-peer-urls=http://0.0.0.0:2380
-            - --initial-advertise-peer-urls=http://$(POD_NAME).quorate-members:2380
-            - --initial-cluster-token=$(POD_NAMESPACE)
-          envFrom:
-            - configMapRef: { name: quorate }
+            - "--advertise-client-urls=https://$(POD_NAME).quorate-members.quorate.svc:2379"
+            - "--auto-compaction-retention=1h"
+            - "--backup-dir=/var/backups/quorate"
+            - "--cert-file=/etc/quorate/tls/tls.crt"
+            - "--client-cert-auth=true"
+            - "--data-dir=/var/lib/quorate/data"
+            - "--initial-advertise-peer-urls=https://$(POD_NAME).quorate-members.quorate.svc:2380"
+            - "--join=https://quorate-0.quorate-members.quorate.svc:2380,https://quorate-1.quorate-members.quorate.svc:2380,https://quorate-2.quorate-members.quorate.svc:2380"
+            - "--key-file=/etc/quorate/tls/tls.key"
+            - "--listen-client-urls=https://0.0.0.0:2379"
+            - "--listen-metrics-urls=http://0.0.0.0:2381"
+            - "--listen-peer-urls=https://0.0.0.0:2380"
+            - "--name=$(POD_NAME)"
+            - "--peer-cert-file=/etc/quorate/peer/tls.crt"
+            - "--peer-client-cert-auth=true"
+            - "--peer-key-file=/etc/quorate/peer/tls.key"
+            - "--peer-skip-client-san-verification=true"
+            - "--peer-trusted-ca-file=/etc/quorate/peer/ca.crt"
+            - "--trusted-ca-file=/etc/quorate/tls/ca.crt"
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
-            - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: QUORATECTL_PROFILE, value: /etc/quorate/admin/profile.yaml }
           ports:
-            - { name: client, containerPort: 2379 }
-            - { name: peer, containerPort: 2380 }
+            - containerPort: 2379
+              name: client
+            - containerPort: 2380
+              name: peer
+            - containerPort: 2381
+              name: metrics
           startupProbe:
-            httpGet: { path: /livez, port: client }
+            httpGet: { path: /livez, port: metrics, scheme: HTTP }
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 300
           livenessProbe:
-            httpGet: { path: /livez, port: client }
+            httpGet: { path: /livez, port: metrics, scheme: HTTP }
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: client }
+            httpGet: { path: /readyz, port: metrics, scheme: HTTP }
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            requests: { cpu: 500m, memory: 1Gi }
+            requests:
+              cpu: 500m
+              memory: 1Gi
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
-            - { name: data, mountPath: /var/lib/quorate }
             - { name: backups, mountPath: /var/backups/quorate }
+            - { name: data, mountPath: /var/lib/quorate }
+            - { name: tls, mountPath: /etc/quorate/tls, readOnly: true }
+            - { name: peer, mountPath: /etc/quorate/peer, readOnly: true }
+            - { name: admin, mountPath: /etc/quorate/admin, readOnly: true }
       volumes:
         - { name: tmp, emptyDir: {} }
+        - name: tls
+          projected:
+            sources:
+              - secret: { name: quorate-member }
+        - name: peer
+          projected:
+            sources:
+              - secret: { name: quorate-peer }
+        - name: admin
+          projected:
+            sources:
+              - configMap: { name: quorate-admin }
+              - secret: { name: quorate-root }
+              - secret: { name: quorate-passwords, items: [{ key: root-password, path: root-password }] }
   volumeClaimTemplates:
-    # The quota, a copy for defragmentation or a received snapshot, and the log.
     - metadata: { name: data }
       spec:
         accessModes: [ReadWriteOnce]
         resources: { requests: { storage: 8Gi } }
-    # The backups that are kept and the one being written, each up to the quota.
     - metadata: { name: backups }
       spec:
         accessModes: [ReadWriteOnce]

@@ -1,74 +1,122 @@
-/** The pods of deploy/kubernetes work together. The nightly suite asks an API server about them. */
+/**
+ * The pods of deploy/kubernetes work together, with secrets that an operator provides as the manual
+ * says. The nightly suite has Helm and an API server, and tests the secrets that the chart makes.
+ */
 import assert from "node:assert/strict";
-import { readdirSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { after, test } from "node:test";
+import { parse } from "yaml";
+import { parseCluster } from "../../packages/ctl/src/init/cluster-file.ts";
+import { settingsOf } from "../../packages/ctl/src/init/settings.ts";
+import { issue, type Issued } from "../support/certificates.ts";
 import { until } from "../support/deadline.ts";
+import * as manifests from "../support/manifests.ts";
+import * as checks from "../support/pod-checks.ts";
 import { Pods } from "../support/pods.ts";
 
-const pods = await Pods.create();
+function secret(name: string, texts: Record<string, string>): manifests.Resource {
+  const data = Object.entries(texts).map(([key, text]) => [key, btoa(text)] as const);
+  return { kind: "Secret", metadata: { name: `quorate-${name}` }, data: Object.fromEntries(data) };
+}
+
+function certificate(name: string, issuer: Issued, user: string, ...services: readonly string[]) {
+  const hosts = services.map((service) => `${service}.quorate.svc`);
+  const { cert, key } = issue(user, { issuer, ...(hosts.length > 0 && { hosts }) });
+  return secret(name, { "ca.crt": issuer.cert, "tls.crt": cert, "tls.key": key });
+}
+
+const resources = manifests.readManifests();
+const [ca, peerCa] = [issue("ca", { isCa: true }), issue("peers", { isCa: true })];
+const pods = new Pods();
 after(() => pods[Symbol.asyncDispose]());
+await pods.apply([
+  ...resources,
+  certificate("member", ca, "member@kubernetes", "quorate", "*.quorate-members"),
+  certificate("peer", peerCa, "member@kubernetes", "*.quorate-members"),
+  certificate("root", ca, "root"),
+  certificate("agent", ca, "agent@kubernetes", "quorate-agent"),
+  certificate("aggregator", ca, "aggregator@kubernetes", "*.quorate-aggregator"),
+  secret("passwords", { "root-password": "of-root", "sender-token": "of-senders" }),
+]);
+const received = await checks.startReceiver(pods);
+const members = ["quorate-0", "quorate-1", "quorate-2"];
 
-/** Repeats a command until it succeeds, as one may meet an election. */
-async function quoratectl(member: string, line: string, expected = /^/): Promise<void> {
-  let last = "";
-  await until(120_000, line, async () => {
-    const { code, stdout, stderr } = await pods.quoratectl(member, line);
-    last = stdout + stderr;
-    return (code === 0 && expected.test(stdout)) || undefined;
-  }).catch(() => assert.fail(`${line}: ${last}`));
-}
+test("the manifests come from the chart as it is now, name this version, and have no secret", () => {
+  for (const name of manifests.renderedFiles) {
+    const text = readFileSync(join(manifests.manifestsDirectory, name), "utf8");
+    assert.ok(text.startsWith(manifests.renderedHeading()), `${name} is stale: see test/README.md`);
+  }
+  const read = (path: string) =>
+    parse(readFileSync(join(manifests.chartDirectory, path), "utf8")) as Record<string, string>;
+  const [chart, { version }] = [read("Chart.yaml"), read("../../package.json")];
+  assert.deepEqual([chart["version"], chart["appVersion"]], [version, version]);
+  assert.ok(resources.every(({ kind }) => kind !== "Secret"));
+});
 
-async function ready(names: readonly string[]): Promise<void> {
-  for (const name of names) await pods.passes(name, "readinessProbe");
-}
+test("each program has the settings that quoratectl init gives it, apart from names and paths", () => {
+  const cluster = parseCluster(
+    "list",
+    `{ receiver: "${manifests.exampleReceiver}", hosts: { h: { address: h, roles: [member, agent, aggregator] } } }`,
+  );
+  const [host = assert.fail()] = cluster.hosts;
+  const containers = resources.flatMap(({ spec }) => spec?.template?.spec.containers ?? []);
+  for (const role of host.roles) {
+    const { args } = containers.find(({ name }) => name === role) ?? assert.fail(role);
+    for (const [flag, value] of Object.entries(settingsOf(cluster, host, role))) {
+      // An agent in a pod keeps nothing on a disk.
+      if (role === "agent" && flag.endsWith("-dir")) continue;
+      const start = `--${flag}=${String(value).replace(/^h$|\/.*/, "")}`;
+      assert.ok(
+        args.some((each) => each.startsWith(start)),
+        `${role} lacks ${start}`,
+      );
+    }
+  }
+});
 
-test("without a majority all pods are alive; with one they are ready, and find each other", async () => {
-  // Not to wait for six hours.
-  pods.configMap("quorate")["QUORATE_BACKUP_INTERVAL"] = "1s";
-  const late = ["quorate-1", "quorate-2"];
-  const early = pods.names.filter((name) => !late.includes(name));
+test("without a store, agents and aggregators are alive; with it and its users, all serve", async () => {
+  const early = pods.names.filter((name) => !members.includes(name));
   for (const name of early) pods.start(name);
   for (const name of early) {
     await pods.passes(name, "startupProbe");
     await pods.passes(name, "livenessProbe");
   }
-  for (const name of late) pods.start(name);
-  await ready(pods.names);
-  await quoratectl("quorate-0", "status --exit-code", /quorate-2/);
-  await quoratectl("quorate-0", "aggregator status", /leader[^]*follower|follower[^]*leader/);
-  const agent = `${pods.url("quorate-agent-0", "http")}/v1`;
-  await fetch(`${agent}/agent/service/register`, { method: "PUT", body: '{"Name": "web"}' });
-  await quoratectl("quorate-1", "services show web", /node-1/);
+  // The interval spares the test a day of waiting.
+  for (const name of members)
+    pods.start(name, name === "quorate-0" ? ["--backup-interval=1s"] : []);
+  await checks.ready(pods, members);
+  await until(300_000, "the job", async () => (await pods.runJob()).code === 0 || undefined);
+  await checks.ready(pods);
+  await checks.succeeds(pods, "quorate-0", "auth status", /Status: true/);
+  await checks.succeeds(pods, "quorate-0", "status --exit-code", /quorate-2/);
+  const pair = /leader[^]*follower|follower[^]*leader/;
+  await checks.succeeds(pods, "quorate-0", "aggregator status", pair);
+  await checks.checkDiscovery(pods);
+  const replicas = [0, 1].map((index) => `quorate-aggregator-${index}.quorate-aggregator`);
+  await checks.checkSamples(pods, replicas, received);
   await until(120_000, "a backup", async () =>
     readdirSync(pods.claim("quorate-0", "backups")).find((name) => name.endsWith(".db")),
   );
 });
 
 test("members whose pods are deleted return at other addresses, and are alive while alone", async () => {
-  await quoratectl("quorate-0", "put greeting hello");
-  const members = ["quorate-0", "quorate-1", "quorate-2"];
+  await checks.succeeds(pods, "quorate-0", "put greeting hello");
   for (const name of members) await pods.delete(name);
   for (const name of members) {
     pods.start(name);
     await pods.passes(name, "livenessProbe");
   }
-  await ready(pods.names);
-  await quoratectl("quorate-2", "get greeting", /hello/);
-  await quoratectl("quorate-2", "services show web", /node-1/);
+  await checks.ready(pods);
+  await checks.succeeds(pods, "quorate-2", "get greeting", /hello/);
+  await checks.succeeds(pods, "quorate-2", "services show web", /node-1/);
 });
 
-test("a member that has lost its volume does not start until it is replaced as the manual says", async () => {
+test("a member that has lost its volume replaces itself", async () => {
   await pods.delete("quorate-1");
   rmSync(pods.claim("quorate-1", "data"), { recursive: true });
   pods.start("quorate-1");
-  assert.match((await pods.ended("quorate-1")).stderr, /it has started before/);
-  await quoratectl("quorate-0", "member remove quorate-1");
-  await quoratectl(
-    "quorate-0",
-    "member add quorate-1 --peer-urls http://quorate-1.quorate-members:2380",
-  );
-  pods.configMap("quorate")["QUORATE_INITIAL_CLUSTER_STATE"] = "existing";
-  pods.start("quorate-1");
-  await ready(["quorate-1"]);
-  await quoratectl("quorate-1", "get greeting --consistency s", /hello/);
+  await checks.ready(pods, ["quorate-1"]);
+  const own = "--endpoints=https://quorate-1.quorate-members.quorate.svc:2379";
+  await checks.succeeds(pods, "quorate-1", `get greeting --consistency s ${own}`, /hello/);
 });

@@ -1,93 +1,87 @@
 /**
- * Runs the pods of deploy/kubernetes as processes, with the commands and variables of the manifests.
+ * Runs pods as processes, with the commands, variables and secrets of their resources.
  *
  * Each start of a pod gets a new loopback address, which replaces 0.0.0.0 and which its names in
- * headless services resolve to. Ports become free ones, and volumes become directories.
+ * services resolve to. Ports become free ones, and volumes become directories.
  */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { once } from "node:events";
+import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { type IncomingMessage, request as requestHttp } from "node:http";
+import { request as requestHttps } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { parse, parseAllDocuments } from "yaml";
+import { text as readText } from "node:stream/consumers";
+import { isDeepStrictEqual } from "node:util";
 import { ChildProgram, type ProgramEnd } from "./child-program.ts";
 import { until } from "./deadline.ts";
 import { freePorts } from "./free-port.ts";
+import type { Container, Probe, Resource, Volume } from "./manifests.ts";
 
 type Texts = Record<string, string>;
-type Probe = "startupProbe" | "livenessProbe" | "readinessProbe";
-
-interface Container extends Record<Probe, { httpGet: { path: string; port: string } }> {
-  command: string[];
-  args: string[];
-  env: { name: string; valueFrom: { fieldRef: { fieldPath: string } } }[];
-  envFrom?: { configMapRef: { name: string } }[];
-  ports: { name: string; containerPort: number }[];
-  volumeMounts: { name: string; mountPath: string }[];
-}
-
-/** The fields of all kinds that are read here. */
-interface Resource {
-  kind: string;
-  metadata: { name: string };
-  data?: Texts;
-  spec?: {
-    replicas?: number;
-    serviceName?: string;
-    clusterIP?: string;
-    publishNotReadyAddresses?: boolean;
-    selector?: Texts;
-    volumeClaimTemplates?: { metadata: { name: string } }[];
-    template?: { metadata: { labels: Texts }; spec: { containers: [Container] } };
-  };
-}
 
 interface Pod {
   readonly address: string;
   readonly container: Container;
   readonly program: ChildProgram;
+  /** Starts another program in the pod. */
+  readonly run: (command: readonly string[]) => ChildProgram;
 }
 
-const root = fileURLToPath(new URL("../../", import.meta.url));
-const read = (name: string): string => readFileSync(join(root, "deploy/kubernetes", name), "utf8");
+/** A request from a pod that trusts the cluster's authority. */
+interface Request {
+  readonly method?: string;
+  readonly headers?: Texts;
+  readonly body?: string;
+}
+
+const namespace = "quorate";
+const packages = join(import.meta.dirname, "../../packages");
+const packageOfCommand: Texts = {
+  quorate: "server",
+  quoratectl: "ctl",
+  "quorate-agent": "agent",
+  "quorate-aggregator": "aggregator",
+};
 const waitMillis = 120_000;
 
-/** The running pods. Each is named after its workload and a number, as `quorate-0`. */
+/** The pods of the namespace `quorate`. Each is named after its workload and a number, as `quorate-0`. */
 export class Pods implements AsyncDisposable {
   readonly #directory = mkdtempSync(join(tmpdir(), "quorate-pods-"));
-  readonly #kustomization = parse(read("kustomization.yaml")) as {
-    namespace: string;
-    resources: string[];
-  };
-  readonly #resources = this.#kustomization.resources.flatMap((name) =>
-    parseAllDocuments(read(name)).map((document) => document.toJS() as Resource),
-  );
   readonly #pods = new Map<string, Pod>();
   readonly #hosts: Texts = {};
   readonly #ports = new Map<string, number>();
+  #resources: readonly Resource[] = [];
   #starts = 0;
-
-  static async create(): Promise<Pods> {
-    const pods = new Pods();
-    for (const { spec } of pods.#resources)
-      for (const { containerPort } of spec?.template?.spec.containers[0].ports ?? [])
-        pods.#ports.set(String(containerPort), (await freePorts(1))[0] ?? 0);
-    return pods;
-  }
 
   /** The names of the pods of all replicas, and of each daemon set on one node. */
   get names(): readonly string[] {
-    return this.#resources.flatMap(({ metadata, spec }) =>
-      spec?.template === undefined
+    return this.#resources.flatMap(({ kind, metadata, spec }) =>
+      spec?.template === undefined || kind === "Job"
         ? []
         : Array.from({ length: spec.replicas ?? 1 }, (_, index) => `${metadata.name}-${index}`),
     );
   }
 
-  /** The data of a config map, to be changed in place. */
-  configMap(name: string): Texts {
-    const found = this.#resources.find((each) => each.data && each.metadata.name === name);
-    return found?.data ?? assert.fail(`no config map ${name}`);
+  /** Sets the resources from which pods are started. */
+  async apply(resources: readonly Resource[]): Promise<void> {
+    this.#resources = resources;
+    for (const { spec } of resources)
+      for (const { containerPort } of spec?.template?.spec.containers[0].ports ?? [])
+        if (!this.#ports.has(String(containerPort)))
+          this.#ports.set(String(containerPort), (await freePorts(1))[0] ?? 0);
+  }
+
+  /** Leads the host and port of a URL to a port of 127.0.0.1. */
+  redirect(url: string, port: number): void {
+    this.#ports.set(new URL(url).port, port);
+    this.#hosts[new URL(url).hostname] = "127.0.0.1";
+  }
+
+  /** The decoded value of a key of a secret. */
+  secret(name: string, key: string): string {
+    const value = this.#find("Secret", name).data?.[key] ?? assert.fail(`${name} has no ${key}`);
+    return Buffer.from(value, "base64").toString();
   }
 
   /** The directory of a pod's volume claim. */
@@ -95,39 +89,56 @@ export class Pods implements AsyncDisposable {
     return join(this.#directory, `${name}-${pod}`);
   }
 
-  start(name: string): void {
+  /** Starts a pod, with flags beside those of its container. */
+  start(name: string, flags: readonly string[] = []): void {
     const workload = name.replace(/-\d+$/, "");
     const { spec } =
       this.#resources.find((each) => each.spec?.template && each.metadata.name === workload) ?? {};
     assert.ok(spec?.template !== undefined, `no workload ${workload}`);
-    const [container] = spec.template.spec.containers;
+    const { containers, volumes } = spec.template.spec;
+    const [container] = containers;
     this.#starts += 1;
     const address = `127.0.1.${this.#starts}`;
     this.#publish(name, address, spec);
+    const root = join(this.#directory, address);
     const mounts = container.volumeMounts.map(({ name: volume, mountPath }) => {
       const isKept = spec.volumeClaimTemplates?.some(({ metadata }) => metadata.name === volume);
-      const path = this.claim(isKept === true ? name : address, volume);
+      const path = isKept === true ? this.claim(name, volume) : join(root, mountPath);
       mkdirSync(path, { recursive: true });
+      if (isKept !== true)
+        this.#fill(path, volumes.find((each) => each.name === volume) ?? assert.fail(volume));
       return { mountPath, path };
     });
-    const variables = this.#variablesOf(name, container);
+    const variables = variablesOf(name, container);
     const actual = (text: string): string => {
       const expanded = text
         .replaceAll(/\$\((\w+)\)/g, (all, key: string) => variables[key] ?? assert.fail(all))
         .replace("0.0.0.0", address);
       return this.#withPorts(expanded).replace(/(?<=^|=)\/.*/, (path) => {
-        if (path.startsWith("/opt/quorate/")) return path.replace("/opt/quorate/", root);
+        // The root file system is read-only, so a path is on a volume or leads to one.
+        if (mounts.some(({ mountPath }) => mountPath.startsWith(`${path}/`))) return root + path;
         const mount = mounts.find(({ mountPath }) => path.startsWith(mountPath));
         assert.ok(mount !== undefined, `${path} is on no volume`);
         return path.replace(mount.mountPath, mount.path);
       });
     };
-    const [node, ...words] = [...container.command, ...container.args].map(actual);
-    assert.equal(node, "node");
     const environment = Object.fromEntries(
       Object.entries(variables).map(([key, value]) => [key, actual(value)]),
     );
-    this.#pods.set(name, { address, container, program: this.#node(words, environment) });
+    const run = ([command = "", ...words]: readonly string[]): ChildProgram => {
+      const folder = packageOfCommand[command] ?? assert.fail(`no command ${command}`);
+      const main = join(packages, folder, `bin/${command}.js`);
+      return this.#node([main, ...words.map(actual)], environment);
+    };
+    const program = run([...container.command, ...container.args, ...flags]);
+    this.#pods.set(name, { address, container, program, run });
+  }
+
+  /** Runs the pod of the only job, and waits for its end. */
+  async runJob(): Promise<ProgramEnd> {
+    const job = this.#resources.find(({ kind }) => kind === "Job") ?? assert.fail("no job");
+    this.start(`${job.metadata.name}-0`);
+    return await this.ended(`${job.metadata.name}-0`);
   }
 
   /** Stops a pod as its deletion does. Its claims stay. */
@@ -140,31 +151,39 @@ export class Pods implements AsyncDisposable {
     return await this.#pod(name).program.end();
   }
 
-  /** The URL of a pod's named port. */
-  url(name: string, portName: string): string {
+  /** The address and number of a pod's named port. */
+  address(name: string, portName: string): string {
     const { address, container } = this.#pod(name);
-    const port = container.ports.find((each) => each.name === portName)?.containerPort;
-    return this.#withPorts(`http://${address}:${port ?? assert.fail(`no port ${portName}`)}`);
+    const port = container.ports?.find((each) => each.name === portName)?.containerPort;
+    return this.#withPorts(`${address}:${port ?? assert.fail(`no port ${portName}`)}`);
   }
 
-  /** Waits until a probe succeeds. */
+  /** Sends a request to a name of the cluster, and verifies the certificate for that name. */
+  async request(url: string, request: Request = {}): Promise<{ status: number; text: string }> {
+    const { hostname } = new URL(url);
+    const address = this.#hosts[hostname] ?? assert.fail(`${hostname} does not resolve`);
+    const tls = url.startsWith("https:") && {
+      servername: hostname,
+      ca: this.secret("quorate-root", "ca.crt"),
+    };
+    return await send(this.#withPorts(url).replace(hostname, address), { ...request, ...tls });
+  }
+
+  /** Waits until a probe succeeds. Like the kubelet, it neither verifies nor presents a certificate. */
   async passes(name: string, probe: Probe): Promise<void> {
-    const { path, port } = this.#pod(name).container[probe].httpGet;
-    const url = this.url(name, port) + path;
+    const { path, port, scheme } = this.#pod(name).container[probe]?.httpGet ?? assert.fail(probe);
+    const url = `${scheme.toLowerCase()}://${this.address(name, port)}${path}`;
     await until(waitMillis, `the ${probe} of ${name}`, async () => {
-      const response = await fetch(url).catch(() => undefined);
-      await response?.text();
-      return response?.ok === true || undefined;
+      const response = await send(url, { rejectUnauthorized: false }).catch(() => undefined);
+      return response?.status === 200 || undefined;
     });
   }
 
-  /** Runs quoratectl inside the cluster, with the endpoint of one member. */
-  async quoratectl(member: string, line: string): Promise<ProgramEnd> {
-    const main = join(root, "packages/ctl/bin/quoratectl.js");
-    return await this.#node([main, ...this.#withPorts(line).split(" ")], {
-      QUORATECTL_ENDPOINTS: this.url(member, "client"),
-      QUORATECTL_COMMAND_TIMEOUT: "1m",
-    }).end();
+  /** Runs quoratectl in a pod, as `kubectl exec` does. */
+  async quoratectl(name: string, line: string): Promise<ProgramEnd> {
+    return await this.#pod(name)
+      .run(["quoratectl", ...line.split(" "), "--command-timeout=1m"])
+      .end();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -172,33 +191,36 @@ export class Pods implements AsyncDisposable {
     rmSync(this.#directory, { recursive: true });
   }
 
-  #variablesOf(name: string, { env, envFrom = [] }: Container): Texts {
-    const fields: Texts = {
-      "metadata.name": name,
-      "metadata.namespace": this.#kustomization.namespace,
-      "spec.nodeName": "node-1",
-      "status.hostIP": "127.0.0.1",
-    };
-    return Object.fromEntries([
-      ...envFrom.flatMap(({ configMapRef }) => Object.entries(this.configMap(configMapRef.name))),
-      ...env.map(({ name: key, valueFrom: { fieldRef } }): [string, string] => [
-        key,
-        fields[fieldRef.fieldPath] ?? assert.fail(fieldRef.fieldPath),
-      ]),
-    ]);
+  #find(kind: string, name: string): Resource {
+    const found = this.#resources.find((each) => each.kind === kind && each.metadata.name === name);
+    return found ?? assert.fail(`no ${kind} ${name}`);
   }
 
-  /** A pod that is not ready has a name only in a headless service that selects it and says so. */
+  #fill(directory: string, { projected }: Volume): void {
+    for (const { secret, configMap } of projected?.sources ?? []) {
+      const { name, items } = secret ?? configMap ?? assert.fail("an unknown source");
+      const { data = {} } = this.#find(secret ? "Secret" : "ConfigMap", name);
+      for (const { key, path } of items ?? Object.keys(data).map((key) => ({ key, path: key }))) {
+        const content = secret ? this.secret(name, key) : this.#withPorts(data[key] ?? "");
+        writeFileSync(join(directory, path), content);
+      }
+    }
+  }
+
+  /**
+   * Lets the services that select a pod resolve to it. A pod that is not ready has a name of its own
+   * only in its workload's headless service, and only if that says so.
+   */
   #publish(name: string, address: string, workload: NonNullable<Resource["spec"]>): void {
-    const { serviceName, template } = workload;
-    const { spec } =
-      this.#resources.find(
-        ({ kind, metadata }) => kind === "Service" && metadata.name === serviceName,
-      ) ?? {};
-    if (spec?.clusterIP !== "None" || spec.publishNotReadyAddresses !== true) return;
-    assert.deepEqual(spec.selector, template?.metadata.labels);
-    for (const suffix of ["", `.${this.#kustomization.namespace}.svc`])
-      this.#hosts[`${name}.${serviceName}${suffix}`] = address;
+    for (const { kind, metadata, spec } of this.#resources) {
+      const { labels } = workload.template?.metadata ?? {};
+      if (kind !== "Service" || !isDeepStrictEqual(spec?.selector, labels)) continue;
+      const isHeadless = spec?.clusterIP === "None";
+      const isNaming = metadata.name === workload.serviceName && spec?.publishNotReadyAddresses;
+      if (isHeadless && isNaming !== true) continue;
+      const host = isHeadless ? `${name}.${metadata.name}` : metadata.name;
+      for (const suffix of ["", `.${namespace}.svc`]) this.#hosts[host + suffix] = address;
+    }
     const path = join(this.#directory, "hosts");
     writeFileSync(`${path}.new`, JSON.stringify(this.#hosts));
     renameSync(`${path}.new`, path);
@@ -218,4 +240,31 @@ export class Pods implements AsyncDisposable {
   #pod(name: string): Pod {
     return this.#pods.get(name) ?? assert.fail(`${name} was not started`);
   }
+}
+
+function variablesOf(name: string, { env }: Container): Texts {
+  const fields: Texts = {
+    "metadata.name": name,
+    "spec.nodeName": "node-1",
+    "status.hostIP": "127.0.0.1",
+  };
+  return Object.fromEntries(
+    env.map(({ name: key, value, valueFrom }) => [
+      key,
+      value ?? fields[valueFrom?.fieldRef.fieldPath ?? ""] ?? assert.fail(key),
+    ]),
+  );
+}
+
+async function send(
+  url: string,
+  { body, ...options }: Request & { readonly rejectUnauthorized?: boolean },
+): Promise<{ status: number; text: string }> {
+  const request = (url.startsWith("https:") ? requestHttps : requestHttp)(url, {
+    ...options,
+    agent: false,
+    signal: AbortSignal.timeout(waitMillis),
+  });
+  const [response] = (await once(request.end(body), "response")) as [IncomingMessage];
+  return { status: response.statusCode ?? 0, text: await readText(response) };
 }

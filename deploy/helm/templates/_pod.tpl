@@ -1,0 +1,227 @@
+{{/*
+The template of a pod. Takes a dict:
+  root      the root context
+  name      the workload's name, which is also the pod's label
+  role      the container's name
+  values    the program's part of the values
+  command   the program and its operands, as a list
+  settings  the chart's flags, in YAML
+  ports     a list of container ports
+  probe     the port and scheme of the probes, as a dict; absent for a pod that runs to its end
+  claims    a dict from the names of volume claims to their paths
+  folders   the names of folders in /etc/quorate; see quorate.folder
+*/}}
+{{- define "quorate.pod" -}}
+{{- $ := .root -}}
+{{- $pod := . -}}
+metadata:
+  labels: { app.kubernetes.io/name: {{ .name }} }
+  {{- with .values.podAnnotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  automountServiceAccountToken: false
+  # The variables of the services, such as QUORATE_PORT, would look like settings.
+  enableServiceLinks: false
+  terminationGracePeriodSeconds: 60
+  {{- if not .probe }}
+  restartPolicy: OnFailure
+  {{- end }}
+  securityContext:
+    runAsNonRoot: true
+    runAsUser: 1000
+    runAsGroup: 1000
+    fsGroup: 1000
+    fsGroupChangePolicy: OnRootMismatch
+    seccompProfile: { type: RuntimeDefault }
+  {{- with $.Values.image.pullSecrets }}
+  imagePullSecrets:
+    {{- range . }}
+    - name: {{ quote . }}
+    {{- end }}
+  {{- end }}
+  {{- with pick .values "nodeSelector" "tolerations" "affinity" "priorityClassName" }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
+  {{- if and .values.replicas (not (hasKey .values "affinity")) }}
+  affinity:
+    podAntiAffinity:
+      preferredDuringSchedulingIgnoredDuringExecution:
+        - weight: 100
+          podAffinityTerm:
+            topologyKey: kubernetes.io/hostname
+            labelSelector:
+              matchLabels: { app.kubernetes.io/name: {{ .name }} }
+  {{- end }}
+  containers:
+    - name: {{ .role }}
+      image: {{ printf "%s:%s" $.Values.image.repository ($.Values.image.tag | default $.Chart.AppVersion) | quote }}
+      command: {{ toJson .command }}
+      args: {{- include "quorate.flags" . | trim | nindent 8 }}
+      env:
+        - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+        {{- if eq .role "agent" }}
+        - { name: NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
+        - { name: NODE_IP, valueFrom: { fieldRef: { fieldPath: status.hostIP } } }
+        {{- end }}
+        {{- if has "admin" .folders }}
+        - { name: QUORATECTL_PROFILE, value: /etc/quorate/admin/profile.yaml }
+        {{- end }}
+      {{- with .ports }}
+      ports: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with .probe }}
+      startupProbe:
+        httpGet: { path: /livez, port: {{ .port }}, scheme: {{ upper .scheme }} }
+        periodSeconds: 2
+        timeoutSeconds: 2
+        failureThreshold: 300
+      livenessProbe:
+        httpGet: { path: /livez, port: {{ .port }}, scheme: {{ upper .scheme }} }
+        timeoutSeconds: 5
+        failureThreshold: 6
+      readinessProbe:
+        httpGet: { path: /readyz, port: {{ .port }}, scheme: {{ upper .scheme }} }
+        periodSeconds: 5
+        timeoutSeconds: 5
+      {{- end }}
+      resources: {{- toYaml (.values.resources | default dict) | nindent 8 }}
+      securityContext:
+        allowPrivilegeEscalation: false
+        readOnlyRootFilesystem: true
+        capabilities: { drop: [ALL] }
+      volumeMounts:
+        - { name: tmp, mountPath: /tmp }
+        {{- range $claim, $path := .claims }}
+        - { name: {{ $claim }}, mountPath: {{ $path }} }
+        {{- end }}
+        {{- range .folders }}
+        - { name: {{ . }}, mountPath: /etc/quorate/{{ . }}, readOnly: true }
+        {{- end }}
+        {{- range $index, $secret := .values.secrets }}
+        - { name: secret-{{ $index }}, mountPath: /etc/secrets/{{ $secret }}, readOnly: true }
+        {{- end }}
+  volumes:
+    - { name: tmp, emptyDir: {} }
+    {{- range .folders }}
+    - name: {{ . }}
+      projected:
+        sources: {{- include "quorate.folder" (list $ $pod.role .) | trim | nindent 10 }}
+    {{- end }}
+    {{- range $index, $secret := .values.secrets }}
+    - { name: secret-{{ $index }}, secret: { secretName: {{ quote $secret }} } }
+    {{- end }}
+{{- end }}
+
+{{/* The arguments of a pod: the chart's settings, overridden by those of the values. */}}
+{{- define "quorate.flags" -}}
+{{- $settings := fromYaml .settings }}
+{{- range $flag, $value := .values.settings }}
+{{- if eq $flag "prefix" }}
+{{- fail (printf "%s.settings.prefix: the roles are made for the default prefix; remove it" $.role) }}
+{{- else if and (eq $flag "config-file") (eq $.role "member") }}
+{{- fail "member.settings.config-file: a member would ignore all of the chart's flags; list the settings here instead" }}
+{{- end }}
+{{- $_ := set $settings $flag $value }}
+{{- end }}
+{{- range $flag, $value := $settings }}
+{{- /* A member takes a list with commas. The other programs take the flag once for each item. */}}
+{{- $items := list $value }}
+{{- if kindIs "slice" $value }}
+{{- $items = ternary (list (join "," $value)) $value (eq $.role "member") }}
+{{- end }}
+{{- range without $items "" }}
+- {{ printf "--%s=%s" $flag (ternary (toString .) (toJson .) (kindIs "string" .)) | quote }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The sources of a folder in /etc/quorate. Takes a list of the root context, the pod's role and the folder's name. */}}
+{{- define "quorate.folder" -}}
+{{- $ := first . }}
+{{- $name := $.Release.Name }}
+{{- $folder := last . }}
+{{- if eq $folder "tls" }}
+- secret: { name: {{ $name }}-{{ index . 1 }} }
+{{- else if eq $folder "peer" }}
+- secret: { name: {{ $name }}-peer }
+{{- else if eq $folder "senders" }}
+- secret: { name: {{ $name }}-passwords, items: [{ key: sender-token, path: tokens }] }
+{{- else if eq $folder "join" }}
+- secret: { name: {{ $name }}-passwords, items: [{ key: join-token, path: token }] }
+{{- else if eq $folder "admin" }}
+- configMap: { name: {{ $name }}-admin }
+- secret: { name: {{ $name }}-root }
+- secret: { name: {{ $name }}-passwords, items: [{ key: root-password, path: root-password }] }
+{{- end }}
+{{- end }}
+
+{{/*
+A stateful set, with the headless service that names its pods and a budget that lets a drain evict
+one at a time. Takes the dict of quorate.pod, and in it also:
+  service          the name of the headless service
+  sizes            a dict from the names of volume claims to their sizes
+  minReadySeconds  the pause of a rolling update after each pod
+*/}}
+{{- define "quorate.statefulSet" -}}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .service }}
+spec:
+  clusterIP: None
+  # Pods must find each other before they are ready.
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: {{ .name }} }
+  ports:
+    {{- range .ports }}
+    - { name: {{ .name }}, port: {{ .containerPort }}, targetPort: {{ .name }} }
+    {{- end }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ .name }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: {{ .name }} }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .name }}
+spec:
+  replicas: {{ .values.replicas }}
+  serviceName: {{ .service }}
+  podManagementPolicy: Parallel
+  minReadySeconds: {{ .minReadySeconds }}
+  selector:
+    matchLabels: { app.kubernetes.io/name: {{ .name }} }
+  template: {{- include "quorate.pod" . | nindent 4 }}
+  {{- with .sizes }}
+  volumeClaimTemplates:
+    {{- /* The list cannot change in an existing set, so its order is fixed: data comes first. */}}
+    {{- range $claim := keys . | sortAlpha | reverse }}
+    - metadata: { name: {{ $claim }} }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: { requests: { storage: {{ get $.sizes $claim }} } }
+        {{- with $.root.Values.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+
+{{/* The settings, in YAML, that aggregators and routers share. Takes a list of the root context and the headless service. */}}
+{{- define "quorate.inputSettings" -}}
+{{- $ := first . -}}
+id: $(POD_NAME)
+listen-url: {{ include "quorate.scheme" $ }}://{{ $.Values.listenAddress }}:7206
+advertise-url: {{ include "quorate.scheme" $ }}://$(POD_NAME).{{ last . }}.{{ $.Release.Namespace }}.svc:7206
+{{ include "quorate.connection" $ }}
+{{- if $.Values.security.enabled }}
+sender-token-file: /etc/quorate/senders/tokens
+{{- end }}
+{{- end }}

@@ -1,0 +1,24 @@
+{{- /* Rejects values that the schema admits, but that would not work or would stop the store. */ -}}
+{{- if not (regexMatch "^[a-z]([a-z0-9-]{0,38}[a-z0-9])?$" .Release.Name) }}
+{{- fail "The release's name becomes that of services: expected at most 40 small letters, digits and hyphens, beginning with a letter" }}
+{{- end }}
+{{- if and .Values.router.replicas (not .Values.receiver) }}
+{{- fail "router.replicas: routers only forward to aggregators; set receiver, too" }}
+{{- end }}
+{{- if and .Values.clients (not .Values.security.enabled) }}
+{{- fail "clients: there are no users without security.enabled; remove them" }}
+{{- end }}
+{{- range keys .Values.clients }}
+{{- if regexMatch "^(root$|quorate-)" . }}
+{{- fail (printf "clients.%s: root and quorate-… are taken; expected another name" .) }}
+{{- end }}
+{{- end }}
+{{- with (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name).spec }}
+{{- $isSecured := contains "--listen-peer-urls=https:" (toJson .template.spec.containers) }}
+{{- if ne $isSecured $.Values.security.enabled }}
+{{- fail (printf "security.enabled: the members could no longer reach each other at their stored URLs. Keep it %t, or install another release and copy the data" $isSecured) }}
+{{- end }}
+{{- if le (mul 2 $.Values.member.replicas) (int64 .replicas) }}
+{{- fail (printf "member.replicas: %v of %v members are no majority. First remove the others with quoratectl member remove, and their pods with kubectl scale" $.Values.member.replicas .replicas) }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,27 @@
+{{- if .Values.router.replicas -}}
+{{- $name := printf "%s-router" .Release.Name -}}
+{{- $service := printf "%s-routers" .Release.Name -}}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+spec:
+  selector: { app.kubernetes.io/name: {{ $name }} }
+  ports:
+    - { name: http, port: 7206, targetPort: http }
+---
+{{- /* Routers have no state, but each needs a name that its certificate is valid for. */}}
+{{ include "quorate.statefulSet" (dict
+  "root" .
+  "name" $name
+  "service" $service
+  "role" "router"
+  "values" .Values.router
+  "command" (list "quorate-aggregator" "--role=router")
+  "settings" (include "quorate.inputSettings" (list . $service))
+  "ports" (list (dict "name" "http" "containerPort" 7206))
+  "probe" (dict "port" "http" "scheme" (include "quorate.scheme" .))
+  "folders" (ternary (list "tls" "senders") list .Values.security.enabled)
+  "minReadySeconds" 10
+) }}
+{{- end }}

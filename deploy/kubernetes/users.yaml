@@ -1,0 +1,75 @@
+# The output of deploy/helm (7be757ec7f8b); test/README.md says how to renew it.
+---
+# Source: quorate/templates/users.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: quorate-admin
+data:
+  profile.yaml: |
+    endpoints: https://quorate-0.quorate-members.quorate.svc:2379,https://quorate-1.quorate-members.quorate.svc:2379,https://quorate-2.quorate-members.quorate.svc:2379
+    cacert: ca.crt
+    cert: tls.crt
+    key: tls.key
+  # The list from which quoratectl init makes the users. All pods of a program share one, such as agent@kubernetes.
+  cluster.yaml: |
+    hosts:
+      kubernetes: { address: localhost, roles: ["member","agent","aggregator"] }
+    clients: {}
+    settings:
+      aggregator: {"remote-write-url":"none"}
+---
+# Source: quorate/templates/users.yaml
+apiVersion: batch/v1
+kind: Job
+metadata:
+  # A job cannot be changed, so each upgrade has a new one.
+  name: quorate-users-1
+spec:
+  # Each attempt waits two minutes for the members.
+  backoffLimit: 30
+  ttlSecondsAfterFinished: 600
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: quorate-users }
+    spec:
+      automountServiceAccountToken: false
+      # The variables of the services, such as QUORATE_PORT, would look like settings.
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      restartPolicy: OnFailure
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      containers:
+        - name: users
+          image: "quorate:0.2.0"
+          command: ["quoratectl","init","/etc/quorate/admin/cluster.yaml","--users"]
+          args:
+            - "--out=/etc/quorate"
+          env:
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: QUORATECTL_PROFILE, value: /etc/quorate/admin/profile.yaml }
+          resources:
+            requests:
+              cpu: 100m
+              memory: 128Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: tmp, mountPath: /tmp }
+            - { name: admin, mountPath: /etc/quorate/admin, readOnly: true }
+      volumes:
+        - { name: tmp, emptyDir: {} }
+        - name: admin
+          projected:
+            sources:
+              - configMap: { name: quorate-admin }
+              - secret: { name: quorate-root }
+              - secret: { name: quorate-passwords, items: [{ key: root-password, path: root-password }] }
