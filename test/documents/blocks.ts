@@ -7,6 +7,7 @@
  * - `sh with-agent` has an agent on 127.0.0.1:8500 and 8600 while it runs.
  * - `sh tested-by=PATH` is run by the file at PATH, which must contain each of its lines.
  * - `sh runbook` is left to runbook.test.ts; `on=NAME` names its host.
+ * - `sh road=NAME` is left to interop/production.test.ts.
  * - `text output` is what the block before it prints; a line `...` stands for any lines.
  * - `json` and `yaml` are parsed; other languages are only shown.
  *
@@ -50,7 +51,9 @@ interface Block {
  * @param isInterop - Takes the blocks that need other programs, else all others.
  */
 export function testBlocks(path: string, markdown: string, isInterop: boolean): void {
-  const blocks = parseBlocks(markdown).filter(({ attributes }) => !attributes.has("runbook"));
+  const blocks = parseBlocks(markdown).filter(
+    ({ attributes }) => !attributes.has("runbook") && !attributes.has("road"),
+  );
   const chosen = blocks.filter(({ attributes }) => attributes.has("needs") === isInterop);
   if (chosen.length === 0) return;
   describe(path, () => {
