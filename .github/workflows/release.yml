@@ -56,7 +56,7 @@ jobs:
         run: |
           mkdir .cache/release
           for folder in .cache/built/*; do (cd "$folder" && sha256sum --check SHA256SUMS); done
-          cp .cache/built/*/*.{tar.gz,deb} .cache/built/ubuntu-24.04/*.tgz .cache/release
+          cp .cache/built/*/*.{tar.gz,tar,deb} .cache/built/ubuntu-24.04/*.tgz .cache/release
           cd .cache/release
           sha256sum quorate* > SHA256SUMS
       - env:

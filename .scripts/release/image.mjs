@@ -34,5 +34,4 @@ export function makeImage(tree) {
   const file = join(output, `${hostName}.image.tar`);
   if (builder === "buildah") run(builder, ["push", tag, `docker-archive:${file}:${tag}`]);
   else run(builder, ["save", `--output=${file}`, tag]);
-  run("gzip", [file]);
 }

@@ -68,7 +68,7 @@ test(
   "the image runs all programs as its own user, also by their former paths",
   options,
   async (t) => {
-    const file = released(`quorate-VERSION-linux-${process.arch}.image.tar.gz`);
+    const file = released(`quorate-VERSION-linux-${process.arch}.image.tar`);
     const store = scratchFolder();
     const own = [`--root=${store}/root`, `--runroot=${store}/run`, "--storage-driver=vfs"];
     const buildah = (...words: string[]) => run("buildah", [...own, ...words], "/");
