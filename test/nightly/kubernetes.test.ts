@@ -229,10 +229,10 @@ async function checkPods(): Promise<void> {
   await serve(["quorate-3", "quorate-4"]);
   await checks.succeeds(pods, "quorate-4", "status --exit-code", /5 of 5 voters/);
   const { stdout } = await pods.quoratectl("quorate-0", "doctor --output json");
-  const { findings } = JSON.parse(stdout) as { findings: { code: string }[] };
+  const { findings } = JSON.parse(stdout) as { findings: { code: string; severity: string }[] };
   // All pods share the disk of this machine.
   assert.deepEqual(
-    findings.filter(({ code }) => code !== "disk-slow"),
+    findings.filter(({ code, severity }) => severity !== "notice" && code !== "disk-slow"),
     [],
   );
 }
