@@ -94,20 +94,24 @@ function startApiServer(store: ClusterProcesses, port: number, token: string): C
   const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
   writeFileSync(key, privateKey.export({ type: "pkcs1", format: "pem" }));
   writeFileSync(tokens, `${token},admin,1,system:masters\n`);
-  return new ChildProgram(join(binaries, "kube-apiserver"), [
-    `--etcd-servers=http://${store.member(0).endpoint}`,
-    "--bind-address=127.0.0.1",
-    "--advertise-address=127.0.0.1",
-    "--endpoint-reconciler-type=none",
-    `--secure-port=${port}`,
-    `--cert-dir=${store.directory}`,
-    `--token-auth-file=${tokens}`,
-    "--authorization-mode=RBAC",
-    "--service-cluster-ip-range=10.96.0.0/24",
-    "--service-account-issuer=https://127.0.0.1",
-    `--service-account-key-file=${key}`,
-    `--service-account-signing-key-file=${key}`,
-  ]);
+  return new ChildProgram(
+    join(binaries, "kube-apiserver"),
+    [
+      `--etcd-servers=http://${store.member(0).endpoint}`,
+      "--bind-address=127.0.0.1",
+      "--advertise-address=127.0.0.1",
+      "--endpoint-reconciler-type=none",
+      `--secure-port=${port}`,
+      `--cert-dir=${store.directory}`,
+      `--token-auth-file=${tokens}`,
+      "--authorization-mode=RBAC",
+      "--service-cluster-ip-range=10.96.0.0/24",
+      "--service-account-issuer=https://127.0.0.1",
+      `--service-account-key-file=${key}`,
+      `--service-account-signing-key-file=${key}`,
+    ],
+    { timeoutMillis: 120_000 },
+  );
 }
 
 function writeKubeconfig(directory: string, port: number, token: string): void {
