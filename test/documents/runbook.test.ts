@@ -1,16 +1,16 @@
 /**
  * Lives through the nights of deploy/manual/runbook.md with the commands of that page, on one cluster.
  *
- * A host is a directory with deploy/quorate.yaml. The page's addresses become free ports, and
+ * A host is the folder that `quoratectl init` has made for it, with TLS and users. The page's addresses become free ports, and
  * `systemctl` starts and stops the host's process, waiting for it as `Type=notify` does.
  */
 import assert from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { connect } from "@quorate/client";
+import { type Client, connect } from "@quorate/client";
 import { RuleStore } from "@quorate/rule-store";
 import { parseRules, planChanges } from "@quorate/rules";
 import { ChildProgram, type ProgramEnd } from "../support/child-program.ts";
@@ -38,30 +38,53 @@ const disk = tmpfsMissing === false ? new Tmpfs(diskBytes) : undefined;
 const ports = await freePorts(6);
 const hosts = ["one", "two", "three"].map(createHost);
 const [one, two, three] = [hostOf("one"), hostOf("two"), hostOf("three")];
-const client = connect({ endpoints: [one.endpoint], defaultDeadlineMillis: waitMillis });
+await writeFolders();
+const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"].map((name) => {
+  return readFileSync(join(directory, "cluster/admin", name), "utf8");
+}) as [string, string, string];
+const client = connectTo(one);
+
+function connectTo({ endpoint }: MemberProcess): Client {
+  const endpoints = [`https://${endpoint}`];
+  return connect({ endpoints, tls: { ca, cert, key }, defaultDeadlineMillis: waitMillis });
+}
+
+function settingsFileOf(name: string): string {
+  return join(directory, "cluster/hosts", name, "member/settings.yaml");
+}
 
 function createHost(name: string, index: number): MemberProcess {
   const [clientPort = 0, peerPort = 0] = ports.slice(2 * index);
-  const host = new MemberProcess({
+  return new MemberProcess({
     name,
     host: "127.0.0.1",
     clientPort,
     peerPort,
     dataDirectory: (name === "three" && disk?.path) || join(directory, name, "data"),
-    command: [...quorateCommand, "--config-file", join(directory, name, "quorate.yaml")],
+    command: [...quorateCommand, "--config-file", settingsFileOf(name)],
     wrapper: [],
     environment: {},
   });
-  const config = readFileSync(join(root, "deploy/quorate.yaml"), "utf8")
-    .replace("name: one", `name: ${name}`)
-    .replace(",http://127.0.0.1:2379", "")
-    .replaceAll("urls: http://10.0.0.1", `urls: http://10.0.0.${index + 1}`)
-    .replace(/(?<=quota-backend-bytes: ).*/, "4MiB")
-    // A busy machine must not cause elections, and no night waits for one.
-    .concat("election-timeout: 5000\n");
-  mkdirSync(join(directory, name));
-  writeFileSync(join(directory, name, "quorate.yaml"), localized(config, host));
-  return host;
+}
+
+async function writeFolders(): Promise<void> {
+  const listed = hosts.map(({ name, host: address, clientPort, peerPort }) => {
+    return [name, { address, roles: ["member"], ports: { client: clientPort, peer: peerPort } }];
+  });
+  // A busy machine must not cause elections, and no night waits for one.
+  const member = { "quota-backend-bytes": "4MiB", "election-timeout": 5_000 };
+  const list = join(directory, "cluster.json");
+  writeFileSync(list, JSON.stringify({ hosts: Object.fromEntries(listed), settings: { member } }));
+  const { code, stderr } = await ChildProgram.run(
+    `${root}node_modules/.bin/quoratectl`,
+    ["init", list],
+    { timeoutMillis: waitMillis },
+  );
+  assert.equal(code, 0, stderr);
+  for (const host of hosts) {
+    const file = settingsFileOf(host.name);
+    writeFileSync(file, localized(readFileSync(file, "utf8"), host));
+  }
 }
 
 function hostOf(name: string): MemberProcess {
@@ -73,7 +96,8 @@ function localized(text: string, host: MemberProcess): string {
     .replaceAll(/10\.0\.0\.(\d):(2379|2380)/g, (_all, number: string, port: string) => {
       return `127.0.0.1:${ports[2 * (Number(number) - 1) + Number(port) - 2379]}`;
     })
-    .replaceAll("/etc/quorate", join(directory, host.name))
+    .replaceAll("/etc/quorate", join(directory, "cluster/hosts", host.name))
+    .replaceAll("/var/lib/quorate-backups", join(directory, host.name, "backups"))
     .replaceAll("/var/lib/quorate", host.dataDirectory);
 }
 
@@ -152,9 +176,7 @@ async function findsNothing(): Promise<void> {
   const finding = /^(CRITICAL|WARNING|NOTICE): (?!A disk is slow|A disk has little room)/m;
   await doctorUntil(
     (report) =>
-      /^Checked/m.test(report) &&
-      !finding.test(report) &&
-      !/^Not checked: (?!backups)/m.test(report),
+      /^Checked/m.test(report) && !finding.test(report) && !/^Not checked: /m.test(report),
   );
 }
 
@@ -167,6 +189,7 @@ async function applyRules(store: RuleStore, rules: readonly object[]): Promise<v
 before(async () => {
   [exported = "", doctorLine = ""] = linesOf("Runbook 1").lines.map((line) => localized(line, one));
   await Promise.all(hosts.map((host) => host.start()));
+  await succeed("quoratectl init cluster.json --users");
   await succeed("quoratectl move-leader one");
   await client.put("kept", "through all nights");
   await findsNothing();
@@ -185,8 +208,8 @@ async function assertAllVoteAndHaveTheData(): Promise<void> {
   const { members } = await client.cluster.memberList({ linearizable: true });
   const voters = members.flatMap(({ name, isLearner }) => (isLearner ? [] : name));
   assert.deepEqual(voters.sort(), ["one", "three", "two"]);
-  for (const { endpoint } of hosts) {
-    await using own = connect({ endpoints: [endpoint], defaultDeadlineMillis: waitMillis });
+  for (const host of hosts) {
+    await using own = connectTo(host);
     assert.equal((await own.get("kept"))?.text(), "through all nights");
   }
 }
@@ -197,9 +220,7 @@ test("a member is dead", async () => {
   await follow("A member is dead 1");
 });
 
-test("a member is dead, and its data are lost", async () => {
-  await two.kill();
-  rmSync(two.dataDirectory, { recursive: true });
+test("a member is replaced", async () => {
   // The unit has Restart=always.
   const systemd = setInterval(() => two.isRunning || two.launch(), 2_000);
   await follow("A member is dead 2").finally(() => clearInterval(systemd));
@@ -213,7 +234,7 @@ test("the majority is dead", async () => {
   const impatient = `${doctorLine} --command-timeout 2s`;
   assert.match(await doctorSays("The cluster has no quorum", impatient), /start "one" \S+ once/);
   await follow("The majority is dead 1");
-  assert.doesNotMatch(readFileSync(join(directory, "one/quorate.yaml"), "utf8"), /force/);
+  assert.doesNotMatch(readFileSync(settingsFileOf("one"), "utf8"), /force/);
   await follow("Adding a member again 1");
   await follow("Adding a member again 1", { two: "three", "10.0.0.2": "10.0.0.3" });
   await assertAllVoteAndHaveTheData();
