@@ -1,6 +1,7 @@
 /** What applied requests did to keys, and who asked for it: the facts of an audit log. No values. */
 import type { DeleteRangeRequest, TxnRequest } from "@quorate/api";
 import { keyFromBytes, type Key } from "@quorate/mvcc";
+import type { AuthChange } from "./auth-request.ts";
 import type { AppliedDeleteRange, AppliedResponse, AppliedTxn } from "./outcome.ts";
 import type { DecodedRequest } from "./request.ts";
 
@@ -34,6 +35,8 @@ export interface RequestOrigin {
 export interface KeyChangeListener {
   /** One request has made these changes, at least one. */
   changed(changes: readonly KeyChange[], origin: RequestOrigin): void;
+  /** One request has changed users, roles or permissions, or has signed a user in. */
+  changedAuth?(change: AuthChange, origin: RequestOrigin): void;
   /** A snapshot has brought these revisions, whose requests this member never sees. */
   skipped(revisions: { readonly first: number; readonly last: number }): void;
 }
@@ -70,9 +73,11 @@ export class KeyChangeReporter {
   /** A request has taken effect. O(its operations + the keys of its leases). */
   report(request: DecodedRequest, response: AppliedResponse): void {
     const changes = keyChangesOf(request, response, this.#endedLeases.splice(0));
-    if (changes.length === 0) return;
+    const own = request.kind === "as-user" ? request.message.request : request;
+    if (changes.length === 0 && own.kind !== "auth") return;
     const origin = { request, memberId: this.#memberId, isCatchingUp: this.#isCatchingUp };
-    this.#listener.changed(changes, origin);
+    if (own.kind === "auth") this.#listener.changedAuth?.(own.message, origin);
+    else this.#listener.changed(changes, origin);
   }
 
   /** A snapshot has replaced the state; it may have brought no revision. */

@@ -13,12 +13,22 @@ export interface Author {
   readonly isConsole?: boolean;
 }
 
+/** A change of keys or of users and roles, or a backup. */
+export interface Action extends Partial<Omit<KeyChange, "operation">> {
+  readonly operation: string;
+  readonly revision: number;
+  /** The user that was changed. */
+  readonly name?: string;
+  readonly role?: string;
+  readonly permission?: string | undefined;
+}
+
 /** The changes of one request. */
 export interface ChangeRecord {
   readonly atMillis: number;
   readonly author: Author;
   readonly isCatchingUp: boolean;
-  readonly changes: readonly KeyChange[];
+  readonly changes: readonly Action[];
 }
 
 /** Revisions whose lines are missing, all or some. */
@@ -37,14 +47,17 @@ const maxTextBytes = 4_096;
 /** The line of one change of a record, with its end. */
 export function changeLine(
   { atMillis, author, isCatchingUp }: ChangeRecord,
-  { operation, key, rangeEnd, count, lease, revision }: KeyChange,
+  { operation, name, role, permission, key, rangeEnd, count, lease = 0n, revision }: Action,
 ): string {
   const fields = {
     time: new Date(atMillis).toISOString(),
     operation,
-    key: safeKey(key),
+    name: safeName(name),
+    role: safeName(role),
+    permission,
+    key: key && safeKey(key),
     rangeEnd: rangeEnd && safeKey(rangeEnd),
-    cut: Math.max(key.length, rangeEnd?.length ?? 0) > maxTextBytes || undefined,
+    cut: Math.max(key?.length ?? 0, rangeEnd?.length ?? 0) > maxTextBytes || undefined,
     count,
     revision,
     // As etcdctl and quoratectl print it.

@@ -1,5 +1,5 @@
 /**
- * The log of who wrote or deleted which key (`--audit-log`).
+ * The log of who wrote or deleted which key, changed users or roles, or took a backup (`--audit-log`).
  *
  * Raft's log has the user of each request and the member that received it, so a member logs the changes
  * of the whole cluster as it applies them. The client's address is not in Raft's log. Only the member
@@ -8,13 +8,14 @@
 import type { RpcCall } from "@quorate/grpc";
 import type { MemberProposal } from "@quorate/member";
 import { type Clock, systemReason } from "@quorate/platform";
-import type { MembershipView, StateMachine } from "@quorate/state-machine";
-import type { KeyChange, KeyChangeListener, RequestOrigin } from "@quorate/state-machine/internal";
+import type { AuthChange, StateMachine } from "@quorate/state-machine";
+import type { KeyChangeListener, RequestOrigin } from "@quorate/state-machine/internal";
 import { browserOf } from "../console-process.ts";
 import type { NodeRuntime } from "../node/node-runtime.ts";
 import { AuditFile } from "./audit-file.ts";
-import type { Author } from "./audit-lines.ts";
+import type { Action, Author } from "./audit-lines.ts";
 import { AuditQueue } from "./audit-queue.ts";
+import { actionOf } from "./auth-actions.ts";
 
 /** The file of `--audit-log` cannot be opened. */
 class AuditLogError extends Error {
@@ -25,13 +26,13 @@ class AuditLogError extends Error {
 /** Turns the changes that a member applies into records of the audit log. */
 export class AuditLog implements KeyChangeListener {
   readonly #queue: AuditQueue;
-  readonly #members: MembershipView;
+  readonly #state: StateMachine;
   readonly #clock: Clock;
   readonly #callers = new WeakMap<object, Omit<Author, "user" | "member">>();
 
-  private constructor(queue: AuditQueue, members: MembershipView, clock: Clock) {
+  private constructor(queue: AuditQueue, state: StateMachine, clock: Clock) {
     this.#queue = queue;
-    this.#members = members;
+    this.#state = state;
     this.#clock = clock;
   }
 
@@ -53,26 +54,36 @@ export class AuditLog implements KeyChangeListener {
     });
     const droppedLines = runtime.metrics.instruments.quorate_audit_log_lines_dropped_total;
     const queue = new AuditQueue({ ...runtime, file, droppedLines });
-    const log = new AuditLog(queue, state.members, runtime.clock);
+    const log = new AuditLog(queue, state, runtime.clock);
     state.onKeyChanges(log);
     return log;
   }
 
   /** Remembers where a proposal comes from. Its client may be gone when it is applied. */
   noteCaller(proposal: MemberProposal, call: RpcCall): void {
-    const browser = browserOf(call);
-    const client = browser ?? call.peer;
-    this.#callers.set(proposal, {
-      client: client === "unknown" ? undefined : client,
-      certificate: call.peerCommonName,
-      isConsole: browser !== undefined,
+    this.#callers.set(proposal, callerOf(call));
+  }
+
+  /** Logs that this member begins to send a backup. The other members do not learn of it. */
+  noteBackup(call: RpcCall, user: string | undefined, memberId: bigint): void {
+    this.#queue.add({
+      atMillis: this.#clock.wallMillis(),
+      author: { user, member: this.#nameOf(memberId), ...callerOf(call) },
+      isCatchingUp: false,
+      changes: [{ operation: "backup", revision: this.#state.store.currentRevision }],
     });
   }
 
-  changed(changes: readonly KeyChange[], { request, memberId, isCatchingUp }: RequestOrigin): void {
+  changedAuth(change: AuthChange, origin: RequestOrigin): void {
+    const action = actionOf(change);
+    const revision = this.#state.store.currentRevision;
+    if (action !== undefined) this.changed([{ ...action, revision }], origin);
+  }
+
+  changed(changes: readonly Action[], { request, memberId, isCatchingUp }: RequestOrigin): void {
     const author = {
       user: request.kind === "as-user" ? request.message.user : undefined,
-      member: this.#members.get(memberId)?.name || memberId.toString(16),
+      member: this.#nameOf(memberId),
       ...this.#callers.get(request),
     };
     this.#queue.add({ atMillis: this.#clock.wallMillis(), author, isCatchingUp, changes });
@@ -87,4 +98,18 @@ export class AuditLog implements KeyChangeListener {
   close(): Promise<void> {
     return this.#queue.close();
   }
+
+  #nameOf(memberId: bigint): string {
+    return this.#state.members.get(memberId)?.name || memberId.toString(16);
+  }
+}
+
+function callerOf(call: RpcCall): Omit<Author, "user" | "member"> {
+  const browser = browserOf(call);
+  const client = browser ?? call.peer;
+  return {
+    client: client === "unknown" ? undefined : client,
+    certificate: call.peerCommonName,
+    isConsole: browser !== undefined,
+  };
 }

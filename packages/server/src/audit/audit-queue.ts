@@ -1,6 +1,12 @@
 import { type Counter, messageOf, type Runtime, sleep, within } from "@quorate/platform";
 import type { AuditFile } from "./audit-file.ts";
-import { type ChangeRecord, changeLine, gapLine, type GapRecord } from "./audit-lines.ts";
+import {
+  type Action,
+  type ChangeRecord,
+  changeLine,
+  gapLine,
+  type GapRecord,
+} from "./audit-lines.ts";
 
 /** What an {@link AuditQueue} works with. */
 export interface AuditQueueDependencies extends Pick<Runtime, "clock" | "timers" | "logger"> {
@@ -156,6 +162,6 @@ function* slicesOf(records: readonly (ChangeRecord | GapRecord)[]): Generator<Sl
   if (slice.text !== "") yield slice;
 }
 
-function sizeOf({ key, rangeEnd = "" }: ChangeRecord["changes"][number]): number {
-  return overheadBytes + key.length + rangeEnd.length;
+function sizeOf({ key = "", rangeEnd = "", name = "", role = "" }: Action): number {
+  return overheadBytes + key.length + rangeEnd.length + name.length + role.length;
 }

@@ -41,7 +41,12 @@ export interface ServiceContext extends Runtime {
   /** @default nothing is measured */
   readonly meter?: ServiceMeter;
   /** Learns the caller of each request for the log. @default there is no audit log */
-  readonly audit?: { noteCaller(proposal: MemberProposal, call: RpcCall): void } | undefined;
+  readonly audit?:
+    | {
+        noteCaller(proposal: MemberProposal, call: RpcCall): void;
+        noteBackup(call: RpcCall, user: string | undefined, memberId: bigint): void;
+      }
+    | undefined;
   /** Learns of the programs that say that the store refuses them. @default nobody does */
   readonly refusedClients?: { addProgram(peer: string, program: RefusedProgram): void };
   /** Runs long work of all calls in slices. */

@@ -23,6 +23,8 @@ export function snapshotMethod(context: ServiceContext, streams: OpenStreams): R
       try {
         streams.admit(stream, { isServedByLearner: true });
         if (running >= snapshotsMax) throw new ServiceError("too-many-requests");
+        const { audit, access, member } = context;
+        audit?.noteBackup(stream, access.identityOf(stream)?.user, member.memberId);
       } catch (error) {
         stream.fail(toStatus(error));
         return;
