@@ -71,16 +71,44 @@ test("each member logs what took effect and its user, and the one that was calle
     return await client.put("brief", "secret", { lease }).catch(() => undefined);
   });
   await until(60_000, "the expiry", async () => ((await client.get("brief")) ? undefined : true));
+  const permission = { action: "grant-permission", allows: "write", key: "a/", isPrefix: true };
+  for (const change of [{ action: "add-role" }, permission, { action: "set-password" }])
+    await send(
+      "/console/api/users",
+      JSON.stringify({ ...change, role: "shop", user: "root", password: "secret" }),
+    );
+  await assert.rejects(client.auth.roleAdd({ name: "shop" }));
+  const backup = await fetch(`http://${endpoint}/console/api/backup`, {
+    headers: { authorization: token },
+  });
+  await backup.arrayBuffer();
   await client.put("end", "secret");
 
-  const [own = [], other = []] = await Promise.all(paths.map((path) => linesUpTo(path, "end")));
+  const [all = [], other = []] = await Promise.all(paths.map((path) => linesUpTo(path, "end")));
+  const own = all.filter((line) => line["operation"] !== "backup");
   const told = (line: Line): string =>
-    ["revision", "operation", "key", "rangeEnd", "count", "user", "via"]
+    [
+      "revision",
+      "operation",
+      "name",
+      "role",
+      "permission",
+      "key",
+      "rangeEnd",
+      "count",
+      "user",
+      "via",
+    ]
       .flatMap((field) => line[field] ?? [])
       .join(" ");
   const ann = String.raw`a\x0ann`;
-  assert.deepEqual(own.map(told), [
+  assert.deepEqual(all.map(told), [
     "2 put anonymous 1",
+    "2 user-add root",
+    "2 user-grant-role root root",
+    `2 user-add ${ann}`,
+    `2 user-grant-role ${ann} root`,
+    "2 auth-enable",
     `3 put config/a 1 ${ann}`,
     `3 put config/b 1 ${ann}`,
     `4 put nested 1 ${ann}`,
@@ -93,12 +121,17 @@ test("each member logs what took effect and its user, and the one that was calle
     `10 lease-revoke lock/10 1 ${ann}`,
     `11 put brief 1 ${ann}`,
     "12 lease-expire brief 1",
+    `12 role-add shop ${ann} console`,
+    `12 role-grant-permission shop write a/ a0 ${ann} console`,
+    `12 user-change-password root ${ann} console`,
+    `12 backup ${ann} console`,
     `13 put end 1 ${ann}`,
   ]);
   assert.deepEqual(
     other.map(told),
     own.map((line) => told({ ...line, via: "" }).trim()),
   );
+  assert.match(String(all.at(-2)?.["client"]), /^127\.0\.0\.1:\d+$/);
   for (const [at, line] of own.entries()) {
     if (line["operation"] === "lease-expire") continue;
     assert.match(String(line["client"]), /^127\.0\.0\.1:\d+$/, told(line));

@@ -1,6 +1,6 @@
 /** The console of a cluster with an agent and an aggregator, in a real browser. The tests build on each other. */
 import assert from "node:assert/strict";
-import { writeFile } from "node:fs/promises";
+import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, afterEach, before, describe, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
@@ -39,6 +39,26 @@ const press = (name: string): Promise<void> =>
   page.getByRole("button", { name, exact: true, disabled: false }).press("Enter");
 const follow = (name: string | RegExp): Promise<void> =>
   page.getByRole("link", { name }).first().press("Enter");
+const pressIn = (within: Locator, name: string): Promise<void> =>
+  within.getByRole("button", { name, exact: true }).press("Enter");
+
+/** Fills the open dialog, confirms it, and waits until the change is made. */
+async function confirm(verb: string, fields: Readonly<Record<string, string>> = {}): Promise<void> {
+  const dialog = page.getByRole("dialog");
+  for (const [label, text] of Object.entries(fields)) await dialog.getByLabel(label).fill(text);
+  await pressIn(dialog, verb);
+  await dialog.waitFor({ state: "detached" });
+}
+
+/** Checks that a text is on the screen of a phone without scrolling sideways. */
+async function seeOnPhone(text: string): Promise<void> {
+  await page.setViewportSize({ width: 390, height: 800 });
+  const box = await page.getByText(text).first().boundingBox();
+  assert.ok(
+    box && box.width > 200 && box.x + box.width <= 390,
+    `${page.url()} ${JSON.stringify(box)}`,
+  );
+}
 
 async function tellAgent(path: string, body?: object): Promise<void> {
   const response = await fetch(`${agent.url}/v1/agent/${path}`, {
@@ -142,7 +162,8 @@ describe("the console", () => {
       response?.headers()["content-security-policy"] ?? "",
       /^default-src 'none'; script-src 'self';/,
     );
-    await see("/v1/agent/service/register");
+    await see(/The doctor found/);
+    await see("3 of 3");
     const sizes =
       "performance.getEntries().reduce((sum, each) => sum + (each.encodedBodySize ?? 0), 0)";
     assert.ok((await page.evaluate<number>(sizes)) < 250_000);
@@ -150,8 +171,8 @@ describe("the console", () => {
       await page.evaluate("JSON.stringify(performance.getEntries())"),
       /editor\.js/,
     );
-    await checkAccessible();
     for (const [place, command] of [
+      ["services", "/v1/agent/service/register"],
       ["locks", "quoratectl elect"],
       ["keys?prefix=none/", "quoratectl put"],
       ["rules?view=history", "quoratectl rules apply"],
@@ -163,7 +184,7 @@ describe("the console", () => {
     }
   });
 
-  test("Services: why one fails and since when, and maintenance", async () => {
+  test("Services: why one fails and since when, weights, maintenance and history", async () => {
     await open("services");
     const Check = { CheckID: "beat", Name: `check ${markup}`, TTL: "1h", Status: "passing" };
     await tellAgent("service/register", {
@@ -177,13 +198,33 @@ describe("the console", () => {
     await see("1 of 1", row("web"));
     await tellAgent(`check/fail/beat?note=${encodeURIComponent(`disk full ${markup}`)}`);
     await see(`disk full ${markup}`, row("web"));
+    await seeOnPhone("disk full");
     await checkAccessible();
+    for (const name of ["Overview", "Nodes", "host-1"]) {
+      await follow(name);
+      await page.getByRole("heading", { name, level: 1 }).waitFor();
+      await see(`disk full ${markup}`);
+      if (name === "Overview") await see(/^m2 \d/, page.getByRole("figure", { name: "Memory" }));
+      await seeOnPhone("disk full");
+      await checkAccessible();
+    }
+    await press("Start maintenance");
+    await confirm("Start maintenance");
+    await press("End maintenance of the node");
+    await page.getByRole("button", { name: "Start maintenance" }).waitFor();
+    await follow("Services");
+    await page.getByRole("link", { name: markup }).waitFor();
     await page.keyboard.press("/");
     await page.keyboard.type("tag <");
     await page.getByRole("link", { name: markup }).waitFor({ state: "detached" });
     await follow("web");
     await see(/critical, changed \d+ s ago by host-1/);
     await see(`a=${markup}`);
+    await press("Weights");
+    await confirm("Save", { "While passing": "7", "In warning": "0" });
+    await see("weight 7, or 0 in warning");
+    const served = await (await fetch(`${agent.url}/v1/health/service/web?consistent`)).text();
+    assert.match(served, /"Weights": ?{\s*"Passing": ?7,\s*"Warning": ?0/);
     await press("Start maintenance");
     await page.getByLabel("Reason").fill(`moving ${markup}`);
     await checkAccessible();
@@ -198,10 +239,39 @@ describe("the console", () => {
     assert.doesNotMatch(await checks(), /_service_maintenance/);
     await tellAgent(`service/deregister/${encodeURIComponent(markup)}`, {});
     await see("This service has no instance");
+    await follow("History");
+    await page.locator(".timeline .bad").first().waitFor();
     const changes = page.getByRole("group", { name: "Last changes" });
     for (const text of ["removed", `moving ${markup}`, `disk full ${markup}`])
       await see(text, changes);
     await checkAccessible();
+  });
+
+  test("Access: a token with its policy is made, used and deleted", async () => {
+    await open("access?view=tokens");
+    await press("New policy");
+    await page.getByLabel("Name").fill("shop");
+    await page.getByLabel("Rules").fill("nonsense {");
+    await press("Create");
+    await see("Failed to parse ACL rules");
+    await confirm("Create", { Rules: `key "${markup}" { policy = "read" }` });
+    await see(markup, row("shop"));
+    await press("New token");
+    await page.getByLabel("shop").check();
+    await confirm("Create", { Description: `till ${markup}` });
+    const headers = { "X-Consul-Token": await page.locator(".secret").innerText() };
+    const ask = (): Promise<Response> => fetch(`${agent.url}/v1/acl/token/self`, { headers });
+    await until(
+      waitMillis,
+      "the token at the agent",
+      async () => /"Name": ?"shop"/.test(await (await ask()).text()) || undefined,
+    );
+    await see("shop", row("till"));
+    await checkAccessible();
+    await pressIn(row("till"), "Delete");
+    await confirm("Delete");
+    await row("till").waitFor({ state: "detached" });
+    assert.equal((await ask()).status, 403);
   });
 
   test("Leaders and locks: found without their names, and followed", async () => {
@@ -428,17 +498,25 @@ describe("the console", () => {
     await press("Discard");
   });
 
-  test("Cluster: a member that dies meanwhile, and then the console's own", async () => {
+  test("Cluster: a backup, a member that dies meanwhile, and then the console's own", async () => {
+    await client.put("kept", "in the backup");
     await open("cluster");
     await see("3 of 3");
+    const [download] = await Promise.all([
+      page.waitForEvent("download"),
+      press("Download a backup"),
+    ]);
+    assert.match(download.suggestedFilename(), /^quorate-\d{8}T\d{6}Z\.db$/);
+    assert.ok((await readFile(await download.path())).includes("in the backup"));
     await checkAccessible();
     await cluster.member(2).kill();
     await see("2 of 3");
     await see(/^down$/, page.locator(".card", { hasText: "m2" }));
-    await follow("Doctor");
-    await see(/m2/, page.getByRole("heading"));
+    await follow("Overview");
+    await page.locator("summary", { hasText: "m2" }).first().press("Enter");
+    await see("The charts lack m2");
     await checkAccessible();
-    await follow("Members");
+    await follow("Cluster");
     await cluster.member(2).start();
     await see("3 of 3");
     await cluster.member(0).kill();
@@ -453,19 +531,24 @@ describe("the console", () => {
     const user = `ann ${markup}`;
     await client.put("team/secret", "hidden");
     await client.put("team/shop/limit", "5");
-    for (const [name, role] of [
-      ["root", "root"],
-      [user, `role ${markup}`],
-    ] as const) {
-      await auth.userAdd({ name, password: "pass" });
-      await auth.roleAdd({ name: role });
-      await auth.userGrantRole({ user: name, role });
+    await auth.userAdd({ name: "root", password: "pass" });
+    await auth.userGrantRole({ user: "root", role: "root" });
+    await follow("Access");
+    await press("New role");
+    await confirm("Add", { Name: `role ${markup}` });
+    for (const prefix of ["team/", "team/shop/"]) {
+      await press("Grant permission");
+      await confirm("Grant", { "Key or prefix": prefix });
     }
-    const key = toBytes("team/shop/");
-    await auth.roleGrantPermission({
-      name: `role ${markup}`,
-      perm: { permType: 0, key, rangeEnd: prefixEnd(key) },
-    });
+    await press("Revoke team/…");
+    await confirm("Revoke");
+    await press("New user");
+    await confirm("Add", { Name: user, Password: "pass" });
+    await pressIn(row(user), "Grant role");
+    await page.getByRole("dialog").getByLabel("Role").selectOption(`role ${markup}`);
+    await confirm("Grant");
+    await see(`role ${markup}`, row(user));
+    await checkAccessible();
     await auth.authEnable({});
     await page.getByLabel("User", { exact: true }).fill(user);
     await page.getByLabel("Password").fill("wrong");
@@ -475,10 +558,11 @@ describe("the console", () => {
     await page.getByLabel("Password").fill("pass");
     await press("Sign in");
     await see(user, page.getByRole("banner"));
-    await follow("Users and roles");
     await see("read team/shop/…", row(`role ${markup}`));
     assert.equal(await row("root").count(), 0);
-    await checkAccessible();
+    assert.equal(await page.getByRole("main").getByRole("button").count(), 0);
+    await follow("Overview");
+    await see("Not checked");
     await follow("Services");
     await see("a user needs the permission to read /quorate/catalog/");
     await follow("Rules");

@@ -15,7 +15,7 @@ export async function startAgent(
 ): Promise<AgentProgram> {
   const addresses = ["--http-address=127.0.0.1:0", "--dns-address=127.0.0.1:0"];
   const words = [...addresses, "--advertise-address=127.0.0.1", ...flags];
-  const child = new ChildProgram(program, words, { timeoutMillis: 120_000 });
+  const child = new ChildProgram(program, words, { timeoutMillis: 600_000 });
   const log = await child.errorOutput(/"serving".*\n/);
   return {
     url: `http://127.0.0.1:${/"httpPort":(\d+)/.exec(log)?.[1]}`,

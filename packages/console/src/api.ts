@@ -64,6 +64,8 @@ export interface InstanceView {
   readonly health: Health;
   readonly tags: readonly string[];
   readonly meta: Readonly<Record<string, string>>;
+  /** The instance's share of the traffic in each state. */
+  readonly weights: { readonly passing: number; readonly warning: number };
   /** The health checks of the instance and of its node, the worst first. */
   readonly checks: readonly CheckView[];
   /** Where the instance is registered: `catalog`, or the format of another registry. */
@@ -80,6 +82,8 @@ export interface ServicePage extends CatalogPage<InstanceView> {
   readonly history: readonly ChangeView[];
   /** The prefix of the history, if the user may not read it. */
   readonly historyLeftOut?: string;
+  /** Whether the store has not sent the history in time, so that its being empty says nothing. */
+  readonly isHistoryLate?: boolean;
 }
 
 /** A change of a check, or the removal of an instance. */
@@ -104,6 +108,36 @@ export interface CheckView {
   /** When the check entered its status; 0 if unknown. */
   readonly sinceMillis: number;
   readonly by: string;
+}
+
+/** A node in a list. */
+export interface NodeSummary {
+  readonly name: string;
+  readonly address: string;
+  /** The worst state of the node's own checks, which include the life of its agent. */
+  readonly health: Health;
+  readonly hasAgent: boolean;
+  /** How many of the node's instances are in each state. */
+  readonly counts: HealthCounts;
+  /** The worst check of the node, or else of its instances, unless all pass. */
+  readonly problem?: CheckView | undefined;
+}
+
+/** The page of one node. `node` is absent if no such node is registered. */
+export interface NodePage extends Page<NodeInstance>, CatalogState {
+  readonly node?:
+    | (NodeSummary & {
+        readonly meta: Readonly<Record<string, string>>;
+        readonly checks: readonly CheckView[];
+      })
+    | undefined;
+}
+
+/** An instance on the page of its node. */
+export interface NodeInstance extends Pick<InstanceView, "id" | "address" | "health"> {
+  readonly service: string;
+  /** The worst of the instance's own checks, unless all pass. */
+  readonly problem?: CheckView | undefined;
 }
 
 /** A lock or an election. */
@@ -326,8 +360,104 @@ export interface AccessView {
   readonly users: readonly { readonly name: string; readonly roles: readonly string[] }[];
   readonly roles: readonly {
     readonly name: string;
-    readonly permissions: readonly { readonly allows: string; readonly keys: string }[];
+    readonly permissions: readonly {
+      readonly allows: string;
+      /** The keys in words. */
+      readonly keys: string;
+      /** The range as it is stored; absent for the role root, which cannot be changed. */
+      readonly range?: { readonly key: string; readonly rangeEnd: string };
+    }[];
   }[];
+  /** Whether the user may change users and roles. */
+  readonly mayChange: boolean;
+}
+
+/** One change of users or roles. Each is a single call to the store. */
+export type AccessChange =
+  | {
+      readonly action: "add-user" | "set-password";
+      readonly user: string;
+      readonly password: string;
+    }
+  | { readonly action: "delete-user"; readonly user: string }
+  | { readonly action: "grant-role" | "revoke-role"; readonly user: string; readonly role: string }
+  | { readonly action: "add-role" | "delete-role"; readonly role: string }
+  | {
+      readonly action: "grant-permission";
+      readonly role: string;
+      readonly allows: "read" | "write" | "readwrite";
+      readonly key: string;
+      readonly isPrefix: boolean;
+    }
+  | {
+      readonly action: "revoke-permission";
+      readonly role: string;
+      readonly key: string;
+      readonly rangeEnd: string;
+    };
+
+/** A page of Consul's tokens, with all policies and the names of all roles. */
+export interface TokensPage extends Page<TokenView> {
+  readonly policies: readonly PolicyView[];
+  readonly roles: readonly { readonly id: string; readonly name: string }[];
+  /** Whether the user may change tokens and policies. */
+  readonly mayChange: boolean;
+}
+
+/** A token without its secret. Policies and roles are given by their ids. */
+export interface TokenView {
+  readonly id: string;
+  readonly description: string;
+  readonly policies: readonly string[];
+  readonly roles: readonly string[];
+  /** The names of the token's service identities. */
+  readonly services: readonly string[];
+  /** The names of the token's node identities. */
+  readonly nodes: readonly string[];
+  readonly expiresMillis: number | undefined;
+  readonly isBuiltin: boolean;
+  readonly modRevision: number;
+}
+
+/** A policy of Consul's tokens. */
+export interface PolicyView {
+  readonly id: string;
+  readonly name: string;
+  readonly description: string;
+  readonly rules: string;
+  readonly isBuiltin: boolean;
+  readonly modRevision: number;
+}
+
+/** One change of tokens or policies. An empty id creates one; else `modRevision` is that which was seen. */
+export type TokenChange = { readonly id: string; readonly modRevision: number } & (
+  | ({ readonly action: "put-token"; readonly ttlMillis: number } & Pick<
+      TokenView,
+      "description" | "policies" | "roles" | "services"
+    >)
+  | ({ readonly action: "put-policy" } & Pick<PolicyView, "name" | "description" | "rules">)
+  | { readonly action: "delete-token" | "delete-policy" }
+);
+
+/** The name of a figure that members record for an hour. */
+export type LoadFigure =
+  | "requestsPerSecond"
+  | "requestP99Seconds"
+  | "syncP99Seconds"
+  | "processorCores"
+  | "memoryBytes"
+  | "databaseBytes";
+
+/** The members' load during the last hour. */
+export interface LastHourView {
+  readonly times: readonly number[];
+  /** Each figure of a member has a value for each of `times`, or null where it has none. */
+  readonly members: readonly {
+    readonly name: string;
+    readonly figures: Readonly<Record<LoadFigure, readonly (number | null)[]>>;
+  }[];
+  /** The members whose hour could not be read. */
+  readonly missing: readonly { readonly name: string; readonly why: string }[];
 }
 
 /** The members of the cluster. */
@@ -339,15 +469,27 @@ export interface ClusterView {
   readonly problem?: string | undefined;
 }
 
-/** A member. One that is `not reached` runs, but the console cannot read its metrics. */
+/**
+ * A member. One that is `not reached` runs, but the console cannot read its metrics. While they are late,
+ * but may still come, it is `slow to respond`.
+ */
 export interface MemberView {
   readonly id: string;
   readonly name: string;
   readonly clientUrls: readonly string[];
-  readonly state: "leader" | "follower" | "learner" | "no leader" | "not reached" | "down";
+  readonly state:
+    | "leader"
+    | "follower"
+    | "learner"
+    | "no leader"
+    | "slow to respond"
+    | "not reached"
+    | "down";
   readonly error?: string | undefined;
   readonly lagEntries?: number | undefined;
   readonly metrics?: MemberFigures | undefined;
+  /** When the metrics were read, if they are from an earlier request because this one was slow. */
+  readonly readAtMillis?: number | undefined;
 }
 
 /** The values from a member's metrics. etcd does not report all of them. */

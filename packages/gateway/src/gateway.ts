@@ -6,6 +6,7 @@ import {
   type Call,
   createRouter,
   type GuardOptions,
+  respondWithJson,
   respondWithText,
   type Route,
   route,
@@ -46,6 +47,8 @@ export interface GatewayDependencies {
   versions?(): MemberVersions;
   /** The variables of `/debug/vars`. Without it there is no such path. */
   variables?(): Readonly<Record<string, unknown>>;
+  /** The JSON of `/debug/last-hour`. Without it there is no such path. */
+  lastHour?(): unknown;
   /** Serves `/metrics`. */
   readonly metrics: RequestListener;
   /** Serves `/console/`, to which `/` then leads. @default there are no such paths */
@@ -106,6 +109,11 @@ export function createGateway(
   if (versions !== undefined) routes.push(get("/version", serveVersion(versions)));
   if (variables !== undefined)
     routes.push(mounted("/debug/vars", anyone, serveVariables(variables)));
+  const { lastHour } = dependencies;
+  if (lastHour !== undefined)
+    routes.push(
+      get("/debug/last-hour", ({ response }) => respondWithJson(response, 200, lastHour())),
+    );
   for (const [type, names] of [
     ["livez", livenessChecks],
     ["readyz", readinessChecks],

@@ -226,6 +226,15 @@ export class CatalogWriter {
     );
   }
 
+  /** Sets an instance's share of the traffic. Its next registration replaces the weights. */
+  async setWeights(node: string, id: string, weights: ServiceDefinition["weights"]): Promise<void> {
+    await this.#edit(
+      node,
+      () => id,
+      () => ({ weights }),
+    );
+  }
+
   async setState(node: string, checkId: string, { state, lease }: LeasedState): Promise<void> {
     const { keys } = this.#catalog;
     await this.commit(() => {
@@ -284,7 +293,7 @@ export class CatalogWriter {
   async #edit(
     node: string,
     findId: () => OwnerId,
-    change: (owner: Owner) => Partial<Owner>,
+    change: (owner: Owner) => Partial<Owner & Pick<ServiceDefinition, "weights">>,
     states?: RegisterOptions["states"],
   ): Promise<void> {
     await this.commit(() => {

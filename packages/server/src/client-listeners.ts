@@ -17,6 +17,7 @@ import { ConsoleProcess } from "./console-process.ts";
 import { HeldConnections } from "./held-connections.ts";
 import { createHttpServer } from "./http.ts";
 import { listenAddresses } from "./listen-address.ts";
+import { LastHour, readingOf } from "./node/last-hour.ts";
 import { logSlowCalls } from "./node/slow-calls.ts";
 import type { NodeRuntime } from "./node/node-runtime.ts";
 import { EmbeddedClient } from "./services/embedded/embedded-client.ts";
@@ -57,22 +58,29 @@ export async function openClientListeners(
   const { hasConsole, clientTls: tls, dataDirectory } = options.member;
   const guard = consoleGuardOf(options);
   const pages = new ConsoleProcess({ ...runtime, rpc: held, guard, tls, dataDirectory });
+  const { member } = context;
+  const { instruments, registry } = runtime.metrics;
+  const lastHour = new LastHour(
+    () =>
+      readingOf(instruments, member.isRestoring ? undefined : member.state.store.backend.sizeBytes),
+    runtime,
+  );
   const http = createHttpServer(context, runtime.metrics, {
     ...options.member,
     maxRequestBytes: maxRequestBytesOf(options),
     settings: plainSettings({ ...options.cluster, ...options.member }),
     client: new EmbeddedClient(methods, context.logger),
+    lastHour,
     serveConsole: hasConsole === true ? pages.handle.bind(pages) : undefined,
   });
-  const { instruments, registry } = runtime.metrics;
   registry.onCollect(() => {
     instruments.quorate_grpc_connections.set(rpc.connectionCount);
     instruments.quorate_watch_buffered_bytes.set(streams.watchBufferedBytes);
   });
   const onRefused = createRefusalListener(runtime);
   const maxConnections = runtime.maxConnections;
-  if (context.member.hasJoined) held.open();
-  else void context.member.joined.then(() => held.open());
+  if (member.hasJoined) held.open();
+  else void member.joined.then(() => held.open());
   const ports: PortServer[] = [];
   const listen = async (
     urls: readonly string[],
@@ -110,6 +118,7 @@ export async function openClientListeners(
     await listen(listenClientHttpUrls, { http: server });
     await listen(listenMetricsUrls, { http: metricsServer });
   } catch (error) {
+    lastHour.close();
     await Promise.all(ports.map((port) => port.close()));
     throw error;
   }
@@ -119,6 +128,7 @@ export async function openClientListeners(
       for (const port of ports) port.stopListening();
     },
     close: async () => {
+      lastHour.close();
       await pages.close();
       http.sockets?.close();
       streams.close();

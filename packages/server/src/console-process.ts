@@ -48,8 +48,9 @@ interface Running {
 
 const idleMillis = 600_000;
 const startMillis = 30_000;
-const responseMillis = 120_000;
-const niceness = 10;
+const silenceMillis = 120_000;
+/** The console gets 40 % of the member's share of a busy core. With much less, its calls time out. */
+const niceness = 4;
 const heapMebibytes = 1_024;
 
 /** The member names the browser's address in it, and the console repeats that in its calls. */
@@ -125,8 +126,9 @@ function pass(
   const { remoteAddress = "", remotePort } = request.socket;
   const host = remoteAddress.includes(":") ? `[${remoteAddress}]` : remoteAddress;
   const headers = { ...sent, [browserHeader]: host === "" ? "unknown" : `${host}:${remotePort}` };
-  const signal = AbortSignal.timeout(responseMillis);
-  const passed = send({ socketPath, method, path, headers, signal, agent: false });
+  const passed = send({ socketPath, method, path, headers, agent: false });
+  // The limit is on silence, since the download of a backup may take much longer.
+  passed.setTimeout(silenceMillis, () => passed.destroy(new Error("it did not respond in time")));
   passed.on("error", fail).on("response", (result) => {
     const { connection: _own, ...others } = result.headers;
     result.on("error", fail).pipe(response.writeHead(result.statusCode ?? 502, others));

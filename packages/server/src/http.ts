@@ -14,6 +14,7 @@ import {
 import type { Member } from "@quorate/member";
 import type { PlainSettings } from "@quorate/platform/internal";
 import { debugVariables } from "./node/debug-variables.ts";
+import type { LastHour } from "./node/last-hour.ts";
 import type { NodeMetrics } from "./node/node-metrics.ts";
 import type { EmbeddedClient } from "./services/embedded/embedded-client.ts";
 import type { ServiceContext } from "./services/service-context.ts";
@@ -29,6 +30,7 @@ export interface HttpOptions {
   readonly client: EmbeddedClient;
   /** Shown in `/debug/vars`, for `quoratectl doctor --bundle`. @default none */
   readonly settings?: PlainSettings;
+  readonly lastHour: LastHour;
   /** Serves `/console/`. @default there is no console */
   readonly serveConsole?: RequestListener | undefined;
 }
@@ -51,6 +53,7 @@ export function createHttpServer(
     hasJsonGateway = false,
     maxRequestBytes,
     client,
+    lastHour,
     serveConsole,
     settings: shownSettings,
   }: HttpOptions,
@@ -78,6 +81,7 @@ export function createHttpServer(
       storage: member.state.clusterVersion,
     }),
     variables: () => ({ ...debugVariables(member), "quorate.settings": shownSettings }),
+    lastHour: () => lastHour.report(),
     ...(serveConsole !== undefined && { console: serveConsole }),
     mounts: hasJsonGateway
       ? [

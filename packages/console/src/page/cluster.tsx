@@ -1,42 +1,109 @@
-/** The page "Cluster": members, the doctor's findings, and users. */
+/** The page "Cluster": the members, and a backup to download. */
 import type { VNode } from "preact";
-import type { AccessView, ClusterView, Diagnosis, MemberFigures, MemberView } from "../api.ts";
+import { useEffect, useRef, useState } from "preact/hooks";
+import type { ClusterView, MemberFigures, MemberView } from "../api.ts";
 import { bytesText, durationText, numberText } from "./format.ts";
-import { useLive } from "./live.ts";
+import { useAction, useLive } from "./live.ts";
 import {
   Ago,
   Badge,
   Bar,
   Card,
-  Empty,
+  Failure,
   Figure,
   Heading,
   Loaded,
   Notice,
-  Table,
-  Tabs,
   type Tone,
 } from "./parts.tsx";
-import type { Place } from "./place.ts";
+import { download } from "./requests.ts";
 
 const tones: Readonly<Record<MemberView["state"], Tone>> = {
   leader: "good",
   follower: "plain",
   learner: "info",
   "no leader": "bad",
+  "slow to respond": "info",
   "not reached": "warn",
   down: "bad",
 };
 const expiresSoonMillis = 30 * 86_400_000;
 
-export function ClusterPage({ place }: { place: Place }): VNode {
-  const view = place.get("view");
+export function ClusterPage(): VNode {
   return (
     <>
       <Heading title="Cluster" />
-      <Tabs place={place} views={{ "": "Members", doctor: "Doctor", users: "Users and roles" }} />
-      {view === "users" ? <Users /> : view === "doctor" ? <Doctor /> : <Members />}
+      <Members />
+      <Backup />
     </>
+  );
+}
+
+function Backup(): VNode {
+  const action = useAction<string | undefined>();
+  const [bytes, setBytes] = useState(0);
+  const running = useRef<AbortController | undefined>(undefined);
+  useEffect(() => () => running.current?.abort(), []);
+  const start = (): void =>
+    action.run(async () => {
+      const { signal } = (running.current = new AbortController());
+      setBytes(0);
+      return await download("backup", signal, setBytes).catch((error: unknown) => {
+        if (!signal.aborted) throw error;
+        return undefined;
+      });
+    });
+  return (
+    <Card
+      title="Backup"
+      aside={
+        action.isBusy ? (
+          <button onClick={() => running.current?.abort()}>Cancel</button>
+        ) : (
+          <button onClick={start}>Download a backup</button>
+        )
+      }
+    >
+      <div class="padded stack">
+        <p class="quiet">
+          A copy of the data of the member that serves this page: every key, and the users with the
+          hashes of their passwords. Only root may download it. Keep it as secret as the store.
+        </p>
+        {action.isBusy ? (
+          <p role="status">Received {bytesText(bytes)}. Stay on this page…</p>
+        ) : (
+          <Failure of={action} />
+        )}
+        {!action.isBusy && action.result !== undefined && (
+          <Notice tone="good">
+            Downloaded {bytesText(bytes)}. To check the file, run{" "}
+            <code>quoratectl snapshot status {action.result}</code>
+          </Notice>
+        )}
+      </div>
+    </Card>
+  );
+}
+
+/** How many of the members run, or a dash while that is unknown. */
+export function MembersRunning({
+  cluster,
+  link,
+}: {
+  cluster: ClusterView | undefined;
+  link?: string;
+}): VNode {
+  const members = cluster?.members ?? [];
+  const running = members.filter(({ state }) => state !== "down").length;
+  const isKnown = members.some(({ metrics }) => metrics !== undefined);
+  return (
+    <Figure
+      name="members running"
+      tone={isKnown ? (running === members.length ? "good" : "bad") : "plain"}
+      link={link}
+    >
+      {isKnown ? `${running} of ${members.length}` : "–"}
+    </Figure>
   );
 }
 
@@ -45,7 +112,6 @@ function Members(): VNode {
   return (
     <Loaded live={live}>
       {({ members, tolerance: { failures }, problem }) => {
-        const running = members.filter(({ state }) => state !== "down").length;
         const leader = members.find(({ state }) => state === "leader");
         const hasLeader = members.some(({ state }) => state === "leader" || state === "follower");
         const { metrics } = leader ?? members.find((each) => each.metrics) ?? {};
@@ -56,12 +122,7 @@ function Members(): VNode {
               <Notice tone="bad">Cannot list the members: {problem}</Notice>
             )}
             <div class="figures">
-              <Figure
-                name="members running"
-                tone={metrics === undefined ? "plain" : running === members.length ? "good" : "bad"}
-              >
-                {metrics === undefined ? "unknown" : `${running} of ${members.length}`}
-              </Figure>
+              <MembersRunning cluster={live.data} />
               <Figure
                 name="failures tolerated"
                 tone={failures === 0 && members.length > 1 ? "bad" : "plain"}
@@ -87,7 +148,7 @@ function Members(): VNode {
 }
 
 function Member({
-  member: { id, name, clientUrls, state, error, lagEntries, metrics },
+  member: { id, name, clientUrls, state, error, lagEntries, metrics, readAtMillis },
 }: {
   member: MemberView;
 }): VNode {
@@ -95,6 +156,14 @@ function Member({
     <Card title={name || "not started"} aside={<Badge tone={tones[state]}>{state}</Badge>}>
       <div class="padded stack">
         {error !== undefined && <Notice tone={tones[state]}>{error}</Notice>}
+        {state === "slow to respond" && (
+          <p class="quiet">Still waiting for its metrics. Its host, or this one, may be busy.</p>
+        )}
+        {readAtMillis !== undefined && (
+          <p class="quiet">
+            It is slow to respond. This is what it reported <Ago millis={readAtMillis} />.
+          </p>
+        )}
         <dl class="rows">
           <div>
             <dt>Id</dt>
@@ -144,7 +213,9 @@ function Figures({
       <div>
         <dt>Lag</dt>
         <dd>
-          {numberText(lagEntries)} {lagEntries === 1 ? "entry" : "entries"}
+          {lagEntries === undefined
+            ? "–"
+            : `${numberText(lagEntries)} ${lagEntries === 1 ? "entry" : "entries"}`}
         </dd>
       </div>
       <div>
@@ -203,107 +274,5 @@ function Figures({
         </dd>
       </div>
     </>
-  );
-}
-
-function Doctor(): VNode {
-  const live = useLive<Diagnosis>("doctor", { pauseMillis: 15_000 });
-  const severities = { critical: "bad", warning: "warn", notice: "info" } as const;
-  return (
-    <Loaded live={live}>
-      {({ findings, checked, unchecked }) => (
-        <>
-          {findings.every(({ severity }) => severity === "notice") && (
-            <Notice tone="good">
-              Found no problems
-              {unchecked.some(({ what }) => what !== "backups") && " in what was checked"}.
-            </Notice>
-          )}
-          {findings.map(({ severity, summary, details, steps }) => (
-            <Card
-              title={
-                <>
-                  <Badge tone={severities[severity]}>{severity}</Badge> {summary}
-                </>
-              }
-            >
-              <div class="padded stack">
-                {details.map((detail) => (
-                  <p>{detail}</p>
-                ))}
-                {steps.map(({ text, commands }) => (
-                  <>
-                    <p>{text}</p>
-                    {commands.length > 0 && <pre>{commands.join("\n")}</pre>}
-                  </>
-                ))}
-              </div>
-            </Card>
-          ))}
-          <p class="quiet">Checked: {checked.join(", ") || "nothing"}.</p>
-          {unchecked.map(({ what, why }) => (
-            <p class="quiet">
-              Not checked: {what}: {why}.
-            </p>
-          ))}
-        </>
-      )}
-    </Loaded>
-  );
-}
-
-function Users(): VNode {
-  const live = useLive<AccessView>("users", { pauseMillis: 5_000 });
-  return (
-    <Loaded live={live}>
-      {({ isEnabled, users, roles }) => (
-        <>
-          {!isEnabled && (
-            <Empty
-              title="Authentication is off"
-              command={
-                "quoratectl user add root\nquoratectl user grant-role root root\nquoratectl auth enable"
-              }
-            >
-              Anyone who reaches a member can read and write everything. To change that:
-            </Empty>
-          )}
-          {users.length > 0 && (
-            <Card title="Users">
-              <Table label="Users" columns={["User", "Roles"]}>
-                {users.map(({ name, roles: granted }) => (
-                  <tr>
-                    <td class="name">{name}</td>
-                    <td class="wide">{granted.join(", ") || <span class="quiet">none</span>}</td>
-                  </tr>
-                ))}
-              </Table>
-            </Card>
-          )}
-          {roles.length > 0 && (
-            <Card title="Roles">
-              <Table label="Roles" columns={["Role", "Permissions"]}>
-                {roles.map(({ name, permissions }) => (
-                  <tr>
-                    <td class="name">{name}</td>
-                    <td class="wide">
-                      {permissions.length === 0 ? (
-                        <span class="quiet">none</span>
-                      ) : (
-                        permissions.map(({ allows, keys }) => (
-                          <div>
-                            {allows} <code>{keys}</code>
-                          </div>
-                        ))
-                      )}
-                    </td>
-                  </tr>
-                ))}
-              </Table>
-            </Card>
-          )}
-        </>
-      )}
-    </Loaded>
   );
 }

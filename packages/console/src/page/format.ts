@@ -27,3 +27,8 @@ export function durationText(millis: number): string {
     ? `${Math.floor(seconds / 3_600)} h`
     : `${Math.floor(seconds / 86_400)} days`;
 }
+
+/** Formats a time of day, without seconds. */
+export function timeText(millis: number): string {
+  return new Date(millis).toLocaleTimeString([], { timeStyle: "short" });
+}

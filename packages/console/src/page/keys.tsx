@@ -43,8 +43,11 @@ export function KeysPage({ place }: { place: Place }): VNode {
 
 function Folder({ place }: { place: Place }): VNode {
   const [prefix, search, from] = [place.get("prefix"), place.get("search"), place.get("from")];
-  const live = useLive<KeyList>(withQuery("keys", { prefix, search, from }), { isScan: true });
+  const url = withQuery("keys", { prefix, search, from });
+  const live = useLive<KeyList>(url, { isScan: true });
   const emptyOf = ({ next, isRestricted }: KeyList): VNode => {
+    // The empty list of an earlier search says nothing about this one, or about the folder.
+    if (live.url !== url) return <Empty title="Loading…" />;
     if (next !== undefined)
       return <Empty title="Nothing found so far">The search goes on with the next page.</Empty>;
     if (search !== "") return <Empty title="No key matches" />;

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { numberText } from "./format.ts";
+import { numberText, timeText } from "./format.ts";
 
 /** One line of a chart. It has a value for each of the chart's times, and a gap where that is undefined. */
 export interface Line {
@@ -64,7 +64,7 @@ export function LineChart(props: {
       >
         <path class="guides" d={`M0 0H100M0 50H100M0 100H100M${xOf(shown)} 0V100`} />
         {lines.map((line, index) => (
-          <path class={tones[index]} d={pathOf(line)} />
+          <path class={tones[index % linesMax]} d={pathOf(line)} />
         ))}
       </svg>
       <div class="times" aria-hidden="true">
@@ -74,7 +74,7 @@ export function LineChart(props: {
       <figcaption class="legend">
         <time>{timeText(times[shown] ?? last)}</time>
         {lines.map(({ name, values }, index) => (
-          <span class={tones[index]}>
+          <span class={tones[index % linesMax]}>
             {name} <strong>{numberText(values[shown])}</strong>
           </span>
         ))}
@@ -87,8 +87,4 @@ export function LineChart(props: {
 function roundUp(value: number): number {
   const step = Math.max(2, 10 ** Math.floor(Math.log10(value)));
   return Math.ceil(value / step) * step;
-}
-
-function timeText(millis: number): string {
-  return new Date(millis).toLocaleTimeString([], { timeStyle: "short" });
 }

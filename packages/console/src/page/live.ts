@@ -7,6 +7,8 @@ export interface Live<Data> {
   readonly data: Data | undefined;
   /** When the response arrived. */
   readonly atMillis: number;
+  /** The URL that the data came from. It lags behind while new parameters are being requested. */
+  readonly url: string;
   readonly error: RequestError | undefined;
   /** Whether the pending request is taking unusually long. */
   readonly isLate: boolean;
@@ -38,6 +40,7 @@ export function useLive<Data>(
   const [state, setState] = useState<Omit<Live<Data>, "refresh">>({
     data: undefined,
     atMillis: 0,
+    url,
     error: undefined,
     isLate: false,
   });
@@ -55,7 +58,7 @@ export function useLive<Data>(
         lateMillis,
       );
       const outcome = await get<Data>(url, asking.signal).then(
-        (data) => ({ data, atMillis: Date.now(), error: undefined }),
+        (data) => ({ data, url, atMillis: Date.now(), error: undefined }),
         (cause: unknown) => {
           const error = cause instanceof RequestError ? cause : new RequestError(0, String(cause));
           // A 401 is not shown as an error: the sign-in form appears instead.

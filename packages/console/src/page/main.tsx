@@ -1,10 +1,13 @@
 /** The frame of the console: navigation and signing in. */
 import { render, type VNode } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { AccessPage } from "./access.tsx";
 import { ClusterPage } from "./cluster.tsx";
 import { reloadWithoutDrafts } from "./drafts.ts";
 import { KeysPage } from "./keys.tsx";
 import { useAction } from "./live.ts";
+import { NodesPage } from "./nodes.tsx";
+import { OverviewPage } from "./overview.tsx";
 import { Failure, Form } from "./parts.tsx";
 import { linkTo, usePlace } from "./place.ts";
 import { QueuesPage } from "./queues.tsx";
@@ -14,7 +17,14 @@ import { ServicesPage } from "./services.tsx";
 
 /** The pages: path, title, component and the SVG path of the icon. */
 const pages = [
-  ["services", "Services", ServicesPage, "M4 4h16v6H4zM4 14h16v6H4zM8 7h.01M8 17h.01"],
+  ["overview", "Overview", OverviewPage, "M3 12h4l3-8 4 16 3-8h4"],
+  [
+    "services",
+    "Services",
+    ServicesPage,
+    "M12 3l8 4.5v9L12 21l-8-4.5v-9zM4 7.5l8 4.5 8-4.5M12 12v9",
+  ],
+  ["nodes", "Nodes", NodesPage, "M4 4h16v6H4zM4 14h16v6H4zM8 7h.01M8 17h.01"],
   ["locks", "Leaders and locks", QueuesPage, "M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4"],
   ["rules", "Rules", RulesPage, "M3 5h18l-7 8v6l-4 2v-8z"],
   ["keys", "Keys", KeysPage, "M3 6h6l2 2h10v11H3z"],
@@ -24,13 +34,18 @@ const pages = [
     ClusterPage,
     "M10 3h4v4h-4zM3 17h4v4H3zM17 17h4v4h-4zM11 7 6 17M13 7l5 10M7 19h10",
   ],
+  ["access", "Access", AccessPage, "M12 12a4 4 0 1 0 0-8 4 4 0 0 0 0 8zM4 21a8 6 0 0 1 16 0"],
 ] as const;
+
+/** The pages that have taken over tabs of the page "Cluster", whose links still work. */
+const formerTabs: Readonly<Record<string, string>> = { doctor: "overview", users: "access" };
 
 function Console(): VNode {
   const place = usePlace();
   const [isDenied, setDenied] = useState(false);
   useEffect(() => sessionEvents.addEventListener("denied", () => setDenied(true)), []);
-  const [current, , Page] = pages.find(([name]) => name === place.page) ?? pages[0];
+  const wanted = (place.page === "cluster" && formerTabs[place.get("view")]) || place.page;
+  const [current, , Page] = pages.find(([name]) => name === wanted) ?? pages[0];
   const user = currentUser();
   // The page stays mounted behind the sign-in form, so that an expired token loses no edits.
   return (
@@ -42,7 +57,7 @@ function Console(): VNode {
       )}
       <div class="frame" hidden={isDenied}>
         <header class="side">
-          <a class="brand" href={linkTo("services")}>
+          <a class="brand" href={linkTo("overview")}>
             <img src="icon.svg" alt="" />
             Quorate
           </a>

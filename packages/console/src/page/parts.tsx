@@ -3,8 +3,9 @@ import type { ComponentChildren, VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { LeaseView, Page } from "../api.ts";
 import { durationText, numberText } from "./format.ts";
-import { type Action, type Live, useNow } from "./live.ts";
+import { type Action, type Live, useAction, useNow } from "./live.ts";
 import { type Place, placeOf } from "./place.ts";
+import { sessionEvents } from "./requests.ts";
 
 /** The colour of a state. A word always accompanies it, so that nothing depends on colour alone. */
 export type Tone = "good" | "warn" | "bad" | "info" | "plain";
@@ -123,15 +124,23 @@ export function Empty({
   );
 }
 
-/** A table that scrolls sideways on a narrow screen. A heading that begins with `>` is right-aligned. */
+/**
+ * A table. A heading that begins with `>` is right-aligned. On a narrow screen the table scrolls sideways,
+ * unless it `stacks`: then each row is a block, and its cells carry their headings.
+ */
 export function Table({
   label,
   columns,
+  stacks = false,
   children,
-}: Parent & { label: string; columns: readonly string[] }): VNode {
+}: Parent & { label: string; columns: readonly string[]; stacks?: boolean }): VNode {
+  const headings = columns.map((name, at) => [
+    `--heading-${at + 1}`,
+    JSON.stringify(name.replace(/^>/, "")),
+  ]);
   return (
     <div class="scroll" tabIndex={0} role="group" aria-label={label}>
-      <table>
+      <table class={stacks ? "stacks" : undefined} style={Object.fromEntries(headings)}>
         <thead>
           <tr>
             {columns.map((name) => (
@@ -149,7 +158,7 @@ export function Table({
 
 /** A labelled number, optionally a link. */
 export function Figure(
-  props: Parent & { name: string; tone?: Tone; link?: string; isChosen?: boolean },
+  props: Parent & { name: string; tone?: Tone; link?: string | undefined; isChosen?: boolean },
 ): VNode {
   const { name, tone = "plain", link, isChosen, children } = props;
   const content = (
@@ -297,7 +306,13 @@ export function ConfirmDialog({
   children,
 }: ConfirmDialogProps): VNode {
   const dialog = useRef<HTMLDialogElement>(null);
-  useEffect(() => dialog.current?.showModal(), []);
+  useEffect(() => {
+    dialog.current?.showModal();
+    // A modal dialog would keep the sign-in form from taking input.
+    const close = (): void => dialog.current?.close();
+    sessionEvents.addEventListener("denied", close);
+    return () => sessionEvents.removeEventListener("denied", close);
+  }, []);
   return (
     <dialog ref={dialog} onClose={onClose} aria-label={title}>
       <Form onSubmit={onConfirm}>
@@ -314,6 +329,51 @@ export function ConfirmDialog({
         </div>
       </Form>
     </dialog>
+  );
+}
+
+/** The properties of a {@link DialogButton}. Its children are the dialog's content. */
+export interface DialogButtonProps extends Parent, Pick<ConfirmDialogProps, "title" | "verb"> {
+  /** The text of the button. @default the verb */
+  readonly text?: string;
+  /** The button's name for screen readers, where its text alone does not say what it acts on. */
+  readonly label?: string;
+  /** Makes the change. The dialog closes when that has succeeded. */
+  onConfirm(field: (name: string) => string): Promise<unknown>;
+}
+
+/** A button that opens a dialog for a change. The dialog keeps the data that it was opened with. */
+export function DialogButton(props: DialogButtonProps): VNode {
+  const [opened, open] = useState<DialogButtonProps | undefined>(undefined);
+  return (
+    <>
+      <button type="button" aria-label={props.label} onClick={() => open(props)}>
+        {props.text ?? props.verb}
+      </button>
+      {opened && <ChangeDialog {...opened} onClose={() => open(undefined)} />}
+    </>
+  );
+}
+
+function ChangeDialog(props: DialogButtonProps & { onClose(): void }): VNode {
+  const action = useAction();
+  return (
+    <ConfirmDialog
+      {...props}
+      action={action}
+      onConfirm={(field) => action.run(() => props.onConfirm(field).then(props.onClose))}
+    />
+  );
+}
+
+/** A list of short words, each in a box. */
+export function Tags({ tags }: { tags: readonly string[] }): VNode {
+  return (
+    <span class="tags">
+      {tags.map((tag) => (
+        <span title={tag}>{tag}</span>
+      ))}
+    </span>
   );
 }
 

@@ -69,6 +69,7 @@ function QueueCard({
     >
       <Table
         label={`Queue of ${name}`}
+        stacks
         columns={["Role", "Value", ">Fencing token", "Lease", "Time left"]}
       >
         {entries.map((entry) => (

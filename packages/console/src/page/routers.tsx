@@ -12,6 +12,7 @@ export function Routers(): VNode | null {
     <Card>
       <Table
         label="Routers"
+        stacks
         columns={["Router", "State", ">Samples", ">Backlog", ">Dropped samples", "Problems"]}
       >
         {routers.map((router) => (

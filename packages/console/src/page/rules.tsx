@@ -116,6 +116,7 @@ function History({ place, namespace, version, onChange }: HistoryProps): VNode {
           <Card>
             <Table
               label="Changes"
+              stacks
               columns={["Version", "Changed", "In force", "By", "Rules", "Reason", "Action"]}
             >
               {changes
@@ -210,6 +211,7 @@ function Aggregators(): VNode {
           <Card>
             <Table
               label="Aggregators"
+              stacks
               columns={[
                 "Aggregator",
                 "State",

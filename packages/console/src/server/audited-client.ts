@@ -2,6 +2,16 @@ import type { IncomingMessage } from "node:http";
 import { type Client, connect, createHttp2Channel } from "@quorate/client";
 
 /**
+ * The time limits of the console's clients at its member. The defaults are short so that a client tries
+ * another endpoint soon. Here there is no other, and on a busy host the console is the last to run.
+ */
+export const memberTimeLimits = {
+  connectMillis: 20_000,
+  readAttemptMillis: 20_000,
+  defaultDeadlineMillis: 20_000,
+} as const;
+
+/**
  * A client for one request that a member has forwarded. Its calls carry the browser's address, which the
  * member put into the request, so that the audit log names the browser and not the console.
  */
@@ -11,11 +21,16 @@ export function connectForBrowser(request: IncomingMessage, endpoints: readonly 
   const createChannel: typeof createHttp2Channel = (...given) => {
     const channel = createHttp2Channel(...given);
     const unary = channel.unary.bind(channel);
-    channel.unary = (path, message, settings, onOutcome) => {
-      const headers = new Map(settings.headers).set(name, address);
-      return unary(path, message, { ...settings, headers }, onOutcome);
-    };
+    const serverStream = channel.serverStream.bind(channel);
+    const withAddress = (settings: Parameters<typeof unary>[2]): typeof settings => ({
+      ...settings,
+      headers: new Map(settings.headers).set(name, address),
+    });
+    channel.unary = (path, message, settings, onOutcome) =>
+      unary(path, message, withAddress(settings), onOutcome);
+    channel.serverStream = (path, message, settings) =>
+      serverStream(path, message, withAddress(settings));
     return channel;
   };
-  return connect({ endpoints, runtime: { createChannel } });
+  return connect({ endpoints, ...memberTimeLimits, runtime: { createChannel } });
 }

@@ -1,43 +1,70 @@
-/** The API of the page "Cluster". */
+/** The API for the members of the cluster, and for the doctor. */
 import type { ConnectionOptions } from "node:tls";
 import type { Route } from "@quorate/http";
-import { type MemberFacts, readMemberFacts, toleranceOfMembers } from "@quorate/operations/members";
+import { readMemberFacts, toleranceOfMembers } from "@quorate/operations/members";
 import type { ClusterView, Diagnosis, MemberView } from "../api.ts";
 import type { Endpoints } from "./endpoint.ts";
-import { readAccess } from "./users.ts";
+import { LateMetrics, type Observed } from "./late-metrics.ts";
 
-/** Time limit for scraping a member. Metrics over TLS take three round trips, which may be a second each. */
+/** How long the page waits for a member. Metrics over TLS take three round trips, which may be a second each. */
 const timeoutMillis = 4_000;
+/** The time limit of calls whose failure would be reported as a fault of the cluster. */
+const patientMillis = 12_000;
 
-/** The routes of the page "Cluster". The members' metrics are public, and are read with the console's certificate. */
+interface ClusterDependencies {
+  readonly tls: () => Promise<ConnectionOptions | undefined>;
+  readonly now: () => number;
+  /** Aborted when the console closes. */
+  readonly signal: AbortSignal;
+}
+
+/** The routes for members and findings. The members' metrics are public, and are read with the console's certificate. */
 export function clusterRoutes(
   { get }: Endpoints,
-  tls: () => Promise<ConnectionOptions | undefined>,
+  { tls, now, signal }: ClusterDependencies,
 ): readonly Route[] {
+  const late = new LateMetrics(now);
   return [
     get("/cluster", async ({ client }): Promise<ClusterView> => {
-      const facts = await readMemberFacts(client, { tls: await tls(), timeoutMillis });
+      const options = { tls: await tls(), signal };
+      let facts = await readMemberFacts(client, { ...options, timeoutMillis });
+      // The member lists its cluster without a quorum, so it fails to only if its host is busy.
+      if (facts.listError !== undefined)
+        facts = await readMemberFacts(client, { ...options, timeoutMillis: patientMillis });
+      // A member counts as down only if the metrics of another were read, and show no connection to it.
       const hasWitness = facts.members.some(({ isReachable }) => isReachable);
+      const members = late.complete(facts.members, hasWitness, options);
+      const isKnown = members.every(({ isAwaited }) => !isAwaited);
       return {
-        members: facts.members.map((each) => viewOf(each, hasWitness)),
-        tolerance: toleranceOfMembers(facts.members),
+        members: members.map((each) => viewOf(each, hasWitness)),
+        tolerance: isKnown ? toleranceOfMembers(members) : { failures: null },
         problem: facts.listError,
       };
     }),
     get("/doctor", async ({ client }): Promise<Diagnosis> => {
       // The doctor loads on first use, since its imports would delay the first page.
       const { diagnose } = await import("@quorate/operations/doctor");
-      return await diagnose(client, { tls: await tls() });
+      const options = { tls: await tls(), timeoutMillis: patientMillis };
+      const beganMillis = now();
+      const diagnosis = await diagnose(client, options);
+      // One late response may be this host's fault. It is reported if it happens again, time permitting.
+      const isDoubtful = JSON.stringify(diagnosis).includes("not answered in time");
+      return isDoubtful && now() - beganMillis < 2 * patientMillis
+        ? await diagnose(client, options)
+        : diagnosis;
     }),
-    get("/users", readAccess),
   ];
 }
 
-/** A member as the page shows it. It counts as down only if `hasWitness`: some other member's metrics were read. */
-function viewOf(facts: MemberFacts, hasWitness: boolean): MemberView {
-  const { id, name, clientUrls, error, lagEntries, metrics, isLeader, isLearner } = facts;
-  const role = isLeader ? "leader" : isLearner ? "learner" : "follower";
-  const silent = facts.isRunning || !hasWitness ? "not reached" : "down";
-  const state = metrics === undefined ? silent : metrics.hasLeader ? role : "no leader";
-  return { id, name, clientUrls, state, error, lagEntries, metrics };
+function viewOf(member: Observed, hasWitness: boolean): MemberView {
+  const { id, name, clientUrls, lagEntries, metrics, readAtMillis, isLeader, isLearner } = member;
+  const view = { id, name, clientUrls };
+  if (metrics !== undefined) {
+    const role = isLeader ? "leader" : isLearner ? "learner" : "follower";
+    const state = metrics.hasLeader ? role : "no leader";
+    return { ...view, state, lagEntries, metrics, readAtMillis };
+  }
+  if (member.isAwaited) return { ...view, state: "slow to respond" };
+  const state = member.isRunning || !hasWitness ? "not reached" : "down";
+  return { ...view, state, error: member.error };
 }

@@ -22,6 +22,8 @@ const maxEntries = 100;
 const maxVersions = 50;
 /** Time budget for a listing. After it, the entries so far are returned with a cursor for the rest. */
 const listMillis = 700;
+/** A folder shows this many entries however slow the store is, so that a small one is always whole. */
+const minEntries = 10;
 const slash = 0x2f;
 
 /** The body of a write. `modRevision` is that of the version that the user has seen; 0 for a new key. */
@@ -44,14 +46,14 @@ export function keyRoutes({ get, post }: Endpoints): readonly Route[] {
 async function list(visitor: Visitor, query: Query): Promise<KeyList> {
   const prefix = keyBytes(query("prefix"));
   const spans = await readableSpans(visitor);
-  const found =
-    query("search").trim() === ""
-      ? children(visitor.client, prefix, keyBytes(query("from")), spans)
-      : matches(
-          visitor.client,
-          readableParts(spanBelow(prefix, keyBytes(query("from"))), spans),
-          query,
-        );
+  const isFolder = query("search").trim() === "";
+  const found = isFolder
+    ? children(visitor.client, prefix, keyBytes(query("from")), spans)
+    : matches(
+        visitor.client,
+        readableParts(spanBelow(prefix, keyBytes(query("from"))), spans),
+        query,
+      );
   const isRestricted = spans !== undefined;
   const entries: KeyEntry[] = [];
   const beginMillis = performance.now();
@@ -60,7 +62,8 @@ async function list(visitor: Visitor, query: Query): Promise<KeyList> {
     // The time to the first key measures the latency to the store. A distant store gets a longer budget.
     untilMillis ??= beginMillis + Math.max(listMillis, 3 * (performance.now() - beginMillis));
     const isLate = performance.now() > untilMillis && keyText(key) !== query("from");
-    if (entries.length === maxEntries || isLate)
+    const hasEnough = !isFolder || entries.length >= minEntries;
+    if (entries.length === maxEntries || (isLate && hasEnough))
       return { entries, next: keyText(key), isRestricted };
     if (entry !== undefined) entries.push(entry);
   }

@@ -21,14 +21,19 @@ import { failureReason } from "@quorate/operations/io";
 import { codeOf, messageOf, noopLogger } from "@quorate/platform";
 import { CatalogError } from "@quorate/registry";
 import { z } from "zod";
+import { backupRoute } from "./backup.ts";
 import { Catalogs } from "./catalogs.ts";
 import { clusterRoutes } from "./cluster.ts";
 import { countRoutes } from "./counts.ts";
 import { endpoints } from "./endpoint.ts";
 import { keyRoutes } from "./keys.ts";
+import { lastHourRoute } from "./last-hour.ts";
+import { nodeRoutes } from "./nodes.ts";
 import { queueRoutes } from "./queues.ts";
 import { RuleRoutes } from "./rules.ts";
 import { serviceRoutes } from "./services.ts";
+import { tokenRoutes } from "./tokens.ts";
+import { userRoutes } from "./users.ts";
 import { visitors } from "./visitor.ts";
 
 /** The console's routes, and the state that they keep between requests. */
@@ -63,17 +68,23 @@ export async function createConsole(options: ConsoleOptions): Promise<WebConsole
   const site = await siteRoutes(fileURLToPath(siteFolder));
   const closed = new AbortController();
   const catalogs = new Catalogs(own);
-  const made = endpoints(visitors(own, connectFor));
+  const access = visitors(own, connectFor);
+  const made = endpoints(access);
   const api: RouteTable = {
     root: "/console/api",
     routes: [
       signInRoute(own),
       ...serviceRoutes(made, catalogs),
+      ...nodeRoutes(made, catalogs),
       ...queueRoutes(made),
       ...new RuleRoutes({ tls: options.anonymousTls, now, signal: closed.signal }).routes(made),
       ...countRoutes(made, options.anonymousTls),
       ...keyRoutes(made),
-      ...clusterRoutes(made, options.tls),
+      ...clusterRoutes(made, { tls: options.tls, now, signal: closed.signal }),
+      lastHourRoute(made, options.tls),
+      backupRoute(access, now),
+      ...userRoutes(made),
+      ...tokenRoutes(made),
     ],
     describe,
     respondWithError: (response, { status, message }) => {

@@ -1,14 +1,11 @@
 /** The API of the page "Services". Lists are sorted with the worst health first. */
-import type { Route } from "@quorate/http";
-import { outputOf, changeMaintenance } from "@quorate/operations/services";
-import { redactUrls, within } from "@quorate/platform";
+import { HttpError, type Route } from "@quorate/http";
+import { changeMaintenance, changeNode } from "@quorate/operations/services";
+import { within } from "@quorate/platform";
 import {
-  agentCheckId,
   type Catalog,
-  type Check,
   hostPortOf,
   type Instance,
-  isInMaintenance,
   readHistory,
   readService,
   type Service,
@@ -19,14 +16,13 @@ import type {
   CatalogPage,
   CatalogState,
   CheckView,
-  Health,
-  HealthCounts,
   InstanceView,
   ServiceSummary,
   ServicePage,
 } from "../api.ts";
 import { type Catalogs, largeInstances, leftOutOf } from "./catalogs.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
+import { checkViewsOf, countsOf, healthOf, rankOf, worstFirstOf } from "./health.ts";
 import { readServiceNames } from "./service-names.ts";
 import { userOf, type Visitor } from "./visitor.ts";
 
@@ -40,9 +36,16 @@ const maintenance = z.object({
   reason: z.string().max(1_000).nullable(),
 });
 
-const worstFirst: readonly Health[] = ["critical", "warning", "maintenance", "passing"];
+/** The body of a change of weights. Their ranges are Consul's. */
+const weighting = z.object({
+  node: z.string(),
+  id: z.string().min(1),
+  passing: z.int().min(1).max(65_535),
+  warning: z.int().min(0).max(65_535),
+});
+
 const shownTags = 4;
-const shownChanges = 50;
+const shownChanges = 100;
 const historyMillis = 5_000;
 
 /** The routes of the page "Services". */
@@ -71,13 +74,25 @@ export function serviceRoutes({ get, post }: Endpoints, catalogs: Catalogs): rea
       // the store is down.
       const reading = historyOf(visitor, service, query).catch(() => undefined);
       const history = await within(visitor.client.runtime.timers, historyMillis, reading);
-      return { ...instances(service, query), ...state, history: [], ...history };
+      return {
+        ...instances(service, query),
+        ...state,
+        ...(history ?? { history: [], isHistoryLate: true }),
+      };
     }),
     post("/maintenance", maintenance, async (visitor, { node, id, reason }) => {
       const user = await userOf(visitor);
       const by = user === undefined ? "console" : `${user.name}, in the console`;
       const begun = reason === null ? undefined : { reason, sinceMillis: Date.now(), by };
       await changeMaintenance(await catalogs.of(visitor), node, id, begun);
+    }),
+    post("/weights", weighting, async (visitor, { node, id, passing, warning }) => {
+      const catalog = await catalogs.of(visitor);
+      if (!catalog.instancesOf(node).has(id))
+        throw new HttpError(404, `The catalog has no instance "${id}" on node "${node}"`);
+      await changeNode(catalog, node, (writer) =>
+        writer.setWeights(node, id, { passing, warning }),
+      );
     }),
   ];
 }
@@ -114,13 +129,13 @@ function instances(
     const maintenanceOf = node.definition.maintenance
       ? "node"
       : definition.maintenance && "instance";
-    const { id, tags, meta } = definition;
+    const { id, tags, meta, weights } = definition;
     const [address, health, checks] = [
       hostPortOf(instance),
       healthOf(instance),
       checksOf(instance),
     ];
-    const view = { id, node: node.name, address, health, tags, meta, checks, source };
+    const view = { id, node: node.name, address, health, tags, meta, weights, checks, source };
     return {
       ...view,
       maintenanceOf,
@@ -153,7 +168,8 @@ async function historyOf(
   return { history: [], historyLeftOut: `${defaultHistoryRoot}services/${name.toLowerCase()}/` };
 }
 
-function stateOf({ ageMillis, keys, registryRoot }: Catalog): CatalogState {
+/** How fresh and how complete a catalog is. */
+export function stateOf({ ageMillis, keys, registryRoot }: Catalog): CatalogState {
   return { ageMillis, leftOut: leftOutOf({ root: keys.root, registryRoot }) };
 }
 
@@ -167,55 +183,7 @@ function filterOf(query: Query): (instance: Instance) => boolean {
 }
 
 function checksOf({ checks, node }: Instance): readonly CheckView[] {
-  return [...node.checks, ...checks]
-    .map((check): CheckView => {
-      const { id, name, status, sinceMillis, by, definition } = check;
-      const output = outputOf(check);
-      if (definition === undefined && id !== agentCheckId)
-        return { name, health: "maintenance", probe: "", output, sinceMillis, by };
-      // The store does not record since when an agent has been alive.
-      const isAgent = id === agentCheckId;
-      if (isAgent && status === "passing")
-        return { name: "Agent", health: status, probe: "", output, sinceMillis: 0, by };
-      return {
-        name: isAgent ? "Agent" : name,
-        health: status,
-        probe: probeOf(check),
-        output,
-        sinceMillis,
-        by,
-      };
-    })
-    .sort((one, other) => rankOf(one.health) - rankOf(other.health));
-}
-
-function probeOf({ definition }: Check): string {
-  if (definition === undefined) return "";
-  const { probe, intervalMillis } = definition;
-  const seconds = `${intervalMillis / 1_000} s`;
-  if (probe.kind === "external")
-    return probe.runs ? `${probe.runs.kind} every ${seconds}` : "set by another program";
-  if (probe.kind === "ttl") return `needs a heartbeat every ${seconds}`;
-  const target = probe.kind === "http" ? redactUrls(probe.url) : `${probe.kind}://${probe.address}`;
-  return `${target} every ${seconds}`;
-}
-
-function healthOf(instance: Instance): Health {
-  return isInMaintenance(instance) ? "maintenance" : instance.status;
-}
-
-function rankOf(health: Health): number {
-  return worstFirst.indexOf(health);
-}
-
-function worstFirstOf(all: readonly Instance[]): readonly Instance[] {
-  return all.toSorted((one, other) => rankOf(healthOf(one)) - rankOf(healthOf(other)));
-}
-
-function countsOf(all: readonly Instance[]): HealthCounts {
-  const counts = { passing: 0, warning: 0, critical: 0, maintenance: 0 };
-  for (const instance of all) counts[healthOf(instance)] += 1;
-  return counts;
+  return checkViewsOf([...node.checks, ...checks]);
 }
 
 function tagsOf(all: readonly string[]): Pick<ServiceSummary, "tags" | "moreTags"> {

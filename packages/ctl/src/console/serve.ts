@@ -3,7 +3,12 @@ import { rm } from "node:fs/promises";
 import { createServer } from "node:http";
 import { dirname } from "node:path";
 import { connect, createHttp2Channel } from "@quorate/client";
-import { connectForBrowser, type ConsoleOptions, createConsole } from "@quorate/console/internal";
+import {
+  connectForBrowser,
+  type ConsoleOptions,
+  createConsole,
+  memberTimeLimits,
+} from "@quorate/console/internal";
 import { pageGuardOf } from "@quorate/http/internal";
 import type { Context } from "../program/context.ts";
 import { type ListenFlags, serveRoutes } from "../program/serve-routes.ts";
@@ -34,6 +39,7 @@ export async function serve(context: Context, flags: ConsoleFlags): Promise<void
 async function serveMember(context: Context, socket: string): Promise<void> {
   await using client = connect({
     endpoints: context.globals.endpoints,
+    ...memberTimeLimits,
     runtime: { createChannel: createHttp2Channel },
   });
   const guard = { allowedHosts: ["*"], corsOrigins: [] };
