@@ -53,7 +53,7 @@ async function confirm(verb: string, fields: Readonly<Record<string, string>> = 
 /** Checks that a text is on the screen of a phone without scrolling sideways. */
 async function seeOnPhone(text: string): Promise<void> {
   await page.setViewportSize({ width: 390, height: 800 });
-  const box = await page.getByText(text).first().boundingBox();
+  const box = await page.getByText(text).filter({ visible: true }).first().boundingBox();
   assert.ok(
     box && box.width > 200 && box.x + box.width <= 390,
     `${page.url()} ${JSON.stringify(box)}`,
