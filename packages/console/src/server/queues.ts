@@ -9,6 +9,7 @@ import { defaultKvRoot, type Lock, readLocks } from "@quorate/consul-api/locks";
 import type { Route } from "@quorate/http";
 import { codeOf } from "@quorate/platform";
 import { keyText } from "@quorate/platform/internal";
+import { defaultHistoryRoot } from "@quorate/registry/internal";
 import type { LeaseView, Page, Queue, QueueEntry } from "../api.ts";
 import { type Endpoints, pageOf, type Query, searchOf } from "./endpoint.ts";
 import {
@@ -90,6 +91,8 @@ async function findQueues(
       });
       for (const kv of leases === undefined ? await underOwnLease(client, alike) : alike) {
         const name = keyText(kv.key.subarray(0, kv.key.lastIndexOf(slash)));
+        // The agents' reports to the doctor end with their leases too.
+        if (name.startsWith(defaultHistoryRoot)) continue;
         const queue = queues.get(name) ?? [];
         queues.set(name, queue);
         queue.push(kv);
