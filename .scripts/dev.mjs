@@ -2,6 +2,7 @@
 // file, so that one that is too old gets a sentence in place of a syntax error.
 import { spawn } from "child_process";
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "fs";
+import { createInterface } from "readline";
 import { fileURLToPath } from "url";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
@@ -35,18 +36,25 @@ const commands = {
     const program = ["packages/server/bin/quorate.js", ...place, ...given];
     /** @type {Agent | undefined} */
     let agent;
+    const isVerbose =
+      given.some((argument) => /^--?log-(level|format)(=|$)/.test(argument)) ||
+      Object.keys(process.env).some((name) => /^(ETCD|QUORATE)_LOG_(LEVEL|FORMAT)$/.test(name));
     await run(process.execPath, program, {
-      listen: (log) => (agent ??= announceMember(log)),
+      listen: (line) => {
+        if (isVerbose || !line.startsWith('{"level":"info"')) console.error(line);
+        agent ??= announceMember(line, isVerbose);
+      },
       // The agent writes to the member while it stops.
       beforeEnd: () => agent?.stop(),
     });
   },
-  test: (given) => test(given, (path) => !/\/(interop|nightly)\//.test(path)),
+  test: (given) => test(given, (path) => !/\/(interop|nightly|release)\//.test(path)),
   "test:interop": async (given) => {
     await run("bash", [".scripts/install-interop.sh"]);
     await test(given, (path) => path.includes("/interop/"));
   },
   "test:nightly": (given) => test(given, (path) => path.includes("/nightly/")),
+  "test:release": (given) => test(given, (path) => path.includes("/release/")),
   demo: (given) =>
     given[0] === "metrics"
       ? program("examples/metrics.ts", given.slice(1))
@@ -66,6 +74,10 @@ const commands = {
   soak: (given) => program("test/soak/main.ts", given),
   "bad-day": (given) => program("test/bad-day/main.ts", given),
   build: () => build(),
+  release: async (given) => {
+    await install();
+    await (await import("./release/main.mjs")).release(given, build, fail);
+  },
   // Runs before an install from a git URL: as `prepare` for npm, as `prepack` for pnpm.
   package: async () => {
     const { npm_config_global, npm_config_install_links, _PACOTE_NO_PREPARE_ } = process.env;
@@ -197,7 +209,7 @@ function node(given) {
  * @param {string} command
  * @param {string[]} given
  * @param {object} [options]
- * @param {(text: string) => void} [options.listen] - Gets what the program writes to standard error.
+ * @param {(line: string) => void} [options.listen] - Gets the lines of standard error, in place of the terminal.
  * @param {NodeJS.ProcessEnv | undefined} [options.env]
  * @param {() => Promise<void> | undefined} [options.beforeEnd] - Awaited before a signal is passed
  *   on, and after the program has ended.
@@ -210,10 +222,7 @@ function run(command, given, { listen, env, beforeEnd } = {}) {
       env,
       stdio: ["inherit", "inherit", listen ? "pipe" : "inherit"],
     });
-    child.stderr?.on("data", (chunk) => {
-      process.stderr.write(chunk);
-      listen?.(String(chunk));
-    });
+    if (child.stderr && listen) createInterface({ input: child.stderr }).on("line", listen);
     /** @param {NodeJS.Signals} signal */
     const forward = async (signal) => {
       await beforeEnd?.();
@@ -224,7 +233,7 @@ function run(command, given, { listen, env, beforeEnd } = {}) {
     for (const signal of signals) process.on(signal, forward);
     if (process.stdin.isTTY) process.on("SIGINT", () => undefined);
     child.on("error", (error) => fail(`Cannot run ${command}: ${error.message}`));
-    child.on("exit", async (code, signal) => {
+    child.on("close", async (code, signal) => {
       await beforeEnd?.();
       for (const name of signals) process.off(name, forward);
       if (code === 0) resolve();
@@ -238,16 +247,18 @@ function run(command, given, { listen, env, beforeEnd } = {}) {
 /**
  * Once a member serves clients, starts an agent beside it and says what to type next.
  *
- * @param {string} log
+ * @param {string} log - A line of the member's log.
+ * @param {boolean} isVerbose - Whether the agent logs more than warnings and errors.
  * @returns {Agent | undefined}
  */
-function announceMember(log) {
+function announceMember(log, isVerbose) {
   const [, url, endpoint] =
     /"ready to serve client requests".*"((?:http:..)([^"]+))"/.exec(log) ?? [];
   if (url === undefined) return undefined;
   const env = {
     QUORATE_AGENT_ENDPOINTS: endpoint,
     QUORATE_AGENT_ADVERTISE_ADDRESS: "127.0.0.1",
+    QUORATE_AGENT_LOG_LEVEL: isVerbose ? "info" : "warn",
     ...process.env,
   };
   // The member goes on if the agent cannot, for example because Consul has its ports.
@@ -274,7 +285,7 @@ In another terminal:
   curl -X PUT -d '{"Name": "web", "Port": 8080}' http://${http}/v1/agent/service/register
   dig @${dns.replace(/:(\d+)$/, " -p $1")} web.service.consul SRV
 
-Ctrl-C stops both; the data stays.
+Ctrl-C stops both; the data stays. For the whole log: npm start -- --log-level=info
 `);
   return {
     stop: async () => {

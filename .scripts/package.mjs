@@ -1,13 +1,22 @@
 // Makes the root a package that holds all others, for installs from a git URL or from one file.
 // npm leaves workspaces out, so they are copied to a node_modules folder where they find each other.
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isDeepStrictEqual } from "node:util";
 
 const root = fileURLToPath(new URL("../", import.meta.url));
 const copies = "dist/node_modules";
 
-/** Copies the built packages, and writes the entry points `quorate/NAME`. */
+/** Copies the built packages, and writes the entry points `quorate/NAME` and `quorate/NAME/PATH`. */
 export function copyPackages() {
   rmSync(`${root}dist`, { recursive: true, force: true });
   for (const { folder, manifest } of readPackages()) {
@@ -16,8 +25,12 @@ export function copyPackages() {
       const from = `${root}packages/${folder}/${part}`;
       if (existsSync(from)) cpSync(from, `${root}${copies}/${name}/${part}`, { recursive: true });
     }
-    for (const ending of "." in exports ? ["js", "d.ts"] : [])
-      writeFileSync(`${root}dist/${folder}.${ending}`, `export * from "${name}";\n`);
+    for (const path of Object.keys(exports).map((key) => key.slice(1))) {
+      const entry = `${root}dist/${folder}${path}`;
+      mkdirSync(dirname(entry), { recursive: true });
+      for (const ending of ["js", "d.ts"])
+        writeFileSync(`${entry}.${ending}`, `export * from "${name}${path}";\n`);
+    }
   }
 }
 
@@ -28,9 +41,13 @@ export function copyPackages() {
  */
 export function outdatedManifests() {
   const packages = readPackages();
+  const { version } = readJson("package.json");
   const derived = [
     { path: "package.json", fields: rootFields(packages.map(({ manifest }) => manifest)) },
-    ...packages.map(({ path, manifest }) => ({ path, fields: entryFields(manifest) })),
+    ...packages.map(({ path, manifest }) => ({
+      path,
+      fields: { ...entryFields(manifest), ...versionFields(manifest, version) },
+    })),
   ];
   return derived.flatMap(({ path, fields }) => {
     const manifest = readJson(path);
@@ -45,6 +62,7 @@ export function outdatedManifests() {
  *   files: string[];
  *   bin?: Record<string, string>;
  *   dependencies?: Record<string, string>;
+ *   devDependencies?: Record<string, string>;
  *   exports?: Record<string, { types: string; default: string }>;
  * }} Manifest
  */
@@ -80,6 +98,25 @@ function entryFields({ exports: { ".": entry, ...others } = {} }) {
     types: entry?.types,
     typesVersions: paths.length === 0 ? undefined : { "*": Object.fromEntries(paths) },
   };
+}
+
+/**
+ * All packages have the root's version, and need each other in that version.
+ *
+ * @param {Manifest} manifest
+ * @param {string} version
+ */
+function versionFields({ dependencies, devDependencies }, version) {
+  /** @param {Record<string, string> | undefined} needed */
+  const pin = (needed) =>
+    needed &&
+    Object.fromEntries(
+      Object.entries(needed).map(([name, old]) => [
+        name,
+        name.startsWith("@quorate/") ? version : old,
+      ]),
+    );
+  return { version, dependencies: pin(dependencies), devDependencies: pin(devDependencies) };
 }
 
 /** @returns {{ folder: string; path: string; manifest: Manifest }[]} */

@@ -10,12 +10,14 @@ import {
 import type { GrpcJsServer } from "@quorate/grpc/grpc-js";
 import type { GuardOptions } from "@quorate/http";
 import { pageGuardOf } from "@quorate/http/internal";
+import { plainSettings } from "@quorate/platform/internal";
 import { RefusalLog } from "@quorate/platform/tls";
 import type { ServerOptions } from "./config/options.ts";
 import { ConsoleProcess } from "./console-process.ts";
 import { HeldConnections } from "./held-connections.ts";
 import { createHttpServer } from "./http.ts";
 import { listenAddresses } from "./listen-address.ts";
+import { LastHour, readingOf } from "./node/last-hour.ts";
 import { logSlowCalls } from "./node/slow-calls.ts";
 import type { NodeRuntime } from "./node/node-runtime.ts";
 import { EmbeddedClient } from "./services/embedded/embedded-client.ts";
@@ -56,21 +58,29 @@ export async function openClientListeners(
   const { hasConsole, clientTls: tls, dataDirectory } = options.member;
   const guard = consoleGuardOf(options);
   const pages = new ConsoleProcess({ ...runtime, rpc: held, guard, tls, dataDirectory });
+  const { member } = context;
+  const { instruments, registry } = runtime.metrics;
+  const lastHour = new LastHour(
+    () =>
+      readingOf(instruments, member.isRestoring ? undefined : member.state.store.backend.sizeBytes),
+    runtime,
+  );
   const http = createHttpServer(context, runtime.metrics, {
     ...options.member,
     maxRequestBytes: maxRequestBytesOf(options),
+    settings: plainSettings({ ...options.cluster, ...options.member }),
     client: new EmbeddedClient(methods, context.logger),
+    lastHour,
     serveConsole: hasConsole === true ? pages.handle.bind(pages) : undefined,
   });
-  const { instruments, registry } = runtime.metrics;
   registry.onCollect(() => {
     instruments.quorate_grpc_connections.set(rpc.connectionCount);
     instruments.quorate_watch_buffered_bytes.set(streams.watchBufferedBytes);
   });
   const onRefused = createRefusalListener(runtime);
   const maxConnections = runtime.maxConnections;
-  if (context.member.hasJoined) held.open();
-  else void context.member.joined.then(() => held.open());
+  if (member.hasJoined) held.open();
+  else void member.joined.then(() => held.open());
   const ports: PortServer[] = [];
   const listen = async (
     urls: readonly string[],
@@ -108,6 +118,7 @@ export async function openClientListeners(
     await listen(listenClientHttpUrls, { http: server });
     await listen(listenMetricsUrls, { http: metricsServer });
   } catch (error) {
+    lastHour.close();
     await Promise.all(ports.map((port) => port.close()));
     throw error;
   }
@@ -117,6 +128,7 @@ export async function openClientListeners(
       for (const port of ports) port.stopListening();
     },
     close: async () => {
+      lastHour.close();
       await pages.close();
       http.sockets?.close();
       streams.close();
@@ -141,14 +153,17 @@ function consoleGuardOf({ member }: ServerOptions): GuardOptions {
 function createRefusalListener({
   clock,
   logger,
-  metrics: { instruments },
+  metrics: { instruments, refusedClients },
   maxConnections,
 }: NodeRuntime): (reason: RefusedReason, peer: string, tlsProblem?: string) => void {
   const refusals = new RefusalLog({ clock, logger });
   let silentUntilMillis = 0;
   return (reason, peer, tlsProblem) => {
     instruments.quorate_connections_refused_total.with({ reason }).add();
-    if (tlsProblem !== undefined) refusals.add(peer, tlsProblem);
+    if (tlsProblem !== undefined) {
+      refusals.add(peer, tlsProblem);
+      refusedClients.addHandshake(peer);
+    }
     const now = clock.monotonicMillis();
     if (reason !== "connection-cap" || now < silentUntilMillis) return;
     silentUntilMillis = now + 60_000;

@@ -12,7 +12,9 @@ import {
   type MemberHealth,
 } from "@quorate/gateway";
 import type { Member } from "@quorate/member";
+import type { PlainSettings } from "@quorate/platform/internal";
 import { debugVariables } from "./node/debug-variables.ts";
+import type { LastHour } from "./node/last-hour.ts";
 import type { NodeMetrics } from "./node/node-metrics.ts";
 import type { EmbeddedClient } from "./services/embedded/embedded-client.ts";
 import type { ServiceContext } from "./services/service-context.ts";
@@ -26,6 +28,9 @@ export interface HttpOptions {
   readonly hasJsonGateway?: boolean;
   readonly maxRequestBytes: number;
   readonly client: EmbeddedClient;
+  /** Shown in `/debug/vars`, for `quoratectl doctor --bundle`. @default none */
+  readonly settings?: PlainSettings;
+  readonly lastHour: LastHour;
   /** Serves `/console/`. @default there is no console */
   readonly serveConsole?: RequestListener | undefined;
 }
@@ -48,7 +53,9 @@ export function createHttpServer(
     hasJsonGateway = false,
     maxRequestBytes,
     client,
+    lastHour,
     serveConsole,
+    settings: shownSettings,
   }: HttpOptions,
 ): HttpServer {
   const { registry, instruments } = metrics;
@@ -73,7 +80,8 @@ export function createHttpServer(
       cluster: member.state.clusterVersion,
       storage: member.state.clusterVersion,
     }),
-    variables: () => debugVariables(member),
+    variables: () => ({ ...debugVariables(member), "quorate.settings": shownSettings }),
+    lastHour: () => lastHour.report(),
     ...(serveConsole !== undefined && { console: serveConsole }),
     mounts: hasJsonGateway
       ? [
