@@ -175,7 +175,11 @@ function hasPlainLabels(output: SeriesKey, input: readonly Tag[]): boolean {
     input.find((label) => label.name === name)?.value;
   if (valueOf(typeLabel) !== undefined || output.length > 2 * maxLabelBytes) return false;
   return decodeLabels(output).every(({ name, value }) => {
-    const isRenamed = name.startsWith("exported_") && valueOf(name.slice(9)) === value;
+    // A label in the way of a rule's own is renamed with as many `exported_` as it takes.
+    const isRenamed = input.some(
+      (label) =>
+        label.value === value && name.startsWith("exported_") && name.endsWith(`_${label.name}`),
+    );
     return name === "__name__" || (!isRenamed && (valueOf(name) ?? value) === value);
   });
 }
