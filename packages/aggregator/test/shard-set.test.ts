@@ -34,6 +34,42 @@ test("a lasting failure of the election is logged once a minute", async (t) => {
   await world.settle(shardSet.close());
 });
 
+test("a replica that lacks samples lets another one lead, and warns if it must lead itself", async () => {
+  const world = new SimulatedStore();
+  const start = async (id: string, incompleteMillis: number) => {
+    const client = world.connect();
+    const logger = new RecordingLogger();
+    const { clock } = client.runtime;
+    const queue = await FlushQueue.open({}, { files: new SimFileSystem(), clock, logger });
+    const totals = { closedMillis: () => undefined };
+    const shardSet = new ShardSet(
+      { prefix: "a/", id, self: id, ttlSeconds: 10, latenessMillis: 1_000 },
+      {
+        ...{ client, clock, queue, logger, receivers: [], formerOwners: () => [] },
+        reconciler: new Reconciler("a/", "", {
+          client,
+          totals,
+        } as unknown as ReconcilerDependencies),
+        windows: () => [[60_000, 0]],
+        incompleteMillis: () => incompleteMillis,
+        passThroughProgress: () => assert.fail("There is no receiver"),
+      },
+    );
+    shardSet.start();
+    await world.scheduler.advanceAndDrain(2_000);
+    const warnings = () => logger.records.filter(({ level }) => level === "warn").length;
+    return { shardSet, warnings };
+  };
+  const [whole, lacking] = [await start("a1", -Infinity), await start("a2", 5_000)];
+  await world.settle(whole.shardSet.resign());
+  await world.scheduler.advanceAndDrain(3_000);
+  assert.deepEqual([whole.shardSet.isLeading, lacking.warnings()], [true, 0]);
+  await world.settle(whole.shardSet.close());
+  await world.scheduler.advanceAndDrain(3_000);
+  assert.deepEqual([lacking.shardSet.isLeading, lacking.warnings()], [true, 1]);
+  await world.settle(lacking.shardSet.close());
+});
+
 test("another instance with the same id is reported, but a key left by a crash is not", async () => {
   const world = new SimulatedStore();
   const start = async (id: string, url: string) => {

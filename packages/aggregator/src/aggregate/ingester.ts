@@ -28,6 +28,8 @@ export interface Arrival {
   readonly receivedMillis: number;
   /** Whether the sender may send the batch again. False for StatsD, whose samples have no timestamps. */
   readonly canRepeat: boolean;
+  /** Whether the batch is from a router's backlog, and was sent before batches that are ingested already. */
+  readonly isOvertaken?: boolean | undefined;
 }
 
 /** The samples of one batch that were rejected for the same cause. */
@@ -91,7 +93,7 @@ export class Ingester {
   // Hot: test/bench/aggregator.
   ingest(
     batch: SeriesBatch,
-    { tenant, receivedMillis, canRepeat }: Arrival,
+    { tenant, receivedMillis, canRepeat, isOvertaken }: Arrival,
     share: Share = whole,
   ): IngestResult {
     this.#share = share;
@@ -112,6 +114,7 @@ export class Ingester {
     series.bytes = viewOf(batch.bytes);
     series.tenant = tenant;
     sample.canRepeat = canRepeat;
+    sample.isOvertaken = isOvertaken === true;
     this.#rows.begin(batch, tenant);
     let newestMillis = -Infinity;
     let rejectedExemplars = 0;

@@ -467,11 +467,14 @@ export class Tracker {
     const hasHistograms = binding.type.endsWith("-histogram");
     // The increase up to this sample was already counted as part of the increase up to the next one.
     const isCovered = !isDelta && binding.outputs.every(({ consumes }) => consumes === "increase");
-    if (isCovered && (first === undefined || isLate || hasHistograms)) return "repeated";
+    if (isCovered && isLate) return "repeated";
+    // Other replicas got an overtaken sample in its place, and may have counted its increase in an earlier window.
+    if (isCovered && (first === undefined || hasHistograms))
+      return sample.isOvertaken && same === undefined ? "outOfOrder" : "repeated";
     if (first === undefined || (hasHistograms && !isDelta)) return isLate ? "late" : "outOfOrder";
     const isCounter = !isDelta && binding.outputs.some(({ consumes }) => consumes === "increase");
-    if (isCounter && makesReset(states, sample.value) && !fillsGap(states, atMillis))
-      return "outOfOrder";
+    // An overtaken sample was sent in order, so its counter reset is real.
+    if (isCounter && !sample.isOvertaken && makesReset(states, sample.value)) return "outOfOrder";
     // Pairs each later sample with the state before it. Deltas are independent of earlier samples, and
     // are not redone.
     const later = states.slice(1).map((after, at) => ({
@@ -582,15 +585,4 @@ function makesReset([first, ...later]: readonly SeriesState[], value: number): b
   const after = later.find(({ lastValue }) => Number.isFinite(lastValue))?.lastValue ?? Number.NaN;
   const falls = Number(value < before) + Number(after < value);
   return Number.isFinite(value) && falls > Number(after < before);
-}
-
-/**
- * Whether a sample is the next one of a scraped series, in a gap of it. The backlogs of two routers fill each
- * other's gaps, and a counter reset among those samples is real.
- */
-function fillsGap([first, next]: readonly SeriesState[], atMillis: number): boolean {
-  if (first === undefined || next === undefined || !first.isRegular) return false;
-  const { lastMillis, intervalMillis } = first;
-  const isDue = Math.abs(atMillis - lastMillis - intervalMillis) < intervalMillis / 4;
-  return isDue && isGap(next.lastMillis - lastMillis, intervalMillis);
 }

@@ -42,6 +42,12 @@ export interface RoutedPart {
   readonly held?: { readonly source: string; readonly oldestMillis: number } | undefined;
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
   readonly expectsDisorder?: boolean | undefined;
+  /** The router's process, as its backlog marks name it. */
+  readonly router?: string | undefined;
+  /** The time at which the router got the samples, by its own clock. */
+  readonly routedMillis?: number | undefined;
+  /** Whether the router takes the instance to be down, so that no sender waits for this part. */
+  readonly isBacklog?: boolean | undefined;
 }
 
 /** An instance's confirmation that a part would survive a crash of its process. */

@@ -29,6 +29,7 @@ import {
 } from "@quorate/samples";
 import type { Aggregation, AggregationOptions } from "../aggregate/aggregation.ts";
 import { findIncomplete } from "../aggregate/completeness.ts";
+import type { Arrival } from "../aggregate/ingester.ts";
 import { Budgets } from "../budgets/budgets.ts";
 import { type BatchOrigin, gatePassThrough, gateResults } from "../budgets/gates.ts";
 import { InputGuard } from "../budgets/input-guard.ts";
@@ -185,15 +186,20 @@ export class Pipeline {
     return this.#passThroughProgress;
   }
 
-  /** Restores the state from the data directory, and starts the timer that closes windows. */
-  async start(): Promise<{ readonly replayedSamples: number }> {
+  /**
+   * Restores the state from the data directory, and starts the timer that closes windows.
+   *
+   * @returns `receivedMillis` is the time at which the previous process last ingested samples, if it did.
+   */
+  async start(): Promise<Pick<DurableAggregation, "replayedSamples" | "receivedMillis">> {
     const { dataDirectory } = this.#options;
     // The replay of the journal closes windows again, whose results must pass the budgets.
     await this.#placesFile?.load();
     if (dataDirectory !== undefined) await this.#durable.open(dataDirectory);
     this.#noteRestored();
     this.#schedule();
-    return { replayedSamples: this.#durable.replayedSamples };
+    const { replayedSamples, receivedMillis } = this.#durable;
+    return { replayedSamples, receivedMillis };
   }
 
   /**
@@ -268,9 +274,10 @@ export class Pipeline {
   /**
    * Ingests what a router has sent, with the promises of {@link Pipeline.write}.
    *
+   * @param isOvertaken - Whether the part is from a backlog, and later parts have been ingested before it.
    * @returns Undefined if the part has no samples.
    */
-  async writePart(part: RoutedPart): Promise<InputCounts | undefined> {
+  async writePart(part: RoutedPart, isOvertaken = false): Promise<InputCounts | undefined> {
     const { shardSet, samples, compressed, windowsMillis = [], held, newestMillis } = part;
     this.#checkReady(samples?.canRepeat ?? true);
     if (shardSet !== 0 && shardSet !== this.#durable.shardSet)
@@ -287,7 +294,7 @@ export class Pipeline {
     const receivedMillis = this.#dependencies.client.runtime.clock.wallMillis();
     return await this.#ingest(
       mayForward ? { ...batch, compressed } : batch,
-      { ...samples, isRouted: true },
+      { ...samples, isRouted: true, isOvertaken: isOvertaken || undefined },
       receivedMillis,
       compressed,
     );
@@ -295,17 +302,22 @@ export class Pipeline {
 
   async #ingest(
     batch: SeriesBatch,
-    origin: Omit<RoutedSamples, "isPlain"> & BatchOrigin,
+    origin: Omit<RoutedSamples, "isPlain"> & BatchOrigin & Pick<Arrival, "isOvertaken">,
     wallMillis: number,
     packed?: Uint8Array,
   ): Promise<InputCounts> {
-    const { source, tenant, canRepeat } = origin;
+    const { source, tenant, canRepeat, isOvertaken } = origin;
     // After a jump of the system clock, it is not known at first whether the old or the new time is
     // right. The later of the two decides which samples are rejected as too far in the future.
     const receivedMillis = Math.max(wallMillis - this.clock.stepMillis(), wallMillis);
     let ingested;
     try {
-      ingested = this.#durable.ingest(batch, { tenant, receivedMillis, canRepeat }, origin, packed);
+      ingested = this.#durable.ingest(
+        batch,
+        { tenant, receivedMillis, canRepeat, isOvertaken },
+        origin,
+        packed,
+      );
     } catch (error) {
       throw error instanceof FileSystemError ? this.#waitForDisk(error) : error;
     }

@@ -26,14 +26,19 @@ function marksPrefix(prefix: string, id: string): string {
 export class BacklogMark {
   readonly #client: Client;
   readonly #prefix: string;
+  readonly #router: string;
   #lease: bigint | undefined;
   #writtenMillis = -Infinity;
   /** Whether the replica has missed samples since the mark was last written. */
   #hasMissed = false;
   #isBusy = false;
 
-  constructor(client: Client, prefix: string, id: string) {
+  constructor(
+    client: Client,
+    { prefix, id, router }: Readonly<Record<"prefix" | "id" | "router", string>>,
+  ) {
     this.#client = client;
+    this.#router = router;
     this.#prefix = marksPrefix(prefix, id);
   }
 
@@ -61,7 +66,10 @@ export class BacklogMark {
     try {
       if (!hasCaughtUp) {
         const { id: lease } = await client.lease.grant(ttlSeconds, { deadlineMillis });
-        await client.put(this.#prefix + lease.toString(16), "", { lease, deadlineMillis });
+        await client.put(this.#prefix + lease.toString(16), this.#router, {
+          lease,
+          deadlineMillis,
+        });
         [this.#hasMissed, this.#writtenMillis] = [false, client.runtime.clock.monotonicMillis()];
         this.#lease = lease;
       } else this.#lease = undefined;
@@ -73,24 +81,24 @@ export class BacklogMark {
   }
 }
 
-/** Reports whether any router has a mark for the replica `id`, at first and after each change, until the signal aborts. */
+/** Reports which routers have a mark for the replica `id`, at first and after each change, until the signal aborts. */
 export async function watchBacklogMarks(
   { prefix, id }: { readonly prefix: string; readonly id: string },
   { client, logger }: { readonly client: Client; readonly logger: Logger },
-  onChange: (isMarked: boolean) => void,
+  onChange: (routers: ReadonlySet<string>) => void,
   signal: AbortSignal,
 ): Promise<void> {
   const range = { prefix: marksPrefix(prefix, id) };
   do {
     try {
       const mirror = new Mirror(client, range, {
-        parse: () => true,
+        parse: (kv) => kv.text(),
         signal,
         verifyMillis: Infinity,
       });
-      for await (const _ of mirror) onChange(mirror.rows.size > 0);
+      for await (const _ of mirror) onChange(new Set(mirror.rows.values()));
     } catch (error) {
-      onChange(false);
+      onChange(new Set());
       if (!signal.aborted)
         logger.debug("Cannot follow the routers' backlogs", { reason: messageOf(error) });
     }

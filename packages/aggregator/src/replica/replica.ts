@@ -30,6 +30,7 @@ import { Ownership } from "../model/ownership.ts";
 import { type ComparisonStatus, encodeCandidate } from "@quorate/placement/internal";
 import { BudgetSync, type FetchPlaces } from "./budget-sync.ts";
 import { watchBacklogMarks } from "./backlog-marks.ts";
+import { BacklogMerger } from "./backlog-merger.ts";
 import type { Peers } from "./peers.ts";
 import { Reconciler } from "./reconciler.ts";
 import { type ResultReceiver, ShardSet } from "./shard-set.ts";
@@ -81,6 +82,8 @@ const warmSamples = 50_000;
 const retryMillis = 1_000;
 /** How long after a router's last message an instance counts as routed. */
 const routedMillis = 600_000;
+/** Failures to insert a backlog are logged once, unless they are this far apart. */
+const incidentMillis = 60_000;
 
 /**
  * One aggregator instance in its cluster. It watches the placement in etcd or Quorate, joins the shard
@@ -100,6 +103,7 @@ export class Replica {
   /** A clock without jumps. A jump of the wall clock could make a future move of shards look long past. */
   readonly #clock: SteadyClock;
   readonly #watch: StoreWatch;
+  readonly #merger: BacklogMerger;
   readonly #closed = new AbortController();
   #queue: FlushQueue | undefined;
   #pipeline: Pipeline | undefined;
@@ -110,6 +114,8 @@ export class Replica {
   #marksWatched: Promise<void> | undefined;
   /** Whether a router has marked this instance as lacking samples. */
   #isMarked = false;
+  /** When this instance last failed to insert samples of a backlog. The windows that were open then may be wrong. */
+  #incompleteMillis = -Infinity;
   #url = "";
   #startProblem: string | undefined;
   /** The monotonic times of a router's last message, and of its last word that a sender reorders requests. */
@@ -121,6 +127,11 @@ export class Replica {
     this.#ownership = new Ownership(options.id);
     this.#clock = new SteadyClock(dependencies.client.runtime.clock);
     this.#watch = new StoreWatch(options, { ...dependencies, clock: this.#clock });
+    this.#merger = new BacklogMerger({
+      clock: this.#clock,
+      timers: dependencies.client.runtime.timers,
+      ingest: (part, isOvertaken) => this.#ingestPart(part, isOvertaken),
+    });
   }
 
   /** Whether the instance accepts samples. */
@@ -207,9 +218,10 @@ export class Replica {
       // Resigns, so that a replica with a working disk can send the results.
       onDiskProblem: () => void this.#shardSet?.resign().catch(() => undefined),
     });
-    const onMarks = (isMarked: boolean): void => {
-      this.#isMarked = isMarked;
-      this.#pipeline?.awaitBacklog(isMarked);
+    const onMarks = (routers: ReadonlySet<string>): void => {
+      this.#isMarked = routers.size > 0;
+      this.#pipeline?.awaitBacklog(this.#isMarked);
+      this.#merger.setMarked(routers);
     };
     this.#marksWatched = watchBacklogMarks(
       this.#options,
@@ -217,7 +229,8 @@ export class Replica {
       onMarks,
       this.#closed.signal,
     );
-    const { replayedSamples } = await this.#pipeline.start();
+    const { replayedSamples, receivedMillis = -Infinity } = await this.#pipeline.start();
+    this.#merger.restored(receivedMillis);
     if (this.#dependencies.warmsUp === true && replayedSamples < warmSamples)
       await warmUp(this.#options, this.#dependencies);
     this.#joined = this.#join(this.#pipeline, queue, this.#ownership.shardSet);
@@ -245,17 +258,8 @@ export class Replica {
   }
 
   /** Ingests what a router has sent; see {@link Pipeline.writePart}. */
-  async writePart(part: RoutedPart): Promise<Receipt> {
-    if (this.#pipeline === undefined)
-      throw new NotReadyError("Cannot accept samples: this instance is starting");
-    const nowMillis = this.#clock.monotonicMillis();
-    this.#routed.heardMillis = nowMillis;
-    this.#ownership.isRouted = true;
-    if (part.expectsDisorder === true) this.#routed.disorderMillis = nowMillis;
-    const counts = await this.#pipeline.writePart(part);
-    const isLeading = this.#shardSet?.isLeading === true;
-    const receipt = { isLeading, dropsOriginals: !this.#options.passesOriginals };
-    return counts?.skipped.length ? { ...receipt, counts } : receipt;
+  writePart(part: RoutedPart): Promise<Receipt> {
+    return this.#merger.add(part);
   }
 
   /** Whether the store has not confirmed the rules and the placement lately, so that a call may hang. */
@@ -278,7 +282,34 @@ export class Replica {
     await this.#shardSet?.close();
     await this.#joined;
     await this.#pipeline?.close();
+    this.#merger.close();
     await this.#queue?.close();
+  }
+
+  async #ingestPart(part: RoutedPart, isOvertaken: boolean): Promise<Receipt> {
+    if (this.#pipeline === undefined)
+      throw new NotReadyError("Cannot accept samples: this instance is starting");
+    const nowMillis = this.#clock.monotonicMillis();
+    this.#routed.heardMillis = nowMillis;
+    this.#ownership.isRouted = true;
+    if (part.expectsDisorder === true) this.#routed.disorderMillis = nowMillis;
+    const { rejected } = this.#pipeline.tally;
+    const rejectedBefore = rejected.outOfOrder;
+    const written = this.#pipeline.writePart(part, isOvertaken);
+    if (isOvertaken && rejected.outOfOrder > rejectedBefore) this.#noteIncomplete();
+    const counts = await written;
+    const isLeading = this.#shardSet?.isLeading === true;
+    const receipt = { isLeading, dropsOriginals: !this.#options.passesOriginals };
+    return counts?.skipped.length ? { ...receipt, counts } : receipt;
+  }
+
+  #noteIncomplete(): void {
+    const nowMillis = this.#clock.wallMillis();
+    if (nowMillis - this.#incompleteMillis > incidentMillis)
+      this.#dependencies.logger.warn("Cannot insert a router's backlog among newer samples", {
+        outcome: "this replica leaves its open windows to another one, if there is one",
+      });
+    this.#incompleteMillis = nowMillis;
   }
 
   async #syncBudgets({ budgets }: Pipeline): Promise<void> {
@@ -353,6 +384,7 @@ export class Replica {
         queue,
         receivers,
         awaitsBacklog: () => this.#isMarked,
+        incompleteMillis: () => this.#incompleteMillis,
         expectsDisorder: () =>
           isRecent(this.#routed.disorderMillis) || expectsDisorder?.() === true,
         reconciler: new Reconciler(options.prefix, this.#url, {

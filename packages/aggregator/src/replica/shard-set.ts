@@ -65,6 +65,8 @@ export interface ShardSetDependencies {
   readonly expectsDisorder?: (() => boolean) | undefined;
   /** Whether a router has confirmed samples that it still has to deliver to this instance. @default false */
   readonly awaitsBacklog?: () => boolean;
+  /** The last time at which this instance lost samples that other replicas have. @default never */
+  readonly incompleteMillis?: () => number;
   /** The receivers of results; at least one. */
   readonly receivers: readonly ResultReceiver[];
   readonly reconciler: Reconciler;
@@ -115,6 +117,8 @@ const predecessorMillis = 60_000;
 const formerOwnerMillis = 300_000;
 /** The pause after a failure, and between two checks of an empty queue. */
 const pauseMillis = 250;
+/** A leader that has resigned is a candidate again within this time. */
+const returnMillis = 1_000;
 /** Interval between checks for other instances with the same id. */
 const duplicateIdsMillis = 3_000;
 /** Interval between log lines about a failure that persists. */
@@ -140,6 +144,8 @@ export class ShardSet {
   #sent: ReadonlyMap<ProgressId, number> = new Map();
   /** Whether progress has been recorded while this instance followed. */
   #hasFollowed = false;
+  /** The `incompleteMillis` for which this instance has let another replica lead first. */
+  #gaveWayMillis = -Infinity;
   #tasks: readonly Promise<void>[] = [];
 
   constructor(options: ShardSetOptions, dependencies: ShardSetDependencies) {
@@ -286,6 +292,7 @@ export class ShardSet {
     // Reads the previous leader's progress directly, since the watch on it may lag behind.
     const { ends } = await this.#progress.read(leadership.lost);
     await this.#note(ends);
+    if (await this.#givesWay(leadership)) return;
     // Without an announcement, the last leader was this instance, unless it has followed one of an earlier release.
     using term = await this.#dependencies.reconciler.lead(
       leadership,
@@ -302,6 +309,28 @@ export class ShardSet {
       this.#leadership = undefined;
       logger.info("Following", { prefix: this.#options.prefix });
     }
+  }
+
+  /**
+   * Whether this instance passes up its turn to lead, because it lacks samples of a window that is not sent yet.
+   * It does so once, and only for another candidate: results that are too low are better than none.
+   */
+  async #givesWay({ lost }: Leadership): Promise<boolean> {
+    const { client, logger, windows, incompleteMillis } = this.#dependencies;
+    const atMillis = incompleteMillis?.() ?? -Infinity;
+    if (windows().every(([millis]) => this.#furthestMillis(millis) > atMillis)) return false;
+    if (atMillis > this.#gaveWayMillis) {
+      await sleep(client.runtime.timers, returnMillis, lost);
+      const { kvs } = await client.range({ prefix: `${this.election.name}/` }, { signal: lost });
+      if (kvs.length > 1) {
+        this.#gaveWayMillis = atMillis;
+        logger.info("This replica lacks samples, and lets another one lead");
+        return true;
+      }
+    }
+    const until = new Date(atMillis).toISOString();
+    logger.warn("Leading without some samples; results may be too low", { until });
+    return false;
   }
 
   /**

@@ -1,7 +1,7 @@
 import type { RouteStatus } from "@quorate/placement/internal";
 import { type Clock, type Logger, messageOf, redactUrl } from "@quorate/platform";
+import { Fifo } from "../model/fifo.ts";
 import type { Receipt, RoutedPart } from "../model/routed-part.ts";
-import { Fifo } from "./fifo.ts";
 
 /** An instance that a router sends to. */
 export interface Target {
@@ -20,6 +20,8 @@ export interface Connection {
 export interface LinkDependencies {
   readonly clock: Clock;
   readonly logger: Logger;
+  /** Tells this router's process from all others. */
+  readonly router: string;
   /** Opens a connection, which lasts until the signal aborts. */
   connect(target: Target, signal: AbortSignal): Promise<Connection>;
 }
@@ -29,6 +31,8 @@ interface Entry {
   readonly samples: number;
   /** The monotonic time at which it was queued. */
   readonly queuedMillis: number;
+  /** The same time by the wall clock. */
+  readonly routedMillis: number;
   /** Gets the receipt, or undefined once the instance is down. */
   settle: ((receipt: Receipt | undefined) => void) | undefined;
 }
@@ -149,8 +153,9 @@ export class Link {
   }
 
   #queue(part: RoutedPart, samples: number, settle: Entry["settle"]): void {
-    const queuedMillis = this.#dependencies.clock.monotonicMillis();
-    this.#waiting.push({ part, samples, queuedMillis, settle });
+    const { clock } = this.#dependencies;
+    const [queuedMillis, routedMillis] = [clock.monotonicMillis(), clock.wallMillis()];
+    this.#waiting.push({ part, samples, queuedMillis, routedMillis, settle });
     this.backlogBytes += part.compressed.length;
     this.#write();
   }
@@ -166,6 +171,8 @@ export class Link {
       if (this.#unconfirmed.length === 0) this.#attempt?.abort(renewal);
       return;
     }
+    const { router } = this.#dependencies;
+    const isBacklog = this.#problem === undefined ? undefined : true;
     for (
       let entry;
       this.#unconfirmedBytes < maxUnconfirmedBytes && (entry = this.#waiting.shift());
@@ -173,7 +180,7 @@ export class Link {
       this.backlogBytes -= entry.part.compressed.length;
       this.#unconfirmedBytes += entry.part.compressed.length;
       this.#unconfirmed.push(entry);
-      connection.write(entry.part);
+      connection.write({ ...entry.part, router, routedMillis: entry.routedMillis, isBacklog });
     }
   }
 

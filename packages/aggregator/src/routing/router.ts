@@ -59,6 +59,8 @@ export class Router {
   readonly #options: RouterOptions;
   readonly #dependencies: RouterDependencies;
   readonly #clock: SteadyClock;
+  /** Names this process in its parts and its backlog marks. */
+  readonly #name: string;
   readonly #closed = new AbortController();
   readonly #scratch = new Scratch();
   readonly #types = new MetricTypes();
@@ -75,6 +77,7 @@ export class Router {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#clock = new SteadyClock(dependencies.client.runtime.clock);
+    this.#name = dependencies.client.runtime.random.nextBigUint64().toString(36);
     this.watch = new StoreWatch(options, { ...dependencies, clock: this.#clock });
   }
 
@@ -219,7 +222,11 @@ export class Router {
         this.#options.fixedPlacement === undefined && this.watch.oldRulesMillis === undefined;
       const onDeposed = (): void => void (this.tally.deposedLeaders += 1);
       const createMark = (id: string): BacklogMark =>
-        new BacklogMark(this.#dependencies.client, this.#options.prefix, id);
+        new BacklogMark(this.#dependencies.client, {
+          prefix: this.#options.prefix,
+          id,
+          router: this.#name,
+        });
       const prefix = shardSetPrefix(this.#options.prefix, shardSet);
       set = new ReplicaSet(shardSet, prefix, {
         ...this.#dependencies,
@@ -273,7 +280,8 @@ export class Router {
     for (const { id, url, shardSet } of targets) {
       const target = { id, url, shardSet };
       const link =
-        former.get(nameOf(target)) ?? new Link(target, { clock: this.#clock, logger, connect });
+        former.get(nameOf(target)) ??
+        new Link(target, { clock: this.#clock, router: this.#name, logger, connect });
       former.delete(nameOf(target));
       this.#setOf(shardSet).links = [...this.#setOf(shardSet).links, link];
     }

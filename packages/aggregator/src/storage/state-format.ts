@@ -325,6 +325,7 @@ const journalEntry = union<"kind", EntryRecord>("kind", {
     tenant: ["tenant", text],
     receivedMillis: ["receivedMillis", number],
     canRepeat: ["canRepeat", boolean],
+    isOvertaken: ["isOvertaken", optional(boolean)],
   }),
   close: record({
     kind: ["kind", oneOf("close")],

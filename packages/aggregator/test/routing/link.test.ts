@@ -14,6 +14,7 @@ function setUp() {
     {
       clock: { monotonicMillis: () => nowMillis, wallMillis: () => nowMillis },
       logger: noopLogger,
+      router: "r",
       connect: async (_, signal) => {
         const [written, receipts] = [[] as string[], new PassThrough({ objectMode: true, signal })];
         connections.push({ written, receipts });
