@@ -43,5 +43,8 @@ export function defaultCutover(
     const cutover = snapshots.at(-1)?.cutoverNanos ?? 0n;
     return cutover - earliest <= longestWindow(snapshots) + tolerance ? [cutover] : [];
   });
-  return underWay.reduce((latest, cutover) => (cutover > latest ? cutover : latest), earliest);
+  const latest = underWay.reduce((last, cutover) => (cutover > last ? cutover : last), earliest);
+  // The earlier change may hold from the middle of a window that this one brings.
+  const propagationDelayNanos = latest - options.nowNanos;
+  return suggestCutover(ruleSet, changes, { ...options, propagationDelayNanos });
 }

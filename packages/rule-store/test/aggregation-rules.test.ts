@@ -70,6 +70,17 @@ test("the interval of an aggregation rule decides its cut-over, also for a chang
   assert.equal(await world.settle(store.longestWindowMillis()), 3_600_000);
 });
 
+test("a change that waits for an earlier one still takes effect at the start of its own window", async () => {
+  const { world, apply } = await start();
+  await apply("{ match: a, by: [job], interval: 30s }");
+  const nowMillis = world.connect().runtime.clock.wallMillis();
+  await world.scheduler.advanceAndDrain(121_000 - (nowMillis % 60_000));
+  const secondOf = async (rules: string) =>
+    ((await apply(rules)).ruleSet.cutoverNanos / 1_000_000_000n) % 60n;
+  assert.equal(await secondOf(""), 30n);
+  assert.equal(await secondOf("{ match: a, by: [job], interval: 20s }"), 40n);
+});
+
 test("aggregation rules count towards the size of a change", async () => {
   const { store, apply } = await start();
   const { ruleSet } = await apply(`{ name: ${"a".repeat(8_000)}, match: a, by: [job] }`);
