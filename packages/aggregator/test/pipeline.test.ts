@@ -61,11 +61,11 @@ function createSetting(passesOriginals: boolean, files = new SimFileSystem()) {
     await Promise.all([pipeline.start(), scheduler.advanceAndDrain(0)]);
     return { pipeline, queue, ownership };
   };
-  const write = (pipeline: Pipeline, value: number) => {
+  const write = (pipeline: Pipeline, value: number, atMillis = clock.wallMillis()) => {
     const builder = new RemoteWriteFlushBuilder({ windowMillis: 0, endMillis: 0 });
     const labels = { __name__: "load", pod: "a" };
     const key = encodeLabels(Object.entries(labels).map(([name, text]) => ({ name, value: text })));
-    builder.add(key, clock.wallMillis(), value);
+    builder.add(key, atMillis, value);
     const [bytes = new Uint8Array()] = builder.finish().requests;
     const receivedMillis = clock.wallMillis();
     return pipeline.write({ format: "prometheus-1", source: "p", receivedMillis, bytes });
@@ -113,6 +113,26 @@ test("a set discards pass-through samples that the first placement assigns to an
   await scheduler.advanceAndDrain(1_000);
   await Promise.all([written, joined]);
   assert.equal((await queue.next())?.samples ?? 0, 0);
+});
+
+test("pass-through samples from after a move of shards are queued for after it, whatever the clock says", async () => {
+  const { scheduler, client, create, write } = createSetting(true);
+  await using _ = client;
+  const { pipeline, queue, ownership } = await create();
+  await pipeline.join(0, () => Promise.resolve(undefined));
+  const cutoverMillis = 1_000_500;
+  const instance = (id: string, shardSet: number, shard: Instance["shards"][number]): Instance => {
+    return { id, url: "", isolationGroup: id, weight: 1, shardSet, shards: [shard] };
+  };
+  ownership.update({
+    ...{ shardCount: 1, replicas: 1, windowMillis: 500, lastShardSet: 2 },
+    instances: [
+      instance("b", 1, { id: 0, state: "leaving", cutoverMillis: 0, cutoffMillis: cutoverMillis }),
+      instance("a", 2, { id: 0, state: "initializing", cutoverMillis, source: "b" }),
+    ],
+  });
+  await Promise.all([write(pipeline, 1, cutoverMillis), scheduler.advanceAndDrain(100)]);
+  assert.equal((await queue.next())?.endMillis, cutoverMillis + 1);
 });
 
 test("no window is closed while a full disk makes senders keep their samples", async () => {

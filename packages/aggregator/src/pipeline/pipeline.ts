@@ -331,7 +331,11 @@ export class Pipeline {
     if (ingested.oldestMillis < Infinity) this.#closingTimes.observeDelay(ingested.oldestMillis);
     const passThrough = ingested.passThrough.finish(this.#scratch);
     if (passThrough === undefined) return counts;
-    const saved = this.#passThrough.add(tenant, passThrough);
+    const saved = this.#passThrough.add(
+      tenant,
+      passThrough,
+      this.#cutoverAhead(ingested.newestMillis),
+    );
     try {
       await saved;
     } catch (error) {
@@ -375,6 +379,22 @@ export class Pipeline {
   #checkReady(canRepeat: boolean): void {
     const problem = this.#problem(canRepeat);
     if (problem !== undefined) throw new NotReadyError(`Cannot accept samples: ${problem}`);
+  }
+
+  /**
+   * A move of shards to this instance that the timestamps of samples have reached before its own clock. Their
+   * flush must end after it, since only such flushes wait for the last samples of the former owner.
+   */
+  #cutoverAhead(newestMillis: number): number {
+    const nowMillis = Math.floor(this.clock.wallMillis());
+    if (newestMillis < nowMillis) return -Infinity;
+    const { formerOwners, formerPassThroughOwners } = this.#dependencies.ownership;
+    // A sender whose clock is far ahead must not hold back the samples of all others.
+    const reachedMillis = Math.min(newestMillis, nowMillis + this.#options.latenessMillis);
+    const cutovers = [...formerOwners, ...formerPassThroughOwners].map(
+      (each) => each.cutoverMillis,
+    );
+    return Math.max(...cutovers.filter((millis) => millis <= reachedMillis));
   }
 
   /** Why samples cannot be accepted now; undefined if they can. */

@@ -59,11 +59,14 @@ export class PassThroughWriter {
    *
    * @param tenant - Empty for no tenant.
    * @param part - The samples, as a plain remote-write request. The caller may reuse its memory at once.
+   * @param afterMillis - A time after which their flush must end, even if the clock is not there yet.
    * @throws Error if the samples could not be written. They may still be sent.
    */
-  add(tenant: string, part: SeriesBatch): Promise<void> {
+  add(tenant: string, part: SeriesBatch, afterMillis: number = -Infinity): Promise<void> {
     const { bytes, compressed, sampleCount: samples } = part;
     if (bytes.length === 0) return Promise.resolve();
+    if (afterMillis > -Infinity && this.#endMillis <= afterMillis)
+      [this.#group, this.#endMillis] = [undefined, afterMillis];
     const group = (this.#group ??= this.#open());
     const { beginsRound, isLate } = this.#order.add(
       tenant,
@@ -104,7 +107,7 @@ export class PassThroughWriter {
 
   async #save({ endMillis, requests, samples }: Group): Promise<void> {
     const { queue } = this.#dependencies;
-    this.#group = undefined;
+    if (this.#group?.endMillis === endMillis) this.#group = undefined;
     const isSaved = await queue.push({
       windowMillis: passThroughWindow,
       endMillis,
