@@ -26,22 +26,18 @@ export class ShardHasher {
   #rest = 0;
   #length = 0;
 
+  /** Adds the bytes from `begin` to `end`, which must be four or more. */
   add(bytes: DataView, begin: number, end: number): void {
+    const held = this.#length & 3;
+    const missing = (4 - held) & 3;
     let hash = this.#hash;
-    let rest = this.#rest;
-    let length = this.#length;
-    let at = begin;
-    for (; at < end && (length & 3) !== 0; at++) {
-      rest |= bytes.getUint8(at) << (8 * (length++ & 3));
-      if ((length & 3) !== 0) continue;
-      hash = withBlock(hash, rest);
-      rest = 0;
-    }
-    this.#length = length + end - at;
-    for (; at + 4 <= end; at += 4) hash = withBlock(hash, bytes.getInt32(at, true));
-    for (let shift = 0; at < end; at++, shift += 8) rest |= bytes.getUint8(at) << shift;
+    if (held > 0) hash = withBlock(hash, this.#rest | (bytes.getInt32(begin, true) << (8 * held)));
+    const last = (end - 4) | 0;
+    let at = (begin + missing) | 0;
+    for (; at <= last; at = (at + 4) | 0) hash = withBlock(hash, bytes.getInt32(at, true));
     this.#hash = hash;
-    this.#rest = rest;
+    this.#rest = at === end ? 0 : (bytes.getInt32(last, true) >>> (8 * (at - last))) | 0;
+    this.#length += end - begin;
   }
 
   /** Returns the shard of the bytes so far, and begins the next id. */

@@ -32,7 +32,9 @@ export class LabelPlaces {
    */
   moveIfAlike({ bytes, begin, end }: SeriesRef, isCompared: readonly boolean[]): boolean {
     if (bytes !== this.#bytes) return false;
-    const [before, offsets, count] = [this.#offsets, this.#spare, this.#count];
+    const before = this.#offsets;
+    const offsets = this.#spare;
+    const count = this.#count;
     let at = begin;
     for (let place = 0; place < count; place++) {
       if (at >= end) return false;

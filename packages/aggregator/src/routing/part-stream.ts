@@ -8,6 +8,7 @@
  * ```
  */
 import { createHash } from "node:crypto";
+import type { Writable } from "node:stream";
 import type { ConnectionOptions } from "node:tls";
 import type { Client } from "@quorate/client";
 import { type Access, type Call, HttpError, type Route, route } from "@quorate/http";
@@ -50,17 +51,43 @@ export function connector(
   };
   return async (target, signal): Promise<Connection> => {
     const { request, response } = await open(target, signal);
-    return {
-      write: ({ compressed, ...rest }) => {
-        const head = Buffer.from(`00000000${JSON.stringify(rest)}`);
-        head.writeUInt32LE(head.length - 4 + compressed.length, 0);
-        head.writeUInt32LE(head.length - 8, 4);
-        request.write(head);
-        if (compressed.length > 0) request.write(compressed);
-      },
-      receipts: readReceipts(response.setEncoding("utf8")),
-    };
+    return new PartStream(request, response.setEncoding("utf8"));
   };
+}
+
+/**
+ * The router's end of a connection. Parts wait while earlier ones lack their receipts, and then travel together,
+ * so a busy instance wakes up once for many small parts.
+ */
+class PartStream implements Connection {
+  readonly receipts: AsyncIterable<Receipt>;
+  readonly #request: Writable;
+  /** The frames of the parts that wait, in two chunks each. */
+  #waiting: Uint8Array[] = [];
+  #dueReceipts = 0;
+
+  constructor(request: Writable, response: AsyncIterable<string>) {
+    this.#request = request;
+    this.receipts = readReceipts(response, (count) => {
+      this.#dueReceipts -= count;
+      this.#flush();
+    });
+  }
+
+  write({ compressed, ...rest }: RoutedPart): void {
+    const head = Buffer.from(`00000000${JSON.stringify(rest)}`);
+    head.writeUInt32LE(head.length - 4 + compressed.length, 0);
+    head.writeUInt32LE(head.length - 8, 4);
+    this.#waiting.push(head, compressed);
+    this.#flush();
+  }
+
+  #flush(): void {
+    if (this.#dueReceipts > 0 || this.#waiting.length === 0) return;
+    this.#dueReceipts = this.#waiting.length / 2;
+    this.#request.write(Buffer.concat(this.#waiting));
+    this.#waiting = [];
+  }
 }
 
 /**
@@ -123,12 +150,16 @@ function routerAccess(client: Client, prefix: () => string): Access<unknown> {
   };
 }
 
-async function* readReceipts(chunks: AsyncIterable<string>): AsyncGenerator<Receipt> {
+async function* readReceipts(
+  chunks: AsyncIterable<string>,
+  onArrival: (count: number) => void,
+): AsyncGenerator<Receipt> {
   let [rest, refusal]: [string, string | undefined] = ["", undefined];
   try {
     for await (const chunk of chunks) {
       const lines = (rest + chunk).split("\n");
       rest = lines.pop() ?? "";
+      onArrival(lines.length);
       for (const line of lines) {
         const outcome = parseFields(line);
         if (typeof outcome["error"] === "string") refusal = outcome["error"];

@@ -108,7 +108,8 @@ export class ShardFinder {
         shards.push(shardOf(shardKeyOf(lastKeyOf(plan)), shardCount));
       return;
     }
-    const [hasher, offsets] = [this.#hasher, this.#places.offsetsOf(series)];
+    const hasher = this.#hasher;
+    const offsets = this.#places.offsetsOf(series);
     for (const shape of shapes) {
       for (const { given, first, end } of shape) {
         if (given === undefined) hasher.add(series.bytes, offsets[first] ?? 0, offsets[end] ?? 0);

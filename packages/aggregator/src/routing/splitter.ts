@@ -18,8 +18,9 @@ import type { Share } from "../model/routed-part.ts";
 import { viewOf } from "../series/interner.ts";
 import { maxLabelBytes } from "../series/series-index.ts";
 import { SeriesRef } from "../series/series-ref.ts";
+import { type Lane, Lanes } from "./lanes.ts";
 import { ShardFinder } from "./shard-finder.ts";
-import { type ShardTable, shardTablesOf } from "./shard-table.ts";
+import { shardTablesOf } from "./shard-table.ts";
 
 /** The series of a batch that one shard set gets for one use. */
 export interface Split extends Share {
@@ -31,9 +32,6 @@ export interface Split extends Share {
   readonly samples: number;
 }
 
-/** The series that each shard set gets, as indexes into the batch, by the number of the set. */
-type Lanes = Map<number, number[]>;
-
 /** The matches are forgotten when they take more memory than this. */
 const maxCacheBytes = 128 * 1024 * 1024;
 const { stride } = seriesLayout;
@@ -43,7 +41,7 @@ export class Splitter {
   /** Whether any instance may pass samples through. If none does, they get no samples for that. */
   passesOriginals = true;
   readonly #rules: ReadonlyMap<string, CompiledRules>;
-  readonly #tables: readonly ShardTable[];
+  readonly #tables: readonly Lanes[];
   readonly #series = new SeriesRef();
   readonly #shards: number[] = [];
   #finder: ShardFinder;
@@ -57,7 +55,7 @@ export class Splitter {
     gone: readonly number[] = [],
   ) {
     this.#rules = rules;
-    this.#tables = shardTablesOf(placement, gone);
+    this.#tables = shardTablesOf(placement, gone).map((table) => new Lanes(table));
     this.#finder = new ShardFinder(rules);
   }
 
@@ -72,53 +70,41 @@ export class Splitter {
       this.#finder = new ShardFinder(this.#rules);
     const splits: Split[] = [];
     let isCopied = false;
-    for (const table of this.#tablesOf(batch, receivedMillis)) {
-      const { fromMillis, untilMillis } = table;
-      const [results, originals]: [Lanes, Lanes] = [new Map(), new Map()];
-      this.#assign(batch, table, { results, originals }, canRepeat, receivedMillis);
-      if (
-        batch.metadata.length > 0 &&
-        fromMillis <= receivedMillis &&
-        receivedMillis < untilMillis
-      ) {
+    for (const lanes of this.#tablesOf(batch, receivedMillis)) {
+      const { fromMillis, untilMillis, owners } = lanes.table;
+      lanes.clear();
+      this.#assign(batch, lanes, canRepeat, receivedMillis);
+      const isNow = fromMillis <= receivedMillis && receivedMillis < untilMillis;
+      if (batch.metadata.length > 0 && isNow) {
         // Metadata that comes without samples concerns every shard set's types, and passes through once.
-        if (batch.sampleCount === 0)
-          for (const shardSet of new Set(table.results.flat())) laneOf(results, shardSet);
-        if (this.passesOriginals && originals.size === 0)
-          laneOf(originals, table.originals[0] ?? 0);
+        if (batch.sampleCount === 0) for (const lane of lanes.results.flat()) lane.isUsed = true;
+        const [first] = lanes.originals;
+        const passesAny = lanes.all.some(({ use, isUsed }) => use === "originals" && isUsed);
+        if (this.passesOriginals && !passesAny && first !== undefined) first.isUsed = true;
       }
-      const bounds = {
-        fromMillis: Number.isFinite(fromMillis) ? fromMillis : undefined,
-        untilMillis: Number.isFinite(untilMillis) ? untilMillis : undefined,
-      };
-      for (const [use, lanes] of [
-        ["results", results] as const,
-        ["originals", originals] as const,
-      ]) {
-        for (const [shardSet, lane] of lanes) {
-          const isWhole = lane.length === batch.seriesCount;
-          if (!isWhole && !isCopied) this.#copyToWork(batch.bytes);
-          isCopied ||= !isWhole;
-          const compressed = isWhole ? compressedOf(batch) : compressSync(this.#copy(batch, lane));
-          const isEarly = !table.owners.has(shardSet);
-          splits.push({
-            shardSet,
-            isEarly,
-            use,
-            ...bounds,
-            compressed,
-            samples: countSamples(batch, lane),
-          });
-        }
+      for (const lane of lanes.all) {
+        if (!lane.isUsed) continue;
+        const isWhole = lane.count === batch.seriesCount;
+        if (!isWhole && !isCopied) this.#copyToWork(batch.bytes);
+        isCopied ||= !isWhole;
+        splits.push({
+          shardSet: lane.shardSet,
+          isEarly: !owners.has(lane.shardSet),
+          use: lane.use,
+          fromMillis: Number.isFinite(fromMillis) ? fromMillis : undefined,
+          untilMillis: Number.isFinite(untilMillis) ? untilMillis : undefined,
+          compressed: isWhole ? compressedOf(batch) : compressSync(this.#copy(batch, lane)),
+          samples: lane.samples,
+        });
       }
     }
     return splits;
   }
 
   /** The tables that apply to a sample of the batch, or to the time at which it was received. */
-  #tablesOf({ numbers, sampleCount }: SeriesBatch, receivedMillis: number): readonly ShardTable[] {
+  #tablesOf({ numbers, sampleCount }: SeriesBatch, receivedMillis: number): readonly Lanes[] {
     if (this.#tables.length === 1) return this.#tables;
-    return this.#tables.filter(({ fromMillis, untilMillis }) => {
+    return this.#tables.filter(({ table: { fromMillis, untilMillis } }) => {
       for (let at = 0; at <= sampleCount; at++) {
         const atMillis = at < sampleCount ? (numbers[2 * at] ?? 0) : receivedMillis;
         if (fromMillis <= atMillis && atMillis < untilMillis) return true;
@@ -131,8 +117,7 @@ export class Splitter {
   // Hot: test/bench/aggregator.
   #assign(
     batch: SeriesBatch,
-    table: ShardTable,
-    { results, originals }: { readonly results: Lanes; readonly originals: Lanes },
+    { table, results, originals }: Lanes,
     canRepeat: boolean,
     receivedMillis: number,
   ): void {
@@ -168,15 +153,17 @@ export class Splitter {
           passes = this.#route(type, atMillis, at < end ? shardCount : 0) || passes;
         }
       }
+      const samples = end - first;
       first = end;
-      while (shards.length > 0)
-        for (const shardSet of table.results[shards.pop() ?? 0] ?? [])
-          addTo(laneOf(results, shardSet), index);
+      for (let shard; (shard = shards.pop()) !== undefined;) {
+        const lanes = results[shard];
+        if (lanes !== undefined) for (const lane of lanes) lane.add(index, samples);
+      }
       if (!passes) continue;
       if (!isHashed) hashedLayoutOf(batch);
       isHashed = true;
-      const shard = spreadOfLabels(layout, place + seriesLayout.hash) % shardCount;
-      addTo(laneOf(originals, table.originals[shard] ?? 0), index);
+      const spread = spreadOfLabels(layout, place + seriesLayout.hash);
+      originals[spread % shardCount]?.add(index, samples);
     }
     series.bytes = noBytes;
     this.#finder.endBatch();
@@ -188,7 +175,8 @@ export class Splitter {
    * @returns Whether the sample passes through, or a staleness marker in its place.
    */
   #route(type: SeriesType | undefined, atMillis: number, shardCount: number): boolean {
-    const [finder, series] = [this.#finder, this.#series];
+    const finder = this.#finder;
+    const series = this.#series;
     const selection = finder.select(series, type, atMillis);
     // The outputs of rules that begin soon get the sample too, so that they know a counter's first increase.
     for (let each = selection, fromMillis = atMillis; shardCount > 0;) {
@@ -213,7 +201,7 @@ export class Splitter {
   }
 
   /** The bytes of some series, and of all metadata. They are valid until the next call. */
-  #copy({ bytes, layout, metadata }: SeriesBatch, lane: readonly number[]): Uint8Array {
+  #copy({ bytes, layout, metadata }: SeriesBatch, { indexes, count }: Lane): Uint8Array {
     const work = this.#work;
     let [length, runBegin, runEnd] = [bytes.length, 0, 0];
     const append = (begin: number, end: number): void => {
@@ -224,8 +212,8 @@ export class Splitter {
       }
       runEnd = end;
     };
-    for (const index of lane) {
-      const place = index * stride;
+    for (let at = 0; at < count; at++) {
+      const place = (indexes[at] ?? 0) * stride;
       append(layout[place + seriesLayout.begin] ?? 0, layout[place + seriesLayout.end] ?? 0);
     }
     for (const { begin, end } of metadata) append(begin, end);
@@ -240,22 +228,3 @@ export function compressedOf({ bytes, compressed }: SeriesBatch): Uint8Array {
 }
 
 const noBytes = new DataView(new ArrayBuffer(0));
-
-function laneOf(lanes: Lanes, shardSet: number): number[] {
-  let lane = lanes.get(shardSet);
-  if (lane === undefined) lanes.set(shardSet, (lane = []));
-  return lane;
-}
-
-function addTo(lane: number[], index: number): void {
-  if (lane.length === 0 || lane[lane.length - 1] !== index) lane.push(index);
-}
-
-function countSamples({ layout }: SeriesBatch, lane: readonly number[]): number {
-  let count = 0;
-  for (const index of lane) {
-    const place = index * stride + seriesLayout.samplesEnd;
-    count += (layout[place] ?? 0) - (index === 0 ? 0 : (layout[place - stride] ?? 0));
-  }
-  return count;
-}
