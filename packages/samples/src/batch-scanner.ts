@@ -159,11 +159,17 @@ export class BatchScanner implements SampleConsumer {
   #scanLabels(): number {
     const reader = this.#reader;
     if (this.#labels === undefined) {
-      while (reader.offset < reader.end && reader.bytes[reader.offset] === 0x0a) {
-        reader.offset += 1;
-        const length = reader.length();
-        reader.offset += length;
+      const { bytes, end } = reader;
+      let at = reader.offset;
+      while (at < end && bytes[at] === 0x0a) {
+        const length = bytes[at + 1] ?? 0x80;
+        if (length < 0x80 && at + 2 + length <= end) at += 2 + length;
+        else {
+          reader.offset = at + 1;
+          at = reader.length() + reader.offset;
+        }
       }
+      reader.offset = at;
     } else {
       if (!this.#labels.scan(reader.offset, reader.end)) this.needsRewrite = true;
       reader.offset = this.#labels.end;

@@ -28,16 +28,23 @@ export class LabelTemplate {
   /** The encoded metric name and the attributes that the template was made from. */
   #name: Text | undefined;
   #attributes: readonly Attribute[] = [];
+  #shared: readonly Attribute[] = [];
   #slots: Slot[] = [];
   #rest = Text.of("");
 
   /**
-   * Begins a series with these labels.
+   * Begins a series with the attributes of a point and the `shared` labels of its resource.
    *
    * @returns False, with nothing written, if labels must be joined, overridden or rejected.
    */
-  begin(writer: BatchWriter, name: Text, attributes: readonly Attribute[]): boolean {
-    if (!this.#fits(name, attributes) && !this.#make(name, attributes)) return false;
+  begin(
+    writer: BatchWriter,
+    name: Text,
+    attributes: readonly Attribute[],
+    shared: readonly Attribute[],
+  ): boolean {
+    const fits = name === this.#name && shared === this.#shared && this.#hasKeysOf(attributes);
+    if (!fits && !this.#make(name, attributes, shared)) return false;
     writer.beginSeries();
     for (const { before, label, place } of this.#slots) {
       const value = attributes[place]?.value;
@@ -48,22 +55,18 @@ export class LabelTemplate {
     return true;
   }
 
-  #fits(name: Text, attributes: readonly Attribute[]): boolean {
+  #hasKeysOf(attributes: readonly Attribute[]): boolean {
     const known = this.#attributes;
-    if (name !== this.#name || attributes.length !== known.length) return false;
-    for (let place = 0; place < known.length; place++) {
-      const one = attributes[place];
-      const other = known[place];
-      const isOwn = one?.rank === ranks.own && other?.rank === ranks.own;
-      if (isOwn ? one.key !== other.key : one !== other) return false;
-    }
+    if (attributes.length !== known.length) return false;
+    for (let place = 0; place < known.length; place++)
+      if (attributes[place]?.key !== known[place]?.key) return false;
     return true;
   }
 
-  #make(name: Text, attributes: readonly Attribute[]): boolean {
-    if (attributes.length > maxAttributes) return false;
+  #make(name: Text, attributes: readonly Attribute[], shared: readonly Attribute[]): boolean {
+    if (attributes.length + shared.length > maxAttributes) return false;
     const named = { key: this.#nameKey, value: name, rank: ranks.identity };
-    const sorted = [named, ...attributes];
+    const sorted = [named, ...attributes, ...shared];
     sortAttributes(sorted, compareNames);
     const message = this.#message;
     message.length = 0;
@@ -84,6 +87,7 @@ export class LabelTemplate {
     }
     this.#rest = message.part(begin, message.length);
     this.#attributes = attributes;
+    this.#shared = shared;
     this.#name = name;
     return true;
   }

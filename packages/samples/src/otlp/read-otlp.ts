@@ -214,8 +214,7 @@ class RequestReader {
       if (point.timeMillis === 0) point.timeMillis = this.#receivedMillis;
       this.#firstMillis = Math.min(this.#firstMillis, point.timeMillis);
       this.#lastMillis = Math.max(this.#lastMillis, point.timeMillis);
-      for (const label of resource.labels) point.attributes.push(label);
-      this.#series.point(point, metric);
+      this.#series.point(point, metric, resource.labels);
       index += 1;
     }
   }

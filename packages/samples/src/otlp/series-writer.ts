@@ -65,6 +65,11 @@ export class SeriesWriter {
     deltaId: 0,
     stream: undefined,
   };
+  /** The labels of the last point's resource, and their size. */
+  #shared: { readonly labels: readonly Attribute[]; readonly bytes: number } = {
+    labels: [],
+    bytes: 0,
+  };
 
   constructor(writer: BatchWriter, allowance: SeriesAllowance) {
     this.#writer = writer;
@@ -74,19 +79,21 @@ export class SeriesWriter {
   /**
    * Writes all Prometheus series of an OTLP data point.
    *
-   * @param point - The caller must have set its timestamp and added its resource's labels to its
-   *   attributes.
+   * @param point - The caller must have set its timestamp.
+   * @param shared - The labels of its resource.
    */
-  point(point: Point, metric: Metric): void {
+  point(point: Point, metric: Metric, shared: readonly Attribute[]): void {
     const { type, names, kind } = metric;
     let count = 1;
     if (type === "histogram") count = Number(point.hasSum) + 1 + Math.max(1, point.values.length);
     if (type === "summary") count = 2 + point.values.length;
     const { attributes } = point;
-    this.#spend(attributes, names, count);
+    this.#spend(attributes, shared, names, count);
     const isNumber = type === "gauge" || type === "sum";
-    const isBegun = isNumber && this.#template.begin(this.#writer, names.label(""), attributes);
-    if (!isBegun && !this.#encode(attributes, this.#gaps[type], names, count)) return;
+    const isBegun =
+      isNumber && this.#template.begin(this.#writer, names.label(""), attributes, shared);
+    if (!isBegun && !this.#encode([...attributes, ...shared], this.#gaps[type], names, count))
+      return;
     const notes = this.#notes;
     notes.kind = kind;
     notes.stream = metric.stream;
@@ -109,7 +116,7 @@ export class SeriesWriter {
     stream: Uint8Array,
     times: readonly number[],
   ): void {
-    this.#spend(labels, names, 1);
+    this.#spend([], labels, names, 1);
     if (!this.#encode(labels, undefined, names, 1)) return;
     this.#allowance.samples.spend(times.length);
     this.#beginSeries(names.label(""), undefined);
@@ -118,11 +125,16 @@ export class SeriesWriter {
   }
 
   /** Counts `count` series with these labels towards the request's limits. */
-  #spend(labels: readonly Attribute[], names: SeriesNames, count: number): void {
+  #spend(
+    own: readonly Attribute[],
+    shared: readonly Attribute[],
+    names: SeriesNames,
+    count: number,
+  ): void {
     this.#allowance.series.spend(count);
-    let size = names.family.length;
-    for (const { key, value } of labels) size += key.text.length + value.length;
-    this.#allowance.spendLabels(count * (labels.length + 1), count * size);
+    if (shared !== this.#shared.labels) this.#shared = { labels: shared, bytes: bytesOf(shared) };
+    const bytes = names.family.length + bytesOf(own) + this.#shared.bytes;
+    this.#allowance.spendLabels(count * (own.length + shared.length + 1), count * bytes);
   }
 
   /**
@@ -255,4 +267,10 @@ function sizeOf(exemplar: Exemplar | undefined): number {
 
 function encodeLabel(name: string, value: string): Text {
   return Text.of(encodeLabels([{ name, value }]), "latin1");
+}
+
+function bytesOf(labels: readonly Attribute[]): number {
+  let bytes = 0;
+  for (const { key, value } of labels) bytes += key.text.length + value.length;
+  return bytes;
 }
