@@ -49,6 +49,8 @@ export class SeriesCounter {
     const [layout, bytes] = [hashedLayoutOf(batch), viewOf(batch.bytes)];
     let seed = 0;
     for (let at = 0; at < tenant.length; at++) seed = mix(seed + tenant.charCodeAt(at));
+    // Clearing the table only now spares its memory in an instance behind routers, which counts nothing.
+    if (this.#isEmpty) this.#fingerprints.fill(0);
     this.#isEmpty = false;
     for (let first = 0; first < batch.seriesCount; first += runLength) {
       const count = Math.min(runLength, batch.seriesCount - first);
@@ -59,14 +61,17 @@ export class SeriesCounter {
     return batch.isHashed ? batch : { ...batch, isHashed: true };
   }
 
+  /** A counter with the same settings and no series. */
+  createEmpty(): SeriesCounter {
+    return new SeriesCounter(this.#countBy);
+  }
+
   /** Closes the open epoch, and forgets the oldest one. */
   rotate(): void {
     this.#closed = [...this.#closed, this.#open.census.encode()].slice(-epochsInWindow);
     // The newest epoch comes first, so that its keys get the room in full tables.
     this.#union = this.#closed.reduceRight((all, each) => all.merge(each), new Census()).encode();
     this.#open = new CensusTaker(this.#countBy);
-    // An instance behind routers counts nothing, and so never needs the memory of the table.
-    if (!this.#isEmpty) this.#fingerprints.fill(0);
     this.#isEmpty = true;
   }
 

@@ -73,13 +73,18 @@ export interface PipelineDependencies extends Pick<AggregationOptions, "rules"> 
     | { offer(tenant: string, batch: SeriesBatch, types: MetricTypes): void }
     | undefined;
   /** Counts the series that senders write. Routers count those of their parts. @default none */
-  readonly counter?: { add(tenant: string, batch: SeriesBatch): SeriesBatch } | undefined;
+  readonly counter?: Counter | undefined;
   /** Whether the known rules and placement are certainly current. If not, senders are asked to retry. */
   hasCurrentRules(): boolean;
   /** Called when a write to the data directory starts failing. */
   readonly onDiskProblem?: () => void;
   /** The end of the last window of a length that may be closed, while this instance follows. @default no limit */
   readonly closingLimit?: (windowMillis: number) => number;
+}
+
+interface Counter {
+  add(tenant: string, batch: SeriesBatch): SeriesBatch;
+  createEmpty(): Counter;
 }
 
 /** The instance cannot ingest a request now. The sender gets status 503, and retries. */

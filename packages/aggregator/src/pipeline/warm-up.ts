@@ -35,7 +35,7 @@ const [scrapes, requestCount, pods, podSeries] = [2, 12, 10, 40];
 
 export async function warmUp(
   options: PipelineOptions,
-  { client, files }: Pick<PipelineDependencies, "client" | "files">,
+  { client, files, counter }: Pick<PipelineDependencies, "client" | "files" | "counter">,
 ): Promise<void> {
   const { clock, timers } = client.runtime;
   const [logger, rules] = [noopLogger, createRules()];
@@ -48,7 +48,16 @@ export async function warmUp(
     const ownership = new Ownership("");
     const pipeline = new Pipeline(
       { ...options, dataDirectory: undefined },
-      { client, files, logger, queue, ownership, rules: () => rules, hasCurrentRules: () => true },
+      {
+        client,
+        files,
+        logger,
+        queue,
+        ownership,
+        rules: () => rules,
+        hasCurrentRules: () => true,
+        counter: counter?.createEmpty(),
+      },
     );
     await pipeline.join(0, () => Promise.resolve(undefined));
     const written = [];
@@ -84,6 +93,7 @@ function keysOf(request: number): readonly SeriesKey[] {
       { name: "__name__", value: names[pod % names.length] ?? "" },
       { name: "cluster", value: "a label that all series have, ".repeat(3) },
       { name: "code", value: String(at % podSeries) },
+      { name: "job", value: "pods" },
       { name: "pod", value: `pod-${pod}` },
       { name: "service", value: `service-${pod % 13}` },
     ]);
