@@ -354,8 +354,8 @@ export const serviceMutants: readonly Mutant[] = [
     row: "R9",
     fault: "sends each aggregated series to every shard set",
     file: "packages/aggregator/src/routing/splitter.ts",
-    find: "of table.results[shards.pop() ?? 0] ?? [])",
-    replace: "of (shards.pop(), table.results.flat()))",
+    find: "const lanes = results[shard];",
+    replace: "const lanes = results.flat();",
   },
   {
     name: "abandoned-lock-kept",
