@@ -1,5 +1,6 @@
 /** Narrows a plan to one theme: what rarely comes together in a random subset does so there. */
 import { SeededRandom } from "@quorate/platform/sim";
+import { defaultMemberLimits } from "@quorate/server/member";
 import { drawFaults, type FaultKind } from "./fault.ts";
 import type { Plan, WorkloadKind } from "./plan.ts";
 
@@ -178,6 +179,12 @@ const themes: Readonly<Record<Focus, Theme>> = {
     workloads: ["routers"],
     members: [1, 1, 1, 3],
     faultyMillis: [25_000, 50_000],
+    // A store that admits 20 requests at a time can never serve 33 instances.
+    change: ({ machine, timing }) => {
+      const { proposalsMax, readsMax, uncommittedBytesMax } = defaultMemberLimits;
+      const limits = { ...timing.limits, proposalsMax, readsMax, uncommittedBytesMax };
+      return { machine: { ...machine, quotaBytes: 0 }, timing: { ...timing, limits } };
+    },
   },
   // Each takes its time, so there are fewer of them and they have longer.
   forgetful: {
