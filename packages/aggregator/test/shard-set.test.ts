@@ -5,7 +5,7 @@ import { RecordingLogger } from "@quorate/platform/testing";
 import { SimulatedStore } from "../../rule-store/test/simulated-store.ts";
 import { FlushQueue } from "../src/storage/flush-queue.ts";
 import { Reconciler, type ReconcilerDependencies } from "../src/replica/reconciler.ts";
-import { ShardSet } from "../src/replica/shard-set.ts";
+import { ShardSet, type ShardSetDependencies } from "../src/replica/shard-set.ts";
 
 test("a lasting failure of the election is logged once a minute", async (t) => {
   const world = new SimulatedStore();
@@ -32,6 +32,21 @@ test("a lasting failure of the election is logged once a minute", async (t) => {
   await world.scheduler.advanceAndDrain(90_000);
   assert.equal(logger.records.filter(({ fields }) => fields["reason"] === "refused").length, 2);
   await world.settle(shardSet.close());
+});
+
+test("a newcomer waits for a leader to copy from, even if its set has sent nothing yet", async () => {
+  const world = new SimulatedStore();
+  const client = world.connect();
+  const shardSet = new ShardSet(
+    { prefix: "a/", id: "a2", self: '{"id":"a2"}', ttlSeconds: 10, latenessMillis: 1_000 },
+    { client, logger: new RecordingLogger() } as unknown as ShardSetDependencies,
+  );
+  assert.equal(await world.settle(shardSet.predecessor(false, false)), undefined);
+  const found = shardSet.predecessor(false, true);
+  await world.scheduler.advanceAndDrain(5_000);
+  const { id: lease } = await world.settle(client.lease.grant(10));
+  await world.settle(client.put(`a/leader/${lease.toString(16)}`, '{"id":"a1"}', { lease }));
+  assert.equal(await world.settle(found), '{"id":"a1"}');
 });
 
 test("a replica that lacks samples lets another one lead, and warns if it must lead itself", async () => {

@@ -28,7 +28,7 @@ export interface Arrival {
   readonly receivedMillis: number;
   /** Whether the sender may send the batch again. False for StatsD, whose samples have no timestamps. */
   readonly canRepeat: boolean;
-  /** Whether the batch is from a router's backlog, and was sent before batches that are ingested already. */
+  /** Whether the batch is from a router's backlog, and may have been sent before batches that are ingested already. */
   readonly isOvertaken?: boolean | undefined;
 }
 

@@ -53,7 +53,7 @@ export interface RoutedPart {
 /** An instance's confirmation that a part would survive a crash of its process. */
 export interface Receipt {
   readonly isLeading: boolean;
-  /** Whether the instance runs without pass-through. */
+  /** Whether the instance runs without pass-through, and has no use for such samples. */
   readonly dropsOriginals?: boolean;
   /** What the instance has made of the samples; absent if it has rejected none. */
   readonly counts?: InputCounts | undefined;

@@ -10,7 +10,7 @@ export class Sample {
   isMarker = false;
   /** Whether the sample could arrive twice. False if its timestamp is its arrival time, as in StatsD. */
   canRepeat = true;
-  /** Whether the sample is from a router's backlog, and was sent before samples that are ingested already. */
+  /** Whether the sample is from a router's backlog, and may have been sent before samples that are ingested already. */
   isOvertaken = false;
   /** Whether the next sample of the same series has the same timestamp. */
   isSuperseded = false;

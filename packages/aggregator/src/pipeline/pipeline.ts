@@ -279,7 +279,7 @@ export class Pipeline {
   /**
    * Ingests what a router has sent, with the promises of {@link Pipeline.write}.
    *
-   * @param isOvertaken - Whether the part is from a backlog, and later parts have been ingested before it.
+   * @param isOvertaken - Whether the part is from a backlog, and later parts may have been ingested before it.
    * @returns Undefined if the part has no samples.
    */
   async writePart(part: RoutedPart, isOvertaken = false): Promise<InputCounts | undefined> {

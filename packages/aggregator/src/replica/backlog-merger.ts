@@ -20,7 +20,7 @@ export interface BacklogMergerDependencies {
   /**
    * Must begin to ingest a part before it returns.
    *
-   * @param isOvertaken - Whether the part is from a backlog, and later parts have been ingested before it.
+   * @param isOvertaken - Whether the part is from a backlog, and later parts may have been ingested before it.
    */
   ingest(part: RoutedPart, isOvertaken: boolean): Promise<Receipt>;
 }
@@ -32,6 +32,8 @@ interface Lane {
   /** The `routedMillis` of the last part, and whether that was from a backlog. */
   routedMillis: number;
   isBehind: boolean;
+  /** The `routedMillis` of the last part whose samples were ingested. */
+  ingestedMillis: number;
   /** The monotonic time at which the last part arrived. */
   heardMillis: number;
   /** Whether the router has been waited for in vain since its last part. */
@@ -51,7 +53,9 @@ interface Waiting {
 const absentMillis = 10_000;
 /** The longest that a part waits. A router gives up a connection that is silent for 30 s. */
 const maxWaitMillis = 25_000;
-/** The interval at which these deadlines are checked. */
+/** The clocks of two routers may differ by this much, so the order of parts that are closer is not certain. */
+const skewMillis = 10_000;
+/** The interval at which the deadlines of waiting parts are checked. */
 const checkMillis = 250;
 /** A router that has been silent for this long is forgotten. */
 const forgetMillis = 600_000;
@@ -60,8 +64,8 @@ export class BacklogMerger {
   readonly #dependencies: BacklogMergerDependencies;
   readonly #lanes = new Map<string, Lane>();
   #marked: ReadonlySet<string> = new Set();
-  /** The latest `routedMillis` of a part whose samples were ingested. */
-  #newestMillis = -Infinity;
+  /** When the previous process last ingested samples, from whichever router. */
+  #restoredMillis = -Infinity;
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -71,7 +75,7 @@ export class BacklogMerger {
 
   /** Reports when the previous process of this replica last ingested samples. */
   restored(receivedMillis: number): void {
-    this.#newestMillis = Math.max(this.#newestMillis, receivedMillis);
+    this.#restoredMillis = receivedMillis;
   }
 
   /** Reports the routers that have a backlog mark for this replica. */
@@ -113,7 +117,14 @@ export class BacklogMerger {
       if (isGone && !this.#marked.has(each)) this.#lanes.delete(each);
     }
     const waiting = new Fifo<Waiting>();
-    lane = { waiting, routedMillis: -Infinity, isBehind: false, heardMillis, isAbsent: false };
+    lane = {
+      waiting,
+      routedMillis: -Infinity,
+      ingestedMillis: -Infinity,
+      isBehind: false,
+      heardMillis,
+      isAbsent: false,
+    };
     this.#lanes.set(router, lane);
     return lane;
   }
@@ -150,6 +161,12 @@ export class BacklogMerger {
     return mustWait && nowMillis - arrivedMillis < maxWaitMillis;
   }
 
+  /** The time of the newest samples that were ingested from other routers. */
+  #newestBeside(lane: Lane): number {
+    const others = [...this.#lanes.values()].filter((each) => each !== lane);
+    return Math.max(this.#restoredMillis, ...others.map(({ ingestedMillis }) => ingestedMillis));
+  }
+
   #checkSoon(): void {
     this.#timer ??= this.#dependencies.timers.setTimer(checkMillis, () => {
       this.#timer = undefined;
@@ -158,15 +175,15 @@ export class BacklogMerger {
   }
 
   async #ingest(lane: Lane, { part, routedMillis, isBacklog }: Waiting): Promise<Receipt> {
-    const isOvertaken = isBacklog && routedMillis < this.#newestMillis;
+    const isOvertaken = isBacklog && routedMillis < this.#newestBeside(lane) + skewMillis;
+    const { ingestedMillis } = lane;
+    if (part.samples !== undefined) lane.ingestedMillis = routedMillis;
     try {
-      const receipt = await this.#dependencies.ingest(part, isOvertaken);
-      if (part.samples !== undefined)
-        this.#newestMillis = Math.max(this.#newestMillis, routedMillis);
-      return receipt;
+      return await this.#dependencies.ingest(part, isOvertaken);
     } catch (error) {
       // The router will send this part again, and those after it.
       [lane.routedMillis, lane.isBehind] = [-Infinity, true];
+      lane.ingestedMillis = Math.min(lane.ingestedMillis, ingestedMillis);
       throw error;
     }
   }

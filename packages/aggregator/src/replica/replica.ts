@@ -10,7 +10,7 @@
 import { type CallOptions, type Client } from "@quorate/client";
 import { type FileSystem, type Logger, messageOf, parseFields, sleep } from "@quorate/platform";
 import { type Matcher } from "@quorate/rule-store";
-import { shardSetPrefix, type StoredPlacement } from "@quorate/placement";
+import { type Instance, shardSetPrefix, type StoredPlacement } from "@quorate/placement";
 import type { InputCounts, PackedInput } from "@quorate/samples";
 import type { TransferredState } from "../storage/saved-state.ts";
 import type { SeriesTaps } from "../input/series-taps.ts";
@@ -299,7 +299,9 @@ export class Replica {
     if (isOvertaken && rejected.outOfOrder > rejectedBefore) this.#noteIncomplete();
     const counts = await written;
     const isLeading = this.#shardSet?.isLeading === true;
-    const receipt = { isLeading, dropsOriginals: !this.#options.passesOriginals };
+    // The window of an instance's very first sample is skipped, so any sample is of use until then.
+    const hasBegun = this.#pipeline.aggregation.tracker.beganMillis < Infinity;
+    const receipt = { isLeading, dropsOriginals: !this.#options.passesOriginals && hasBegun };
     return counts?.skipped.length ? { ...receipt, counts } : receipt;
   }
 
@@ -423,10 +425,19 @@ export class Replica {
     shardSet: ShardSet | undefined,
     hasOwn: boolean,
   ): Promise<AsyncIterable<TransferredState> | undefined> {
-    const text = await shardSet?.predecessor(hasOwn);
+    const text = await shardSet?.predecessor(hasOwn, isNewcomer(this.#options.id, this.placement));
     const leader = text === undefined ? undefined : parseCandidate(text);
     return leader && this.#dependencies.fetchState(leader.url, this.#closed.signal);
   }
+}
+
+/** Whether an instance has joined a shard set that had shards before. */
+function isNewcomer(id: string, stored: StoredPlacement | undefined): boolean {
+  const instances = stored?.placement.instances ?? [];
+  const own = instances.find((each) => each.id === id);
+  const sinceOf = ({ shards }: Instance): number =>
+    shards.reduce((first, { cutoverMillis }) => Math.min(first, cutoverMillis), Infinity);
+  return instances.some((each) => each.shardSet === own?.shardSet && sinceOf(each) < sinceOf(own));
 }
 
 /** Parses the value of an election key; undefined if another program wrote it. */

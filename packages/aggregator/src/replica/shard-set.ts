@@ -199,10 +199,11 @@ export class ShardSet {
    * one.
    *
    * @param hasOwn - Whether this instance has a usable state. If so, it does not wait for a leader.
+   * @param isNewcomer - Whether other replicas were in the set before it. They have samples even if nothing was sent.
    * @returns The value of the leader's election key; undefined if there is none within a minute.
    * @throws The store's error.
    */
-  async predecessor(hasOwn: boolean): Promise<string | undefined> {
+  async predecessor(hasOwn: boolean, isNewcomer: boolean): Promise<string | undefined> {
     const { client, logger } = this.#dependencies;
     const { clock } = client.runtime;
     const { signal } = this.#closed;
@@ -214,7 +215,7 @@ export class ShardSet {
       if (leader === undefined && hasOwn) return undefined;
       const { ends } = await this.#progress.read(signal);
       const waitedMillis = clock.monotonicMillis() - beganMillis;
-      if (ends.size === 0 || waitedMillis > predecessorMillis) return undefined;
+      if ((ends.size === 0 && !isNewcomer) || waitedMillis > predecessorMillis) return undefined;
       if (!isWaiting) logger.info("Waiting for the state of another replica");
       await sleep(client.runtime.timers, pauseMillis, signal);
     }

@@ -3,6 +3,9 @@ import { test } from "node:test";
 import { SimulatedStore } from "../../../rule-store/test/simulated-store.ts";
 import { BacklogMerger } from "../../src/replica/backlog-merger.ts";
 
+/** The unit of the times of parts. */
+const stepMillis = 15_000;
+
 /** A merger for which routers `a` and `b` have marks. It lists each part by its time, with "!" if overtaken. */
 function setUp() {
   const world = new SimulatedStore();
@@ -14,7 +17,7 @@ function setUp() {
     timers,
     ingest: async ({ routedMillis }, isOvertaken) => {
       if (!replica.isReady) throw new Error("not ready");
-      ingested.push(`${routedMillis}${isOvertaken ? "!" : ""}`);
+      ingested.push(`${(routedMillis ?? 0) / stepMillis}${isOvertaken ? "!" : ""}`);
       return { isLeading: false };
     },
   });
@@ -28,7 +31,7 @@ function setUp() {
   } as const;
   const part = { shardSet: 1, samples, compressed: new Uint8Array() };
   const add = (router: string, times: readonly number[], isBacklog = true): void => {
-    for (const routedMillis of times)
+    for (const routedMillis of times.map((time) => time * stepMillis))
       merger.add({ ...part, router, routedMillis, isBacklog }).catch(() => undefined);
   };
   const after = async (millis: number): Promise<string> => {
@@ -58,6 +61,9 @@ test("a silent router is waited for once, and its backlog is then known to be ov
   assert.equal(await after(1), "4");
   add("b", [1, 3]);
   assert.equal(await after(1), "1! 3!");
+  // The clock of b may be ahead.
+  add("b", [4.5, 5]);
+  assert.equal(await after(10_250), "4.5! 5");
 });
 
 test("a router without a backlog does not wait for others", async () => {
@@ -76,5 +82,5 @@ test("parts that the replica could not accept are waited for again", async () =>
   add("a", [1, 3]);
   await after(1_000);
   add("b", [2, 3]);
-  assert.equal(await after(1), "1 2 3 3");
+  assert.equal(await after(1), "1 2 3 3!");
 });
