@@ -17,6 +17,7 @@ export const rarePaths = [
   "an operator made space (B5)",
   "aggregator: a replica began with an empty disk",
   "aggregator: a result ended",
+  "aggregator: a total moved without a 0",
   "aggregator: a total restarted after lost samples",
   "aggregator: rules changed",
   "aggregator: shards moved",

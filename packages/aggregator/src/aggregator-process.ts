@@ -40,6 +40,7 @@ import {
   askToResign,
   encodeTransfer,
   fetchState,
+  lastFlushPath,
   parseTotalsQuery,
   statePath,
   totalsPath,
@@ -114,6 +115,13 @@ export class AggregatorProcess {
           url,
           `${totalsPath}?window=${windowMillis}&after=${afterMillis}${onlyDigests === true ? "&digests" : ""}`,
           signal,
+        ),
+      fetchLastFlush: ({ url, shardSet }, { windowMillis, afterMillis }, signal) =>
+        this.#fetchState(
+          url,
+          `${lastFlushPath}?window=${windowMillis}&after=${afterMillis}`,
+          signal,
+          shardSet,
         ),
       fetchPlaces: ({ url, shardSet }, query, signal) =>
         this.#fetchState(url, `${placesPath}?${query}`, signal, shardSet),
@@ -304,6 +312,17 @@ export class AggregatorProcess {
           const { windowMillis, afterMillis } = parseTotalsQuery(query);
           return this.#serveState(response, ({ totals }) =>
             totals.serve(windowMillis, afterMillis, query.has("digests")),
+          );
+        },
+      }),
+      route({
+        methods: ["GET"],
+        path: lastFlushPath,
+        access: writer,
+        handle: ({ response, query }) => {
+          const { windowMillis, afterMillis } = parseTotalsQuery(query);
+          return this.#serveState(response, ({ lastFlushes }) =>
+            lastFlushes.serve(windowMillis, afterMillis),
           );
         },
       }),

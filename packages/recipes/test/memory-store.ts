@@ -209,28 +209,51 @@ export class MemoryStore {
     return { header: { revision: this.#revision }, kvs, count: found.length };
   }
 
-  #transact({ compare, success, failure }: TxnRequest): CallError | Uint8Array {
-    const succeeded = compare.every((comparison) => this.#holds(comparison));
-    const steps = succeeded ? success : failure;
-    const changes = steps.flatMap(({ request }): StoreChange[] => {
-      if (request?.case === "requestPut") return [toPut(request.value)];
-      return request?.case === "requestDeleteRange" ? this.#toDeletions(request.value) : [];
-    });
+  #transact(txn: TxnRequest): CallError | Uint8Array {
+    const { changes, respond } = this.#plan(txn);
     if (changes.some(({ put }) => put !== undefined && !this.#hasLease(put.lease))) {
       return leaseNotFound;
     }
     this.#change(changes);
-    const header = { revision: this.#revision };
-    const responses = steps.map(({ request }) => {
-      if (request?.case === "requestPut") {
-        return { response: { case: "responsePut", value: { header } } } as const;
-      }
-      if (request?.case === "requestRange") {
-        return { response: { case: "responseRange", value: this.#range(request.value) } } as const;
-      }
-      return { response: { case: "responseDeleteRange", value: { header } } } as const;
+    return kv.txn.encodeResponse(respond());
+  }
+
+  /** The changes of a transaction and of those nested in it, and its response once they are made. */
+  #plan({ compare, success, failure }: TxnRequest): {
+    readonly changes: readonly StoreChange[];
+    readonly respond: () => Parameters<typeof kv.txn.encodeResponse>[0];
+  } {
+    const succeeded = compare.every((comparison) => this.#holds(comparison));
+    const steps = (succeeded ? success : failure).map(({ request }) => {
+      return {
+        request,
+        nested: request?.case === "requestTxn" ? this.#plan(request.value) : undefined,
+      };
     });
-    return kv.txn.encodeResponse({ header, succeeded, responses });
+    const changes = steps.flatMap(({ request, nested }): readonly StoreChange[] => {
+      if (nested !== undefined) return nested.changes;
+      if (request?.case === "requestPut") return [toPut(request.value)];
+      return request?.case === "requestDeleteRange" ? this.#toDeletions(request.value) : [];
+    });
+    const respond = () => {
+      const header = { revision: this.#revision };
+      const responses = steps.map(({ request, nested }) => {
+        if (nested !== undefined) {
+          return { response: { case: "responseTxn", value: nested.respond() } } as const;
+        }
+        if (request?.case === "requestPut") {
+          return { response: { case: "responsePut", value: { header } } } as const;
+        }
+        if (request?.case === "requestRange") {
+          return {
+            response: { case: "responseRange", value: this.#range(request.value) },
+          } as const;
+        }
+        return { response: { case: "responseDeleteRange", value: { header } } } as const;
+      });
+      return { header, succeeded, responses };
+    };
+    return { changes, respond };
   }
 
   #toDeletions(range: Range): StoreChange[] {

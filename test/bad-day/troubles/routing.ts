@@ -69,7 +69,7 @@ async function moveShards(day: Day, words: readonly string[]): Promise<void> {
   const { instances = [] } = (await new PlacementStore(client).get())?.placement ?? {};
   const times = instances.flatMap(({ shards }) => shards.map((each) => each.cutoverMillis));
   await wait((Math.max(...times) - Date.now()) / 1_000);
-  judge().restartTotals(Math.max(...times));
+  judge().moveShards(Math.max(...times));
   day.journal.announce(operator, "the shards change owners");
   await wait(ownedSeconds);
 }

@@ -50,7 +50,12 @@ export function checkAggregator(
 ): void {
   const { samples, passesOriginals, receiver, timing, keys } = history;
   // Whoever sends a sample, however often, sends the same value, and in time.
-  for (const sample of receiver.sent) checkStored(sample, receiver, `${sample.sender} sends`);
+  for (const sample of receiver.sent) {
+    // A leader that cannot ask a shard's former owner sends a total's 0, which the one before may have left out.
+    const isStart = sample.value === 0 && sample.atMillis % timing.windowMillis === 1;
+    if (isStart && !("job" in sample.labels)) continue;
+    checkStored(sample, receiver, `${sample.sender} sends`);
+  }
   const originals = passesOriginals ? samples : [];
   for (const sample of originals) checkStored(sample, receiver, "a sender gave");
 
@@ -63,7 +68,7 @@ export function checkAggregator(
     for (const [name, service] of [...names].flatMap((each) =>
       [...services].map((own) => [each, own] as const),
     )) {
-      judged += checkResult(`${name} ${service}`, history, (endMillis) => {
+      judged += checkResult(`${name} ${service}`, history, coverage, (endMillis) => {
         const startMillis = endMillis - timing.windowMillis;
         const [before, rule] = [startMillis - 1, startMillis].map((atMillis) => {
           const version = versions.findLast(({ cutoverMillis }) => cutoverMillis <= atMillis);
@@ -107,6 +112,7 @@ function checkStored(sample: Sample, { stored }: ReceiverHistory, origin: string
 function checkResult(
   series: string,
   { receiver, timing: { windowMillis, beganMillis }, lastEndMillis }: AggregatorHistory,
+  coverage: Coverage,
   expectedAt: (endMillis: number) => ModelWindow,
 ): number {
   const stored: Stored = receiver.stored.get(series) ?? new Map();
@@ -132,6 +138,10 @@ function checkResult(
       expect(start === 0 || start === total, `started from ${start}`, `0 or ${total}`);
       [judged, total, totalMillis] = [judged + 1, Number(start), end - windowMillis];
     }
+    // After a move of shards, a total can restart without a 0, if it falls. It then counts this window alone.
+    const falls = isTotal && Number(value) < total && totalMillis > end - 2 * windowMillis;
+    if (falls) [total, totalMillis] = [0, end - windowMillis];
+    coverage.sometimes("aggregator: a total moved without a 0", falls);
     const wanted = expected.valueSince(totalMillis);
     if (!isTotal) expect(Object.is(value, wanted), `${value ?? "nothing"}`, wanted);
     else {

@@ -250,6 +250,14 @@ export class AggregatorReplica {
             ({ totals }) => totals.serve(windowMillis, afterMillis, onlyDigests),
             signal,
           ),
+        fetchLastFlush: ({ url }, { windowMillis, afterMillis }, signal) =>
+          transfer(
+            () => this.#named(url).#life,
+            life,
+            this.#random,
+            ({ lastFlushes }) => lastFlushes.serve(windowMillis, afterMillis),
+            signal,
+          ),
         askToResign: (name) => Promise.resolve(this.#named(name).resign()),
       },
     );
@@ -262,7 +270,7 @@ async function* transfer(
   find: () => Life | undefined,
   to: Life,
   random: SeededRandom,
-  partsOf: (pipeline: Pipeline) => AsyncIterable<TransferredState>,
+  partsOf: (pipeline: Pipeline) => AsyncIterable<TransferredState> | Iterable<TransferredState>,
   signal?: AbortSignal,
 ): AsyncGenerator<TransferredState> {
   const from = find();

@@ -144,11 +144,11 @@ export class Judge implements AsyncDisposable {
     });
   }
 
-  /** Says that totals restart from 0, as when shards move. The manual states that `rate()` can be too low for one range. */
-  restartTotals(atMillis: number): void {
+  /** Says that shards move. The manual states that `rate()` can then be too low for a total whose rule has just begun. */
+  moveShards(atMillis: number): void {
     this.#excuses.push({
       checks: ["live rate"],
-      metric: "",
+      metric: changedMetric,
       beginMillis: atMillis,
       endMillis: atMillis,
     });

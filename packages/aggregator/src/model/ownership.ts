@@ -41,6 +41,7 @@ export class Ownership {
   #shards: ReadonlyMap<number, readonly Shard[]> | undefined;
   #shardSet: number | undefined = 0;
   #cutoversMillis: readonly number[] = [];
+  #cutoffsMillis: readonly number[] = [];
   #formerOwners: readonly FormerOwner[] = [];
   #periods: readonly PassThroughPeriod[] = always;
 
@@ -74,6 +75,11 @@ export class Ownership {
     return this.#formerOwners;
   }
 
+  /** The times at which this instance's shard set may give output series to other sets. */
+  get cutoffsMillis(): readonly number[] {
+    return this.#cutoffsMillis;
+  }
+
   /** The shard sets that forwarded pass-through samples before this instance's set took that over. */
   get formerPassThroughOwners(): readonly FormerOwner[] {
     return this.#periods.flatMap(({ former }) => former ?? []);
@@ -86,6 +92,7 @@ export class Ownership {
     this.#wholeHistogramsMillis = placement?.wholeHistogramsMillis ?? Infinity;
     this.#formerOwners = [];
     this.#cutoversMillis = [];
+    this.#cutoffsMillis = [];
     this.#periods = always;
     this.#shards = undefined;
     this.#shardSet = 0;
@@ -100,6 +107,8 @@ export class Ownership {
       ...formerHistogramOwnersOf(shards, this.#shardSet, placement),
     ];
     this.#cutoversMillis = [...new Set(shards.map(({ cutoverMillis }) => cutoverMillis))];
+    const cutoffs = [placement.wholeHistogramsMillis, ...shards.map((each) => each.cutoffMillis)];
+    this.#cutoffsMillis = [...new Set(cutoffs)].flatMap((millis) => millis ?? []);
     this.#periods = passThroughPeriodsOf(this.#shardSet, instances);
     const byId = new Map<number, Shard[]>();
     for (const shard of shards) byId.set(shard.id, [...(byId.get(shard.id) ?? []), shard]);

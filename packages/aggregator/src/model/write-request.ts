@@ -252,6 +252,15 @@ export class SeriesCursor {
     return at !== -1 && this.#bytes[at] === customSchema;
   }
 
+  /** The value of the current sample, or the count of the current native histogram. */
+  get valueOrCount(): number {
+    const isSample = this.fieldTag === samplesTag;
+    const double = this.#find(isSample ? valueTag : floatCountTag);
+    if (double !== -1) return this.#bytes.readDoubleLE(double);
+    const whole = isSample ? -1 : this.#find(countTag);
+    return whole === -1 ? 0 : int64At(this.#bytes, whole);
+  }
+
   /** The timestamp of the current sample or native histogram. */
   get timeMillis(): number {
     const bytes = this.#bytes;
@@ -443,6 +452,8 @@ function int64At(bytes: Uint8Array, begin: number): number {
 
 const valueTag = 0x09;
 const timeTag = 0x10;
+const countTag = 0x08;
+const floatCountTag = 0x11;
 const histogramTimeTag = 0x78;
 const startTag = 0x18;
 const histogramStartTag = 0x88;

@@ -37,6 +37,7 @@ import { PlacesFile } from "../storage/places-file.ts";
 import { partsOfFlush, TotalsExchange } from "./totals-exchange.ts";
 import { ClosingTimes } from "./closing-times.ts";
 import { InputTally } from "./input-tally.ts";
+import { LastFlushes } from "./last-flushes.ts";
 import type { MetricTypes } from "../aggregate/matching/series-type.ts";
 import { filterFlush } from "../storage/filter-flush.ts";
 import { type Flush, passThroughWindow, type PassThroughProgress } from "../model/flush.ts";
@@ -106,6 +107,7 @@ export class Pipeline {
   readonly tally: InputTally = new InputTally();
   readonly clock: SteadyClock;
   readonly totals: TotalsExchange;
+  readonly lastFlushes: LastFlushes;
   readonly budgets: Budgets;
   readonly #placesFile: PlacesFile | undefined;
   readonly #options: PipelineOptions;
@@ -142,8 +144,10 @@ export class Pipeline {
     this.#disk = new DiskWatch(options.dataDirectory ?? "", files, logger);
     this.#closingTimes = new ClosingTimes(latenessMillis, this.clock);
     this.#passThrough = new PassThroughWriter({ queue, clock: this.clock, timers, latenessMillis });
+    this.lastFlushes = new LastFlushes(ownership, () => this.aggregation.outputs);
     const push = (flush: Flush): Promise<unknown> => {
       this.#latest.set(flush.windowMillis, flush);
+      this.lastFlushes.offer(flush);
       return queue.push(flush);
     };
     const { clock } = this;

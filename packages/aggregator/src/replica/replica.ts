@@ -31,6 +31,7 @@ import { type ComparisonStatus, encodeCandidate } from "@quorate/placement/inter
 import { BudgetSync, type FetchPlaces } from "./budget-sync.ts";
 import { watchBacklogMarks } from "./backlog-marks.ts";
 import { BacklogMerger } from "./backlog-merger.ts";
+import { type FetchLastFlush, Handover } from "./handover.ts";
 import type { Peers } from "./peers.ts";
 import { Reconciler } from "./reconciler.ts";
 import { type ResultReceiver, ShardSet } from "./shard-set.ts";
@@ -63,6 +64,8 @@ export interface ReplicaDependencies extends Pick<PipelineDependencies, "counter
   readonly warmsUp?: boolean;
   /** Reads the series that another instance's budgets have admitted. @default each decides alone */
   readonly fetchPlaces?: FetchPlaces;
+  /** Reads the last results of a shard's former owner. @default each total that moves begins with a 0 */
+  readonly fetchLastFlush?: FetchLastFlush;
   /** Reads the state of another replica. */
   fetchState(url: string, signal: AbortSignal): AsyncIterable<TransferredState>;
 }
@@ -365,7 +368,7 @@ export class Replica {
   }
 
   #createShardSet(pipeline: Pipeline, queue: FlushQueue): ShardSet | undefined {
-    const { client, logger, receivers, expectsDisorder } = this.#dependencies;
+    const { client, logger, receivers, expectsDisorder, fetchLastFlush } = this.#dependencies;
     const { id, prefix, ttlSeconds, latenessMillis, originalsDelayMillis } = this.#options;
     const { shardSet } = this.#ownership;
     if (shardSet === undefined) {
@@ -376,6 +379,7 @@ export class Replica {
       prefix: shardSetPrefix(prefix, shardSet),
       self: encodeCandidate(id, this.#url),
     };
+    const parts = { client, logger, ownership: this.#ownership, lastFlushes: pipeline.lastFlushes };
     const isRecent = (millis: number): boolean =>
       this.#clock.monotonicMillis() - millis < routedMillis;
     return new ShardSet(
@@ -397,6 +401,7 @@ export class Replica {
           comparison: this.comparison,
           latenessMillis,
         }),
+        handover: fetchLastFlush && new Handover(prefix, { ...parts, fetchLastFlush }),
         clock: this.#clock,
         windows: () => pipeline.finished,
         passThroughProgress: () => pipeline.passThroughProgress,

@@ -41,6 +41,7 @@ import {
   PassThroughFeed,
 } from "../remote-write/pass-through/pass-through-feed.ts";
 import { DuplicateIds } from "./duplicate-ids.ts";
+import type { Handover } from "./handover.ts";
 import type { Reconciler, Term } from "./reconciler.ts";
 import { Progress, progressId, type ProgressId } from "./progress.ts";
 
@@ -70,6 +71,8 @@ export interface ShardSetDependencies {
   /** The receivers of results; at least one. */
   readonly receivers: readonly ResultReceiver[];
   readonly reconciler: Reconciler;
+  /** @default flushes are sent as they are queued */
+  readonly handover?: Handover | undefined;
 }
 
 /** The leader's state of sending pass-through samples to one receiver. */
@@ -461,10 +464,12 @@ export class ShardSet {
   async #send(
     leadership: Leadership,
     receiver: ResultReceiver,
-    flush: Flush,
+    queued: Flush,
     options: { readonly isRepeated: boolean },
   ): Promise<boolean> {
-    await this.#awaitFormerOwners(leadership, progressId(flush.windowMillis, receiver.name), flush);
+    const id = progressId(queued.windowMillis, receiver.name);
+    await this.#awaitFormerOwners(leadership, id, queued);
+    const flush = (await this.#dependencies.handover?.fit(queued, id, leadership.lost)) ?? queued;
     if (this.#leadership !== leadership || !leadership.isHeld()) return false;
     const { windowMillis, endMillis, samples } = flush;
     const attributes = { receiver: redactUrl(receiver.name), windowMillis, endMillis, samples };

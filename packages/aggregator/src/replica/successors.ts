@@ -88,13 +88,21 @@ export class Successors {
       }
       return { url, reference };
     };
-    const range = { prefix: `${this.#prefix}leader/` };
-    const { kvs } = await client.range(range, { signal }).catch(() => ({ kvs: [] }));
-    const urls = kvs
-      .toSorted((one, other) => one.createRevision - other.createRevision)
-      .map((kv) => String(parseFields(kv.text())["url"]));
+    const urls = await candidateUrls(client, this.#prefix, signal).catch(() => []);
     const found = await Promise.all(urls.filter((url) => url !== this.#url).map(ask));
     timer.cancel();
     return found;
   }
+}
+
+/** The URLs of a shard set's running replicas, the leader's first. @throws The store's error. */
+export async function candidateUrls(
+  client: Client,
+  prefix: string,
+  signal: AbortSignal,
+): Promise<readonly string[]> {
+  const { kvs } = await client.range({ prefix: `${prefix}leader/` }, { signal });
+  return kvs
+    .toSorted((one, other) => one.createRevision - other.createRevision)
+    .map((kv) => String(parseFields(kv.text())["url"]));
 }

@@ -19,8 +19,10 @@ import { decodeState, encodeState } from "./state-format.ts";
 export const statePath = "/api/v1/state";
 /** The path at which an instance serves its totals, for `?window=MILLIS&after=MILLIS`, or with `&digests` only their digests. */
 export const totalsPath = "/api/v1/state/totals";
+/** The path at which an instance serves its last results before a move of shards, for `?window=MILLIS&after=MILLIS`. */
+export const lastFlushPath = "/api/v1/state/last-results";
 
-/** Reads the query of {@link totalsPath}. @throws {@link HttpError} 400 if it is malformed. */
+/** Reads the query of {@link totalsPath} or {@link lastFlushPath}. @throws {@link HttpError} 400 if it is malformed. */
 export function parseTotalsQuery(query: URLSearchParams): {
   readonly windowMillis: number;
   readonly afterMillis: number;

@@ -1,0 +1,108 @@
+/**
+ * Keeps `rate()` right when shards move. The new owner's totals begin with a 0, which its leader leaves out
+ * where the former owner's last results show that it is needless. Only what is sent changes, and no total.
+ */
+import type { Client } from "@quorate/client";
+import { shardSetPrefix } from "@quorate/placement";
+import { type Logger, messageOf, nextTurn } from "@quorate/platform";
+import type { Flush, FlushWindow } from "../model/flush.ts";
+import type { Ownership } from "../model/ownership.ts";
+import { withoutStartZeros } from "../model/start-zeros.ts";
+import type { LastFlushes } from "../pipeline/last-flushes.ts";
+import type { TransferredState } from "../storage/saved-state.ts";
+import { Progress, type ProgressId } from "./progress.ts";
+import { candidateUrls } from "./successors.ts";
+
+/** Reads what `LastFlushes.serve` streams at an instance of another shard set. */
+export type FetchLastFlush = (
+  instance: { readonly url: string; readonly shardSet: number },
+  request: { readonly windowMillis: number; readonly afterMillis: number },
+  signal: AbortSignal,
+) => AsyncIterable<TransferredState>;
+
+export interface HandoverDependencies {
+  readonly client: Client;
+  readonly logger: Logger;
+  readonly ownership: Ownership;
+  readonly lastFlushes: LastFlushes;
+  readonly fetchLastFlush: FetchLastFlush;
+}
+
+/** A replica of a former owner that sends nothing for this long is given up. The window waits meanwhile. */
+const silenceMillis = 3_000;
+
+export class Handover {
+  readonly #prefix: string;
+  readonly #dependencies: HandoverDependencies;
+
+  /** @param prefix - The prefix of all the aggregators' keys. */
+  constructor(prefix: string, dependencies: HandoverDependencies) {
+    this.#prefix = prefix;
+    this.#dependencies = dependencies;
+  }
+
+  /**
+   * The flush to send to a receiver. It differs only in the first window after a move of shards.
+   *
+   * @param id - The receiver's progress for the flush's window length.
+   */
+  async fit(flush: Flush, id: ProgressId, signal: AbortSignal): Promise<Flush> {
+    const { client, logger, ownership, lastFlushes } = this.#dependencies;
+    const { windowMillis } = flush;
+    const last = { windowMillis, endMillis: flush.endMillis - windowMillis };
+    const formers = ownership.formerOwners.filter(({ cutoverMillis }) =>
+      lastFlushes.precedes(last, cutoverMillis),
+    );
+    if (formers.length === 0) return flush;
+    const readBefore = (onRequest: (bytes: Uint8Array) => void): Promise<unknown> =>
+      Promise.all(
+        formers.map(({ shardSet }) =>
+          this.#read(shardSet, { ...last, id }, onRequest, signal).catch((error: unknown) => {
+            const fields = { shardSet, windowMillis, reason: messageOf(error) };
+            if (!signal.aborted)
+              logger.info("Cannot get the last results of a former owner", fields);
+          }),
+        ),
+      );
+    return await withoutStartZeros(flush, readBefore, () => nextTurn(client.runtime.timers));
+  }
+
+  /** Reads the requests of a shard set's flush, from its leader or else a follower. @throws Error with the reason. */
+  async #read(
+    shardSet: number,
+    { windowMillis, endMillis, id }: FlushWindow & { readonly id: ProgressId },
+    onRequest: (bytes: Uint8Array) => void,
+    lost: AbortSignal,
+  ): Promise<void> {
+    const { client, fetchLastFlush } = this.#dependencies;
+    const { timers } = client.runtime;
+    const prefix = shardSetPrefix(this.#prefix, shardSet);
+    const { ends } = await new Progress(client, prefix).read(lost);
+    if ((ends.get(id) ?? 0) < endMillis) throw new Error("it has not sent them");
+    const request = { windowMillis, afterMillis: endMillis - windowMillis };
+    let problem: unknown = new Error("none of its replicas runs");
+    for (const url of await candidateUrls(client, prefix, lost)) {
+      const silence = new AbortController();
+      const abort = (): void => silence.abort(new Error("it does not respond"));
+      const signal = AbortSignal.any([lost, silence.signal]);
+      let timer = timers.setTimer(silenceMillis, abort);
+      try {
+        let hasAll = false;
+        for await (const part of fetchLastFlush({ url, shardSet }, request, signal)) {
+          if (part.part !== "results") continue;
+          for (const bytes of part.results.requests) onRequest(bytes);
+          hasAll = !part.hasMore;
+          timer.cancel();
+          timer = timers.setTimer(silenceMillis, abort);
+        }
+        if (hasAll) return;
+        problem = new Error("it had none, or has restarted since");
+      } catch (error) {
+        problem = silence.signal.aborted ? silence.signal.reason : error;
+      } finally {
+        timer.cancel();
+      }
+    }
+    throw problem;
+  }
+}
