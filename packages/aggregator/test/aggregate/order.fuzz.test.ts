@@ -44,14 +44,15 @@ const series = fc.record({
 
 fuzz(
   "results do not depend on sample order, repeated samples or restarts",
-  { inputs: fc.tuple(fc.array(series, { maxLength: 5 }), fc.nat(60), fc.nat(4)), runs: 300 },
-  ([all, restartAt, choice]) => {
+  { inputs: fc.tuple(fc.array(series, { maxLength: 5 }), fc.nat(60), fc.nat(4), fc.boolean()), runs: 300 },
+  ([all, restartAt, choice, isOvertaken]) => {
     const samples = all.flatMap(({ name, steps }, pod) => {
       let [seconds, total] = [0, 0];
       return steps.map(({ value, ...each }) => {
-        // These counters never reset, because an out-of-order sample that implies a reset is rejected.
         const isCounter = name === "hits_total" && typeof value === "number" && value < Infinity;
         const notes = name === "deltas" ? ({ kind: "delta" } as const) : undefined;
+        // An out-of-order sample that implies a counter reset is accepted only from a router's backlog.
+        if (isOvertaken && each.place % 4 === 0) total = 0;
         const given: Given = [
           `${name}{pod="${pod}"}`,
           (seconds += each.seconds),
@@ -75,8 +76,9 @@ fuzz(
     for (const [index, { given }] of arriving.entries()) {
       // A sample that arrives while the snapshot is read is not in it. Add it again, as the journal
       // would.
-      if (index === restartAt) shuffled.restart(() => shuffled.add([given]));
-      assert.deepEqual(shuffled.add([given]), index < samples.length ? {} : { repeated: 1 });
+      const add = () => shuffled.add([given], { isOvertaken });
+      if (index === restartAt) shuffled.restart(add);
+      assert.deepEqual(add(), index < samples.length ? {} : { repeated: 1 });
     }
     assert.deepEqual(shuffled.close(6_000), inOrder.close(6_000));
   },
