@@ -50,6 +50,8 @@ export const defaultBacklogBytes: number = 512 * 1024 * 1024;
 const heartbeatTicks = 1_000 / tickMillis;
 /** The pause before a failed watch of the instances is tried again. */
 const retryMillis = 1_000;
+/** After an outage of the store, instances accept samples again within this time. */
+const recoveryMillis = 10_000;
 const noBytes = new Uint8Array();
 
 export class Router {
@@ -68,6 +70,8 @@ export class Router {
   /** The instances that have registered in the store, with the monotonic time at which they left, if they have. */
   readonly #present = new Map<string, { readonly url: string; leftMillis: number }>();
   #gone: readonly number[] = [];
+  /** The last monotonic time at which this router waited for the store. */
+  #cutOffMillis = -Infinity;
   #splitter: Splitter | undefined;
   /** The newest timestamp in the requests that were confirmed since the last heartbeat. */
   #newestMillis: number | undefined;
@@ -203,7 +207,11 @@ export class Router {
   /** Notes the shard sets that have given all their shards away and are down. Late samples must not wait for them. */
   #findGone(): void {
     const nowMillis = this.#clock.wallMillis();
-    const instances = this.watch.placement?.placement.instances;
+    const monotonicMillis = this.#clock.monotonicMillis();
+    if (this.watch.problem !== undefined) this.#cutOffMillis = monotonicMillis;
+    // Instances accept nothing without the store either, and may find it again later than this router.
+    const isSure = monotonicMillis - this.#cutOffMillis > recoveryMillis;
+    const instances = isSure ? this.watch.placement?.placement.instances : undefined;
     const staying = instances?.filter(({ shards }) =>
       shards.some(({ cutoffMillis = Infinity }) => cutoffMillis > nowMillis),
     );

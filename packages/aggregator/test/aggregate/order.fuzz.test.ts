@@ -44,7 +44,10 @@ const series = fc.record({
 
 fuzz(
   "results do not depend on sample order, repeated samples or restarts",
-  { inputs: fc.tuple(fc.array(series, { maxLength: 5 }), fc.nat(60), fc.nat(4), fc.boolean()), runs: 300 },
+  {
+    inputs: fc.tuple(fc.array(series, { maxLength: 5 }), fc.nat(60), fc.nat(4), fc.boolean()),
+    runs: 300,
+  },
   ([all, restartAt, choice, isOvertaken]) => {
     const samples = all.flatMap(({ name, steps }, pod) => {
       let [seconds, total] = [0, 0];
