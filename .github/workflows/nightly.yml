@@ -24,6 +24,9 @@ jobs:
           - npm run soak
           - npm run mutants
           - npm run sim -- --seconds 7200
+          - npm run sim -- --focus routers --seconds 3600
+          # This seed has 32 shard sets.
+          - npm run sim -- --focus routers --first 4 --seeds 1
           - env QUORATE_FUZZ_SECONDS=60 npm test -- fuzz
     steps:
       - uses: actions/checkout@v4
@@ -66,12 +69,26 @@ jobs:
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/kubernetes" --override-channels --channel conda-forge \
             kubernetes-server=1.34.3 kubernetes-client=1.34.3 kubernetes-helm=4.2.0
           echo "KUBERNETES_BINARIES=$RUNNER_TEMP/kubernetes/bin" >> "$GITHUB_ENV"
+      - name: Fetch the public dashboards and pages on which suggest is measured
+        # They belong to others. The variable names a .tar.gz with the folders that public-dashboards.test.ts lists.
+        if: matrix.command == 'npm run test:nightly'
+        env:
+          ARCHIVE_URL: ${{ vars.PUBLIC_METRICS_URL }}
+        run: |
+          if [ -z "$ARCHIVE_URL" ]; then
+            echo "::warning::public-dashboards.test.ts is skipped: the repository has no variable PUBLIC_METRICS_URL"
+            exit
+          fi
+          mkdir "$RUNNER_TEMP/public"
+          curl --fail --silent --show-error --location --output "$RUNNER_TEMP/public.tar.gz" "$ARCHIVE_URL"
+          tar --extract --file "$RUNNER_TEMP/public.tar.gz" --directory "$RUNNER_TEMP/public"
+          echo "PUBLIC_METRICS=$RUNNER_TEMP/public" >> "$GITHUB_ENV"
       - name: Install Consul, whose lock command is a witness
         if: contains(matrix.command, 'bad-day')
         run: |
           "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/consul" --override-channels --channel conda-forge consul=1.7.3
           echo "CONSUL_BINARY=$RUNNER_TEMP/consul/bin/consul" >> "$GITHUB_ENV"
-      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,KUBERNETES_BINARIES,CONSUL_BINARY ${{ matrix.command }}
+      - run: sudo --preserve-env=PATH,VMAGENT_BINARY,KUBERNETES_BINARIES,CONSUL_BINARY,PUBLIC_METRICS ${{ matrix.command }}
       - name: Keep the timeline and the logs of a bad day
         if: failure() && contains(matrix.command, 'bad-day')
         uses: actions/upload-artifact@v4
