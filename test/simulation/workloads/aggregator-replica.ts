@@ -17,6 +17,7 @@ import { Disk } from "../world/disk.ts";
 import { describeError } from "../world/machine.ts";
 import type { AggregatorReceiver } from "./aggregator-receiver.ts";
 import { prefix, ruleKeys, ttlSeconds, windowMillis } from "./aggregator-settings.ts";
+import { isRefusal, type Life, Supervisor } from "./aggregator-supervisor.ts";
 import { pause } from "./pacing.ts";
 import type { Surroundings } from "./workload.ts";
 
@@ -28,14 +29,6 @@ export interface ReplicaOptions {
   readonly replicas: readonly AggregatorReplica[];
 }
 
-/** A process. */
-interface Life {
-  readonly machine: ClientMachine;
-  /** Whoever waits for an answer, and hears it when the process ends. */
-  readonly callers: Set<() => void>;
-  replica: Replica | undefined;
-}
-
 /** Time until a supervisor starts an ended process again. */
 const restartMillis = 500;
 
@@ -45,8 +38,7 @@ export class AggregatorReplica {
   readonly #surroundings: Surroundings;
   readonly #random: SeededRandom;
   readonly #files: SimFileSystem;
-  #life: Life | undefined;
-  #lives = 0;
+  readonly #supervisor: Supervisor<Replica>;
 
   constructor(name: string, options: ReplicaOptions, surroundings: Surroundings) {
     const { world, random } = surroundings;
@@ -54,8 +46,18 @@ export class AggregatorReplica {
     this.#options = options;
     this.#surroundings = surroundings;
     this.#random = random.split(name);
+    this.#supervisor = new Supervisor<Replica>(
+      {
+        name,
+        restartMillis,
+        create: (machine) => this.#create(machine),
+        start: (replica) => replica.start(name),
+        onEnd: () => this.#files.killProcess(),
+      },
+      surroundings,
+    );
     const timers = (): ClientMachine["timers"] | typeof world.outsideTimers =>
-      this.#life?.machine.timers ?? world.outsideTimers;
+      this.#supervisor.life?.machine.timers ?? world.outsideTimers;
     this.#files = new SimFileSystem({
       random: this.#random.split("disk"),
       timers: {
@@ -68,20 +70,20 @@ export class AggregatorReplica {
   }
 
   get isRunning(): boolean {
-    return this.#life !== undefined;
+    return this.#supervisor.life !== undefined;
   }
 
   get isReady(): boolean {
-    return this.#life?.replica?.pipeline?.isReady === true;
+    return this.#supervisor.life?.program.pipeline?.isReady === true;
   }
 
   get isLeading(): boolean {
-    return this.#life?.replica?.shardSet?.isLeading === true;
+    return this.#supervisor.life?.program.shardSet?.isLeading === true;
   }
 
   /** Begins the keys of its shard set; undefined if it is in none. */
   get shardSetKey(): string | undefined {
-    return this.#life?.replica?.shardSet?.prefix;
+    return this.#supervisor.life?.program.shardSet?.prefix;
   }
 
   /** Whether its shard set has sent a window. */
@@ -91,7 +93,7 @@ export class AggregatorReplica {
 
   /** The number of input series that it keeps. */
   get seriesCount(): number {
-    return this.#life?.replica?.pipeline?.aggregation.seriesCount ?? 0;
+    return this.#supervisor.life?.program.pipeline?.aggregation.seriesCount ?? 0;
   }
 
   get url(): string {
@@ -100,46 +102,26 @@ export class AggregatorReplica {
 
   /** The machine of the present process. */
   get machine(): ClientMachine | undefined {
-    return this.#life?.machine;
+    return this.#supervisor.life?.machine;
   }
 
   /** Starts a process, and another one whenever it fails to start. */
   start(): void {
-    if (this.#life !== undefined) return;
-    this.#lives += 1;
-    const { connect, world } = this.#surroundings;
-    const life: Life = {
-      ...{ machine: connect(`${this.name}.${this.#lives}`), callers: new Set<() => void>() },
-      replica: undefined,
-    };
-    this.#life = life;
-    world.trace(`${this.name} starts, life ${this.#lives}`);
-    this.#run(life).catch((error: unknown) => {
-      if (this.#life !== life) return;
-      world.trace(`${this.name} cannot start: ${describeError(error)}`);
-      this.kill();
-      world.outsideTimers.setTimer(restartMillis, () => this.start());
-    });
+    this.#supervisor.start();
   }
 
   /** Ends the process at once. */
   kill(): void {
-    const life = this.#life;
-    if (life === undefined) return;
-    this.#life = undefined;
-    life.machine.kill();
-    this.#files.killProcess();
-    for (const breakOff of life.callers) breakOff();
-    this.#surroundings.world.trace(`${this.name} ends`);
+    this.#supervisor.kill();
   }
 
   /** Ends the process in order, as SIGTERM does. */
   async close(): Promise<void> {
-    const life = this.#life;
+    const { life } = this.#supervisor;
     if (life === undefined) return;
     const ended = new Promise<void>((resolve) => life.callers.add(resolve));
-    await Promise.race([life.replica?.close(), ended]);
-    if (this.#life === life) this.kill();
+    await Promise.race([life.program.close(), ended]);
+    if (this.#supervisor.life === life) this.kill();
   }
 
   /** Replaces the disk by an empty one; the process ends. */
@@ -149,37 +131,11 @@ export class AggregatorReplica {
   }
 
   resign(): void {
-    this.#life?.replica?.shardSet?.resign().catch(() => undefined);
+    this.#supervisor.life?.program.shardSet?.resign().catch(() => undefined);
   }
 
-  /** Takes samples as an HTTP server does. @param answer - Also called when the process ends */
   take(input: Omit<Input, "receivedMillis">, answer: (isTaken: boolean) => void): void {
-    const life = this.#life;
-    if (life === undefined) {
-      answer(false);
-      return;
-    }
-    const { client, timers } = life.machine;
-    const breakOff = (): void => answer(false);
-    life.callers.add(breakOff);
-    const finish = (isTaken: boolean): void => {
-      if (life.callers.delete(breakOff)) answer(isTaken);
-    };
-    timers.run(() => {
-      const receivedMillis = client.runtime.clock.wallMillis();
-      if (life.replica === undefined) {
-        finish(false);
-        return;
-      }
-      life.replica.write({ ...input, receivedMillis }).then(
-        () => finish(true),
-        (error: unknown) => {
-          if (this.#life !== life) return;
-          if (error instanceof Error && error.name === "NotReadyError") finish(false);
-          else this.#surroundings.world.fail(error);
-        },
-      );
-    });
+    this.#supervisor.take(input, answer);
   }
 
   /**
@@ -189,21 +145,19 @@ export class AggregatorReplica {
    * @returns The function that hands a part to the process; undefined if none runs.
    */
   accept(respond: (outcome: Receipt | Error) => void): ((part: RoutedPart) => void) | undefined {
-    const life = this.#life;
-    const replica = life?.replica;
-    if (life === undefined || replica === undefined) return undefined;
+    const { life } = this.#supervisor;
+    if (life === undefined) return undefined;
     life.callers.add(() => respond(new Error("the connection is lost")));
     let [responded, hasRefused] = [Promise.resolve(), false];
     const onError = (error: unknown): Error => {
-      const isRefusal = error instanceof Error && error.name === "NotReadyError";
-      if (!isRefusal && this.#life === life) this.#surroundings.world.fail(error);
+      if (!isRefusal(error) && this.#supervisor.life === life) this.#surroundings.world.fail(error);
       hasRefused = true;
       return new Error(describeError(error));
     };
     return (part) => {
       life.machine.timers.run(() => {
         if (hasRefused) return;
-        const outcome = replica.writePart(part).catch(onError);
+        const outcome = life.program.writePart(part).catch(onError);
         responded = responded.then(async () => respond(await outcome));
       });
     };
@@ -215,15 +169,15 @@ export class AggregatorReplica {
     return other;
   }
 
-  async #run(life: Life): Promise<void> {
+  #create(machine: ClientMachine): Replica {
     const { world } = this.#surroundings;
     const { aggregator, receivers } = this.#options;
-    const { client, timers } = life.machine;
+    const { client, timers } = machine;
     const matcher = new Matcher(client, {
       keys: ruleKeys,
-      onChange: () => life.replica?.onRules(),
+      onChange: () => replica.onRules(),
     });
-    life.replica = new Replica(
+    const replica: Replica = new Replica(
       { ...aggregator, id: this.name, prefix, ttlSeconds, dataDirectory: "/data" },
       {
         ...{ client, matcher, files: this.#files, logger: world.story.logger(this.name) },
@@ -236,24 +190,24 @@ export class AggregatorReplica {
         })),
         fetchState: (name) => {
           return transfer(
-            () => this.#named(name).#life,
-            life,
+            () => this.#named(name).#supervisor.life,
+            machine,
             this.#random,
             (pipeline) => pipeline.state(),
           );
         },
         fetchTotals: (name, { windowMillis, afterMillis, onlyDigests }, signal) =>
           transfer(
-            () => this.#named(name).#life,
-            life,
+            () => this.#named(name).#supervisor.life,
+            machine,
             this.#random,
             ({ totals }) => totals.serve(windowMillis, afterMillis, onlyDigests),
             signal,
           ),
         fetchLastFlush: ({ url }, { windowMillis, afterMillis }, signal) =>
           transfer(
-            () => this.#named(url).#life,
-            life,
+            () => this.#named(url).#supervisor.life,
+            machine,
             this.#random,
             ({ lastFlushes }) => lastFlushes.serve(windowMillis, afterMillis),
             signal,
@@ -261,20 +215,20 @@ export class AggregatorReplica {
         askToResign: (name) => Promise.resolve(this.#named(name).resign()),
       },
     );
-    await life.replica.start(this.name);
+    return replica;
   }
 }
 
 /** Passes a state on from process to process. @throws Error if one of them cannot or ends */
 async function* transfer(
-  find: () => Life | undefined,
-  to: Life,
+  find: () => Life<Replica> | undefined,
+  to: ClientMachine,
   random: SeededRandom,
   partsOf: (pipeline: Pipeline) => AsyncIterable<TransferredState> | Iterable<TransferredState>,
   signal?: AbortSignal,
 ): AsyncGenerator<TransferredState> {
   const from = find();
-  const aggregator = from?.replica?.pipeline;
+  const aggregator = from?.program.pipeline;
   if (from === undefined || aggregator?.isReady !== true)
     throw new Error("the leader has no state");
   const millis = random.pick([0, 10, 1_000]);
@@ -292,6 +246,6 @@ async function* transfer(
       onAbort(signal, () => reject(new Error("the request was aborted")));
     }),
   ]);
-  await pause(to.machine.timers, 1);
+  await pause(to.timers, 1);
   for (const part of parts) yield decodeState(part);
 }

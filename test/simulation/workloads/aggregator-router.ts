@@ -9,19 +9,11 @@ import type { Receipt } from "../../../packages/aggregator/src/model/routed-part
 import type { Connection } from "../../../packages/aggregator/src/routing/link.ts";
 import { Router } from "../../../packages/aggregator/src/routing/router.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
-import { describeError } from "../world/machine.ts";
 import type { AggregatorReplica } from "./aggregator-replica.ts";
 import { prefix, ruleKeys } from "./aggregator-settings.ts";
+import { breakOff, Supervisor } from "./aggregator-supervisor.ts";
 import { pause } from "./pacing.ts";
 import type { Surroundings } from "./workload.ts";
-
-/** A process. */
-interface Life {
-  readonly machine: ClientMachine;
-  readonly router: Router;
-  /** The senders that wait for a response. */
-  readonly callers: Set<(isTaken: boolean) => void>;
-}
 
 /** The direction in which a partition stops packets. */
 export type Cut = "parts" | "receipts" | "both";
@@ -36,94 +28,79 @@ export class AggregatorRouter {
   readonly #replicas: readonly AggregatorReplica[];
   readonly #surroundings: Surroundings;
   readonly #random: SeededRandom;
-  #life: Life | undefined;
-  #lives = 0;
+  readonly #supervisor: Supervisor<Router>;
 
   constructor(name: string, replicas: readonly AggregatorReplica[], surroundings: Surroundings) {
     this.name = name;
     this.#replicas = replicas;
     this.#surroundings = surroundings;
     this.#random = surroundings.random.split(name);
+    const { coverage } = surroundings.world;
+    const onEnd = ({ routes, tally }: Router): void => {
+      const hasBacklog = routes.some(({ backlogBytes }) => backlogBytes > 0);
+      coverage.sometimes("routers: a router died with a backlog", hasBacklog);
+      coverage.sometimes("routers: a leader was deposed", tally.deposedLeaders > 0);
+    };
+    this.#supervisor = new Supervisor<Router>(
+      {
+        name,
+        restartMillis: retryMillis,
+        onEnd,
+        create: (machine) => this.#create(machine),
+        start: (router) => router.start(),
+      },
+      surroundings,
+    );
   }
 
   /** Whether it passes a load balancer's health check. */
   get isReady(): boolean {
-    const life = this.#life;
-    return life !== undefined && !life.machine.timers.isPaused && life.router.problem === undefined;
+    const { life } = this.#supervisor;
+    return (
+      life !== undefined && !life.machine.timers.isPaused && life.program.problem === undefined
+    );
   }
 
   get routes(): readonly RouteStatus[] {
-    return this.#life?.router.routes ?? [];
+    return this.#supervisor.life?.program.routes ?? [];
   }
 
   /** The machine of the present process. */
   get machine(): ClientMachine | undefined {
-    return this.#life?.machine;
+    return this.#supervisor.life?.machine;
   }
 
   /** Starts a process, and another one whenever it fails to start. */
   start(): void {
-    if (this.#life !== undefined) return;
-    this.#lives += 1;
-    const { connect, world } = this.#surroundings;
-    const machine = connect(`${this.name}.${this.#lives}`);
-    const { client } = machine;
-    const router: Router = new Router(
-      { prefix },
-      {
-        ...{ client, logger: world.story.logger(this.name) },
-        matcher: new Matcher(client, { keys: ruleKeys, onChange: () => router.onRules() }),
-        connect: ({ id }, signal) => this.#connect(machine, id, signal),
-      },
-    );
-    const life = (this.#life = { machine, router, callers: new Set() });
-    world.trace(`${this.name} starts, life ${this.#lives}`);
-    router.start().catch((error: unknown) => {
-      if (this.#life !== life) return;
-      world.trace(`${this.name} cannot start: ${describeError(error)}`);
-      this.kill();
-      world.outsideTimers.setTimer(retryMillis, () => this.start());
-    });
+    this.#supervisor.start();
   }
 
   /** Ends the process at once. */
   kill(): void {
-    const life = this.#life;
-    if (life === undefined) return;
-    const { world } = this.#surroundings;
-    const hasBacklog = this.routes.some(({ backlogBytes }) => backlogBytes > 0);
-    world.coverage.sometimes("routers: a router died with a backlog", hasBacklog);
-    world.coverage.sometimes("routers: a leader was deposed", life.router.tally.deposedLeaders > 0);
-    this.breakOff();
-    this.#life = undefined;
-    life.machine.kill();
-    world.trace(`${this.name} ends`);
+    this.#supervisor.kill();
   }
 
   /** Fails the requests that wait for a response, as a load balancer does after a failed health check. */
   breakOff(): void {
-    for (const answer of this.#life?.callers ?? []) answer(false);
-    this.#life?.callers.clear();
+    const { life } = this.#supervisor;
+    if (life !== undefined) breakOff(life);
   }
 
-  /** Takes samples as an HTTP server does. @param answer - Also called when the process ends */
   take(input: Omit<Input, "receivedMillis">, answer: (isTaken: boolean) => void): void {
-    const life = this.#life;
-    if (life === undefined) return answer(false);
-    const { client, timers } = life.machine;
-    life.callers.add(answer);
-    const finish = (isTaken: boolean): void => {
-      if (life.callers.delete(answer)) answer(isTaken);
-    };
-    timers.run(() => {
-      life.router.write({ ...input, receivedMillis: client.runtime.clock.wallMillis() }).then(
-        () => finish(true),
-        (error: unknown) => {
-          if (error instanceof Error && error.name === "NotReadyError") finish(false);
-          else if (this.#life === life) this.#surroundings.world.fail(error);
-        },
-      );
-    });
+    this.#supervisor.take(input, answer);
+  }
+
+  #create(machine: ClientMachine): Router {
+    const { client } = machine;
+    const router: Router = new Router(
+      { prefix },
+      {
+        ...{ client, logger: this.#surroundings.world.story.logger(this.name) },
+        matcher: new Matcher(client, { keys: ruleKeys, onChange: () => router.onRules() }),
+        connect: ({ id }, signal) => this.#connect(machine, id, signal),
+      },
+    );
+    return router;
   }
 
   /** Opens a connection that keeps the order in each direction, and that stalls in a partition, as TCP does. */
