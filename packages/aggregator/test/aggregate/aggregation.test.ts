@@ -123,16 +123,6 @@ suite("sums of counters", () => {
     assert.deepEqual(it.close(60), at({ 0.001: 0, 60: 4 }));
   });
 
-  test("count a reset in a backlog that newer samples have overtaken", () => {
-    const it = new Harness(rollup());
-    it.add([
-      [countA, 15, 3],
-      [countA, 55, 4],
-    ]);
-    assert.deepEqual(it.add([[countA, 35, 1]], { isOvertaken: true }), {});
-    assert.deepEqual(it.close(60), at({ 0.001: 0, 60: 4 }));
-  });
-
   test("report an overtaken sample that is too far back to be inserted", () => {
     const it = new Harness(rollup());
     it.add(Array.from({ length: 300 }, (_, at) => [countA, 10 + at, at] as const));

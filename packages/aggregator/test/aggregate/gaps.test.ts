@@ -111,11 +111,13 @@ test("the time in which no rule aggregated a series never counts, even if its sa
   assert.deepEqual(lacking.close(140), whole.close(140));
 });
 
-test("samples that fill a gap may hold a counter reset", () => {
+test("a router's backlog that fills a gap may hold a counter reset", () => {
   const it = begun("a");
   const sample = (at: number, value: number): Given => ['x_total{pod="a"}', at, value];
   assert.deepEqual(
-    it.add([sample(75, 2_000), sample(45, 1_045), sample(55, 5), sample(65, 15)]),
+    it.add([sample(75, 2_000), sample(45, 1_045), sample(55, 5), sample(65, 15)], {
+      isOvertaken: true,
+    }),
     {},
   );
   assert.deepEqual(it.close(80), totals({ 60: 45, 80: 2_040 }));
