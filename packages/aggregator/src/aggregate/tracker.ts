@@ -406,7 +406,10 @@ export class Tracker {
       if (output.consumes === "increase") continue;
       const { closedMillis } = output.group;
       isLate ||= atMillis < closedMillis && !isMarker;
-      if (output.consumes === "series" && (atMillis >= closedMillis || isMarker)) {
+      if (output.consumes === "latest") {
+        // The value is carried into its window at the close, but an idle output without a window is skipped.
+        if (!output.isActive && atMillis >= closedMillis && !isMarker) output.windowAt(atMillis);
+      } else if (output.consumes === "series" && (atMillis >= closedMillis || isMarker)) {
         // A range in PromQL includes its end, so a sample exactly on a boundary belongs to the earlier
         // window.
         const { accumulator } = output.windowAt(Math.max(atMillis - 1, closedMillis));

@@ -300,6 +300,12 @@ function totalsUnder(...versions: readonly (readonly [seconds: number, rules: st
   return totals;
 }
 
+test("a gauge's only sample counts in its window, even if many windows are closed at once", () => {
+  const it = new Harness("rules: [{ match: load, without: [pod], interval: 1m }]");
+  it.add([['load{pod="1"}', 70, 5]]);
+  assert.deepEqual(Object.entries(it.close(600))[0], ["load @120", 5]);
+});
+
 test("a total continues, in order, when only the lateness of its rule changes", () => {
   const totals = totalsUnder([120, rollup({ more: "lateness: 3m" })], [420, rollup()]);
   const expected = Array.from({ length: 16 }, (_, index) => [60 * index + 60, 60 * index + 45]);
