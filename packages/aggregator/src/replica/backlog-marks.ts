@@ -42,7 +42,7 @@ export class BacklogMark {
     this.#prefix = marksPrefix(prefix, id);
   }
 
-  /** Reports that other replicas have confirmed samples, and this one has not. */
+  /** Reports that the replica lacks samples which other replicas have confirmed, or a sender must send again. */
   noteMissed(): void {
     this.#hasMissed = true;
     this.update(false);

@@ -34,6 +34,8 @@ export interface ReplicaSetDependencies {
 const deadlineMillis = 2_000;
 /** A router ends the term of one instance at most this often. Another router may reach only that one. */
 const deposePauseMillis = 10_000;
+/** A replica's windows wait this long after a refusal that it could not be told of. Prometheus retries within 5 s. */
+const holdMillis = 6_000;
 
 /** The replicas of one shard set, as a router sees them. */
 export class ReplicaSet {
@@ -45,6 +47,8 @@ export class ReplicaSet {
   readonly #deposed = new Map<string, { readonly key: string; readonly atMillis: number }>();
 
   readonly #marks = new WeakMap<Link, BacklogMark>();
+  /** The monotonic time at which a sender was last asked to retry while all replicas were down. */
+  #heldMillis = -Infinity;
 
   /** @param prefix - The prefix of the shard set's keys in the store. */
   constructor(shardSet: number, prefix: string, dependencies: ReplicaSetDependencies) {
@@ -86,11 +90,23 @@ export class ReplicaSet {
     return receipts.find(Boolean)?.counts;
   }
 
+  /**
+   * Reports that a sender was asked to retry. If no replica can be told so, marks make their windows wait:
+   * they may be running, and hear from other routers.
+   */
+  noteHeld(): void {
+    if (this.problem === undefined) return;
+    this.#heldMillis = this.#dependencies.client.runtime.clock.monotonicMillis();
+    for (const link of this.links) this.#markOf(link).noteMissed();
+  }
+
   /** Watches the deadlines of the links. The caller must call it as often as {@link Link.tick} asks. */
   tick(): void {
+    const nowMillis = this.#dependencies.client.runtime.clock.monotonicMillis();
+    const isHeld = nowMillis - this.#heldMillis < holdMillis;
     for (const link of this.links) {
       link.tick();
-      this.#marks.get(link)?.update(link.problem === undefined);
+      this.#marks.get(link)?.update(link.problem === undefined && !isHeld);
     }
   }
 

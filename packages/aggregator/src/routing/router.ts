@@ -162,7 +162,10 @@ export class Router {
     } catch (error) {
       this.tally.retriedRequests += 1;
       // The sender holds back the samples of all shard sets now, so their windows must wait for it.
-      if (canRepeat && oldestMillis < Infinity) this.#notifyAll({ held: { source, oldestMillis } });
+      if (canRepeat && oldestMillis < Infinity) {
+        this.#notifyAll({ held: { source, oldestMillis } });
+        for (const set of this.#sets.values()) set.noteHeld();
+      }
       throw error;
     }
   }
