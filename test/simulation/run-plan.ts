@@ -48,6 +48,8 @@ const convergeMillis = 30_000;
 const rejoinMillis = 90_000;
 /** Longest time in which clients end: they wait for leases to expire and for watchers. */
 const clientsMillis = 120_000;
+/** Behind routers, the last window may wait three minutes for the senders that have stopped. */
+const routersMillis = 300_000;
 /** How long clients go on after the healing before they are asked to end. */
 const calmMillis = 3_000;
 /** Longest time of a script. */
@@ -118,9 +120,16 @@ async function play(world: World, { script }: RunOptions): Promise<void> {
   await serveAtDistance(world, core);
   await world.advance(calmMillis);
   ending.abort();
-  await waitFor(world, "V1", clientsMillis, () => {
-    return workloads.running.size === 0 ? "" : `${[...workloads.running].join(", ")} still running`;
-  });
+  await waitFor(
+    world,
+    "V1",
+    plan.workloads.includes("routers") ? routersMillis : clientsMillis,
+    () => {
+      return workloads.running.size === 0
+        ? ""
+        : `${[...workloads.running].join(", ")} still running`;
+    },
+  );
   await waitFor(world, "V1", convergeMillis, () => whyNotConverged(world, core));
   await waitFor(world, "B5", convergeMillis, () => {
     return isSpaceKept && isSpaceOut(world) ? "no space, whatever an operator does" : "";

@@ -25,8 +25,8 @@ import type { Surroundings, Workload } from "./workload.ts";
 const latenessMillis = 9_000;
 /** A router may miss a change for 7.5 s. After that the next owner needs three samples of each series. */
 const leadMillis = 12_000;
-/** The longest that windows wait for a sender that was asked to retry. */
-const backOffMillis = 70_000;
+/** The longest that windows wait for senders that have fallen silent, as these do at the end of a run. */
+const silenceMillis = 20 * latenessMillis;
 /** No first value of a counter counts: a shard set that was added has not settled when the others have. */
 const settlingMillis = 300_000;
 
@@ -87,7 +87,7 @@ export const routersWorkload: Workload = async (surroundings) => {
       return disturb(surroundings, { ...options, moreActs, hasRecovered }, own);
     }),
   ]);
-  const waitMillis = servedMillis(machine.client) + backOffMillis + catchUpMillis;
+  const waitMillis = servedMillis(machine.client) + silenceMillis + catchUpMillis;
   const lastEndMillis = await awaitResults(surroundings, options, samples, waitMillis);
   const kept = new Map(replicas.map(({ name, seriesCount }) => [name, seriesCount]));
   for (const each of [...replicas, ...routers]) each.kill();
