@@ -120,16 +120,10 @@ async function play(world: World, { script }: RunOptions): Promise<void> {
   await serveAtDistance(world, core);
   await world.advance(calmMillis);
   ending.abort();
-  await waitFor(
-    world,
-    "V1",
-    plan.workloads.includes("routers") ? routersMillis : clientsMillis,
-    () => {
-      return workloads.running.size === 0
-        ? ""
-        : `${[...workloads.running].join(", ")} still running`;
-    },
-  );
+  const endingMillis = plan.workloads.includes("routers") ? routersMillis : clientsMillis;
+  await waitFor(world, "V1", endingMillis, () => {
+    return workloads.running.size === 0 ? "" : `${[...workloads.running].join(", ")} still running`;
+  });
   await waitFor(world, "V1", convergeMillis, () => whyNotConverged(world, core));
   await waitFor(world, "B5", convergeMillis, () => {
     return isSpaceKept && isSpaceOut(world) ? "no space, whatever an operator does" : "";
