@@ -20,6 +20,7 @@ export type Cut = "parts" | "receipts" | "both";
 
 /** Time until a supervisor starts an ended process again, and between two retransmissions. */
 const retryMillis = 200;
+const healthCheckMillis = 1_000;
 
 export class AggregatorRouter {
   readonly name: string;
@@ -87,7 +88,17 @@ export class AggregatorRouter {
   }
 
   take(input: Omit<Input, "receivedMillis">, answer: (isTaken: boolean) => void): void {
-    this.#supervisor.take(input, answer);
+    let isOpen = true;
+    // A load balancer's health check also finds a router that a fault of the whole plan has paused.
+    const check = (): void => {
+      if (isOpen && this.machine?.timers.isPaused === true) this.breakOff();
+      if (isOpen) this.#surroundings.world.outsideTimers.setTimer(healthCheckMillis, check);
+    };
+    this.#surroundings.world.outsideTimers.setTimer(healthCheckMillis, check);
+    this.#supervisor.take(input, (isTaken) => {
+      isOpen = false;
+      answer(isTaken);
+    });
   }
 
   #create(machine: ClientMachine): Router {
