@@ -94,7 +94,6 @@ export async function watchBacklogMarks(
       const mirror = new Mirror(client, range, {
         parse: (kv) => kv.text(),
         signal,
-        verifyMillis: Infinity,
       });
       for await (const _ of mirror) onChange(new Set(mirror.rows.values()));
     } catch (error) {
