@@ -239,7 +239,7 @@ export const serviceMutants: readonly Mutant[] = [
     row: "C52",
     fault: "sends results of a shard before its former owner has sent its last ones",
     file: "packages/aggregator/src/replica/shard-set.ts",
-    find: "    await this.#awaitFormerOwners(leadership, progressId(flush.windowMillis, receiver.name), flush);\n",
+    find: "    await this.#awaitFormerOwners(leadership, id, queued);\n",
     replace: "",
   },
   {
