@@ -128,6 +128,7 @@ export class Budgets {
     this.#tickedMillis = monotonicMillis;
     if (this.#hasTraffic) this.ledger.tick += 1;
     this.#hasTraffic = false;
+    for (const { suspects } of this.ledger.pools.values()) suspects.name();
     this.#sweep();
   }
 
@@ -197,7 +198,7 @@ export class Budgets {
         series: pool.sent(this.ledger.held.passesDirect),
         rejectedSamples,
         exceeded: isExceeded
-          ? { lastMillis: rejectedMillis, endedSeries, ...pool.suspects.suspect }
+          ? { lastMillis: rejectedMillis, endedSeries, ...pool.suspects.name() }
           : undefined,
       };
     });

@@ -20,8 +20,33 @@ export class Suspects {
   #rejected = new KeySample();
   #sinceMillis = -Infinity;
   #previous: Suspect | undefined;
+  #named: Suspect | undefined;
 
-  get suspect(): Suspect {
+  /**
+   * Names the suspect, which stays until the next rejection. Call it soon after rejections: once their series
+   * have found room, their labels no longer look new.
+   */
+  name(): Suspect {
+    return (this.#named ??= this.#find());
+  }
+
+  /** Notes a rejected series. @param hash - The series' hash, from 0 to 2^32. */
+  note(series: SeriesRef, hash: number, nowMillis: number): void {
+    if (nowMillis - this.#sinceMillis > periodMillis) {
+      const isRecent = nowMillis - this.#sinceMillis < 5 * periodMillis;
+      this.#previous = isRecent ? this.name() : undefined;
+      this.#sinceMillis = nowMillis;
+      this.#rejected = new KeySample();
+    }
+    this.#rejected.add(series, hash);
+    this.#named = undefined;
+  }
+
+  noteAdmitted(series: SeriesRef, hash: number): void {
+    this.#admitted.add(series, hash);
+  }
+
+  #find(): Suspect {
     if (this.#previous !== undefined && this.#rejected.size < minKeys) return this.#previous;
     const all = this.#rejected.labelSets();
     const byMetric = new Map<string, typeof all>();
@@ -34,21 +59,6 @@ export class Suspects {
       name === this.#previous?.metric ? 2 * count : count;
     const metric = largest(byMetric, (name, { length }) => weightOf(name, length));
     return { metric, label: this.#labelOf(byMetric.get(metric) ?? []) };
-  }
-
-  /** Notes a rejected series. @param hash - The series' hash, from 0 to 2^32. */
-  note(series: SeriesRef, hash: number, nowMillis: number): void {
-    if (nowMillis - this.#sinceMillis > periodMillis) {
-      const isRecent = nowMillis - this.#sinceMillis < 5 * periodMillis;
-      this.#previous = isRecent ? this.suspect : undefined;
-      this.#sinceMillis = nowMillis;
-      this.#rejected = new KeySample();
-    }
-    this.#rejected.add(series, hash);
-  }
-
-  noteAdmitted(series: SeriesRef, hash: number): void {
-    this.#admitted.add(series, hash);
   }
 
   /** The label with the most values, among those whose values are mostly new to the pool if there are any. */

@@ -138,6 +138,16 @@ test("a second rollout is blamed on churn and on the label with new values", () 
   assert.deepEqual([exceeded?.label, exceeded?.endedSeries], ["pod", 100]);
 });
 
+test("the blamed label stays when the rejected series find room", () => {
+  const { write, wait, change, budgets } = instance(perJob);
+  const pod = (name: number) => users("a", 100).map((id) => id.replace(",", `,pod="${name}",`));
+  write([...pod(1), ...pod(2)]);
+  change(perJob.replace("100", "200"), 60);
+  wait(60);
+  assert.equal(write([...pod(1), ...pod(2)]).length, 200);
+  assert.equal(budgets.status()[0]?.exceeded?.label, "pod");
+});
+
 test("series return after a failed scrape, but need room after the rollback of a rule", () => {
   const { write, wait, change } = instance(perJob);
   write(users("a", 100));
