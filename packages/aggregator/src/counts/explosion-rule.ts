@@ -58,6 +58,8 @@ const protectedMetrics = ["up", "scrape_.*", "ALERTS.*", "target_info", "quorate
 const histogramParts = ["_bucket", "_count", "_sum"];
 const opposites = { "=": "!=", "!=": "=", "=~": "!~", "!~": "=~" } as const;
 const alternativesMax = 48;
+/** The instance that has written a rule may have another clock than the one that found the explosion. */
+const clockSlackMillis = 60_000;
 
 /** The metrics that must lose a label together: all parts of a classic histogram or summary. */
 export function familyOf(metric: string, metrics: ReadonlySet<string>): readonly string[] {
@@ -105,7 +107,7 @@ export function planRemoval(growth: Growth, context: PlanContext): Plan {
     changes.push({ kind: "aggregation", op: "add", rule });
   }
   return wasWritten(growth, names, context.ruleSet)
-    ? { state: "rolled-back", detail: "its rule was undone, and is not written again", changes }
+    ? { state: "rolled-back", detail: "its rule was undone, and is not written again for this explosion", changes }
     : { state: "proposed", detail: "a rule is proposed", changes };
 }
 
@@ -292,14 +294,15 @@ function outputOf(
   return hasNoSum ? "max" : "sum";
 }
 
-/** Whether the history has a version of a rule in which an aggregator removed these labels. */
+/** Whether an aggregator has written a version of a rule that removes these labels, during this explosion. */
 function wasWritten(
-  { job, labels }: Growth,
+  { job, labels, sinceMillis }: Growth,
   names: readonly string[],
   ruleSet: RuleSet | undefined,
 ): boolean {
   return (ruleSet?.aggregationRules ?? []).some(({ snapshots }) =>
-    snapshots.some(({ lastUpdatedBy, filter, aggregate }, index) => {
+    snapshots.some(({ lastUpdatedBy, lastUpdatedAtNanos, filter, aggregate }, index) => {
+      if (Number(lastUpdatedAtNanos / 1_000_000n) < sinceMillis - clockSlackMillis) return false;
       const before = snapshots[index - 1];
       const isRemoved = (label: string): boolean =>
         !keepsLabel(aggregate, label) &&

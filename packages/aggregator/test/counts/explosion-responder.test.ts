@@ -27,8 +27,9 @@ async function explode(
     label = "user",
     applies = true,
     as = store,
+    sinceMillis = 0,
     ...findings
-  }: Partial<Findings> & { label?: string; applies?: boolean; as?: RuleStore } = {},
+  }: Partial<Findings> & { label?: string; applies?: boolean; as?: RuleStore; sinceMillis?: number } = {},
 ) {
   const growth = {
     metric,
@@ -36,7 +37,7 @@ async function explode(
     labels: [label],
     series: 20_000,
     usualSeries: 200,
-    sinceMillis: 0,
+    sinceMillis,
   };
   const { namespaces } = await store.namespaces();
   const ruleSets = await Promise.all(
@@ -92,7 +93,7 @@ test("the proposed rules keep the totals of counters, histograms and gauges, and
   assert.ok(Object.keys(harness.passed).some((key) => /db.*user/.test(key)));
 });
 
-test("instances that answer at once write one rule, and none after a rollback", async () => {
+test("instances that answer at once write one rule, and after a rollback none until the next explosion", async () => {
   await apply("rules: []");
   await Promise.all([explode("t_bucket"), explode("t_sum"), explode("t_bucket")]);
   assert.equal((await explode("t_count")).state, "removed");
@@ -100,6 +101,8 @@ test("instances that answer at once write one rule, and none after a rollback", 
   await store.rollback("default", { version: 1 }, { author: "ann", scheduled: "replace" });
   assert.equal((await explode("t_bucket")).state, "rolled-back");
   assert.equal((await explode("t_bucket", { label: "session" })).state, "removed");
+  const sinceMillis = Date.now() + 600_000;
+  assert.equal((await explode("t_bucket", { sinceMillis })).state, "removed");
 });
 
 test("stored rules are amended or left out, and the operator's next apply keeps that", async () => {

@@ -25,7 +25,7 @@ export function checkExplosions({ aggregators }: Facts): readonly Finding[] {
         "A rule removes an exploding label. Its input series still take the aggregators' memory.",
       steps: [
         step(
-          "Correct the sender, and then delete the rule. To find it:",
+          "Correct the sender. This finding ends 10 to 13 minutes later; then delete the rule. To find it:",
           "quoratectl rules history",
         ),
       ],
