@@ -71,6 +71,10 @@ describe("quoratectl rules", () => {
       ["delete", "same-name", "--all"],
     ])
       assert.match((await rules([...words, ...given])).stderr, /twice, .* metrics: Low\.\n/);
+    await output(["apply", "-f", path, "-n", "same-name", ...given]);
+    const other = file("by.yaml", "rules: [{ name: sum, match: x_total, by: [job] }]");
+    const regrouped = await rules(["apply", "-f", other, "-n", "same-name", ...given]);
+    assert.match(regrouped.stderr, /"sum" get other labels, .* metrics: Low\.\n/);
   });
 
   test("applies a file, prints it again, explains it and rolls it back", async () => {

@@ -140,7 +140,7 @@ export const validation: z.ZodType<Validation & { isValid: boolean }> = named(
 const cutOverEffects = z
   .array(
     z.object({
-      kind: z.enum(["replaces-inputs", "restores-inputs"]),
+      kind: z.enum(["replaces-inputs", "restores-inputs", "regroups-results"]),
       message: z.string(),
       selectors: strings.describe("The selectors of the rules concerned."),
       alerts: strings

@@ -9,8 +9,8 @@ import { listed } from "../text/index.ts";
 
 /** An error of queries at a cut-over, which the aggregator cannot prevent. */
 export interface CutOverEffect {
-  /** Whether results take the place of input series, or input series come back in the place of results. */
-  readonly kind: "replaces-inputs" | "restores-inputs";
+  /** Whether results take the place of input series, input series that of results, or results that of others. */
+  readonly kind: "replaces-inputs" | "restores-inputs" | "regroups-results";
   readonly message: string;
   /** The selectors of the rules concerned. */
   readonly selectors: readonly string[];
@@ -18,7 +18,7 @@ export interface CutOverEffect {
   readonly alerts?: readonly string[];
 }
 
-/** Returns one effect for all rules that begin to replace series, and one for all that cease to. */
+/** Returns one effect each for all rules that begin to replace series, cease to, or change their labels. */
 export function cutOverEffects(differences: readonly RuleDifference[]): readonly CutOverEffect[] {
   const onlyIn = (one: "before" | "after", other: typeof one): AggregationDefinition[] =>
     differences.flatMap((difference) => {
@@ -41,12 +41,26 @@ export function cutOverEffects(differences: readonly RuleDifference[]): readonly
         `Sums double for up to ${interval}, and rates are uneven for one range. increase() and rate() ` +
         "count the whole time of the rule twice, for as long as their range spans that time.",
     ),
+    ...effectOf(
+      "regroups-results",
+      differences.flatMap(({ before, after }) => {
+        const [former, rule] = [replacing(before), replacing(after)];
+        return former && rule && groupingOf(former) !== groupingOf(rule) ? rule : [];
+      }),
+      (names, interval) =>
+        `At the cut-over, the results of ${names} get other labels, and so are new series. ` +
+        `Sums can be wrong for up to ${interval}, and rates are uneven for one range.`,
+    ),
   ];
 }
 
 function replacing(rule: RuleDifference["after"]): AggregationDefinition | undefined {
   if (rule === undefined || !("aggregate" in rule)) return undefined;
   return rule.aggregate.record === sameName && rule.aggregate.outputs.length > 0 ? rule : undefined;
+}
+
+function groupingOf({ aggregate: { grouping, labels } }: AggregationDefinition): string {
+  return JSON.stringify([grouping, ...labels.toSorted()]);
 }
 
 function effectOf(
