@@ -31,7 +31,7 @@ export async function startBalancer({ credentials, hosts }: Day): Promise<void> 
   for (const router of routers) void check(router);
 
   const [cert, key] = ["crt", "key"].map((end) => {
-    return readFileSync(credentials.file(`${operator}.${end}`));
+    return readFileSync(credentials.file(`cluster/hosts/${hosts.routers[0]}/router/tls.${end}`));
   });
   let turn = 0;
   const server = createServer({ ca: tls.ca, cert, key, requestCert: true }, (incoming, reply) => {

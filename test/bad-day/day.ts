@@ -12,7 +12,7 @@ import { Credentials } from "./credentials.ts";
 import { aggregatorUrlOf, clientUrlOf, type Hosts, instanceOf, operator } from "./hosts.ts";
 import { type Journal, now } from "./journal.ts";
 import { type Network, on } from "./network.ts";
-import { agentCommand, aggregatorCommand, memberCommand, routerCommand } from "./platform.ts";
+import { commandOf, listOf, type Role } from "./platform.ts";
 import { currentRelease } from "./prepare.ts";
 import { Program, type ProgramOptions } from "./program.ts";
 
@@ -46,14 +46,15 @@ export class Day {
   constructor(options: DayOptions) {
     ({ hosts: this.hosts, network: this.network, journal: this.journal } = options);
     this.#options = options;
-    this.credentials = new Credentials(`${tmpdir()}/credentials`, this.hosts);
+    this.credentials = new Credentials(`${tmpdir()}/credentials`);
     this.endpoints = this.hosts.members.map(clientUrlOf);
   }
 
   /** Starts the platform, and returns when all of it is ready. */
   async begin(): Promise<void> {
     const { members, clients, aggregators, routers } = this.hosts;
-    await Promise.all(members.map((host) => this.#install(host, "member", memberCommand)));
+    await this.credentials.create(listOf(this));
+    await Promise.all(members.map((host) => this.#install(host, "member")));
     await using root = this.connect();
     await this.credentials.enableUsers(root);
     await Promise.all(
@@ -62,18 +63,18 @@ export class Day {
       }),
     );
     await Promise.all([
-      ...clients.map((host) => this.#install(host, "agent", agentCommand)),
-      ...aggregators.map((host) => this.#install(host, "aggregator", aggregatorCommand)),
+      ...clients.map((host) => this.#install(host, "agent")),
+      ...aggregators.map((host) => this.#install(host, "aggregator")),
     ]);
     if (routers.length === 0) return;
     await this.quoratectl(["aggregator", "placement", "init", ...aggregators.map(instanceOf)]);
-    await Promise.all(routers.map((host) => this.#install(host, "router", routerCommand)));
+    await Promise.all(routers.map((host) => this.#install(host, "router")));
     await startBalancer(this);
   }
 
   /** Starts a further replica, and returns when it is ready. */
   addAggregator(host: string): Promise<void> {
-    return this.#install(host, "aggregator", aggregatorCommand);
+    return this.#install(host, "aggregator");
   }
 
   /** The member, agent, aggregator or router of a host. */
@@ -187,11 +188,7 @@ export class Day {
     };
   }
 
-  async #install(
-    host: string,
-    name: string,
-    commandOf: (day: Day, host: string) => string[],
-  ): Promise<void> {
+  async #install(host: string, name: Role): Promise<void> {
     this.setClock(host, 0);
     const environment = {
       LD_PRELOAD: "/usr/$LIB/faketime/libfaketimeMT.so.1",
@@ -199,7 +196,7 @@ export class Day {
       FAKETIME_CACHE_DURATION: "1",
       FAKETIME_DONT_FAKE_MONOTONIC: "1",
     };
-    const command = (): string[] => commandOf(this, host);
+    const command = (): string[] => commandOf(this, host, name);
     this.#programs.set(host, this.run({ host, name, command, environment }));
     await this.probe(host, "/readyz");
   }

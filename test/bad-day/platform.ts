@@ -1,4 +1,6 @@
-/** How the members, agents and aggregators are started: the shipped settings, TLS and users. */
+/** How the programs are started: with the settings of `quoratectl init`, and before the upgrade with flags. */
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import type { Day } from "./day.ts";
 import { addressOf, aggregatorUrlOf, clientUrlOf, operator, peerUrlOf, scraper } from "./hosts.ts";
 import { currentRelease } from "./prepare.ts";
@@ -7,76 +9,98 @@ import { currentRelease } from "./prepare.ts";
 export const quotaBytes = 32 * 1024 * 1024;
 /** Where the aggregators send their results. */
 export const receiver = { host: addressOf(operator), port: 9090 };
+const receiverUrl = `http://${receiver.host}:${receiver.port}/api/v1/write`;
 
-export function memberCommand(day: Day, host: string): string[] {
-  const file = (name: string): string => day.credentials.file(name);
-  return [
-    `${day.releaseOf(host)}/quorate`,
-    `--name=${host}`,
-    `--data-dir=${day.diskOf(host).path}/data`,
-    `--listen-client-urls=${clientUrlOf(host)}`,
-    `--advertise-client-urls=${clientUrlOf(host)}`,
-    `--listen-peer-urls=${peerUrlOf(host)}`,
-    `--initial-advertise-peer-urls=${peerUrlOf(host)}`,
-    // The release before the upgrade has no `--join`. A member with data accepts either flag.
-    day.releaseOf(host) === currentRelease
-      ? `--join=${day.hosts.members.map(peerUrlOf).join()}`
-      : initialCluster(day),
-    `--quota-backend-bytes=${quotaBytes}`,
-    ...["--auto-compaction-mode=periodic", "--auto-compaction-retention=1"],
-    ...[`--cert-file=${file(`${host}.crt`)}`, `--key-file=${file(`${host}.key`)}`],
-    ...["--client-cert-auth", `--trusted-ca-file=${file("client-ca.crt")}`],
-    `--peer-cert-file=${file(`${host}-peer.crt`)}`,
-    `--peer-key-file=${file(`${host}-peer.key`)}`,
-    ...["--peer-client-cert-auth", `--peer-trusted-ca-file=${file("peer-ca.crt")}`],
-  ];
+export type Role = "member" | "agent" | "aggregator" | "router";
+
+/** The list of hosts for `quoratectl init`. */
+export function listOf(day: Day): object {
+  const { all, members, clients, routers } = day.hosts;
+  const describe = (host: string): object => {
+    const as = (role: Role, settings: object) => {
+      return { address: addressOf(host), roles: [role], settings: { [role]: settings } };
+    };
+    // Senders reach the routers through the load balancer on the operator's host.
+    if (routers.includes(host)) return { ...as("router", {}), names: [addressOf(operator)] };
+    const data = dataOf(day, host);
+    if (members.includes(host))
+      return as("member", { "data-dir": data, "backup-dir": `${tmpdir()}/backups/${host}` });
+    if (clients.includes(host))
+      return as("agent", { "data-dir": host === clients.at(-1) ? null : data });
+    return as("aggregator", { "data-dir": data });
+  };
+  const explosions = routers.length > 0 ? { explosions: "apply" } : {};
+  return {
+    receiver: receiverUrl,
+    hosts: Object.fromEntries(
+      all.filter((host) => host !== scraper).map((host) => [host, describe(host)]),
+    ),
+    settings: {
+      member: { "quota-backend-bytes": quotaBytes },
+      aggregator: explosions,
+      router: explosions,
+    },
+  };
+}
+
+/** The command of a host's program. The folder that `init` has made stands for /etc/quorate. */
+export function commandOf(day: Day, host: string, role: Role): string[] {
+  const name = role === "member" ? "" : role === "agent" ? "-agent" : "-aggregator";
+  const program = `${day.releaseOf(host)}/quorate${name}`;
+  const folder = day.credentials.file(`cluster/hosts/${host}`);
+  if (day.releaseOf(host) !== currentRelease)
+    return [program, ...earlierFlags(day, host, role, `${folder}/${role}`)];
+  const settings = readFileSync(`${folder}/${role}/settings.yaml`, "utf8");
+  const file = day.credentials.file(`${host}.yaml`);
+  writeFileSync(file, settings.replaceAll("/etc/quorate", folder));
+  if (role === "agent") mkdirSync(`${folder}/services`, { recursive: true });
+  return [program, `--config-file=${file}`];
 }
 
 export function initialCluster({ hosts }: Day): string {
   return `--initial-cluster=${hosts.members.map((host) => `${host}=${peerUrlOf(host)}`).join()}`;
 }
 
-export function agentCommand(day: Day, host: string): string[] {
-  return [
-    `${day.releaseOf(host)}/quorate-agent`,
-    `--node=${host}`,
-    `--advertise-address=${addressOf(host)}`,
-    // The release before the upgrade has no such flag, and the last host does without.
-    ...(day.releaseOf(host) === currentRelease && host !== day.hosts.clients.at(-1)
-      ? [`--data-dir=${day.diskOf(host).path}/agent`]
-      : []),
+function dataOf(day: Day, host: string): string {
+  return `${day.diskOf(host).path}/data`;
+}
+
+/** The release before the upgrade lacks several settings of `init`, but uses its certificates. */
+function earlierFlags(day: Day, host: string, role: Role, folder: string): string[] {
+  const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"].map((name) => `${folder}/${name}`);
+  if (role === "member") {
+    return [
+      `--name=${host}`,
+      `--data-dir=${dataOf(day, host)}`,
+      `--listen-client-urls=${clientUrlOf(host)}`,
+      `--advertise-client-urls=${clientUrlOf(host)}`,
+      `--listen-peer-urls=${peerUrlOf(host)}`,
+      `--initial-advertise-peer-urls=${peerUrlOf(host)}`,
+      initialCluster(day),
+      `--quota-backend-bytes=${quotaBytes}`,
+      ...["--auto-compaction-mode=periodic", "--auto-compaction-retention=1"],
+      ...[`--cert-file=${cert}`, `--key-file=${key}`],
+      ...["--client-cert-auth", `--trusted-ca-file=${ca}`],
+      ...[`--peer-cert-file=${folder}/peer.crt`, `--peer-key-file=${folder}/peer.key`],
+      ...["--peer-client-cert-auth", `--peer-trusted-ca-file=${folder}/peer-ca.crt`],
+    ];
+  }
+  const store = [
     `--endpoints=${day.endpoints.join()}`,
-    `--default-token-file=${day.credentials.file("default-token")}`,
-    ...day.credentials.flagsOf("agent"),
-    ...["--user=agent", `--password-file=${day.credentials.file("password")}`],
+    `--cacert=${ca}`,
+    `--cert=${cert}`,
+    `--key=${key}`,
   ];
-}
-
-export function aggregatorCommand(day: Day, host: string): string[] {
+  if (role === "agent") {
+    return [
+      ...[`--node=${host}`, `--advertise-address=${addressOf(host)}`, ...store],
+      `--default-token-file=${day.credentials.file("default-token")}`,
+      ...["--user=earlier-agent-login", `--password-file=${day.credentials.file("password")}`],
+    ];
+  }
   return [
-    ...aggregatorProgram(day, host),
-    `--data-dir=${day.diskOf(host).path}/data`,
-    `--remote-write-url=http://${receiver.host}:${receiver.port}/api/v1/write`,
-    // The receiver of a scraping Prometheus needs the series that no rule names, too.
-    ...(day.hosts.all.includes(scraper) ? ["--originals=send"] : []),
-  ];
-}
-
-export function routerCommand(day: Day, host: string): string[] {
-  return [...aggregatorProgram(day, host), "--role=router"];
-}
-
-/** The program `quorate-aggregator`, with the flags of both roles. */
-function aggregatorProgram(day: Day, host: string): string[] {
-  const file = (name: string): string => day.credentials.file(name);
-  return [
-    `${day.releaseOf(host)}/quorate-aggregator`,
-    `--id=${host}`,
-    `--listen-url=${aggregatorUrlOf(host)}`,
-    ...(day.hosts.routers.length > 0 ? ["--explosions=apply"] : []),
-    `--endpoints=${day.endpoints.join()}`,
-    ...day.credentials.flagsOf("aggregator"),
-    ...[`--tls-cert-file=${file(`${host}.crt`)}`, `--tls-key-file=${file(`${host}.key`)}`],
-    `--tls-client-ca-file=${file("client-ca.crt")}`,
+    ...[`--id=${host}`, `--listen-url=${aggregatorUrlOf(host)}`, ...store],
+    ...[`--tls-cert-file=${cert}`, `--tls-key-file=${key}`, `--tls-client-ca-file=${ca}`],
+    ...[`--data-dir=${dataOf(day, host)}`, `--remote-write-url=${receiverUrl}`],
   ];
 }

@@ -49,8 +49,12 @@ export const aggregation: Witness = {
 
 /** Sends in order, and repeats a request until it is accepted, as Prometheus does. */
 async function send(day: Day, host: string): Promise<never> {
-  const agent = new Agent({ keepAlive: true, ...day.credentials.tlsOf("aggregator") });
-  const headers = { "content-encoding": "snappy", "content-type": "application/x-protobuf" };
+  const agent = new Agent({ keepAlive: true, ...day.credentials.tlsOf("witness") });
+  const headers = {
+    "content-encoding": "snappy",
+    "content-type": "application/x-protobuf",
+    authorization: `Bearer ${day.credentials.senderToken}`,
+  };
   for (let next = Math.floor(Date.now() / 1_000); ; await pause(1_000)) {
     const count = Math.floor(Date.now() / 1_000) - next;
     const samples = Array.from({ length: count }, (_, index) => {

@@ -42,7 +42,7 @@ export const alerts: Witness = {
       quoratectl: (words) => day.quoratectl(words),
       replicaUrls: (isRouted ? [operator] : day.hosts.aggregators).map(aggregatorUrlOf),
       otherJobs: isRouted ? Jobs.scrapeConfigs : [],
-      remoteWrite: { tls_config: tls },
+      remoteWrite: { tls_config: tls, authorization: { credentials: day.credentials.senderToken } },
       fleetHost: addressOf(operator),
       raw: { address: `${addressOf(scraper)}:9090`, wrapper: on(scraper, []) },
       results: { address: `${receiver.host}:${receiver.port}` },
