@@ -17,6 +17,7 @@ jobs:
           - npm run test:nightly
           - npm run bad-day
           - npm run bad-day -- --scenario far-apart
+          - npm run bad-day -- --scenario lasting
           - npm run bad-day -- --scenario metrics
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario metrics
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario routers

@@ -4,6 +4,7 @@ import { type Hosts, hostsOf, metricHosts, routedHosts } from "./hosts.ts";
 import { distance } from "./troubles/distance.ts";
 import { explosion } from "./troubles/explosion.ts";
 import { harmless, troubles } from "./troubles/index.ts";
+import { lastingTroubles } from "./troubles/lasting.ts";
 import { changedRules, troublesWithoutSamples, troublesWithSamples } from "./troubles/metrics.ts";
 import { loseDisk } from "./troubles/replacement.ts";
 import {
@@ -15,6 +16,7 @@ import {
 } from "./troubles/routing.ts";
 import type { Episode } from "./troubles/trouble.ts";
 import { alerts } from "./witnesses/alerts.ts";
+import { doctor } from "./witnesses/doctor.ts";
 import { explosion as contained } from "./witnesses/explosion.ts";
 import { passThrough } from "./witnesses/pass-through.ts";
 import type { Witness } from "./witnesses/witness.ts";
@@ -67,6 +69,14 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
     const losers = random.shuffle(["the leader", random.pick(hosts.members)]);
     const steps = losers.map((who) => ({ "lost-disk": loseDisk(who, random.between(1, 15)) }));
     return { hosts, setting: distance(300, 10), steps };
+  },
+  /** Each trouble lasts until the doctor names it. */
+  lasting: (random) => {
+    const hosts = hostsOf(3);
+    const steps = random.shuffle(Object.entries(lastingTroubles)).map(([name, draw]) => {
+      return { [name]: draw(random.split(name), hosts) };
+    });
+    return { hosts, steps, witnesses: { doctor } };
   },
   /** Each trouble of metrics once, while two Prometheus servers evaluate the same alerts. */
   metrics: (random) => {

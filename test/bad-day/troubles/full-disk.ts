@@ -40,7 +40,7 @@ export const fullDisk: Trouble = (random, hosts) => {
   };
 };
 
-function leaveRoom(disk: Tmpfs, mebibytes: number): void {
+export function leaveRoom(disk: Tmpfs, mebibytes: number): void {
   const { blocks, bfree, bsize } = statfsSync(disk.path);
   disk.resize((blocks - bfree) * bsize + mebibytes * 1024 * 1024);
 }
