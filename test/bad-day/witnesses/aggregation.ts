@@ -30,7 +30,10 @@ export const aggregation: Witness = {
     await day.quoratectl(["rules", "apply", "-f", file, "--propagation-delay=1s"]);
     createServer(async (incoming, response) => {
       const body = await buffer(incoming).catch(() => undefined);
-      for (const { atMillis, value } of body ? decodeSamples(uncompressSync(body) as Buffer) : []) {
+      const samples = body ? decodeSamples(uncompressSync(body) as Buffer) : [];
+      // The inputs passed through before the rule, and end with staleness markers.
+      for (const { labels, atMillis, value } of samples) {
+        if ("pod" in labels && value === "stale") continue;
         day.journal.add({ at: now(), host: operator, source, kind: "result", atMillis, value });
       }
       response.writeHead(204).end();
