@@ -262,6 +262,8 @@ export interface Costs {
   readonly fromMillis: number;
   readonly untilMillis: number;
   readonly isListening: boolean;
+  /** The URLs that a sender's `remote_write` needs: that of a router, or else those of all aggregators. */
+  readonly writeUrls?: readonly string[];
   readonly series: number;
   /** Why the sample of series is incomplete. */
   readonly problem?: string | undefined;

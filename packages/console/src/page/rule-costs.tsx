@@ -102,7 +102,7 @@ function Sampled({
             {costs.series === 0 ? (
               <Empty
                 title="No series has arrived yet"
-                command={"remote_write:\n  - url: http://127.0.0.1:7206/api/v1/write"}
+                command={["remote_write:", ...(costs.writeUrls ?? [])].join("\n  - url: ")}
               >
                 They show here after the next scrape, if Prometheus' configuration has this:
               </Empty>

@@ -5,12 +5,16 @@ import { findInstances, findRouters } from "@quorate/operations/aggregators";
 import { OperationError } from "@quorate/operations/io";
 import { openArrivals, type TextSource } from "@quorate/operations/series";
 import { createTicket, shardSetPrefix } from "@quorate/placement";
-import { messageOf } from "@quorate/platform";
+import { workerShardSets, workersOf } from "@quorate/placement/internal";
+import { messageOf, redactUrl } from "@quorate/platform";
 import type { Costs } from "../api.ts";
 import { ArrivalList } from "./arrival-list.ts";
 
-/** When sampling began and ends, and why series are missing. */
-export type SamplingState = Pick<Costs, "fromMillis" | "untilMillis" | "isListening" | "problem">;
+/** When sampling began and ends, why series are missing, and where senders write. */
+export type SamplingState = Pick<
+  Costs,
+  "fromMillis" | "untilMillis" | "isListening" | "problem" | "writeUrls"
+>;
 
 /** The series that have arrived so far. */
 export interface ArrivalSample {
@@ -34,6 +38,8 @@ interface Entrance {
   /** The router's URL, or those of the replicas with the leader's first. Any of them can give the list. */
   readonly urls: readonly string[];
   readonly keys: string;
+  /** The shard set's number; undefined for a router. */
+  readonly shardSet: number | undefined;
 }
 
 /** Prometheus scrapes at least once a minute by default, and sends its metadata as often. */
@@ -93,7 +99,8 @@ export class ArrivalSampler {
   async #listen(client: Client, entrances: readonly Entrance[]): Promise<void> {
     const { now } = this.#options;
     const fromMillis = now();
-    const state = { fromMillis, untilMillis: fromMillis + listenMillis, isListening: true };
+    const [untilMillis, writeUrls] = [fromMillis + listenMillis, writeUrlsOf(entrances)];
+    const state = { fromMillis, untilMillis, isListening: true, writeUrls };
     const list = new ArrivalList();
     const problems: string[] = [];
     let [published, dueMillis] = [0, firstStepMillis];
@@ -170,10 +177,27 @@ async function entrancesOf(client: Client): Promise<readonly Entrance[]> {
   const routers = (await findRouters(client, prefix)).map(({ url }) => ({
     urls: [url],
     keys: shardSetPrefix(prefix, 0),
+    shardSet: undefined,
   }));
   const shardSets = [...new Set(instances.map(({ shardSet }) => shardSet))].map((shardSet) => ({
     urls: instances.filter((each) => each.shardSet === shardSet).map(({ url }) => url),
     keys: shardSetPrefix(prefix, shardSet),
+    shardSet,
   }));
   return [...routers, ...shardSets];
+}
+
+/** A sender writes to one router. Without routers, it writes to every instance. */
+function writeUrlsOf(entrances: readonly Entrance[]): readonly string[] {
+  const router = entrances.find(({ shardSet }) => shardSet === undefined);
+  return (router ? [router] : entrances).flatMap(({ urls, shardSet = 0 }) => {
+    const workers = workersOf(shardSet);
+    if (workers > 1 && shardSet !== workerShardSets(workers)[0]) return [];
+    return urls.map((text) => {
+      const url = new URL("api/v1/write", text.replace(/\/*$/, "/"));
+      // Workers share the port before that of the first one.
+      if (workers > 1) url.port = String(Number(url.port) - 1);
+      return redactUrl(url.href);
+    });
+  });
 }
