@@ -39,8 +39,6 @@ export function stageTree(tree) {
     write(file, launcher(command, path), 0o755);
     // Fails if the tree lacks something that the program loads.
     run(file, ["--version"]);
-    // A member takes etcd's command line, which has no completions.
-    if (command === "quorate") continue;
     for (const [shell, place] of Object.entries(completionFiles))
       write(join(tree, place.replace("NAME", command)), run(file, ["completion", shell]));
   }

@@ -20,6 +20,7 @@ test("the archive has units and completions, and its programs run without a Node
   await run("tar", ["-xzf", archive, "-C", prefix, "--strip-components=1"], folder);
   for (const path of [
     "lib/systemd/system/quorate-agent.service",
+    "share/bash-completion/completions/quorate",
     "share/bash-completion/completions/quoratectl",
   ])
     assert.ok(existsSync(join(prefix, path)), path);

@@ -2,8 +2,8 @@
 /** The command `quorate`: reads the settings, runs one member, and shuts it down cleanly. */
 import { isatty } from "node:tty";
 import { escapeControls, type JsonLogger, messageOf } from "@quorate/platform";
-import { SystemdNotifier } from "@quorate/program";
-import { helpText } from "./config/flags.ts";
+import { completeWord, completionScript, SystemdNotifier } from "@quorate/program";
+import { completeFlags, helpText } from "./config/flags.ts";
 import { loadOptions, type LoadedOptions } from "./config/load.ts";
 import { settingsByOrigin } from "./config/settings-log.ts";
 import { openLogger } from "./node/open-logger.ts";
@@ -18,7 +18,13 @@ export { withV8Defaults } from "@quorate/platform";
 void main();
 
 async function main(): Promise<void> {
-  const loaded = await loadOptions(process.argv.slice(2), process.env);
+  const words = process.argv.slice(2);
+  if (words[0] === completeWord) {
+    for (const word of completeFlags(words.slice(1))) process.stdout.write(`${word}\n`);
+    return;
+  }
+  if (words[0] === "completion") return printCompletionScript(words[1] ?? "");
+  const loaded = await loadOptions(words, process.env);
   switch (loaded.kind) {
     case "help":
       process.stdout.write(helpText());
@@ -33,6 +39,13 @@ async function main(): Promise<void> {
     case "run":
       await run(loaded);
   }
+}
+
+function printCompletionScript(shell: string): void {
+  const script = completionScript("quorate", shell);
+  if (script !== undefined) return void process.stdout.write(script);
+  complain("completion needs a shell: expected bash, zsh or fish");
+  process.exitCode = 2;
 }
 
 type Start = Extract<LoadedOptions, { readonly kind: "run" }>;

@@ -380,11 +380,19 @@ export const flagsByName: ReadonlyMap<string, Flag> = new Map(
   flags.map((each) => [each.name, each]),
 );
 
+/** The flags that could stand in place of the last word. None for a value, so that shells offer files. */
+export function completeFlags(words: readonly string[]): readonly string[] {
+  const begun = words.at(-1) ?? "";
+  if (!begun.startsWith("-")) return [];
+  return flags.map(({ name }) => `--${name}`).filter((each) => each.startsWith(begun));
+}
+
 /** The text of `--help`. */
 export function helpText(): string {
   const lines = [
     "Usage: quorate [flags]",
     "       quorate version | help",
+    "       quorate completion bash | zsh | fish",
     "",
     "Starts one member.",
     "Each flag may also be set as ETCD_<NAME> or QUORATE_<NAME> in the environment.\n",
