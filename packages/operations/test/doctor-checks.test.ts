@@ -172,6 +172,15 @@ const agents = (...each: readonly Partial<AgentReport>[]): Partial<Facts> => ({
 const crashed = { id: "y", url: "http://y", error: "refused" };
 const found = { instances: [], missing: [], placedIds: [], isUsed: true, prefix: "a/" };
 
+const sharded = (placedIds: string[], routers: readonly RouterReport[] = []): Partial<Facts> => {
+  const instances = ["x", "y"].map((id, shardSet) => {
+    const leader = { id, url: `http://${id}` };
+    const status = { id, state: "leader", shardSet, leader, queue: {}, receivers: [] } as const;
+    return { ...leader, status };
+  });
+  return { aggregators: { ...found, instances, placedIds, routers } };
+};
+
 const healthy = {
   nowMillis: now,
   hasQuorum: true,
@@ -279,6 +288,10 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["no upkeep on a laptop", cluster(member("b", unkept, { clientUrls: ["http://127.0.0.1:2379"] })), ""],
   ["no comparisons", all("quorate_data_comparison_enabled 0"), "comparison-off"],
   ["plain HTTP", one("", { peerUrls: ["http://a:2380"] }), "no-tls", /http:..a:2380/],
+  ["no users", { hasUsers: false }, "no-users"],
+  ["two shard sets without a router", sharded(["x", "y"]), "shards-without-router", /2 shard sets/],
+  ["two shard sets behind a router", sharded(["x", "y"], [{ id: "r", role: "router", url: "http://r" }]), ""],
+  ["two workers", sharded([]), ""],
   ["members 320 ms apart", apart(0.32), ""],
   ["members 450 ms apart", apart(0.45), "members-far-apart", /--election-timeout 2500/],
   ["a healthy agent", agents({}), ""],

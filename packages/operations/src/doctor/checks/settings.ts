@@ -8,7 +8,7 @@ import { scrapedMembers } from "./scraped-members.ts";
 /** An election takes two round trips. The advice leaves room for jitter, as that in a member's log does. */
 const roundTripsPerElection = { min: 2.5, advised: 5 };
 
-/** Findings about the settings of members and agents. A cluster on loopback is for trying things, and has none. */
+/** Findings about the settings of members, agents and aggregators. A cluster on loopback is for trying things, and has none. */
 export function checkSettings(facts: Facts): readonly Finding[] {
   const { members } = facts.cluster;
   if (members.every(({ clientUrls }) => clientUrls.every(isLocal))) return [];
@@ -25,7 +25,15 @@ export function checkSettings(facts: Facts): readonly Finding[] {
       summary: "Members serve a network without TLS, so whoever is on it can read and change data.",
       steps: [step("To make certificates, users and settings:", "quoratectl init --help")],
     }),
+    ...findingIfAny(facts.hasUsers === false ? ["authentication is not enabled"] : [], {
+      code: "no-users",
+      severity: "notice",
+      summary:
+        "The store has no users, so every client that it admits can read and change all data.",
+      steps: [step("To make certificates, users and settings:", "quoratectl init --help")],
+    }),
     ...checkDataDirectories(facts),
+    ...checkShardSets(facts),
   ];
 }
 
@@ -123,4 +131,18 @@ function checkDataDirectories({ agents, catalog }: Facts): readonly Finding[] {
       steps: [step("Unless they run in pods, start them with --data-dir.")],
     },
   );
+}
+
+/** Workers route samples among themselves, so only the shard sets of a placement need routers. */
+function checkShardSets({ aggregators }: Facts): readonly Finding[] {
+  if ("error" in aggregators) return [];
+  const { instances, placedIds, routers = [] } = aggregators;
+  const { size } = new Set(instances.flatMap(({ status }) => status?.shardSet ?? []));
+  const isUnrouted = placedIds.length > 0 && size > 1 && routers.length === 0;
+  return findingIfAny(isUnrouted ? [`${size} shard sets`] : [], {
+    code: "shards-without-router",
+    severity: "notice",
+    summary: "Without a router every shard set reads all samples, so more sets add no capacity.",
+    steps: [step("Start quorate-aggregator with --role router, and let senders write only to it.")],
+  });
 }

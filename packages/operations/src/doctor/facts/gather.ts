@@ -46,6 +46,8 @@ export interface Facts {
    * a wrong password.
    */
   readonly hasQuorum: boolean | undefined;
+  /** Whether authentication is enabled; undefined if the store does not tell. */
+  readonly hasUsers?: boolean | undefined;
   readonly deletions: readonly DeletionFacts[];
   readonly catalog: CatalogFacts | ReadFailure;
   readonly agents: readonly AgentReport[] | ReadFailure;
@@ -71,22 +73,26 @@ export async function gatherFacts(client: Client, options: DoctorOptions): Promi
   const store = hasQuorum === false ? undefined : client;
   const read = async <Part>(part: (client: Client) => Promise<Part>): Promise<Part | ReadFailure> =>
     store === undefined ? { error: "the store serves no reads" } : await part(store).catch(unread);
-  const [deletions, catalog, agents, aggregators, ruleChanges, localDisk] = await Promise.all([
-    readDeletionFacts(store, cluster, sinceMillis, options),
-    read(() => readCatalogFacts(client, agentPrefix, call)),
-    read(() => readAgentReports(client, agentPrefix, call)),
-    aggregatorUrls.length > 0
-      ? readAggregatorFacts(client, options)
-      : read(() => readAggregatorFacts(client, options)),
-    read(() => readRuleChanges(client, nowMillis - sinceMillis, call)),
-    dataDirectory === undefined ? undefined : readDisk(dataDirectory).catch(unread),
-  ]);
+  const [deletions, catalog, agents, aggregators, ruleChanges, localDisk, auth] = await Promise.all(
+    [
+      readDeletionFacts(store, cluster, sinceMillis, options),
+      read(() => readCatalogFacts(client, agentPrefix, call)),
+      read(() => readAgentReports(client, agentPrefix, call)),
+      aggregatorUrls.length > 0
+        ? readAggregatorFacts(client, options)
+        : read(() => readAggregatorFacts(client, options)),
+      read(() => readRuleChanges(client, nowMillis - sinceMillis, call)),
+      dataDirectory === undefined ? undefined : readDisk(dataDirectory).catch(unread),
+      store?.auth.authStatus({}, call).catch(() => undefined),
+    ],
+  );
   options.signal?.throwIfAborted();
   const ownExpiresAtMillis = expiryOf(options.tls?.cert);
   return {
     nowMillis,
     cluster,
     hasQuorum,
+    hasUsers: auth?.enabled,
     deletions,
     catalog,
     agents,
