@@ -71,6 +71,7 @@ export class Judge implements AsyncDisposable {
   readonly #results: Prometheus;
   readonly #isOld: boolean;
   readonly #excuses: Excuse[] = [];
+  readonly #restartsMillis: number[] = [];
   #firstMillis = Infinity;
 
   private constructor(
@@ -146,6 +147,7 @@ export class Judge implements AsyncDisposable {
 
   /** Says that shards move. The manual states that `rate()` can then be too low for a total whose rule has just begun. */
   moveShards(atMillis: number): void {
+    this.#restartsMillis.push(atMillis + this.#advice.intervalSeconds * 1_000);
     this.#excuses.push({
       checks: ["live rate"],
       metric: changedMetric,
@@ -189,6 +191,7 @@ export class Judge implements AsyncDisposable {
       stepMillis: scrapeSeconds * 1_000,
       delayMillis: (offsetSeconds - marginSeconds) * 1_000,
       lagMillis: this.#lagMillis,
+      restartsMillis: this.#restartsMillis,
       isExcused,
     });
     const setting = `${this.#options.binary}, query offset ${offsetSeconds} s`;

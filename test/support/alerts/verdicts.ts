@@ -20,6 +20,8 @@ export interface Trial {
   readonly delayMillis: number;
   /** How far a result may trail the raw data that it stands for: a window and a scrape interval. */
   readonly lagMillis: number;
+  /** The ends of the first windows after shards have moved. In them, totals restart without a 0. */
+  readonly restartsMillis: readonly number[];
   /** Whether a difference of a rule at the time of an evaluation is a stated one. */
   readonly isExcused: (check: Check, rule: Rule, atMillis: number) => boolean;
 }
@@ -119,13 +121,13 @@ function peaksOf(trial: Trial, rule: Rule, when: string, raw: Matrix, results: M
   });
 }
 
-async function fallsOfTotals({ results, lastMillis }: Trial): Promise<Fault[]> {
+async function fallsOfTotals({ results, lastMillis, restartsMillis }: Trial): Promise<Fault[]> {
   const totals = await results.samples('{__name__=~".+_(total|bucket|count|sum)",instance=""}');
   if (totals.size === 0) return [{ atMillis: lastMillis, says: "no total has arrived" }];
   return [...totals].flatMap(([labels, values]) =>
     [...values].flatMap(([atMillis, value], index, all) => {
       const before = all[index - 1]?.[1] ?? 0;
-      if (value >= before || value === 0) return [];
+      if (value >= before || value === 0 || restartsMillis.includes(atMillis)) return [];
       return { atMillis, says: `the total {${labels}} fell from ${before} to ${value}` };
     }),
   );
