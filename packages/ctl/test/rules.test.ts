@@ -75,6 +75,7 @@ describe("quoratectl rules", () => {
     const other = file("by.yaml", "rules: [{ name: sum, match: x_total, by: [job] }]");
     const regrouped = await rules(["apply", "-f", other, "-n", "same-name", ...given]);
     assert.match(regrouped.stderr, /"sum" get other labels, .* metrics: Low\.\n/);
+    await output(["delete", "same-name", "--all", ...given]);
   });
 
   test("applies a file, prints it again, explains it and rolls it back", async () => {

@@ -107,7 +107,11 @@ export function planRemoval(growth: Growth, context: PlanContext): Plan {
     changes.push({ kind: "aggregation", op: "add", rule });
   }
   return wasWritten(growth, names, context.ruleSet)
-    ? { state: "rolled-back", detail: "its rule was undone, and is not written again for this explosion", changes }
+    ? {
+        state: "rolled-back",
+        detail: "its rule was undone, and is not written again for this explosion",
+        changes,
+      }
     : { state: "proposed", detail: "a rule is proposed", changes };
 }
 

@@ -29,7 +29,12 @@ async function explode(
     as = store,
     sinceMillis = 0,
     ...findings
-  }: Partial<Findings> & { label?: string; applies?: boolean; as?: RuleStore; sinceMillis?: number } = {},
+  }: Partial<Findings> & {
+    label?: string;
+    applies?: boolean;
+    as?: RuleStore;
+    sinceMillis?: number;
+  } = {},
 ) {
   const growth = {
     metric,
