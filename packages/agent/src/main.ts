@@ -26,6 +26,7 @@ function createService(options: AgentOptions, logger: Logger): Service {
   });
   return {
     waitsFor: "the catalog in the store",
+    setEndpoints: (changed) => client.setEndpoints(changed),
     start: async () => {
       const directory = await openDataDirectory(options);
       // In the next turn, so that the response to `consul leave` is sent first.

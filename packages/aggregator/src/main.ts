@@ -32,6 +32,7 @@ await runService(commandLine, process, (options, logger) => {
       : new Process(options, dependencies);
   return {
     waitsFor: `the rules in the store${isRouter ? "" : ", and the state of its replicas"}`,
+    setEndpoints: (endpoints) => client.setEndpoints(endpoints),
     start: async () => ({ url: await aggregator.start(), endpoints: options.endpoints }),
     close: async () => {
       await aggregator.close();

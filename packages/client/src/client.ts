@@ -419,6 +419,15 @@ export class Client implements AsyncDisposable {
     return new Client({ ...kept, endpoints: this.endpoints, namespace: this.#namespace, auth });
   }
 
+  /**
+   * Replaces the endpoints. Connections to those that stay are kept; watches and renewals move on from the others.
+   *
+   * @throws {@link InvalidOptionsError} if there is none, or one is malformed.
+   */
+  setEndpoints(endpoints: ClientOptions["endpoints"]): void {
+    this.#core.transport.endpoints.reset(resolveOptions({ endpoints }).endpoints);
+  }
+
   /** Replaces the endpoints with those that the members advertise, and returns them. */
   syncEndpoints(): Promise<readonly string[]> {
     return syncEndpoints(this.#core.transport);

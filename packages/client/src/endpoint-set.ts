@@ -25,12 +25,14 @@ export class EndpointSet {
   readonly #runtime: Runtime;
   #endpoints: Endpoint[];
   #current: number;
+  #given: readonly string[];
   /** Endpoints the client was given that are not in the current list. */
   #reserve: readonly string[] = [];
 
   constructor(options: ResolvedOptions, runtime: Runtime) {
     this.#options = options;
     this.#runtime = runtime;
+    this.#given = options.endpoints;
     this.#endpoints = options.endpoints.map((name) => new Endpoint(name, options, runtime));
     this.#current = runtime.random.nextInt(this.#endpoints.length);
   }
@@ -126,9 +128,15 @@ export class EndpointSet {
       return endpoint;
     });
     for (const gone of known.values()) gone.close();
-    this.#reserve = this.#options.endpoints.filter((name) => !names.includes(name));
+    this.#reserve = this.#given.filter((name) => !names.includes(name));
     const index = this.#endpoints.findIndex((endpoint) => endpoint.name === currentName);
     this.#current = index >= 0 ? index : this.#runtime.random.nextInt(this.#endpoints.length);
+  }
+
+  /** Replaces the list, and the endpoints that the client was given. */
+  reset(names: readonly string[]): void {
+    this.#given = names;
+    this.replace(names);
   }
 
   close(): void {

@@ -82,6 +82,13 @@ test("EndpointSet uses the endpoints that members advertise, and keeps the given
   assert.deepEqual(set.names, ["a:1"], "until members name others");
 });
 
+test("EndpointSet forgets the given endpoints when it is given others", () => {
+  const [set] = endpointSet("a:1");
+  set.reset(["b:1"]);
+  set.fail(set.pick());
+  assert.deepEqual([set.pick().name, set.names], ["b:1", ["b:1"]]);
+});
+
 test("Backoff grows up to its limit, never waits less than half, and can be reset", () => {
   for (const share of [0, 0.5, 0.999]) {
     const drawn = { ...random, nextInt: (bound: number) => Math.floor(share * bound) };

@@ -18,6 +18,8 @@ export type ParsedCommand<Options> =
       readonly options: Options;
       /** Worth a line in the log, not a reason to stop. */
       readonly warnings: readonly string[];
+      /** The configuration file, if there is one. */
+      readonly file?: string;
     }
   | { readonly kind: "help" }
   | { readonly kind: "version" }
@@ -28,6 +30,8 @@ export type ParsedCommand<Options> =
 export interface Service {
   /** What its start may wait for without a limit, such as "the store"; for `systemctl status`. */
   readonly waitsFor?: string;
+  /** Gets `endpoints` when the configuration file changes them, and throws if it cannot use them. */
+  readonly setEndpoints?: (endpoints: readonly string[]) => void;
   /** Resolves when it serves. @returns What to log, such as where it listens. */
   start(): Promise<Readonly<Record<string, LogField>>>;
   close(): Promise<void>;

@@ -5,6 +5,7 @@ import { helpFlags, parseCommandLine } from "./command-line.ts";
 import { configFile } from "./common-settings.ts";
 import { completeWord, completions, completionScript } from "./completion.ts";
 import { readFile } from "./file.ts";
+import { followEndpoints } from "./follow-endpoints.ts";
 import { helpText } from "./help.ts";
 import { type ParsedCommand, runParsed, type Service } from "./run-service.ts";
 import { byFlag, type Settings } from "./setting.ts";
@@ -61,7 +62,7 @@ export function defineService<Values, Options>(
     const warnings = Object.keys(environment)
       .filter((variable) => variable.startsWith(prefix) && !known.includes(variable))
       .map((variable) => `unrecognized environment variable ${variable}`);
-    return { kind: "run", options, warnings };
+    return { kind: "run", options, warnings, ...(hasFile && path && { file: path }) };
   };
   return {
     name,
@@ -88,12 +89,15 @@ function trimmed(settings: Settings, given: ReadonlyArray<[string, Given]>): Map
 }
 
 /** Does what the command line of a process asks for. A service ends at SIGINT or SIGTERM. */
-export async function runService<Options extends { readonly logLevel: LogLevel }>(
+export async function runService<
+  Options extends { readonly logLevel: LogLevel; readonly endpoints?: readonly string[] },
+>(
   commandLine: ServiceCommandLine<Options>,
   { argv, env }: { readonly argv: readonly string[]; readonly env: Environment },
   create: (options: Options, logger: JsonLogger) => Service,
 ): Promise<void> {
   const words = argv.slice(2);
+  const parse = (): ParsedCommand<Options> => commandLine.parse(words, env);
   const program = { ...commandLine, version: () => versionText, create };
   if (words[0] === completeWord) {
     for (const word of commandLine.complete(words.slice(1))) process.stdout.write(`${word}\n`);
@@ -105,5 +109,13 @@ export async function runService<Options extends { readonly logLevel: LogLevel }
         kind: "invalid",
         problems: ["completion needs a shell: expected bash, zsh or fish"],
       });
-  } else await runParsed(program, commandLine.parse(words, env), env);
+  } else {
+    const command = parse();
+    const createFollowing: typeof create = (options, logger) => {
+      const service = create(options, logger);
+      followEndpoints(command, parse, service, logger);
+      return service;
+    };
+    await runParsed({ ...program, create: createFollowing }, command, env);
+  }
 }

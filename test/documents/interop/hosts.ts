@@ -97,14 +97,16 @@ export class Hosts implements AsyncDisposable {
   }
 
   /** Kills a unit, named as `HOST UNIT`, and runs the command of its drop-in. */
-  async restart(name: string, meanwhile?: () => void): Promise<void> {
+  async restart(name: string, meanwhile?: () => void): Promise<ChildProgram> {
     await this.#units.get(name)?.[Symbol.asyncDispose]();
     meanwhile?.();
     const [host = "", unit] = name.split(" ");
     const dropIn = join(this.directory, host, `etc/systemd/system/${unit}.service.d/init.conf`);
     const [program, ...flags] =
       /^ExecStart=(.+)/m.exec(readFileSync(dropIn, "utf8"))?.[1]?.split(" ") ?? [];
-    this.#units.set(name, new ChildProgram(`${root}node_modules/.bin/${program}`, flags));
+    const started = new ChildProgram(`${root}node_modules/.bin/${program}`, flags);
+    this.#units.set(name, started);
+    return started;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -115,7 +117,7 @@ export class Hosts implements AsyncDisposable {
   /** Makes a host on which the archive is unpacked. */
   async #create(name: string): Promise<Listed> {
     const [client, peer, aggregator, router, dns] = await freePorts(5);
-    for (const unit of ["quorate", "quorate-agent", "quorate-aggregator"]) {
+    for (const unit of ["quorate", "quorate-agent", "quorate-aggregator", "quorate-router"]) {
       const shipped = `${this.directory}/${name}/usr/local/lib/systemd/system/${unit}.service`;
       cpSync(`${root}deploy/${unit}.service`, shipped);
     }

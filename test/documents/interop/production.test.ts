@@ -140,6 +140,19 @@ test("a host is added, and a client loses a permission", async () => {
   await assertDenied("clients/shop", "get", "config/a");
 });
 
+test("a new list of members restarts nothing, and an agent follows it", async () => {
+  const [gone] = await freePorts(1);
+  await succeed(
+    `sed -i '/^  - https:/s/:[0-9]*$/:${gone}/' {one/etc/quorate/member,web1/etc/quorate/agent}/settings.yaml`,
+  );
+  await (await hosts.restart("web1 quorate-agent")).errorOutput(/\n/);
+  await succeed(`ssh one sudo one/install && ssh web1 sudo web1/install
+    echo '{"service": {"name": "db", "port": 1}}' >web1/etc/quorate/services/db.json`);
+  assert.deepEqual(await hosts.startUnits(), []);
+  const dig = "ssh two dig @127.0.0.1 -p 8600 +short db.service.consul";
+  await eventually(dig, (output) => output === "127.0.0.1\n");
+});
+
 test("a host refuses the folder of another", async () => {
   const script =
     "sed -i 's/^identity=.two/identity=\\x27six/' two/two/install && ssh two two/install";

@@ -14,15 +14,12 @@ function unitOf(role: Role): string {
 /** The drop-in for a role's unit. */
 export function dropInOf(role: Role, settings: ProgramSettings): string {
   const lines = [
-    ...(role === "router" ? ["[Unit]", "Description=Quorate's router of samples"] : []),
     "[Service]",
     "EnvironmentFile=",
     "ExecStart=",
     `ExecStart=${programOf(role)} --config-file ${settingsDirectory}/${role}/settings.yaml`,
     `User=${unitOf(role)}`,
     `Group=${unitOf(role)}`,
-    // A router must not take over the directory of an aggregator on its host.
-    ...(role === "router" ? ["StateDirectory=", "WorkingDirectory=/"] : []),
     ...directoriesOf(settings).map((path) => `ReadWritePaths=${path}`),
   ];
   return `${lines.join("\n")}\n`;
@@ -48,38 +45,40 @@ fail() {
   exit 1
 }
 
-# Prints the path of the release's unit for the program $1.
-shipped() {
+# Argument: a unit.
+check() {
+  if [ ! -f "$etc/host" ] && systemctl is-active --quiet "$1"; then
+    fail "$1 already runs with other settings; stop it first"
+  fi
   for directory in /usr/local/lib/systemd/system /usr/lib/systemd/system /lib/systemd/system; do
-    if [ -f "$directory/$1.service" ]; then echo "$directory/$1.service" && return; fi
+    if [ -f "$directory/$1.service" ]; then return; fi
   done
   fail "$1.service is missing; unpack the archive into /usr/local, or install the package"
 }
 
-# Arguments: the unit, and its program.
-check() {
-  shipped "$2" >/dev/null
-  if [ ! -f "$etc/host" ] && systemctl is-active --quiet "$1"; then
-    fail "$1 already runs with other settings; stop it first"
-  fi
+# Prints a file without its list of members, for which no program needs a restart.
+without_members() {
+  [ ! -f "$1" ] || sed -E '/^(endpoints|join):/,/^[a-z]/{/^(endpoints:|join:| )/d;}' "$1"
 }
 
-# Arguments: the role, its unit and user, its program, and further directories that it writes to.
+# Arguments: the role, its unit and user, and further directories that it writes to.
 put() {
-  role=$1 unit=$2 program=$3
-  shift 3
+  role=$1 unit=$2
+  shift 2
   id "$unit" >/dev/null 2>&1 ||
     useradd --system --user-group --home-dir /nonexistent --shell /usr/sbin/nologin "$unit"
   for directory; do [ -d "$directory" ] || install -d -m 0700 -o "$unit" -g "$unit" "$directory"; done
   install -d -m 0750 -g "$unit" "$etc/$role"
   for file in "$role"/*; do
     if cmp -s "$file" "$etc/$file"; then continue; fi
-    # A running program reads these again by itself.
-    case \${file#*/} in tls.* | peer.* | sender-tokens) ;; *) touch "$etc/$role/.restart" ;; esac
+    case \${file#*/} in
+      # A running program reads these again by itself.
+      tls.* | peer.* | sender-tokens) ;;
+      *) [ "$(without_members "$file")" = "$(without_members "$etc/$file")" ] || touch "$etc/$role/.restart" ;;
+    esac
     install -m 0640 -g "$unit" "$file" "$etc/$file.new"
     mv "$etc/$file.new" "$etc/$file"
   done
-  [ "$unit" = "$program" ] || install -m 0644 "$(shipped "$program")" "$units/$unit.service"
   install -d -m 0755 "$units/$unit.service.d"
   install -m 0644 "$role/unit.conf" "$units/$unit.service.d/init.conf"
 }
@@ -103,10 +102,10 @@ start() {
 if [ -f "$etc/host" ] && [ "$(cat "$etc/host")" != "$identity" ]; then
   fail "this host is $(cat "$etc/host"); if that is wrong, delete $etc/host"
 fi
-${eachRole((role) => `check ${unitOf(role)} ${programOf(role)}`)}
+${eachRole((role) => `check ${unitOf(role)}`)}
 install -d -m 0755 "$etc"${host.roles.includes("agent") ? ' "$etc/services"' : ""}
 echo "$identity" >"$etc/host"
-${eachRole((role) => ["put", role, unitOf(role), programOf(role), ...directoriesOf(settingsOf(role))].join(" "))}
+${eachRole((role) => ["put", role, unitOf(role), ...directoriesOf(settingsOf(role))].join(" "))}
 systemctl daemon-reload
 ${eachRole((role) => `start ${role} ${unitOf(role)}`)}
 `;
