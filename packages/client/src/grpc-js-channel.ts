@@ -1,6 +1,6 @@
 /** {@link Channel} on `@grpc/grpc-js`; the only file that knows it. */
 import type { EventEmitter } from "node:events";
-import { isIP } from "node:net";
+import { isIP, type Socket } from "node:net";
 import { createSecureContext } from "node:tls";
 import * as grpc from "@grpc/grpc-js";
 import { services } from "@quorate/api";
@@ -18,6 +18,7 @@ import {
 } from "./channel.ts";
 import { restMillis, toReason } from "./connect-failure.ts";
 import { parseEndpoint } from "./endpoint-address.ts";
+import { followingTls, type TlsBuffers } from "./following-tls.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
 import type { Runtime } from "./runtime.ts";
 
@@ -279,26 +280,27 @@ function stateChange(
   });
 }
 
+/** grpc-js keeps one connector for all reconnections, which would outlive a renewed certificate. */
 function tlsCredentials(options: ResolvedOptions): grpc.ChannelCredentials {
-  const given = options.tls ?? {};
-  const [ca, cert, key] = [given.ca, given.cert, given.key].map((value) =>
-    value === undefined ? undefined : Buffer.from(value),
-  );
-  const verification = { checkServerIdentity };
-  const credentials =
-    ca === undefined
-      ? grpc.credentials.createSsl(null, key, cert, verification)
-      : grpc.credentials.createFromSecureContext(
-          createSecureContext({ ...trustOptions(ca), cert, key }),
-          verification,
-        );
-  const createConnector = credentials._createSecureConnector.bind(credentials);
-  credentials._createSecureConnector = (...args) => {
-    const connector = createConnector(...args);
-    dropAddressAsName(Reflect.get(connector, "connectionOptions"));
-    return connector;
-  };
+  const current = followingTls(options.tls, fixedCredentials);
+  // This context trusts nobody, and no connection uses it.
+  const credentials = grpc.credentials.createFromSecureContext(createSecureContext({ ca: [] }));
+  credentials._createSecureConnector = (...args) =>
+    Object.assign(current()._createSecureConnector(...args), {
+      connect: (socket: Socket) => {
+        const connector = current()._createSecureConnector(...args);
+        dropAddressAsName(Reflect.get(connector, "connectionOptions"));
+        return connector.connect(socket);
+      },
+    });
   return credentials;
+}
+
+function fixedCredentials({ ca, cert, key }: TlsBuffers): grpc.ChannelCredentials {
+  const verification = { checkServerIdentity };
+  if (ca === undefined) return grpc.credentials.createSsl(null, key, cert, verification);
+  const context = createSecureContext({ ...trustOptions(ca), cert, key });
+  return grpc.credentials.createFromSecureContext(context, verification);
 }
 
 /**

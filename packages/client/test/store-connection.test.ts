@@ -10,35 +10,38 @@ import { connectToStore, createHttp2Channel } from "@quorate/client";
 import { issue, save } from "../../../test/support/certificates.ts";
 import { until } from "../../../test/support/deadline.ts";
 
-test("connectToStore presents a replaced certificate once its key is there too", async (context) => {
-  const folder = mkdtempSync(join(tmpdir(), "quorate certificates "));
-  context.after(() => rmSync(folder, { recursive: true }));
-  const ca = issue("ca", { isCa: true });
-  const { cert, key } = issue("server", { issuer: ca, hosts: ["127.0.0.1"] });
-  const names: unknown[] = [];
-  const server = createServer({ cert, key, ca: ca.cert, requestCert: true }, (socket) => {
-    names.push(socket.getPeerCertificate().subject.CN);
-    socket.destroy();
-  });
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  context.after(() => server.close());
-  const [old, renewed] = [issue("old", { issuer: ca }), issue("renewed", { issuer: ca })];
-  await using client = connectToStore(
-    {
-      endpoints: [`https://127.0.0.1:${(server.address() as AddressInfo).port}`],
-      caFile: save(folder, ca).certFile,
-      ...save(folder, old),
-    },
-    { runtime: { createChannel: createHttp2Channel } },
-  );
-  const nextName = (other?: string): Promise<unknown> =>
-    until(60_000, "a connection", async () => {
-      await client.get("a", { deadlineMillis: 300 }).catch(() => undefined);
-      return names.splice(0).find((name) => name !== other);
-    });
+const runtimes = { "grpc-js": {}, "node:http2": { createChannel: createHttp2Channel } };
 
-  save(folder, { name: "old", cert: renewed.cert, key: old.key });
-  assert.equal(await nextName(), "old");
-  save(folder, { ...renewed, name: "old" });
-  assert.equal(await nextName("old"), "renewed");
-});
+for (const [channel, runtime] of Object.entries(runtimes))
+  test(`connectToStore presents a replaced certificate once its key is there too, on ${channel}`, async (context) => {
+    const folder = mkdtempSync(join(tmpdir(), "quorate certificates "));
+    context.after(() => rmSync(folder, { recursive: true }));
+    const ca = issue("ca", { isCa: true });
+    const { cert, key } = issue("server", { issuer: ca, hosts: ["127.0.0.1"] });
+    const names: unknown[] = [];
+    const server = createServer({ cert, key, ca: ca.cert, requestCert: true }, (socket) => {
+      names.push(socket.getPeerCertificate().subject.CN);
+      socket.destroy();
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    context.after(() => server.close());
+    const [old, renewed] = [issue("old", { issuer: ca }), issue("renewed", { issuer: ca })];
+    await using client = connectToStore(
+      {
+        endpoints: [`https://127.0.0.1:${(server.address() as AddressInfo).port}`],
+        caFile: save(folder, ca).certFile,
+        ...save(folder, old),
+      },
+      { runtime },
+    );
+    const nextName = (other?: string): Promise<unknown> =>
+      until(60_000, "a connection", async () => {
+        await client.get("a", { deadlineMillis: 300 }).catch(() => undefined);
+        return names.splice(0).find((name) => name !== other);
+      });
+
+    save(folder, { name: "old", cert: renewed.cert, key: old.key });
+    assert.equal(await nextName(), "old");
+    save(folder, { ...renewed, name: "old" });
+    assert.equal(await nextName("old"), "renewed");
+  });

@@ -5,7 +5,7 @@
  * for balancing and retries, which this client does itself. Hot: test/bench/discovery.
  */
 import { isIP, connect as connectTcp, type Socket } from "node:net";
-import { connect as connectTls, createSecureContext, type SecureContext } from "node:tls";
+import { connect as connectTls, createSecureContext } from "node:tls";
 import { deferred, within } from "@quorate/platform";
 import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
 
@@ -20,6 +20,7 @@ import {
 } from "../channel.ts";
 import { restMillis, toReason } from "../connect-failure.ts";
 import { parseEndpoint, type EndpointAddress } from "../endpoint-address.ts";
+import { followingTls } from "../following-tls.ts";
 import type { ResolvedOptions } from "../resolved-options.ts";
 import type { Runtime } from "../runtime.ts";
 import { statusCode } from "../status-code.ts";
@@ -148,19 +149,9 @@ function dialerOf({ target, host, secure }: EndpointAddress, { tls }: ResolvedOp
   const authority = isUnix ? "localhost" : target;
   if (!(secure ?? tls !== undefined))
     return { origin: `http://${authority}`, dial: () => connectTcp(where) };
-  let made: { readonly files: readonly unknown[]; readonly context: SecureContext } | undefined;
-  // Those of `connectToStore` follow their files.
-  const contextOf = (): SecureContext => {
-    const files = [tls?.ca, tls?.cert, tls?.key];
-    if (made !== undefined && made.files.every((each, at) => each === files[at]))
-      return made.context;
-    const [ca, cert, key] = files.map((value) =>
-      value === undefined ? undefined : Buffer.from(value),
-    );
-    made = { files, context: createSecureContext({ ...trustOptions(ca), cert, key }) };
-    return made.context;
-  };
-  contextOf();
+  const contextOf = followingTls(tls, ({ ca, cert, key }) =>
+    createSecureContext({ ...trustOptions(ca), cert, key }),
+  );
   const name = tls?.serverName ?? (isUnix ? "localhost" : host);
   return {
     origin: `https://${authority}`,
