@@ -76,8 +76,7 @@ export const commandLine: ServiceCommandLine<AgentOptions> = defineService({
   /livez     whether this process runs
   /readyz    whether it has read the catalog
 
-"quorate-agent validate [PATH...] [FLAGS]" checks service files and settings, and starts nothing.
-SIGHUP applies the service files at once.`,
+"quorate-agent validate PATH..." checks service files, and SIGHUP applies them at once.`,
   examples: [
     [
       "--node host-1 --data-dir /var/lib/quorate-agent --config-dir /etc/quorate/services",

@@ -31,7 +31,7 @@ export async function validate(
     return 0;
   }
   const paths = given.length > 0 ? given : [command.options.configDir ?? []].flat();
-  if (paths.length === 0)
+  if (paths.length === 0 && words.length === 0)
     return fail(2, ["validate needs files, directories or --config-dir to read"]);
   try {
     process.stdout.write(escapeControls(await describe(paths, command.options)));

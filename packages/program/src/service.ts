@@ -1,5 +1,5 @@
 /** Programs that run until they are told to end. */
-import type { JsonLogger, LogLevel } from "@quorate/platform";
+import { escapeControls, type JsonLogger, type LogLevel } from "@quorate/platform";
 import type { Manual } from "./command.ts";
 import { helpFlags, parseCommandLine } from "./command-line.ts";
 import { configFile } from "./common-settings.ts";
@@ -43,6 +43,7 @@ export function defineService<Values, Options>(
   const node = { ...definition, flags: { ...flags, ...helpFlags } };
   const footer =
     `Each flag is also an environment variable: --log-level is ${prefix}LOG_LEVEL.\n` +
+    `"${name} validate [FLAGS]" checks the settings, and starts nothing.\n` +
     `"${name} completion SHELL" prints a completion script for bash, zsh or fish.\n`;
   const parse: ServiceCommandLine<Options>["parse"] = (words, environment) => {
     const has = (flag: RegExp): boolean => words.some((word) => flag.test(word));
@@ -109,6 +110,12 @@ export async function runService<
         kind: "invalid",
         problems: ["completion needs a shell: expected bash, zsh or fish"],
       });
+  } else if (words[0] === "validate") {
+    const command = commandLine.parse(words.slice(1), env);
+    if (command.kind !== "run") return runParsed(program, command);
+    for (const warning of command.warnings)
+      process.stderr.write(escapeControls(`${program.name}: ${warning}\n`));
+    process.stdout.write("The settings are valid.\n");
   } else {
     const command = parse();
     const createFollowing: typeof create = (options, logger) => {

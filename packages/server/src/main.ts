@@ -24,7 +24,8 @@ async function main(): Promise<void> {
     return;
   }
   if (words[0] === "completion") return printCompletionScript(words[1] ?? "");
-  const loaded = await loadOptions(words, process.env);
+  const isValidation = words[0] === "validate";
+  const loaded = await loadOptions(words.slice(isValidation ? 1 : 0), process.env);
   switch (loaded.kind) {
     case "help":
       process.stdout.write(helpText());
@@ -37,7 +38,9 @@ async function main(): Promise<void> {
       process.exitCode = loaded.exitCode;
       break;
     case "run":
-      await run(loaded);
+      if (!isValidation) return run(loaded);
+      for (const warning of loaded.warnings) complain(warning);
+      process.stdout.write("The settings are valid.\n");
   }
 }
 

@@ -391,10 +391,11 @@ export function completeFlags(words: readonly string[]): readonly string[] {
 export function helpText(): string {
   const lines = [
     "Usage: quorate [flags]",
+    "       quorate validate [flags]",
     "       quorate version | help",
     "       quorate completion bash | zsh | fish",
     "",
-    "Starts one member.",
+    'Starts one member. "validate" checks the settings, and starts nothing.',
     "Each flag may also be set as ETCD_<NAME> or QUORATE_<NAME> in the environment.\n",
   ];
   for (const [group, own] of Object.entries(groups)) {
