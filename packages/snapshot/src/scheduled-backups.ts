@@ -94,6 +94,8 @@ export class ScheduledBackups {
   readonly #closed = new AbortController();
   readonly #command: BackupCommand | undefined;
   #isFirstLook = true;
+  /** Whether the newest backup may be from a time when authentication was off. */
+  #isLastOpen = false;
   #timer: Timer | undefined;
   #saving: Promise<void> = Promise.resolve();
 
@@ -143,12 +145,16 @@ export class ScheduledBackups {
     const last = earlier.at(-1);
     meter.lastSuccessSeconds.set((last?.atMillis ?? 0) / 1000);
     const left = last === undefined ? 0 : last.atMillis + intervalMillis - now;
-    if (left > 0) return left;
+    const hasUsers = this.#member.state.auth.isEnabled;
+    this.#isLastOpen ||= this.#member.hasJoined && !hasUsers;
+    // Restoring such a backup would open the store to everybody, so another one is due at once.
+    if (left > 0 && !(this.#isLastOpen && hasUsers)) return left;
     // One that is still joining has nothing to save.
     if (!this.#member.hasJoined || this.#member.isRestoring) return 1_000;
     for (const { path } of finished.slice(earlier.length))
       logger.warn("a backup is dated in the future; check the clock, or delete the file", { path });
     await this.#save(join(directory, `${this.#name}-${nameOfTime(now)}.db`));
+    this.#isLastOpen = !hasUsers;
     meter.lastSuccessSeconds.set(Math.floor(now / 1000));
     const own = (await this.#keepForeign(earlier, now)) ? [] : earlier;
     const surplus = own.slice(0, Math.max(0, own.length + 1 - count));

@@ -87,6 +87,14 @@ test("backups go on beside a file from the future, and unfinished ones are delet
   });
 });
 
+test("one more backup is saved when authentication is enabled", async () => {
+  const { fileSystem, member, pass } = await startBackups([]);
+  await pass(90_000);
+  Object.defineProperty(member.state.auth, "isEnabled", { value: true });
+  await pass(hour / 2);
+  assert.deepEqual(listed(fileSystem), [nameAt(0), "one-2030-01-01T00-02-00Z.db"]);
+});
+
 test("the backups of a new cluster do not displace those of the lost one", async () => {
   const { fileSystem, member, pass } = await startBackups([]);
   await pass(1.5 * hour);
