@@ -5,6 +5,7 @@ import { versionText } from "@quorate/program";
 import { collectProcessMetrics, MetricRegistry } from "@quorate/telemetry";
 import { anyone, guardOf, HttpError, HttpListener, type Route, route } from "@quorate/http";
 import { layoutWarnings } from "@quorate/operations/rules";
+import { sleep } from "@quorate/platform";
 import { Matcher, RuleStore, type RuleView } from "@quorate/rule-store";
 import type { RuleSet } from "@quorate/rules";
 import { presencePrefix } from "@quorate/placement/internal";
@@ -176,6 +177,9 @@ export class AggregatorProcess {
     await this.#replica.start(url);
     this.counting.start(url);
     await this.#inputs.statsd?.start();
+    // A long restore outlasts the store's last confirmation, without which samples are refused.
+    while (this.#replica.storeProblem !== undefined)
+      if (!(await sleep(client.runtime.timers, 100, this.#closed.signal))) break;
     return url;
   }
 
