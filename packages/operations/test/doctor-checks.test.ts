@@ -294,6 +294,8 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["two workers", sharded([]), ""],
   ["members 320 ms apart", apart(0.32), ""],
   ["members 450 ms apart", apart(0.45), "members-far-apart", /--election-timeout 2500/],
+  ["an endpoint that has left the cluster", { cluster: { members: [member("b")], unreachableEndpoints: [{ url: "https://a:2379", error: "ECONNREFUSED" }] } }, "endpoint-without-member"],
+  ["a member that cannot be verified", cluster(silent("a", { isRunning: true, error: "CERT_HAS_EXPIRED" }), member("b"), member("c")), "certificate-expired member-unreachable"],
   ["a healthy agent", agents({}), ""],
   ["an agent without a directory", agents({ hasDataDirectory: false }), "agent-without-data-dir"],
   ["two such agents of one node", agents({ hasDataDirectory: false }, { hasDataDirectory: false }), "node-shared agent-without-data-dir"],

@@ -1,6 +1,6 @@
 /** Advice after a failed start. It completes the sentence that names the cause. */
 import { existsSync } from "node:fs";
-import { relative } from "node:path";
+import { join, relative } from "node:path";
 import { ListenError } from "@quorate/grpc";
 import { DirectoryInUseError } from "@quorate/member";
 import { FileSystemError } from "@quorate/platform";
@@ -25,7 +25,10 @@ export async function remedyFor(error: unknown, start: FailedStart): Promise<str
   if (error instanceof FileSystemError) {
     const isLog = member.walDirectory !== undefined && error.path.startsWith(member.walDirectory);
     const name = isLog ? "wal-dir" : "data-dir";
-    return `; choose a directory that this user may write, with ${labelOf(name, start)}`;
+    const choice = `choose a directory that this user may write, with ${labelOf(name, start)}`;
+    // Another directory would leave the member's data behind.
+    const hasData = error.errno === "EACCES" && existsSync(join(member.dataDirectory, "member"));
+    return hasData ? `; give the member's files back to this user, with chown -R` : `; ${choice}`;
   }
   if (!(error instanceof ListenError || error instanceof DirectoryInUseError)) return "";
   const taken = await findTaken(start);

@@ -10,6 +10,10 @@ const readLog = step(
   "The agent's log says more. On its host:",
   "journalctl -u quorate-agent -n 50",
 );
+const validate = step(
+  "Check the settings and service files on the agent's host, with its flags. Where init has installed it:",
+  "sudo quorate-agent validate --config-file /etc/quorate/agent/settings.yaml",
+);
 const openDns = step(
   "DNS has no credentials. Let the anonymous token, or that of --default-token-file, read services and nodes. On a cluster that init has made:",
   "quoratectl init FILE --users",
@@ -19,7 +23,7 @@ const kinds: Readonly<Record<AgentProblemCode, Kind>> = {
   "agent-cannot-start": {
     severity: "warning",
     summary: "Agents cannot start, so their hosts find no services.",
-    steps: [readLog, step("To check its settings and service files:", "quorate-agent validate")],
+    steps: [readLog, validate],
   },
   "agent-lacks-permissions": {
     severity: "warning",
@@ -44,7 +48,7 @@ const kinds: Readonly<Record<AgentProblemCode, Kind>> = {
   "service-files-invalid": {
     severity: "warning",
     summary: "Service files are not in effect, and an agent does not start with an invalid one.",
-    steps: [step("On those hosts, with the agent's --config-dir:", "quorate-agent validate DIR")],
+    steps: [validate],
   },
   "agent-cannot-probe": {
     severity: "warning",

@@ -176,6 +176,9 @@ function checkReceivers(
       summary: "A receiver rejects results, which are lost there.",
       steps: [
         step(
+          "Just after an outage or a restore, samples that are out of order may be repeats, which it already has.",
+        ),
+        step(
           "A rule may make series that the receiver already gets otherwise:",
           "quoratectl rules history",
         ),

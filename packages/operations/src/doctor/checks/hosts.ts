@@ -2,7 +2,7 @@
 import { sizeText } from "../../text/index.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, step, findingIfAny } from "../finding.ts";
-import { roughDuration, timeOf } from "../wording.ts";
+import { nameOf, roughDuration, timeOf } from "../wording.ts";
 import { scrapedMembers } from "./scraped-members.ts";
 
 /**
@@ -145,8 +145,14 @@ export function checkCertificates(facts: Facts): readonly Finding[] {
   const refused = members.flatMap(({ name, failedCertificateReloads }) =>
     failedCertificateReloads.map((listener) => `${name}: those for ${listener}s`),
   );
+  // A member whose certificate has expired cannot be asked for the date.
+  const unverified = facts.cluster.members.flatMap((member) =>
+    /CERT_HAS_EXPIRED/.test(member.error ?? "")
+      ? `${nameOf(member)}: the server certificate for clients`
+      : [],
+  );
   return [
-    ...findingIfAny(ending(-Infinity, facts.nowMillis), {
+    ...findingIfAny([...unverified, ...ending(-Infinity, facts.nowMillis)], {
       code: "certificate-expired",
       severity: "critical",
       summary: "Certificates have expired, so new connections fail.",

@@ -5,7 +5,7 @@ import { replaceCommand } from "../../members/replace-command.ts";
 import { maxLagEntries } from "../../members/tolerance.ts";
 import { counted } from "../../text/index.ts";
 import type { Facts } from "../facts/gather.ts";
-import { type Finding, type Step, step } from "../finding.ts";
+import { type Finding, findingIfAny, type Step, step } from "../finding.ts";
 import { nameOf } from "../wording.ts";
 
 /** Findings about members and their quorum. */
@@ -29,6 +29,7 @@ export function checkMembers(facts: Facts): readonly Finding[] {
     ...members.flatMap((member) => checkMember(member, members)),
     ...(outage === undefined ? checkTolerance(members) : []),
     ...checkVersions(members),
+    ...checkEndpoints(facts),
   ];
 }
 
@@ -39,7 +40,9 @@ function unreachable(details: readonly string[]): Finding {
     summary: "No member responds. All are down, or the endpoints or certificates are wrong.",
     details,
     steps: [
-      step("Name all members with --endpoints; for TLS, give --cacert, --cert and --key."),
+      step(
+        "Give --profile, or name all members with --endpoints; for TLS, give --cacert, --cert and --key.",
+      ),
       start("Start the members."),
     ],
   };
@@ -220,10 +223,41 @@ function checkTolerance(members: readonly MemberFacts[]): readonly Finding[] {
       steps: [
         notCounted.length > 0
           ? step("Restart or upgrade no other member until all are back.")
-          : step("Add a third member:", "quoratectl member add NAME --peer-urls URL"),
+          : step(
+              "Add a third member: to the list of hosts if init has made the cluster, or else with:",
+              "quoratectl member add NAME --peer-urls URL",
+            ),
       ],
     },
   ];
+}
+
+/** Finds dead endpoints that no member explains, as after --force-new-cluster or a restore. */
+function checkEndpoints({ cluster }: Facts): readonly Finding[] {
+  if (!cluster.members.every(({ isReachable }) => isReachable)) return [];
+  // A live endpoint may serve only gRPC, so only a failed connection counts.
+  const advertised = cluster.members.flatMap(({ clientUrls }) => clientUrls);
+  const dead = cluster.unreachableEndpoints.filter(({ url, error }) => {
+    return (
+      !advertised.includes(url) &&
+      /ECONNREFUSED|E(HOST|NET)UNREACH|ENOTFOUND|no response/.test(error)
+    );
+  });
+  return findingIfAny(
+    dead.map(({ error }) => error),
+    {
+      code: "endpoint-without-member",
+      severity: "warning",
+      summary: `Endpoints do not respond, and are not in the cluster, which has ${counted(cluster.members.length, "member")}.`,
+      steps: [
+        step("If they are gone for good, remove them from the endpoints of all clients."),
+        step(
+          "Otherwise add each again, and start it:",
+          "quoratectl member add NAME --peer-urls URL",
+        ),
+      ],
+    },
+  );
 }
 
 function checkVersions(members: readonly MemberFacts[]): readonly Finding[] {
@@ -249,6 +283,6 @@ function start(advice: string): Step {
     `${advice} If a member stops by itself, its log says why, such as a full disk. On its host:`,
     "systemctl restart --no-block quorate",
     "journalctl -u quorate -n 50",
-    "quoratectl doctor --data-dir /var/lib/quorate",
+    "df -h /var/lib/quorate",
   );
 }

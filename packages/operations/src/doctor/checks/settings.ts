@@ -30,7 +30,10 @@ export function checkSettings(facts: Facts): readonly Finding[] {
       severity: "notice",
       summary:
         "The store has no users, so every client that it admits can read and change all data.",
-      steps: [step("To make certificates, users and settings:", "quoratectl init --help")],
+      steps: [
+        step("On a cluster that init has made:", "quoratectl init FILE --users"),
+        step("Otherwise add root and the other users, and then:", "quoratectl auth enable"),
+      ],
     }),
     ...checkDataDirectories(facts),
     ...checkShardSets(facts),
