@@ -120,7 +120,7 @@ function linesOf(name: string, values: Readonly<Record<string, string>> = {}) {
   notRun.delete(name);
   const fill = (text: string): string =>
     Object.entries(values).reduce((result, [from, to]) => result.replaceAll(from, to), text);
-  return { host: hostOf(fill(block.host)), lines: fill(block.text).split("\n") };
+  return { host: hostOf(fill(block.host)), lines: fill(block.text).split(/(?<!\\)\n/) };
 }
 
 /** Runs a block, which must succeed. @returns What each of its lines printed. */
@@ -237,6 +237,16 @@ test("the majority is dead", async () => {
   assert.doesNotMatch(readFileSync(settingsFileOf("one"), "utf8"), /force/);
   await follow("Adding a member again 1");
   await follow("Adding a member again 1", { two: "three", "10.0.0.2": "10.0.0.3" });
+  await assertAllVoteAndHaveTheData();
+});
+
+test("a backup is restored", async () => {
+  await succeed("quoratectl snapshot save backup.db");
+  await client.put("kept", "until the restore");
+  for (const { name } of hosts) await follow("Restoring a backup 1", { two: name });
+  await follow("Restoring a backup 2");
+  for (const host of [two, three]) await host.start();
+  await findsNothing();
   await assertAllVoteAndHaveTheData();
 });
 
