@@ -29,7 +29,7 @@ jobs:
           test "$GITHUB_REF_NAME" = "v$version"
           grep -Fx "## $version" .github/CHANGELOG.md
       - if: runner.os == 'Linux'
-        run: sudo apt-get update && sudo apt-get install --yes buildah debian-archive-keyring debootstrap lintian
+        run: sudo apt-get update && sudo apt-get install --yes buildah debian-archive-keyring debootstrap lintian systemd-container
       - run: npm run release
       - if: runner.os == 'Linux'
         run: sudo --preserve-env=PATH sh -c 'git config --global --add safe.directory "*" && PATH=$0 npm run test:release' "$PATH"

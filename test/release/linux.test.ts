@@ -1,6 +1,6 @@
-/** The Debian package and the image. Needs root, lintian, debootstrap, buildah and a mirror of Debian. */
+/** The Debian package and the image. Needs root, lintian, debootstrap, systemd-nspawn, buildah and a mirror of Debian. */
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { freePorts } from "../support/free-port.ts";
@@ -63,6 +63,20 @@ test(
       assert.ok(!existsSync(join(root, path)), path);
   },
 );
+
+test("init's script starts, rolls back and retires programs under systemd", options, async () => {
+  const root = scratchFolder();
+  chmodSync(root, 0o755);
+  await run("debootstrap", ["--variant=minbase", "--include=systemd-sysv", "bookworm", root], "/");
+  cpSync(debianPackage(), join(root, "new.deb"));
+  cpSync(new URL("systemd-job.sh", import.meta.url), join(root, "job.sh"));
+  const flags = ["--private-network", "--register=no", "--console=read-only", "--link-journal=no"];
+  if (!existsSync("/run/systemd/system")) flags.push("--keep-unit");
+  const boot = ["--boot", "systemd.run=/job.sh", "systemd.run_failure_action=poweroff"];
+  await run("systemd-nspawn", [`--directory=${root}`, ...flags, ...boot], "/");
+  const log = readFileSync(join(root, "job.log"), "utf8");
+  assert.ok(log.endsWith("\npassed\n"), log);
+});
 
 test(
   "the image runs all programs as its own user, also by their former paths",

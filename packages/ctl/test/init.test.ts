@@ -80,7 +80,7 @@ test("a later run changes only what the list changes, and replaces damaged or ex
 });
 
 test("settings override the defaults, and the unit may write where they say", async () => {
-  const { init, read } = workplace();
+  const { init, read, certificate } = workplace();
   await init(`
 settings: { member: { backup-dir: /mnt/backups, log-level: warn, auto-compaction-retention: null } }
 hosts:
@@ -88,6 +88,7 @@ hosts:
   const settings = parse(read("hosts/one/member/settings.yaml"));
   assert.equal(settings["log-level"], "debug");
   assert.equal(settings["listen-peer-urls"], "https://0.0.0.0:2380");
+  assert.ok(certificate("hosts/one/member/peer.crt").checkIP("127.0.0.1"), "it may call itself");
   assert.ok(!("auto-compaction-retention" in settings));
   assert.deepEqual(read("hosts/one/member/unit.conf").match(/^ReadWritePaths=.*/gm), [
     "ReadWritePaths=/mnt/backups",

@@ -3,15 +3,7 @@
  * the paths of a host into its directory, and {@link Hosts} runs the units that they have started.
  */
 import assert from "node:assert/strict";
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
@@ -21,7 +13,7 @@ import { root } from "../blocks.ts";
 
 export const waitMillis = 120_000;
 
-const localize = String.raw`s#\([ =]\)\(/etc/\|/var/lib/\|/usr/local/lib/\)#\1$ROOT\2#g`;
+const localize = String.raw`s#\([ =]\)\(/etc/\|/var/lib/\)#\1$ROOT\2#g`;
 
 const standIns = {
   scp: `ROOT=$BASE/\${3%:}
@@ -114,13 +106,8 @@ export class Hosts implements AsyncDisposable {
     rmSync(this.directory, { recursive: true, maxRetries: 5 });
   }
 
-  /** Makes a host on which the archive is unpacked. */
   async #create(name: string): Promise<Listed> {
     const [client, peer, aggregator, router, dns] = await freePorts(5);
-    for (const unit of ["quorate", "quorate-agent", "quorate-aggregator", "quorate-router"]) {
-      const shipped = `${this.directory}/${name}/usr/local/lib/systemd/system/${unit}.service`;
-      cpSync(`${root}deploy/${unit}.service`, shipped);
-    }
     mkdirSync(join(this.directory, name, "etc/systemd/system"), { recursive: true });
     writeFileSync(join(this.directory, name, "dns-port"), String(dns));
     // `freePorts` holds the UDP port on 127.0.0.1.

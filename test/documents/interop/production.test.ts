@@ -153,9 +153,19 @@ test("a new list of members restarts nothing, and an agent follows it", async ()
   await eventually(dig, (output) => output === "127.0.0.1\n");
 });
 
+test("a mistyped setting stops no program", async () => {
+  for (const [host, role] of Object.entries({ one: "member", web1: "agent", a1: "aggregator" })) {
+    const { code, stderr } = await hosts.shell(
+      `echo 'log-levl: warn' >>${host}/${host}/${role}/settings.yaml && ssh ${host} ${host}/install`,
+    );
+    assert.equal(code, 1);
+    assert.match(stderr, /log-levl.*log-level[^]*nothing was changed/);
+  }
+  assert.deepEqual(await hosts.startUnits(), []);
+});
+
 test("a host refuses the folder of another", async () => {
-  const script =
-    "sed -i 's/^identity=.two/identity=\\x27six/' two/two/install && ssh two two/install";
+  const script = "sed -i 's/^name=two/name=six/' two/two/install && ssh two two/install";
   assert.match((await hosts.shell(script)).stderr, /^Cannot install six .*: this host is two of/);
 });
 

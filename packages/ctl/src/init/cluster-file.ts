@@ -8,7 +8,8 @@ import { isNode, LineCounter, parseDocument } from "yaml";
 import { z } from "zod";
 import { Failure } from "../program/failure.ts";
 
-const roles = ["member", "agent", "aggregator", "router"] as const;
+/** The roles, in the order in which a host starts them. */
+export const roles = ["member", "agent", "aggregator", "router"] as const;
 
 /** A program that a host runs. */
 export type Role = (typeof roles)[number];

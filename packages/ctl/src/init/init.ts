@@ -10,6 +10,7 @@ import { readGlobals } from "../program/global-flags.ts";
 import { readText } from "../program/text-file.ts";
 import { type Cluster, hostsWith, parseCluster } from "./cluster-file.ts";
 import { Folder } from "./folder.ts";
+import { balancerOf } from "./settings.ts";
 import { applyUsers } from "./users.ts";
 import { writeFolder } from "./write-folder.ts";
 
@@ -70,7 +71,11 @@ async function writeFiles(
           ]),
       ...(folders.length === 0 || isRenewal
         ? []
-        : ["", "Then create the users:", `  ${command} --users`]),
+        : [
+            "",
+            "Then, if hosts, roles or clients are new or changed, create their users:",
+            `  ${command} --users`,
+          ]),
     ];
     return `${lines.join("\n")}\n`;
   });
@@ -81,8 +86,27 @@ async function writeFiles(
       `A store of ${counted(members, "member")} survives ${tolerated}: use three or five.`,
     );
   }
-  for (const name of await unlistedFolders(folder, cluster))
-    output.note(`"${join(folder.path, name)}" is no longer in the list: retire it, and delete it.`);
+  const [router] = hostsWith(cluster, "router");
+  if (router && balancerOf(cluster) === undefined) {
+    output.note(
+      `Prometheus writes only to the router of "${router.name}", and stalls while that is down: ` +
+        "put two routers behind a load balancer or one DNS name, and add it to the names of both hosts.",
+    );
+  }
+  for (const name of await unlistedFolders(folder, cluster)) {
+    output.note(
+      `"${join(folder.path, name)}" is no longer in the list: ${retirementOf(name)}, and delete the folder.`,
+    );
+  }
+}
+
+/** What an operator has to do about the folder of a client, a host or a role that has left the list. */
+function retirementOf(folder: string): string {
+  const [kind, name, role] = folder.split("/");
+  if (kind === "clients") return `run "quoratectl user delete ${name}"`;
+  return role === undefined
+    ? "disable the host's units"
+    : "install the host, which stops that role";
 }
 
 /** Matches the start of a file's name that is the folder which the operator copies somewhere. */

@@ -97,18 +97,22 @@ function defaultsOf(cluster: Cluster, host: Host, role: Role): ProgramSettings {
   };
 }
 
+/** The name of the routers' load balancer, which is one that they all have. */
+export function balancerOf(cluster: Cluster): string | undefined {
+  const routers = hostsWith(cluster, "router");
+  return routers[0]?.names.find((name) => {
+    return !name.startsWith("*") && routers.every(({ names }) => names.includes(name));
+  });
+}
+
 /** The part of a Prometheus' configuration that scrapes the cluster, and writes to its aggregators. */
 export function prometheusSettingsOf(cluster: Cluster): ProgramSettings {
   const tls_config = { ca_file: "ca.crt", cert_file: "tls.crt", key_file: "tls.key" };
   const urlsOf = (role: "member" | "aggregator" | "router"): readonly string[] =>
     hostsWith(cluster, role).map((host) => urlOf(host, role === "member" ? "client" : role));
   const routers = hostsWith(cluster, "router");
-  // A name that all routers share is that of their load balancer.
-  const shared = routers[0]?.names.find((name) => {
-    return !name.startsWith("*") && routers.every(({ names }) => names.includes(name));
-  });
   const receivers = routers[0]
-    ? [urlOf({ ...routers[0], address: shared ?? routers[0].address }, "router")]
+    ? [urlOf({ ...routers[0], address: balancerOf(cluster) ?? routers[0].address }, "router")]
     : urlsOf("aggregator");
   return {
     remote_write: receivers.map((url) => ({

@@ -1,5 +1,6 @@
 /** Fills the folder of a cluster, and keeps the certificates and secrets that it already has. */
 import { randomBytes, X509Certificate } from "node:crypto";
+import { isIP } from "node:net";
 import { stringify } from "yaml";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
@@ -7,8 +8,9 @@ import { type Authority, openAuthority } from "./authority.ts";
 import type { Subject } from "./certificates.ts";
 import type { Cluster, ProgramSettings } from "./cluster-file.ts";
 import type { Folder } from "./folder.ts";
+import { installScriptOf } from "./install-script.ts";
 import { endpointsOf, prometheusSettingsOf, settingsOf } from "./settings.ts";
-import { dropInOf, installScriptOf } from "./systemd.ts";
+import { dropInOf } from "./systemd.ts";
 import { userOf } from "./users.ts";
 
 /** What {@link writeFolder} has done. */
@@ -78,7 +80,10 @@ export async function writeFolder(
       const hosts = role === "agent" ? [] : [...new Set([host.address, ...host.names])];
       const subject = { commonName: userOf(role, host), hosts };
       await certify(at, subject);
-      if (role === "member") await certify(at, subject, true);
+      // Debian resolves a host's own name to loopback, from where a joining member then calls itself.
+      const own = isIP(host.address) === 0 ? ["127.0.0.1"] : [];
+      if (role === "member")
+        await certify(at, { ...subject, hosts: [...new Set([...hosts, ...own])] }, true);
       else if (role !== "agent") await folder.write(`${at}/sender-tokens`, `${tokens}\n`);
       const settings = settingsOf(cluster, host, role);
       await folder.write(`${at}/settings.yaml`, yamlOf(settings));
