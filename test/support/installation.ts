@@ -57,8 +57,9 @@ export function testInstallation(way: Installation): void {
     await assertCommands(commands, folder);
     if (scope === "global") return;
     await assertImports(manager === "npm" ? "@quorate" : "quorate", folder);
+    const owner = source === "a file per package" ? "@quorate" : "quorate";
     const program = `
-      const cluster = await (await import("quorate/server/testing")).startTestCluster();
+      const cluster = await (await import("${owner}/server/testing")).startTestCluster();
       console.log(cluster.endpoints.length);
       await cluster.close();`;
     const flags = ["--input-type=module", "--eval", program];
