@@ -30,7 +30,11 @@ function workplace() {
   const run = (list: string, flags: readonly string[] = [], nowMillis = Date.now()) => {
     writeFileSync(join(directory, "cluster.yaml"), list);
     const words = ["init", join(directory, "cluster.yaml"), "-o", "json", ...flags];
-    return quoratectl(words, { nowMillis, environment: { PATH: process.env["PATH"] ?? "" } });
+    const environment = {
+      PATH: process.env["PATH"] ?? "",
+      QUORATECTL_PROFILE: path("admin/profile.yaml"),
+    };
+    return quoratectl(words, { nowMillis, environment });
   };
   /** @returns The folders that have changed. */
   const init = async (...given: Parameters<typeof run>): Promise<readonly string[]> => {

@@ -89,9 +89,9 @@ export class Hosts implements AsyncDisposable {
   }
 
   /** Kills a unit, named as `HOST UNIT`, and runs the command of its drop-in. */
-  async restart(name: string, meanwhile?: () => void): Promise<ChildProgram> {
+  async restart(name: string, meanwhile?: () => unknown): Promise<ChildProgram> {
     await this.#units.get(name)?.[Symbol.asyncDispose]();
-    meanwhile?.();
+    await meanwhile?.();
     const [host = "", unit] = name.split(" ");
     const dropIn = join(this.directory, host, `etc/systemd/system/${unit}.service.d/init.conf`);
     const [program, ...flags] =

@@ -164,6 +164,14 @@ test("a mistyped setting stops no program", async () => {
   assert.deepEqual(await hosts.startUnits(), []);
 });
 
+test("a member that the majority needs is not restarted", async () => {
+  await hosts.restart("two quorate", () => {
+    const script = `echo 'log-level: warn' >>three/three/member/settings.yaml && ssh three three/install`;
+    return assert.rejects(succeed(script), /would stop the cluster/);
+  });
+  assert.deepEqual(await hosts.startUnits(), []);
+});
+
 test("a host refuses the folder of another", async () => {
   const script = "sed -i 's/^name=two/name=six/' two/two/install && ssh two two/install";
   assert.match((await hosts.shell(script)).stderr, /^Cannot install six .*: this host is two of/);

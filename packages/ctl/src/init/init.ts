@@ -69,6 +69,9 @@ async function writeFiles(
             `  scp -r ${join(folder.path, "hosts/HOST")} HOST:`,
             "  sudo HOST/install    # on HOST",
           ]),
+      ...(folders.includes("prometheus")
+        ? ["", `Give the Prometheus that scrapes the folder "${join(folder.path, "prometheus")}".`]
+        : []),
       ...(folders.length === 0 || isRenewal
         ? []
         : [

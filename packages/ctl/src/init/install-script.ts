@@ -31,13 +31,17 @@ export function installScriptOf(
 # Installs and starts the programs of the host "${host.name}". Run it there as root, also after each change.
 set -eu
 cd "$(dirname "$0")"
+# A dropped connection must not prevent a rollback.
+trap '' HUP PIPE
 # The path that sudo sets may lack the archive's commands.
 PATH=$PATH:/usr/local/bin
 etc=${settingsDirectory}
 units=/etc/systemd/system
+flag=\${1-}
 name=${host.name}
 identity="$name of cluster ${clusterId}"
 ${functions}
+case $flag in "" | --force) ;; *) fail "expected no argument, or --force" ;; esac
 [ "$(id -u)" = 0 ] || fail "expected to run as root"
 if [ -f "$etc/host" ] && [ "$(cat "$etc/host")" != "$identity" ]; then
   fail "this host is $(cat "$etc/host"); if that is wrong, delete $etc/host"
@@ -69,6 +73,13 @@ without_members() {
   [ ! -f "$1" ] || sed -E '/^(endpoints|join):/,/^[a-z]/{/^(endpoints:|join:| )/d;}' "$1"
 }
 
+# Whether a cluster of three or more has no voter to spare. Smaller ones never have one.
+majority_is_bare() {
+  quoratectl status --endpoints "$(sed -n 's/^advertise-client-urls: //p' "$etc/member/settings.yaml")" \\
+    --cacert "$etc/member/ca.crt" --cert "$etc/member/tls.crt" --key "$etc/member/tls.key" 2>/dev/null |
+    grep -Eq ': ([0-9]) of [3-9] voters work, and it needs \\1'
+}
+
 # The functions below get a role as their first argument, and its unit and user as the second.
 
 needs_restart() {
@@ -90,6 +101,9 @@ check() {
   if runs "$2" && ! needs_restart "$1"; then return; fi
   "$3" validate --config-file "$1/settings.yaml" >/dev/null ||
     fail "the $1 would not start, so nothing was changed; its settings come from the list of hosts"
+  if [ "$1" = member ] && [ "$flag" != --force ] && runs "$2" && majority_is_bare; then
+    fail "a member is down, so restarting this one would stop the cluster; see quoratectl doctor, or give --force"
+  fi
 }
 
 # Stops a role that the list no longer has, and deletes its keys.
@@ -146,7 +160,7 @@ roll_back() {
 start() {
   systemctl enable --quiet "$2"
   if [ -d "$etc/$1.before" ]; then
-    echo "$2 restarts with new settings"
+    echo "$2 restarts with new settings; if you interrupt this, run it again" || true
     timeout 300 systemctl restart "$2" || roll_back "$1" "$2"
     rm -r "$etc/$1.before"
   elif runs "$2"; then
