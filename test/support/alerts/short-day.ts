@@ -37,7 +37,7 @@ export async function playShortDay(context: TestContext, binary: string, marginS
   };
   await using first = await startReplica(0);
   await waitFor(replicaUrls[0], /leader/);
-  await using _second = await startReplica(1);
+  await using second = await startReplica(1);
   await using judge = await Judge.start({
     ...{ binary, directory: cluster.directory, replicaUrls, fleetHost: "127.0.0.1" },
     ...{ scrapeSeconds: 1, rangeSeconds: 16, marginSeconds },
@@ -66,6 +66,11 @@ export async function playShortDay(context: TestContext, binary: string, marginS
   const lines = faults.map(
     ({ atMillis, says }) => `${(atMillis - beginMillis) / 1_000} s: ${says}`,
   );
+  if (lines.length > 0) {
+    context.diagnostic(`0 s is ${new Date(beginMillis).toISOString()}`);
+    for (const replica of [first, second])
+      context.diagnostic(await replica.errorOutput(/"serving"/));
+  }
   assert.deepEqual(lines, []);
 }
 
