@@ -1,11 +1,12 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { createSecureServer } from "node:http2";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import { createServer } from "node:tls";
+import type { TLSSocket } from "node:tls";
 import { connectToStore, createHttp2Channel } from "@quorate/client";
 import { issue, save } from "../../../test/support/certificates.ts";
 import { until } from "../../../test/support/deadline.ts";
@@ -19,9 +20,17 @@ for (const [channel, runtime] of Object.entries(runtimes))
     const ca = issue("ca", { isCa: true });
     const { cert, key } = issue("server", { issuer: ca, hosts: ["127.0.0.1"] });
     const names: unknown[] = [];
-    const server = createServer({ cert, key, ca: ca.cert, requestCert: true }, (socket) => {
-      names.push(socket.getPeerCertificate().subject.CN);
-      socket.destroy();
+    const server = createSecureServer({ cert, key, ca: ca.cert, requestCert: true });
+    // Each call is refused and ends its connection. A call that timed out would get a new channel.
+    server.on("stream", (stream) => {
+      const { session } = stream;
+      names.push((session?.socket as TLSSocket | undefined)?.getPeerCertificate().subject.CN);
+      session?.close();
+      stream.on("error", () => undefined).resume();
+      stream.respond(
+        { "content-type": "application/grpc", "grpc-status": "3" },
+        { endStream: true },
+      );
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
     context.after(() => server.close());
@@ -36,7 +45,7 @@ for (const [channel, runtime] of Object.entries(runtimes))
     );
     const nextName = (other?: string): Promise<unknown> =>
       until(60_000, "a connection", async () => {
-        await client.get("a", { deadlineMillis: 300 }).catch(() => undefined);
+        await client.get("a").catch(() => undefined);
         return names.splice(0).find((name) => name !== other);
       });
 
