@@ -165,9 +165,12 @@ test("a mistyped setting stops no program", async () => {
 });
 
 test("a member that the majority needs is not restarted", async () => {
-  await hosts.restart("two quorate", () => {
+  await hosts.restart("two quorate", async () => {
+    await eventually("quoratectl put elected 1 && quoratectl status", (output) => {
+      return output.includes("2 of 3 voters work");
+    });
     const script = `echo 'log-level: warn' >>three/three/member/settings.yaml && ssh three three/install`;
-    return assert.rejects(succeed(script), /would stop the cluster/);
+    await assert.rejects(succeed(script), /would stop the cluster/);
   });
   assert.deepEqual(await hosts.startUnits(), []);
 });
