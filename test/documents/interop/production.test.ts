@@ -171,6 +171,11 @@ test("a member that the majority needs is not restarted", async () => {
     });
     const script = `echo 'log-level: warn' >>three/three/member/settings.yaml && ssh three three/install`;
     await assert.rejects(succeed(script), /would stop the cluster/);
+    // An interrupted run leaves this copy, and a restart that is due.
+    const copy = join(hosts.directory, "three/etc/quorate/member.before");
+    const resumed = `scp -r cluster/hosts/three three: && mkdir ${copy} && ssh three three/install`;
+    await assert.rejects(succeed(resumed), /would stop the cluster/);
+    rmSync(copy, { recursive: true });
   });
   assert.deepEqual(await hosts.startUnits(), []);
 });

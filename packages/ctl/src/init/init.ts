@@ -70,7 +70,7 @@ async function writeFiles(
             "  sudo HOST/install    # on HOST",
           ]),
       ...(folders.includes("prometheus")
-        ? ["", `Give the Prometheus that scrapes the folder "${join(folder.path, "prometheus")}".`]
+        ? ["", `Copy "${join(folder.path, "prometheus")}" to the Prometheus that scrapes.`]
         : []),
       ...(folders.length === 0 || isRenewal
         ? []

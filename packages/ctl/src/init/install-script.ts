@@ -98,7 +98,7 @@ check() {
   systemctl cat "$2" >/dev/null 2>&1 ||
     fail "$2.service is missing; unpack the archive into /usr/local, or install the package"
   if [ ! -f "$etc/host" ] && runs "$2"; then fail "$2 already runs with other settings; stop it first"; fi
-  if runs "$2" && ! needs_restart "$1"; then return; fi
+  if runs "$2" && [ ! -d "$etc/$1.before" ] && ! needs_restart "$1"; then return; fi
   "$3" validate --config-file "$1/settings.yaml" >/dev/null ||
     fail "the $1 would not start, so nothing was changed; its settings come from the list of hosts"
   if [ "$1" = member ] && [ "$flag" != --force ] && runs "$2" && majority_is_bare; then
