@@ -82,12 +82,12 @@ async function assertDenied(folder: string, call: "get" | "put", key: string): P
   await assert.rejects(made, { code: "permission-denied" }, `${folder} may ${call} ${key}`);
 }
 
-/** A command that posts a sample to an aggregator, and prints the status. */
+/** A command that posts a sample to an aggregator, and prints the status. One script uses one timestamp. */
 function post(host: string, pod: string, value: number, token: string): string {
   const tags = JSON.stringify({ __name__: "connections_open", pod });
   return `curl -s -o /dev/null -w '%{http_code} ' --cacert cluster/prometheus/ca.crt \\
     -H "Authorization: Bearer ${token}" https://127.0.0.1:${hosts.portsOf(host).aggregator}/api/v1/json/write \\
-    -d '{"tags":${tags},"timestamp":"'$(date +%s)'","value":${value}}' || true\n`;
+    -d '{"tags":${tags},"timestamp":"'\${now:=$(date +%s)}'","value":${value}}' || true\n`;
 }
 
 test("from a list of hosts to a cluster with TLS and users", async () => {
@@ -103,10 +103,19 @@ test("a service is found by DNS", () => {
 });
 
 test("a rule is in force, for senders with the token", async () => {
+  // Both replicas must get the same samples, or the doctor rightly finds that they differ.
+  for (const host of ["a1", "a2"]) {
+    const url = `https://127.0.0.1:${hosts.portsOf(host).aggregator}/readyz`;
+    const ask = `curl -s -o /dev/null -w '%{http_code}' --cacert cluster/prometheus/ca.crt ${url}`;
+    await eventually(ask, (status) => status === "200");
+  }
   await succeed(block("rule").replace("10s", "2s"));
   const token = "$(cat cluster/prometheus/token)";
   const samples = ["a1", "a2"].map((host) => post(host, "a", 3, token) + post(host, "b", 4, token));
-  await eventually(samples.join(""), () => received.has(7));
+  await eventually(
+    samples.join(""),
+    (statuses) => statuses === "200 ".repeat(4) && received.has(7),
+  );
   assert.equal(await succeed(post("a1", "c", 5, "guessed")), "401 ");
 });
 
