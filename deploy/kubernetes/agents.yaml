@@ -45,7 +45,7 @@ spec:
         operator: Exists
       containers:
         - name: agent
-          image: "quorate:0.2.0"
+          image: "quorate:0.3.0"
           command: ["quorate-agent"]
           args:
             - "--acl-default-policy=deny"

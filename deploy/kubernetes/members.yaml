@@ -72,7 +72,7 @@ spec:
                   matchLabels: { app.kubernetes.io/name: quorate }
       containers:
         - name: member
-          image: "quorate:0.2.0"
+          image: "quorate:0.3.0"
           command: ["quorate"]
           args:
             - "--advertise-client-urls=https://$(POD_NAME).quorate-members.quorate.svc:2379"

@@ -47,7 +47,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: users
-          image: "quorate:0.2.0"
+          image: "quorate:0.3.0"
           command: ["quoratectl","init","/etc/quorate/admin/cluster.yaml","--users"]
           args:
             - "--out=/etc/quorate"
