@@ -1,6 +1,6 @@
 /**
- * The lists hold the names that commits c800079, bcf8506 and 6e51696a offered, and the exports that were
- * made public since. All of them go on working, so the lists only grow.
+ * The lists hold the names that commits c800079, bcf8506, 6e51696a and b6510989 offered, and the exports
+ * that were made public since. All of them go on working, so the lists only grow.
  */
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -8,6 +8,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
+import { connect } from "@quorate/client";
+import { NodeFileSystem, noopLogger as logger } from "@quorate/platform";
 import { memberCatalogue } from "@quorate/telemetry";
 import { loadOptions } from "@quorate/server";
 import { type Node, type Settings, byFlag, flagsHelp, variableOf } from "@quorate/program";
@@ -15,6 +17,8 @@ import { agentCatalogue } from "../../packages/agent/src/agent-catalogue.ts";
 import { commandLine as agentLine } from "../../packages/agent/src/options.ts";
 import { aggregatorCatalogue } from "../../packages/aggregator/src/aggregator-metrics.ts";
 import { commandLine as aggregatorLine } from "../../packages/aggregator/src/options.ts";
+import { routerCatalogue } from "../../packages/aggregator/src/router-metrics.ts";
+import { RouterProcess } from "../../packages/aggregator/src/router-process.ts";
 import { program } from "../../packages/ctl/src/commands.ts";
 import { globalFlags, withEnvironment } from "../../packages/ctl/src/program/global-flags.ts";
 import { exporterCatalogue } from "../../packages/exporter/src/standalone/exporter-catalogue.ts";
@@ -209,16 +213,21 @@ test("every metric has its name", () => {
   assertOffers("metrics of the agent", Object.keys(agentCatalogue));
   assertOffers("metrics of the exporter", Object.keys(exporterCatalogue));
   assertOffers("metrics of the aggregator", Object.keys(aggregatorCatalogue));
+  assertOffers("metrics of a router", Object.keys(routerCatalogue));
 });
 
 test("every route is served", async () => {
   assertOffers("methods of gRPC", rpcMethods.keys());
   assertOffers("routes of the JSON API", jsonRoutes.keys());
-  const tables = await httpRoutes();
-  for (const listener of ["http", "metrics", "agent", "aggregator", "rules", "exporter"]) {
+  await using client = connect({ endpoints: "127.0.0.1:1" });
+  const parsed = aggregatorLine.parse(["--role=router"], {});
+  assert.ok(parsed.kind === "run");
+  const router = new RouterProcess(parsed.options, { client, files: new NodeFileSystem(), logger });
+  const tables = { ...(await httpRoutes()), router: router.routes };
+  for (const [listener, routes] of Object.entries(tables)) {
     const missing = listed(`routes of ${listener}`).filter((line) => {
       const [method, path = ""] = line.split(",");
-      return !tables[listener]?.some(
+      return !routes.some(
         (route) =>
           (route.methods === "any" || route.methods.some((each) => each === method)) &&
           new RegExp(`^${route.path.replace(/:\w+/g, "[^/]+").replace("*", ".*")}$`).test(path),
