@@ -102,6 +102,19 @@ export const aggregatorCatalogue = {
     help: "1 if this instance sends the results of its shard set, otherwise 0.",
     labels: { shard_set: "text" },
   },
+  quorate_aggregator_in_sync_replicas: {
+    type: "gauge",
+    help: "Replicas of this instance's shard set that have all acknowledged samples, the leader included.",
+    labels: { shard_set: "text" },
+  },
+  quorate_aggregator_is_in_sync: {
+    type: "gauge",
+    help: "1 if this instance has all samples that its shard set has acknowledged, and so may lead; otherwise 0.",
+  },
+  quorate_aggregator_lost_state_timestamp_seconds: {
+    type: "gauge",
+    help: "When this instance began to lead without its shard set's state, because no replica had it; 0 if it never did.",
+  },
   quorate_aggregator_is_ready: {
     type: "gauge",
     help: "1 if this instance accepts samples, otherwise 0.",
@@ -140,23 +153,23 @@ export const aggregatorCatalogue = {
   },
   quorate_aggregator_compared_flushes_total: {
     type: "counter",
-    help: "Flushes that this instance has compared with those of the leader.",
+    help: "Deprecated, and always 0: replicas share one log, and cannot differ.",
   },
   quorate_aggregator_differing_flushes_total: {
     type: "counter",
-    help: "Flushes in which this instance had other results than the leader: one of the two has missed samples.",
+    help: "Deprecated, and always 0: replicas share one log, and cannot differ.",
   },
   quorate_aggregator_adopted_totals_total: {
     type: "counter",
-    help: "Totals that this instance has replaced by those of the leader, so that it can continue them.",
+    help: "Deprecated, and always 0: replicas share one log, and cannot differ.",
   },
   quorate_aggregator_totals_fetch_is_failing: {
     type: "gauge",
-    help: "1 while this instance has other totals than the leader and cannot fetch the leader's, otherwise 0.",
+    help: "Deprecated, and always 0: replicas share one log, and cannot differ.",
   },
   quorate_aggregator_restarted_totals_total: {
     type: "counter",
-    help: "Totals that this instance has restarted from 0 as a new leader, because it could not learn what was last sent.",
+    help: "Deprecated, and always 0: see quorate_aggregator_lost_state_timestamp_seconds.",
   },
   quorate_aggregator_receiver_is_failing: {
     type: "gauge",

@@ -5,15 +5,12 @@ import { versionText } from "@quorate/program";
 import { collectProcessMetrics, MetricRegistry } from "@quorate/telemetry";
 import { anyone, guardOf, HttpError, HttpListener, type Route, route } from "@quorate/http";
 import { layoutWarnings } from "@quorate/operations/rules";
-import { sleep } from "@quorate/platform";
 import { Matcher, RuleStore, type RuleView } from "@quorate/rule-store";
 import type { RuleSet } from "@quorate/rules";
 import { presencePrefix } from "@quorate/placement/internal";
 import { createApp } from "@quorate/http/express";
-import { shardSetPrefix, createTicket, shardSetWriter } from "@quorate/placement";
-import type { TransferredState } from "./storage/saved-state.ts";
+import { shardSetPrefix, shardSetWriter } from "@quorate/placement";
 import { aggregatorCatalogue } from "./aggregator-metrics.ts";
-import { placesFor, placesPath } from "./budgets/places-query.ts";
 import { collectMetrics } from "./collect-metrics.ts";
 import { collectCountMetrics } from "./count-metrics.ts";
 import { Counting } from "./counts/counting.ts";
@@ -28,21 +25,20 @@ import {
   respondWithJson,
   routeTables,
 } from "./process-parts.ts";
-import { partRoute } from "./routing/part-stream.ts";
 import { LayoutWatch } from "./remote-write/layout-watch.ts";
 import { newest, policyWarnings } from "./remote-write/policy-warnings.ts";
 import { latestContentType, renderLatest } from "./remote-write/render-latest.ts";
 import { RemoteWriter } from "./remote-write/remote-writer.ts";
-import type { Pipeline } from "./pipeline/pipeline.ts";
-import { keepPresent } from "./replica/presence.ts";
-import { Replica } from "./replica/replica.ts";
-import type { ResultReceiver } from "./replica/shard-set.ts";
+import type { ResultReceiver } from "./replication/delivery.ts";
+import { httpPeers, peerRoutes } from "./replication/http-peers.ts";
+import type { StateQuery } from "./replication/peers.ts";
+import { keepPresent } from "./replication/presence.ts";
+import { Replica } from "./replication/replica.ts";
 import {
-  askToResign,
   encodeTransfer,
-  fetchState,
   lastFlushPath,
-  parseTotalsQuery,
+  parseWindowQuery,
+  placesPath,
   statePath,
   totalsPath,
   transferSilenceMillis,
@@ -110,26 +106,7 @@ export class AggregatorProcess {
       taps: inputs.taps,
       counter: this.counting.counter,
       expectsDisorder: () => inputs.handler.expectsDisorder,
-      fetchState: (url, signal) => this.#fetchState(url, statePath, signal),
-      fetchTotals: (url, { windowMillis, afterMillis, onlyDigests }, signal) =>
-        this.#fetchState(
-          url,
-          `${totalsPath}?window=${windowMillis}&after=${afterMillis}${onlyDigests === true ? "&digests" : ""}`,
-          signal,
-        ),
-      fetchLastFlush: ({ url, shardSet }, { windowMillis, afterMillis }, signal) =>
-        this.#fetchState(
-          url,
-          `${lastFlushPath}?window=${windowMillis}&after=${afterMillis}`,
-          signal,
-          shardSet,
-        ),
-      fetchPlaces: ({ url, shardSet }, query, signal) =>
-        this.#fetchState(url, `${placesPath}?${query}`, signal, shardSet),
-      askToResign: async (url, signal) => {
-        const ticket = await createTicket(client, this.#shardSetPrefix(), { signal });
-        await askToResign(url, signal, ticket, await instanceTls(this.#listener, this.#options));
-      },
+      peers: httpPeers(client, options.prefix, () => instanceTls(this.#listener, options)),
       receivers: this.#writers.length === 0 ? [nobody] : this.#writers,
     });
     const sources = {
@@ -177,9 +154,6 @@ export class AggregatorProcess {
     await this.#replica.start(url);
     this.counting.start(url);
     await this.#inputs.statsd?.start();
-    // A long restore outlasts the store's last confirmation, without which samples are refused.
-    while (this.#replica.storeProblem !== undefined)
-      if (!(await sleep(client.runtime.timers, 100, this.#closed.signal))) break;
     return url;
   }
 
@@ -205,7 +179,7 @@ export class AggregatorProcess {
         store: new RuleStore(client),
         ruleSets: () => this.#ruleSets ?? [],
         isMisnamed: (metric) =>
-          this.#replica.pipeline?.aggregation.binder.types.exceptions.some(
+          this.#replica.log?.state.aggregation.binder.types.exceptions.some(
             ({ name }) => name === metric,
           ) === true,
       },
@@ -241,16 +215,26 @@ export class AggregatorProcess {
     const { credentials, taps } = this.#inputs;
     const writer = shardSetWriter(client, () => this.#shardSetPrefix());
     const describe = programReporter(versionText, this.#options);
+    const stateRoute = (
+      path: string,
+      parse: (query: URLSearchParams) => StateQuery | undefined,
+    ): Route =>
+      route({
+        methods: ["GET"],
+        path,
+        access: writer,
+        handle: ({ response, query }) => this.#serveState(response, parse(query)),
+      });
     return [
       route({
         methods: ["GET"],
         path: "/status",
         access: anyone,
         handle: async ({ request, response }) => {
-          const report = await this.#status.report([...this.#warnings, ...this.counting.warnings]);
+          const report = this.#status.report([...this.#warnings, ...this.counting.warnings]);
           const explosions = this.counting.counts?.explosions;
           const status = { ...report, explosions, program: await describe() };
-          const { isStoreSilent } = this.#replica;
+          const isStoreSilent = this.#replica.watch.isSilent;
           const { timers } = client.runtime;
           const access = {
             writer: trustedWriter(writer, credentials, client.auth),
@@ -267,97 +251,43 @@ export class AggregatorProcess {
         handle: ({ request, response }) => {
           const tenant = String(request.headers["x-scope-orgid"] ?? "");
           response.writeHead(200, { "content-type": latestContentType });
-          const latest = this.#replica.pipeline?.latest ?? [];
+          const latest = [...(this.#replica.log?.state.latest.values() ?? [])];
           return pipe(renderLatest(latest, client.runtime.timers, tenant), response);
         },
       }),
       ...this.counting.routes(credentials),
       taps.route(sendersOrTicket(credentials, writer), () => otherEntrances(client, this.#options)),
-      partRoute(
-        client,
-        () => this.#shardSetPrefix(),
-        (part) => this.#replica.writePart(part),
-      ),
+      ...peerRoutes(client, () => this.#shardSetPrefix(), this.#replica),
       route({
         methods: ["POST"],
         path: "/resign",
         access: writer,
         handle: async ({ response, query }) => {
-          const objection = query.has("force")
-            ? undefined
-            : await this.#replica.shardSet?.objection();
-          if (objection !== undefined)
-            throw new HttpError(
-              409,
-              `The next leader would send late or wrong results: ${objection}. Try again later`,
-            );
-          await this.#replica.shardSet?.resign();
+          const { leadership, keys } = this.#replica.shardSet ?? {};
+          const hasOthers = (keys?.candidates.length ?? 0) > 1;
+          if ((await leadership?.resign()) === false && hasOthers && !query.has("force"))
+            throw new HttpError(409, "No other replica is in sync. Try again later");
           respondWithJson(response, 200, { state: "OK" });
         },
       }),
-      route({
-        methods: ["GET"],
-        path: statePath,
-        access: writer,
-        handle: ({ response }) => this.#serveState(response, (pipeline) => pipeline.state()),
-      }),
-      route({
-        methods: ["GET"],
-        path: placesPath,
-        access: writer,
-        handle: ({ response, query }) =>
-          this.#serveState(response, ({ budgets }) => placesFor(budgets.ledger, query)),
-      }),
-      route({
-        methods: ["GET"],
-        path: totalsPath,
-        access: writer,
-        handle: ({ response, query }) => {
-          const { windowMillis, afterMillis } = parseTotalsQuery(query);
-          return this.#serveState(response, ({ totals }) =>
-            totals.serve(windowMillis, afterMillis, query.has("digests")),
-          );
-        },
-      }),
-      route({
-        methods: ["GET"],
-        path: lastFlushPath,
-        access: writer,
-        handle: ({ response, query }) => {
-          const { windowMillis, afterMillis } = parseTotalsQuery(query);
-          return this.#serveState(response, ({ lastFlushes }) =>
-            lastFlushes.serve(windowMillis, afterMillis),
-          );
-        },
-      }),
+      stateRoute(statePath, () => ({ kind: "state" })),
+      stateRoute(placesPath, (query) => ({
+        kind: "places",
+        places: query.get("places") === "direct" ? "direct" : "all",
+      })),
+      stateRoute(lastFlushPath, (query) => ({ kind: "last results", ...parseWindowQuery(query) })),
+      stateRoute(totalsPath, (query) => void parseWindowQuery(query)),
     ];
   }
 
-  #shardSetPrefix(shardSet = this.#replica.shardSetNumber): string {
-    return shardSetPrefix(this.#options.prefix, shardSet ?? 0);
+  #shardSetPrefix(): string {
+    return shardSetPrefix(this.#options.prefix, this.#replica.shardSetNumber ?? 0);
   }
 
-  async #serveState(
-    response: ServerResponse,
-    partsOf: (pipeline: Pipeline) => AsyncIterable<TransferredState> | Iterable<TransferredState>,
-  ): Promise<void> {
-    const { pipeline } = this.#replica;
-    if (pipeline?.isReady !== true) throw new HttpError(503, "this instance is starting");
-    // No window is closed while the state is being read, so a replica that stops reading is
-    // disconnected.
+  async #serveState(response: ServerResponse, query: StateQuery | undefined): Promise<void> {
+    if (this.#replica.log?.isEmpty !== false) throw new HttpError(503, "this instance is starting");
     response.setTimeout(transferSilenceMillis, () => response.destroy());
     response.writeHead(200, { "content-type": "application/octet-stream" });
-    await pipe(encodeTransfer(partsOf(pipeline)), response);
-  }
-
-  async *#fetchState(
-    url: string,
-    path: string,
-    signal: AbortSignal,
-    shardSet?: number,
-  ): AsyncGenerator<TransferredState> {
-    const { client } = this.#dependencies;
-    const ticket = await createTicket(client, this.#shardSetPrefix(shardSet), { signal });
-    yield* fetchState(url, signal, ticket, await instanceTls(this.#listener, this.#options), path);
+    await pipe(encodeTransfer(query === undefined ? [] : this.#replica.serve(query)), response);
   }
 }

@@ -27,27 +27,36 @@ export function collectMetrics(
   sources: MetricSources,
 ): void {
   const { replica, matcher, status, statsd } = sources;
-  const { pipeline, shardSet, queue, shardSetNumber } = replica;
-  const aggregation = pipeline?.aggregation;
+  const { log, senders, shardSet, shardSetNumber } = replica;
+  const { state, queue } = log ?? {};
+  const aggregation = state?.aggregation;
   i.quorate_aggregator_is_ready.set(replica.isReady ? 1 : 0);
   // Drop the old label value: a new placement may have changed or removed this instance's shard set.
   i.quorate_aggregator_is_leader.clear();
+  i.quorate_aggregator_in_sync_replicas.clear();
   if (shardSet !== undefined && shardSetNumber !== undefined) {
     const labels = { shard_set: String(shardSetNumber) };
     i.quorate_aggregator_is_leader.with(labels).set(shardSet.isLeading ? 1 : 0);
+    i.quorate_aggregator_in_sync_replicas
+      .with(labels)
+      .set(shardSet.keys.known?.members.length ?? 0);
   }
+  const isInSync =
+    shardSet?.keys.known?.members.includes(log?.replica ?? "") ?? shardSet === undefined;
+  i.quorate_aggregator_is_in_sync.set(isInSync ? 1 : 0);
+  i.quorate_aggregator_lost_state_timestamp_seconds.set((shardSet?.lostStateMillis ?? 0) / 1_000);
   for (const [windowMillis, closedMillis] of aggregation?.closed ?? []) {
     const labels = { window: durationOf(windowMillis) };
     i.quorate_aggregator_window_seconds.with(labels).set(windowMillis / 1_000);
     const lagMillis = status.lagMillis(windowMillis, closedMillis);
     i.quorate_aggregator_window_lag_seconds.with(labels).set(lagMillis / 1_000);
   }
-  i.quorate_aggregator_clock_step_seconds.set((pipeline?.clock.stepMillis() ?? 0) / 1_000);
+  i.quorate_aggregator_clock_step_seconds.set(senders.clock.stepMillis() / 1_000);
   i.quorate_aggregator_series.set(aggregation?.seriesCount ?? 0);
   i.quorate_aggregator_outputs.clear();
   for (const [metric, count] of aggregation?.outputCounts ?? [])
     i.quorate_aggregator_outputs.with({ metric }).set(count);
-  for (const [source, { samples, newSeries }] of pipeline?.tally.sources ?? []) {
+  for (const [source, { samples, newSeries }] of senders.tally.sources) {
     i.quorate_aggregator_source_samples_total.with({ source }).value = samples;
     i.quorate_aggregator_source_new_series_total.with({ source }).value = newSeries;
   }
@@ -55,13 +64,7 @@ export function collectMetrics(
     i.quorate_aggregator_left_out_increase_total.with({ metric }).value = increase;
   for (const [cause, count] of Object.entries(aggregation?.adjustedHistograms ?? {}))
     i.quorate_aggregator_adjusted_histograms_total.with({ cause }).value = count;
-  collectBudgets(i, pipeline?.budgets.status() ?? [], String(shardSetNumber ?? ""));
-  const { comparison } = replica;
-  i.quorate_aggregator_compared_flushes_total.value = comparison.flushes;
-  i.quorate_aggregator_differing_flushes_total.value = comparison.differingFlushes;
-  i.quorate_aggregator_adopted_totals_total.value = comparison.adoptedTotals;
-  i.quorate_aggregator_totals_fetch_is_failing.set(comparison.problem === undefined ? 0 : 1);
-  i.quorate_aggregator_restarted_totals_total.value = comparison.restartedTotals;
+  collectBudgets(i, state?.budgets.status() ?? [], String(shardSetNumber ?? ""));
   i.quorate_aggregator_queued_samples.set(queue?.samples ?? 0);
   i.quorate_aggregator_queued_bytes.set(queue?.sizeBytes ?? 0);
   i.quorate_aggregator_queue_age_seconds.set((queue?.ageMillis ?? 0) / 1_000);
@@ -69,23 +72,23 @@ export function collectMetrics(
   i.quorate_aggregator_rules_are_lost.set(lost === undefined ? 0 : 1);
   i.quorate_aggregator_rules_silent_seconds.set(silentMillis / 1_000);
   i.quorate_aggregator_late_rule_changes_total.value = lateChanges;
-  i.quorate_aggregator_samples_total.value = pipeline?.tally.samples ?? 0;
-  const refused = pipeline?.tally.rejected;
+  i.quorate_aggregator_samples_total.value = senders.tally.samples;
+  const refused = senders.tally.rejected;
   for (const [cause, count = 0] of [
-    ["repeated", refused?.repeated],
-    ["late", refused?.late],
-    ["future", refused?.future],
-    ["duplicate", refused?.duplicate],
-    ["out_of_order", refused?.outOfOrder],
-    ["other_type", refused?.otherType],
-    ["too_many_series", refused?.tooManySeries],
-    ["over_budget", refused?.overBudget],
-    ["labels_too_long", refused?.labelsTooLong],
-    ["not_summed", refused?.notSummed],
+    ["repeated", refused.repeated],
+    ["late", refused.late],
+    ["future", refused.future],
+    ["duplicate", refused.duplicate],
+    ["out_of_order", refused.outOfOrder],
+    ["other_type", refused.otherType],
+    ["too_many_series", refused.tooManySeries],
+    ["over_budget", refused.overBudget],
+    ["labels_too_long", refused.labelsTooLong],
+    ["not_summed", refused.notSummed],
     ["too_fast", statsd?.droppedLines],
   ] as const)
     i.quorate_aggregator_refused_samples_total.with({ cause }).value = count;
-  for (const [reason, count] of pipeline?.tally.skipped ?? []) {
+  for (const [reason, count] of senders.tally.skipped) {
     if (reason === "rejected") continue;
     const cause = skipCauses[reason];
     i.quorate_aggregator_refused_samples_total.with({ cause }).value = count;

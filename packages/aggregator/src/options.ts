@@ -27,7 +27,7 @@ import { type OtlpOptions, otlpSettings } from "./input/otlp-settings.ts";
 import { senderSettings, type SenderCredentialFiles } from "./input/sender-credentials.ts";
 import type { Receiver } from "./remote-write/receiver.ts";
 import { receiverSettings, withReceivers } from "./remote-write/receiver-settings.ts";
-import type { ReplicaOptions } from "./replica/replica.ts";
+import type { ReplicaOptions } from "./replication/replica.ts";
 
 /** Settings of the program `quorate-aggregator`. */
 export interface ProgramOptions
@@ -61,8 +61,8 @@ export const commandLine: ServiceCommandLine<ProgramOptions> = defineService({
   name: "quorate-aggregator",
   prefix: "QUORATE_AGGREGATOR_",
   summary: "aggregates samples by the rules in the store, and sends the results by remote write",
-  details: `Instances with the same store are replicas: one sends, and another takes over when it is gone.
-Let Prometheus write to all of them, or to a router.
+  details: `Instances with the same store are replicas: one leads, and another takes over when it is gone.
+Let Prometheus write to one URL in front of them, or to a router.
   /api/v1/write   accepts remote write; OTLP goes to /v1/metrics
   /status         this instance's role, windows and receivers, in JSON
   /results        the last results, for scraping

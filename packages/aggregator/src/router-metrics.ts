@@ -22,7 +22,7 @@ export const routerCatalogue = {
   },
   quorate_router_replica_is_up: {
     type: "gauge",
-    help: "1 if an instance confirms samples as they come; 0 if it is down or catches up.",
+    help: "1 if an instance confirms samples, itself or through its leader; otherwise 0.",
     labels: { shard_set: "text", replica: "text" },
   },
   quorate_router_sent_samples_total: {
@@ -32,17 +32,17 @@ export const routerCatalogue = {
   },
   quorate_router_backlog_bytes: {
     type: "gauge",
-    help: "Compressed samples that wait in the router's memory for an instance.",
+    help: "Deprecated, and always 0: a router keeps no samples.",
     labels: { shard_set: "text", replica: "text" },
   },
   quorate_router_dropped_samples_total: {
     type: "counter",
-    help: "Samples that an instance will never get, because it was down for too long. Its shard set's leader has them.",
+    help: "Deprecated, and always 0: followers get their samples from the leader.",
     labels: { shard_set: "text", replica: "text" },
   },
   quorate_router_deposed_leaders_total: {
     type: "counter",
-    help: "Terms of leaders that the router has ended, because only other replicas confirmed its samples.",
+    help: "Deprecated, and always 0: a router ends no term of a leader.",
   },
 } as const;
 
@@ -52,7 +52,6 @@ export function collectRouterMetrics(i: Instruments<typeof routerCatalogue>, rou
   i.quorate_router_retried_requests_total.with({ cause: "unavailable" }).value =
     router.tally.retriedRequests;
   i.quorate_router_is_ready.set(router.problem === undefined ? 1 : 0);
-  i.quorate_router_deposed_leaders_total.value = router.tally.deposedLeaders;
   // Drop the old label values: a new placement may have other instances.
   i.quorate_router_replica_is_up.clear();
   i.quorate_router_sent_samples_total.clear();

@@ -18,10 +18,10 @@ import {
   respondWithJson,
   routeTables,
 } from "./process-parts.ts";
-import { keepPresent } from "./replica/presence.ts";
+import { httpPeers } from "./replication/http-peers.ts";
+import { keepPresent } from "./replication/presence.ts";
 import { collectRouterMetrics, routerCatalogue } from "./router-metrics.ts";
-import { connector } from "./routing/part-stream.ts";
-import { Router, type RouterOptions } from "./routing/router.ts";
+import { Router } from "./routing/router.ts";
 
 const notFound =
   "There is nothing here, expected /status, /counts, /metrics, /livez, /readyz, " +
@@ -44,7 +44,7 @@ export class RouterProcess {
 
   /** @param metrics - What `/metrics` serves, if not the router's own. */
   constructor(
-    options: ProgramOptions & RouterOptions,
+    options: ProgramOptions,
     dependencies: ProcessDependencies,
     metrics?: Pick<MetricRegistry, "collect">,
   ) {
@@ -71,7 +71,8 @@ export class RouterProcess {
       taps: inputs.taps,
       counter: counting.counter,
       expectsDisorder: () => inputs.handler.expectsDisorder,
-      connect: connector(client, options.prefix, () => instanceTls(this.#listener, options)),
+      connect: httpPeers(client, options.prefix, () => instanceTls(this.#listener, options))
+        .connect,
     });
     [this.#inputs, this.#router] = [inputs, router];
     collectProcessMetrics(registry);

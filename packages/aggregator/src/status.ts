@@ -8,7 +8,8 @@ import type { Matcher } from "@quorate/rule-store";
 import { formatDuration } from "@quorate/rules";
 import type { LayoutWatch } from "./remote-write/layout-watch.ts";
 import type { RemoteWriter, RemoteWriterStatus } from "./remote-write/remote-writer.ts";
-import type { Replica, ReplicaOptions } from "./replica/replica.ts";
+import { idOf } from "./replication/in-sync.ts";
+import type { Replica, ReplicaOptions } from "./replication/replica.ts";
 
 /** The parts of an instance that its status and its metrics describe. */
 export interface StatusSources {
@@ -34,26 +35,32 @@ export class Status {
     this.#sources = sources;
   }
 
-  /** The body of `/status`. @remarks Reads the current leader from etcd or Quorate. */
-  async report(warnings: readonly string[]): Promise<AggregatorStatus> {
-    const { pipeline, shardSet, queue, shardSetNumber, placement } = this.#sources.replica;
-    const aggregation = pipeline?.aggregation;
-    const { replica } = this.#sources;
-    const leader = replica.isStoreSilent
-      ? undefined
-      : await replica.leader({ deadlineMillis: statusDeadlineMillis }).catch(() => undefined);
-    const { oldRulesMillis } = replica;
+  /** The body of `/status`. */
+  report(warnings: readonly string[]): AggregatorStatus {
+    const { log, shardSet, shardSetNumber, watch, senders, leadership } = this.#sources.replica;
+    const { state, queue } = log ?? {};
+    const aggregation = state?.aggregation;
+    const { placement, oldRulesMillis } = watch;
+    const { known, candidates = [] } = shardSet?.keys ?? {};
+    const hasLeader =
+      !watch.isSilent && candidates.some(({ replica }) => replica === known?.leader);
     return {
       id: this.#options.id,
       shardSet: shardSetNumber ?? null,
       placementVersion: placement?.version ?? null,
       state: this.state(),
-      storeProblem: this.#sources.replica.storeProblem,
+      storeProblem: watch.problem,
       oldRulesSeconds: oldRulesMillis && Math.floor(oldRulesMillis / 1_000),
-      startProblem: replica.startProblem,
-      sameIdAt: shardSet?.duplicateIds.urls ?? [],
-      leader: leader === undefined ? null : { ...leader, url: redactUrl(leader.url) },
-      fencingToken: shardSet?.fencingToken ?? null,
+      startProblem: shardSet?.problem,
+      sameIdAt: shardSet?.candidacy.sameIdAt ?? [],
+      leader:
+        known !== undefined && (hasLeader || shardSet?.isLeading === true)
+          ? { id: idOf(known.leader), url: redactUrl(known.url) }
+          : null,
+      fencingToken: shardSet?.leadership?.leader.term ?? null,
+      inSync: known?.members.map(idOf),
+      lostStateMillis: shardSet?.lostStateMillis,
+      windowsWaitFor: leadership?.waitsFor,
       settings: {
         originals: this.#options.passesOriginals ? "send" : "drop",
         latenessSeconds: this.#options.latenessMillis / 1_000,
@@ -63,20 +70,19 @@ export class Status {
       windows: aggregation?.closed.map(([windowMillis, closedMillis]) => ({
         window: durationOf(windowMillis),
         closedUntil: timeOf(closedMillis),
-        sentUntil: timeOf(shardSet?.sentMillis(windowMillis)),
+        sentUntil: timeOf(this.#sentMillis(windowMillis, closedMillis)),
         lagSeconds: this.lagMillis(windowMillis, closedMillis) / 1_000,
       })),
       series: aggregation?.seriesCount,
       outputs: [...(aggregation?.outputCounts.values() ?? [])].reduce((a, b) => a + b, 0),
-      samples: pipeline?.tally.samples,
-      refusedSamples: pipeline?.tally.rejected,
-      lastRefusedMillis: pipeline?.tally.lastRejectedMillis,
+      samples: senders.tally.samples,
+      refusedSamples: senders.tally.rejected,
+      lastRefusedMillis: senders.tally.lastRejectedMillis,
       queue: {
         samples: queue?.samples,
         bytes: queue?.sizeBytes,
         ageSeconds: (queue?.ageMillis ?? 0) / 1_000,
       },
-      comparison: this.#sources.replica.comparison,
       leftOut: [...(aggregation?.leftOutMillis ?? [])]
         .sort(([, one], [, other]) => other - one)
         .slice(0, maxLeftOutMetrics)
@@ -85,15 +91,15 @@ export class Status {
           increase: aggregation?.leftOut.get(metric) ?? 0,
           lastMillis,
         })),
-      budgets: pipeline?.budgets.status(),
-      budgetTotal: pipeline?.budgets.total,
+      budgets: state?.budgets.status(),
+      budgetTotal: state?.budgets.total,
       receivers: this.receivers(),
       warnings: [
         ...warnings,
         ...this.receivers().flatMap((receiver) => receiver.warnings),
-        ...(pipeline?.collisions ?? []),
+        ...(leadership?.closer.collisions ?? []),
         ...[(placement && splitHistogramsWarning(placement.placement)) ?? []].flat(),
-        ...[pipeline?.diskProblem ?? []].flat(),
+        ...[log?.diskProblem ?? []].flat(),
       ],
       rules: this.#sources.matcher.status,
     };
@@ -109,11 +115,13 @@ export class Status {
   }
 
   state(): AggregatorState {
-    const { pipeline, isReady, shardSet } = this.#sources.replica;
-    if (pipeline?.isReady !== true) return "starting";
-    if (pipeline.diskProblem !== undefined) return "waiting for the disk";
-    if (!isReady) return "waiting for the store";
-    return shardSet?.isLeading === true ? "leader" : "follower";
+    const { log, watch, isReady, shardSet, leadership } = this.#sources.replica;
+    if (log === undefined || (log.isEmpty && leadership === undefined)) return "starting";
+    if (log.diskProblem !== undefined) return "waiting for the disk";
+    if (!watch.isCurrent()) return "waiting for the store";
+    if (shardSet?.isLeading === true) return "leader";
+    if (isReady || shardSet === undefined) return "follower";
+    return shardSet.isFollowing ? "catching up" : "waiting for the leader";
   }
 
   /** How long the oldest unsent results of a window length are overdue, beyond the lateness. */
@@ -121,9 +129,15 @@ export class Status {
     // No window has been closed yet, as in the first seconds after a start.
     if (!Number.isFinite(closedMillis)) return 0;
     const endMillis =
-      this.#sources.replica.queue?.oldestEndMillis(windowMillis) ?? closedMillis + windowMillis;
+      this.#sources.replica.log?.queue.oldestEndMillis(windowMillis) ?? closedMillis + windowMillis;
     const { clock } = this.#sources;
     return Math.max(0, clock.wallMillis() - this.#options.latenessMillis - endMillis);
+  }
+
+  /** The end of the last window of which nothing waits in the queue. */
+  #sentMillis(windowMillis: number, closedMillis: number): number {
+    const oldestMillis = this.#sources.replica.log?.queue.oldestEndMillis(windowMillis);
+    return Math.min(closedMillis, (oldestMillis ?? Infinity) - windowMillis);
   }
 }
 

@@ -14,7 +14,6 @@ import { SeriesTaps } from "./input/series-taps.ts";
 import type { ProgramOptions } from "./options.ts";
 import type { ProcessDependencies } from "./process-parts.ts";
 import { RouterProcess } from "./router-process.ts";
-import { defaultBacklogBytes } from "./routing/router.ts";
 import { send, SharedMetrics } from "./workers/shared-metrics.ts";
 
 export class WorkerProcess {
@@ -56,11 +55,7 @@ export class WorkerProcess {
       this.#instance.registry,
       this.#router.registry,
     ]);
-    this.#router = new RouterProcess(
-      { ...own, maxBacklogBytes: defaultBacklogBytes / workers },
-      { ...parts, counting: this.#instance.counting },
-      metrics,
-    );
+    this.#router = new RouterProcess(own, { ...parts, counting: this.#instance.counting }, metrics);
   }
 
   /** @returns The URL that all workers share. */

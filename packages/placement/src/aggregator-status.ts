@@ -17,11 +17,17 @@ export interface AggregatorStatus {
   /** The leader of the shard set; null if the instance knows none. */
   readonly leader: { readonly id: string; readonly url: string } | null;
   readonly fencingToken?: number | null;
+  /** The ids of the replicas that have all acknowledged samples, the leader's first. */
+  readonly inSync?: readonly string[] | undefined;
+  /** When the instance began to lead without its shard set's state, in Unix milliseconds. */
+  readonly lostStateMillis?: number | undefined;
+  /** On the leader: why windows wait beyond the lateness. */
+  readonly windowsWaitFor?: string | undefined;
   /** Why the instance cannot use the store, and therefore accepts no samples. */
   readonly storeProblem?: string | undefined;
   /** How long the store has been silent, while the instance accepts samples with the rules from before. */
   readonly oldRulesSeconds?: number | undefined;
-  /** Why the instance cannot get the leader's state, without which it does not finish starting. */
+  /** Why the instance neither leads nor gets the leader's log. */
   readonly startProblem?: string | undefined;
   /** URLs of other instances that run with the same id. */
   readonly sameIdAt?: readonly string[];
@@ -49,7 +55,6 @@ export interface AggregatorStatus {
     readonly bytes?: number | undefined;
     readonly ageSeconds?: number;
   };
-  readonly comparison?: ComparisonStatus;
   /** The ten metrics from which increases were left out most recently. */
   readonly leftOut?: readonly LeftOutStatus[];
   /** The labels that explode anywhere in the cluster. */
@@ -116,29 +121,13 @@ export interface LoopStatus {
   readonly windowsMillis?: readonly number[] | undefined;
 }
 
-/** The outcome of an instance's comparisons of its flushes with the leader's. Counts are since it started. */
-export interface ComparisonStatus {
-  /** How many flushes were compared, and how many of them differed. */
-  flushes: number;
-  differingFlushes: number;
-  /** How many of the latest flushes have differed, without an equal one in between. */
-  differingInARow: number;
-  /** When a flush last differed, in Unix milliseconds. */
-  lastDifferedMillis?: number | undefined;
-  /** How many totals it has taken from the leader, and how many it has restarted from 0 as a new leader. */
-  adoptedTotals: number;
-  restartedTotals: number;
-  /** When it last restarted totals, in Unix milliseconds. */
-  lastRestartedMillis?: number | undefined;
-  /** Why it cannot fetch the leader's totals, as long as that is so. */
-  problem?: string | undefined;
-}
-
 /** Whether an instance leads its shard set, follows, or cannot work yet. */
 export type AggregatorState =
   | "starting"
   | "waiting for the disk"
   | "waiting for the store"
+  | "waiting for the leader"
+  | "catching up"
   | "leader"
   | "follower";
 

@@ -9,9 +9,9 @@ import { InvalidPlacementError } from "./errors.ts";
 import type { Placement } from "./placement.ts";
 import { otherWorkersProblem } from "./workers.ts";
 
-/** The value of an instance's key in the election of its shard set. */
-export function encodeCandidate(id: string, url: string): string {
-  return JSON.stringify({ id, url, wholeHistograms: true });
+/** The value of an instance's key in the election of its shard set. @param replica - The name of its log. */
+export function encodeCandidate(id: string, url: string, replica?: string): string {
+  return JSON.stringify({ id, url, wholeHistograms: true, replica });
 }
 
 /**

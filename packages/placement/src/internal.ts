@@ -2,13 +2,12 @@
 export type {
   AggregatorState,
   AggregatorStatus,
-  ComparisonStatus,
   LayoutStatus,
   LoopStatus,
   PoolStatus,
   ReceiverStatus,
 } from "./aggregator-status.ts";
-export { announcedPart } from "./placement-store.ts";
+export { decodePlacement, encodePlacement } from "./stored-form.ts";
 export { presencePrefix, routerPrefix } from "./presence.ts";
 export type { RouterStatus, RouteStatus } from "./router-status.ts";
 export {

@@ -91,8 +91,6 @@ export function shardSetPrefix(prefix: string, shardSet: number): string {
 
 /** The prefix, below a shard set's own, of the keys that record which windows it has sent. */
 export const sentPart = "sent/";
-/** The prefix, below a shard set's own, of the keys in which its leader announces what it is about to send. */
-export const announcedPart = "announced/";
 
 /**
  * Reads, changes and watches the placement in Quorate or etcd.
@@ -394,14 +392,14 @@ export class PlacementStore {
   }
 
   /**
-   * Copies the records of sent and announced windows from shard set 0, which all instances formed before
+   * Copies the records of sent windows from shard set 0, which all instances formed before
    * the first placement, to each new set. The new sets continue from there, and it shows a new instance
    * that others have state.
    */
   async #copyProgress({ instances }: Placement, options: CallOptions): Promise<void> {
     const from = shardSetPrefix(this.prefix, 0);
     const kvs = (await this.client.range({ prefix: from }, options)).kvs.filter((kv) =>
-      [sentPart, announcedPart].some((part) => kv.keyText().startsWith(from + part)),
+      kv.keyText().startsWith(from + sentPart),
     );
     for (const shardSet of new Set(instances.map((instance) => instance.shardSet))) {
       const to = shardSetPrefix(this.prefix, shardSet);

@@ -1,29 +1,21 @@
 /** One replica of the aggregator. Its disk outlives its processes, which end at any instant. */
-import { onAbort } from "@quorate/platform";
 import type { Input } from "@quorate/aggregator";
 import { SimFileSystem, type SeededRandom } from "@quorate/platform/sim";
 import { Matcher } from "@quorate/rule-store";
 
-import type { TransferredState } from "../../../packages/aggregator/src/storage/saved-state.ts";
-import type {
-  Pipeline,
-  PipelineOptions,
-} from "../../../packages/aggregator/src/pipeline/pipeline.ts";
-import { decodeState, encodeState } from "../../../packages/aggregator/src/storage/state-format.ts";
-import type { Receipt, RoutedPart } from "../../../packages/aggregator/src/model/routed-part.ts";
-import { Replica } from "../../../packages/aggregator/src/replica/replica.ts";
+import { Replica } from "../../../packages/aggregator/src/replication/replica.ts";
+import type { Settings } from "../../../packages/aggregator/src/storage/entry.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
 import { Disk } from "../world/disk.ts";
-import { describeError } from "../world/machine.ts";
+import { type Cut, peersOf } from "./aggregator-network.ts";
 import type { AggregatorReceiver } from "./aggregator-receiver.ts";
 import { prefix, ruleKeys, ttlSeconds, windowMillis } from "./aggregator-settings.ts";
-import { isRefusal, type Life, Supervisor } from "./aggregator-supervisor.ts";
-import { pause } from "./pacing.ts";
+import { type Life, Supervisor } from "./aggregator-supervisor.ts";
 import type { Surroundings } from "./workload.ts";
 
 /** What all replicas have in common. */
 export interface ReplicaOptions {
-  readonly aggregator: Omit<PipelineOptions, "dataDirectory">;
+  readonly aggregator: Settings;
   readonly receivers: readonly AggregatorReceiver[];
   /** All replicas, this one included. */
   readonly replicas: readonly AggregatorReplica[];
@@ -34,6 +26,8 @@ const restartMillis = 500;
 
 export class AggregatorReplica {
   readonly name: string;
+  /** The partitions between this replica and those that it calls. */
+  readonly cuts: Set<{ readonly replica: AggregatorReplica; readonly cut: Cut }> = new Set();
   readonly #options: ReplicaOptions;
   readonly #surroundings: Surroundings;
   readonly #random: SeededRandom;
@@ -51,7 +45,7 @@ export class AggregatorReplica {
         name,
         restartMillis,
         create: (machine) => this.#create(machine),
-        start: (replica) => replica.start(name),
+        start: (replica) => replica.start(this.url),
         onEnd: () => this.#files.killProcess(),
       },
       surroundings,
@@ -73,8 +67,15 @@ export class AggregatorReplica {
     return this.#supervisor.life !== undefined;
   }
 
+  /** The present process, if one runs. */
+  get life(): Life<Replica> | undefined {
+    return this.#supervisor.life;
+  }
+
+  /** Whether it is in sync, and leads or follows. One that is in no shard set always is. */
   get isReady(): boolean {
-    return this.#supervisor.life?.program.pipeline?.isReady === true;
+    const { shardSet, leadership } = this.life?.program ?? {};
+    return shardSet?.isReady ?? leadership !== undefined;
   }
 
   get isLeading(): boolean {
@@ -83,7 +84,7 @@ export class AggregatorReplica {
 
   /** Begins the keys of its shard set; undefined if it is in none. */
   get shardSetKey(): string | undefined {
-    return this.#supervisor.life?.program.shardSet?.prefix;
+    return this.#supervisor.life?.program.shardSet?.keys.prefix;
   }
 
   /** Whether its shard set has sent a window. */
@@ -93,7 +94,7 @@ export class AggregatorReplica {
 
   /** The number of input series that it keeps. */
   get seriesCount(): number {
-    return this.#supervisor.life?.program.pipeline?.aggregation.seriesCount ?? 0;
+    return this.#supervisor.life?.program.log?.state.aggregation.seriesCount ?? 0;
   }
 
   get url(): string {
@@ -131,42 +132,11 @@ export class AggregatorReplica {
   }
 
   resign(): void {
-    this.#supervisor.life?.program.shardSet?.resign().catch(() => undefined);
+    this.#supervisor.life?.program.shardSet?.leadership?.resign().catch(() => undefined);
   }
 
   take(input: Omit<Input, "receivedMillis">, answer: (isTaken: boolean) => void): void {
     this.#supervisor.take(input, answer);
-  }
-
-  /**
-   * Accepts a router's connection.
-   *
-   * @param respond - Gets a receipt for each part in order, or an error if it is refused or the process ends.
-   * @returns The function that hands a part to the process; undefined if none runs.
-   */
-  accept(respond: (outcome: Receipt | Error) => void): ((part: RoutedPart) => void) | undefined {
-    const { life } = this.#supervisor;
-    if (life === undefined) return undefined;
-    life.callers.add(() => respond(new Error("the connection is lost")));
-    let [responded, hasRefused] = [Promise.resolve(), false];
-    const onError = (error: unknown): Error => {
-      if (!isRefusal(error) && this.#supervisor.life === life) this.#surroundings.world.fail(error);
-      hasRefused = true;
-      return new Error(describeError(error));
-    };
-    return (part) => {
-      life.machine.timers.run(() => {
-        if (hasRefused) return;
-        const outcome = life.program.writePart(part).catch(onError);
-        responded = responded.then(async () => respond(await outcome));
-      });
-    };
-  }
-
-  #named(name: string): AggregatorReplica {
-    const other = this.#options.replicas.find((each) => each.name === name);
-    if (other === undefined) throw new Error(`nobody is called "${name}"`);
-    return other;
   }
 
   #create(machine: ClientMachine): Replica {
@@ -188,64 +158,18 @@ export class AggregatorReplica {
             return receiver.send(flush, { name: this.name, shardSet, timers, signal });
           },
         })),
-        fetchState: (name) => {
-          return transfer(
-            () => this.#named(name).#supervisor.life,
+        peers: peersOf(
+          {
             machine,
-            this.#random,
-            (pipeline) => pipeline.state(),
-          );
-        },
-        fetchTotals: (name, { windowMillis, afterMillis, onlyDigests }, signal) =>
-          transfer(
-            () => this.#named(name).#supervisor.life,
-            machine,
-            this.#random,
-            ({ totals }) => totals.serve(windowMillis, afterMillis, onlyDigests),
-            signal,
-          ),
-        fetchLastFlush: ({ url }, { windowMillis, afterMillis }, signal) =>
-          transfer(
-            () => this.#named(url).#supervisor.life,
-            machine,
-            this.#random,
-            ({ lastFlushes }) => lastFlushes.serve(windowMillis, afterMillis),
-            signal,
-          ),
-        askToResign: (name) => Promise.resolve(this.#named(name).resign()),
+            hosts: this.#options.replicas,
+            cuts: this.cuts,
+            callers: () => this.life?.callers,
+          },
+          world,
+          this.#random,
+        ),
       },
     );
     return replica;
   }
-}
-
-/** Passes a state on from process to process. @throws Error if one of them cannot or ends */
-async function* transfer(
-  find: () => Life<Replica> | undefined,
-  to: ClientMachine,
-  random: SeededRandom,
-  partsOf: (pipeline: Pipeline) => AsyncIterable<TransferredState> | Iterable<TransferredState>,
-  signal?: AbortSignal,
-): AsyncGenerator<TransferredState> {
-  const from = find();
-  const aggregator = from?.program.pipeline;
-  if (from === undefined || aggregator?.isReady !== true)
-    throw new Error("the leader has no state");
-  const millis = random.pick([0, 10, 1_000]);
-  const parts: Uint8Array[] = [];
-  const read = async (): Promise<void> => {
-    for await (const part of partsOf(aggregator)) {
-      parts.push(encodeState(part));
-      await pause(from.machine.timers, millis * random.nextFloat());
-    }
-  };
-  await Promise.race([
-    read(),
-    new Promise((_, reject) => {
-      from.callers.add(() => reject(new Error("the leader has ended")));
-      onAbort(signal, () => reject(new Error("the request was aborted")));
-    }),
-  ]);
-  await pause(to.timers, 1);
-  for (const part of parts) yield decodeState(part);
 }

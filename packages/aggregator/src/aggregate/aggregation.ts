@@ -10,21 +10,18 @@
  * ```
  *
  * Results depend only on the samples and the rules, not on this process or its clock. So all replicas
- * that receive the same samples have the same results, and one may safely send again what another has sent.
+ * that apply the same log have the same results.
  */
 import type { Plan } from "@quorate/planner";
 import { type NativeHistogram, type SeriesKey, staleMarker } from "@quorate/samples";
 import type { FlushWindow } from "../model/flush.ts";
-import { allShards, type Ownership } from "../model/ownership.ts";
+import type { Ownership } from "../model/ownership.ts";
 import { BindingTable } from "./matching/binding.ts";
 import { Binder, type BinderOptions } from "./matching/binder.ts";
 import { absent } from "../series/interner.ts";
 import type { SeriesIndex } from "../series/series-index.ts";
 import type { SeriesRef } from "../series/series-ref.ts";
 import { SeriesTable } from "../series/series-table.ts";
-import { addHash, emptyDigest, hashWith, placed } from "./digest.ts";
-import { countEstimated } from "./gaps.ts";
-import { checksumOfTotals } from "./totals.ts";
 import { admit } from "./feeds/cap-feeder.ts";
 import type { HistogramAdjustment } from "./histogram-total.ts";
 import type { Output, Results, WindowGroup } from "./output.ts";
@@ -51,8 +48,6 @@ export type Emit = (
 
 /** How many outputs are closed before the event loop gets a turn. */
 const outputsPerSlice = 2_000;
-/** How many flushes back a replica can compare its results with the leader's. */
-const keptDigests = 256;
 /** Bounds the metric names for which left-out increases are counted. */
 const maxLeftOutNames = 10_000;
 
@@ -173,20 +168,13 @@ export class Aggregation {
     this.noteClosed();
     let left = outputsPerSlice;
     const ended: Ended[] = [];
-    const digest = { ...emptyDigest(endMillis) };
     for (const { group, end } of due.sort((a, b) => a.end - b.end)) {
       for (const [level, outputs] of group.levels.entries()) {
-        const results = this.#resultsOf(level, emit, digest, (output, key) =>
+        const results = this.#resultsOf(level, emit, (output, key) =>
           ended.push([output, key, end]),
         );
         admit(outputs, end);
         for (const output of outputs) {
-          const window = level === 0 ? output.windowEnding(end) : undefined;
-          if (window !== undefined)
-            digest.inputs += Math.max(
-              0,
-              window.liveSeries - window.silentSeries - countEstimated(window),
-            );
           output.close(end, results);
           left -=
             output.plan.kind.startsWith("histogram") || output.consumes === "series" ? 100 : 1;
@@ -200,9 +188,6 @@ export class Aggregation {
         emit(key, end, staleMarker, output.plan);
       if (--left <= 0) left = (yield) ?? outputsPerSlice;
     }
-    const checksum = yield* checksumOfTotals(schedule, this.options.seriesTtlMillis);
-    digest.totals = this.options.ownership.signature === allShards ? checksum : placed(checksum);
-    schedule.digests = [...schedule.digests.slice(1 - keptDigests), digest];
   }
 
   /** Removes input series and outputs whose last sample is more than `--series-ttl` before `closedMillis`. */
@@ -231,7 +216,7 @@ export class Aggregation {
     this.tracker.openMillis = ends.length === 0 ? -Infinity : Math.min(...ends);
   }
 
-  #resultsOf(level: number, emit: Emit, digest: { results: number }, end: Results["end"]): Results {
+  #resultsOf(level: number, emit: Emit, end: Results["end"]): Results {
     const { ownership, seriesTtlMillis } = this.options;
     // A window that began before the first sample ever ingested is not sent, since its result would be
     // partial.
@@ -240,10 +225,8 @@ export class Aggregation {
     return {
       ttlMillis: seriesTtlMillis,
       wants,
-      emit: ({ plan, hash, totalStartMillis }, key, atMillis, value) => {
-        digest.results = addHash(digest.results, hashWith(hashWith(hash, atMillis), value));
-        emit(key, atMillis, value, plan, totalStartMillis);
-      },
+      emit: ({ plan, totalStartMillis }, key, atMillis, value) =>
+        emit(key, atMillis, value, plan, totalStartMillis),
       lastMillisOf: (row) => this.table.states.lastMillisAt(row),
       leaveOut: ({ name, group }, increase) => {
         if (this.leftOut.size >= maxLeftOutNames && !this.leftOut.has(name)) return;

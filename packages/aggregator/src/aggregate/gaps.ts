@@ -82,11 +82,6 @@ export function addGap(window: Window, row: number, gap: Gap, weight: 1 | -1): v
   }
 }
 
-/** The number of series whose increase in a window has to be estimated from that of a gap. */
-export function countEstimated({ gaps }: Window): number {
-  return gaps?.count((gap) => gap.intervalMillis > 0) ?? 0;
-}
-
 /** Adds a closed window to a bit mask that says which of the last 16 windows had late samples. */
 export function noteLateness(mask: number, window: Window | undefined): number {
   const hasLate = (window?.gaps?.count(({ isLate }) => isLate) ?? 0) > 0;
@@ -107,8 +102,6 @@ export interface GapContext {
   readonly isByRow: boolean;
   /** Whether several recent windows of the output had late samples, so that those are no backlog. */
   readonly isOftenLate: boolean;
-  /** Late samples from before this time were counted by the replica whose total was adopted. */
-  readonly adoptedMillis: number;
   /** The timestamp of the newest sample of the series in a row. */
   lastMillisOf(row: number): number;
 }
@@ -118,7 +111,6 @@ export function settleGaps({ gaps, accumulator }: Window, context: GapContext): 
   const counted = { high: 0, low: 0 };
   let [all, isWhole] = [0, true];
   gaps?.forEach((row, increase, gap) => {
-    if (gap.isLate && gap.toMillis < context.adoptedMillis) return;
     const share = gap.intervalMillis === 0 ? 1 : shareOf(gap, row, context);
     all += increase;
     isWhole &&= Number.isInteger(increase);

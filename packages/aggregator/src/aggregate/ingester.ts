@@ -28,8 +28,8 @@ export interface Arrival {
   readonly receivedMillis: number;
   /** Whether the sender may send the batch again. False for StatsD, whose samples have no timestamps. */
   readonly canRepeat: boolean;
-  /** Whether the batch is from a router's backlog, and may have been sent before batches that are ingested already. */
-  readonly isOvertaken?: boolean | undefined;
+  /** See {@link Sample.mayBeCopy}. It only changes the cause under which a sample is left out. */
+  readonly mayBeCopy?: boolean | undefined;
 }
 
 /** The samples of one batch that were rejected for the same cause. */
@@ -50,9 +50,9 @@ export interface IngestResult {
   readonly newSeries: number;
   /** The newest timestamp in the batch, apart from those rejected as future; -Infinity if there is none. */
   readonly newestMillis: number;
-  /** The oldest timestamp of a sample that a rule aggregates; Infinity if there is none. */
+  /** The oldest timestamp of a new sample that a rule aggregates; Infinity if there is none. */
   readonly oldestMillis: number;
-  /** Whether the batch changed no state, so that it need not be written to the journal. */
+  /** Whether the batch changed no state, so that the log need not have it. */
   readonly isWithoutEffect: boolean;
 }
 
@@ -93,7 +93,7 @@ export class Ingester {
   // Hot: test/bench/aggregator.
   ingest(
     batch: SeriesBatch,
-    { tenant, receivedMillis, canRepeat, isOvertaken }: Arrival,
+    { tenant, receivedMillis, canRepeat, mayBeCopy }: Arrival,
     share: Share = whole,
   ): IngestResult {
     this.#share = share;
@@ -106,15 +106,14 @@ export class Ingester {
     const seriesBefore = table.index.size;
     this.#rejected = new Map();
     this.#oldestMillis = Infinity;
-    // Pass-through parts are not journaled, so a type that was learned from one would be lost in a crash.
-    const metadata = share.use === "originals" ? [] : batch.metadata;
-    this.#isWithoutEffect = !binder.begin(tenant, metadata);
+    binder.begin(tenant, batch.metadata);
+    this.#isWithoutEffect = true;
     for (const fromMillis of this.#ended.keys())
       if (receivedMillis > fromMillis + 2 * lookbackMillis) this.#ended.delete(fromMillis);
     series.bytes = viewOf(batch.bytes);
     series.tenant = tenant;
     sample.canRepeat = canRepeat;
-    sample.isOvertaken = isOvertaken === true;
+    sample.mayBeCopy = mayBeCopy === true;
     this.#rows.begin(batch, tenant);
     let newestMillis = -Infinity;
     let rejectedExemplars = 0;
@@ -162,8 +161,6 @@ export class Ingester {
       index += count;
       at += count;
     }
-    // The journal does not record a batch's use, so its replay would aggregate these samples.
-    const isWithoutEffect = this.#isWithoutEffect || share.use === "originals";
     const newSeries = table.index.size - seriesBefore;
     // Drops the reference, so that the request's buffer can be freed.
     series.bytes = noBytes;
@@ -174,7 +171,7 @@ export class Ingester {
       newSeries,
       newestMillis,
       oldestMillis: this.#oldestMillis,
-      isWithoutEffect,
+      isWithoutEffect: this.#isWithoutEffect,
     };
   }
 
@@ -258,10 +255,7 @@ export class Ingester {
     const sample = this.#sample;
     const { atMillis } = sample;
     const mayBegin = tracker.openMillis === -Infinity || tracker.beganMillis === Infinity;
-    if (atMillis < tracker.beganMillis && mayBegin) {
-      tracker.beganMillis = atMillis;
-      this.#isWithoutEffect = false;
-    }
+    if (atMillis < tracker.beganMillis && mayBegin) tracker.beganMillis = atMillis;
     if (this.#row === absent) return this.#ingestFirst(statedType);
     const passes = tracker.ingestUsual(this.#row, statedType, sample);
     if (passes !== undefined) {
@@ -331,10 +325,11 @@ export class Ingester {
     const sample = this.#sample;
     const mayBeEcho = !isNew && sample.atMillis <= (binding.outputs[0]?.group.closedMillis ?? 0);
     if (mayBeEcho && this.#isEcho(binding.name)) return;
-    this.#isWithoutEffect = false;
-    if (sample.atMillis < this.#oldestMillis) this.#oldestMillis = sample.atMillis;
     const rejection = tracker.ingest(this.#row, binding, sample);
     if (rejection !== undefined) this.#reject(rejection, sample.histogram !== undefined);
+    if (rejection === "repeated") return;
+    this.#isWithoutEffect = false;
+    if (sample.atMillis < this.#oldestMillis) this.#oldestMillis = sample.atMillis;
   }
 
   /**

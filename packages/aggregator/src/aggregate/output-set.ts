@@ -7,7 +7,6 @@ import {
   type Plan,
 } from "@quorate/planner";
 import { decodeLabels, encodeLabels, type SeriesKey, withoutType } from "@quorate/samples";
-import type { Digest } from "../model/flush.ts";
 import { Output, type WindowGroup } from "./output.ts";
 
 /**
@@ -18,8 +17,6 @@ export interface FlushSchedule {
   readonly windowMillis: number;
   closedMillis: number;
   groups: WindowGroup[];
-  /** The digests of the last flushes, oldest first. */
-  digests: readonly Digest[];
 }
 
 /** All outputs, indexed by label set and grouped by when their windows close. */
@@ -46,7 +43,7 @@ export class OutputSet {
         ...[...this.schedules.values()].map(({ closedMillis }) => closedMillis),
       );
       const closedMillis = Math.floor(latest / windowMillis) * windowMillis;
-      schedule = { windowMillis, closedMillis, groups: [], digests: [] };
+      schedule = { windowMillis, closedMillis, groups: [] };
       this.schedules.set(windowMillis, schedule);
     }
     return schedule;
@@ -156,7 +153,7 @@ export class OutputSet {
     for (const outputs of this.groups.flatMap(({ levels }) => levels)) {
       for (const output of outputs) {
         if (++visited % 10_000 === 0) yield;
-        // A total stays as long as it is part of the digest, which goes by the output's own windows.
+        // A total can be continued for as long as it is young by the output's own windows.
         const idleMillis = Math.min(beforeMillis, output.group.closedMillis - ttlMillis);
         if (
           output.bindings > 0 ||

@@ -2,14 +2,12 @@ import { isAlike, lastKeyOf, type Plan, resultKeysOf } from "@quorate/planner";
 import type { NativeHistogram, SeriesKey } from "@quorate/samples";
 import { limitBuckets } from "@quorate/samples/internal";
 import { emptied } from "./counter.ts";
-import { addHash, hashOfText, hashWith } from "./digest.ts";
 import type { FeedContext, Feeder } from "./feeds/feeder.ts";
 import { feederOf } from "./feeds/index.ts";
 import { isOftenLate, noteLateness, breaksOffIn, settleGaps } from "./gaps.ts";
 import {
   addToTotal,
   type HistogramAdjustment,
-  layoutOf,
   maxBuckets,
   needsRestart,
   windowsBetweenRestarts,
@@ -60,7 +58,7 @@ export interface Results {
   adjustHistogram(cause: HistogramAdjustment): void;
 }
 
-/** The part of an output's state that its next results continue from. Followers adopt it from their leader. */
+/** The part of an output's state that its next results continue from. */
 export interface OutputTotals {
   readonly plan: Plan;
   readonly memories: StepMemory[];
@@ -81,7 +79,6 @@ export interface OutputTotals {
 export interface SavedOutput extends OutputTotals {
   readonly windows: readonly SavedWindow[];
   readonly liveSeries?: number | undefined;
-  readonly adoptedMillis?: number | undefined;
   readonly isLive: boolean;
   readonly isRenamed: boolean;
   readonly feeder?: unknown;
@@ -169,10 +166,6 @@ export class Output {
   #silentMillis = Infinity;
   /** A bit for each of the last windows that had late samples. */
   #lateWindows = 0;
-  /** Increases from before this time are part of the total that was adopted from another replica. */
-  #adoptedMillis = 0;
-  /** A hash of the labels; 0 until it is needed. */
-  #hash = 0;
   /**
    * Copy on write for checkpoints: true while a checkpoint still has to read this output, or the copy
    * made when it changed before that.
@@ -206,12 +199,6 @@ export class Output {
    */
   get openMillis(): number {
     return Math.min(this.group.closedMillis, this.#silentMillis);
-  }
-
-  /** A hash that identifies the output on all replicas. */
-  get hash(): number {
-    const { key, tenant, stream } = this.plan;
-    return (this.#hash ||= hashOfText(tenant + key + stream));
   }
 
   get #isLive(): boolean {
@@ -291,42 +278,8 @@ export class Output {
     this.#current = noWindow;
   }
 
-  /** A copy of what the next results continue from. */
-  totals(): OutputTotals {
-    return {
-      plan: this.plan,
-      memories: this.#memories.map((memory) => ({ ...memory })),
-      histogramTotal: this.#histogramTotal,
-      activeMillis: this.#activeMillis,
-      openResults: this.#openResults,
-      resultMillis: this.#resultMillis,
-      totalStartMillis: this.totalStartMillis,
-      restartMillis: this.#restartMillis,
-      lateWindows: this.#lateWindows,
-    };
-  }
-
-  /** Adds the totals to a checksum, unless they are too old for the window at `startMillis` to continue them. */
-  addTotalsTo(checksum: number, startMillis: number, ttlMillis: number): number {
-    const isEmpty = this.#memories.length === 0 && this.#histogramTotal === undefined;
-    if (isEmpty || startMillis - this.#activeMillis >= ttlMillis) return checksum;
-    let hash = hashWith(hashWith(this.hash, this.#resultMillis), this.#histogramTotal ?? 0);
-    if (this.#histogramTotal !== undefined)
-      hash = layoutOf(this.#histogramTotal).reduce(hashWith, hash);
-    // The array has holes, which `forEach` skips.
-    this.#memories.forEach(({ total }) => (hash = hashWith(hash, total)));
-    return addHash(checksum, hash);
-  }
-
-  /** Makes the next window repeat the staleness markers, if the output has gone stale after `millis`. */
-  repeatMarkers(millis: number): void {
-    if (!this.isActive && this.#activeMillis > millis)
-      this.#openResults = ~(-1 << this.keys.length);
-  }
-
-  /** Continues from the totals of another replica. */
+  /** Continues from saved totals. */
   adopt(totals: OutputTotals): void {
-    const [own, other] = [sizeOf(this.totals()), sizeOf(totals)];
     this.#memories = totals.memories;
     this.#histogramTotal = totals.histogramTotal;
     this.#restartMillis = totals.restartMillis;
@@ -334,15 +287,11 @@ export class Output {
     this.#openResults = totals.openResults;
     this.totalStartMillis = totals.totalStartMillis ?? 0;
     this.#resultMillis = totals.resultMillis ?? -Infinity;
-    // The other replica may have counted what was being filled in here.
+    // The totals may include what was being filled in here.
     const { closedMillis } = this.group;
     this.#windows = this.#windows.filter(({ period }) => period.endMillis > closedMillis);
     this.#current = noWindow;
     this.#noteSilence(closedMillis);
-    // If the other replica has counted no more, or its sender is often late, it lacks the late samples too.
-    const hasMore = other > own && !isOftenLate(totals.lateWindows ?? 0);
-    if (this.#resultMillis === -Infinity) this.#adoptedMillis = closedMillis;
-    else if (hasMore) this.#adoptedMillis = Math.min(closedMillis, this.#resultMillis);
   }
 
   takeSaved(): SavedOutput {
@@ -360,15 +309,22 @@ export class Output {
       return Object.assign(created, { liveSeries, silentSeries, missed, newestMillis, gaps });
     });
     this.#lateWindows = saved.lateWindows ?? 0;
-    this.#adoptedMillis = saved.adoptedMillis ?? 0;
     this.#liveSeries = saved.liveSeries ?? Number(saved.isLive);
     this.isRenamed = saved.isRenamed;
     this.feeder = feederOf(this.plan, saved.feeder);
   }
 
   #save(): SavedOutput {
-    // V8 takes microseconds for each field that follows a spread.
-    return Object.assign(this.totals(), {
+    return {
+      plan: this.plan,
+      memories: this.#memories.map((memory) => ({ ...memory })),
+      histogramTotal: this.#histogramTotal,
+      activeMillis: this.#activeMillis,
+      openResults: this.#openResults,
+      resultMillis: this.#resultMillis,
+      totalStartMillis: this.totalStartMillis,
+      restartMillis: this.#restartMillis,
+      lateWindows: this.#lateWindows,
       windows: this.#windows.map((window) => ({
         endMillis: window.period.endMillis,
         liveSeries: window.liveSeries,
@@ -379,11 +335,10 @@ export class Output {
         gaps: window.gaps?.copy(),
       })),
       liveSeries: this.#liveSeries,
-      adoptedMillis: this.#adoptedMillis,
       isLive: this.#isLive,
       isRenamed: this.isRenamed,
       feeder: this.feeder?.save(),
-    });
+    };
   }
 
   #open(atMillis: number): Window {
@@ -473,7 +428,7 @@ export class Output {
    */
   #timestampOf(window: Window | undefined, endMillis: number, isFilledIn: boolean): number {
     if (window === undefined || !this.#isPlainTotal || !hasSamples(window)) return endMillis;
-    // Which later samples have arrived differs between replicas, so it decides only where samples were late.
+    // Which later samples have arrived is a matter of timing, so it decides only where samples were late.
     const breaksOff = isFilledIn ? !this.#windows.some(hasSamples) : breaksOffIn(window);
     if (!breaksOff) return endMillis;
     return Math.min(endMillis, Math.max(window.newestMillis + 1, window.period.startMillis + 2));
@@ -488,7 +443,6 @@ export class Output {
       sinceResultMillis: atMillis - (resumes ? this.#resultMillis : window.period.startMillis),
       isByRow: this.plan.kind === "growth-statistics",
       isOftenLate: isOftenLate(this.#lateWindows),
-      adoptedMillis: this.#adoptedMillis,
       lastMillisOf: results.lastMillisOf,
     });
     if (leftOut > 0) results.leaveOut(this, leftOut);
@@ -616,10 +570,6 @@ export class Output {
 
 function noteMixedBuckets(window: Window | undefined, results: Results): void {
   if (window?.accumulator.hasMixedBuckets?.() === true) results.adjustHistogram("mixed_buckets");
-}
-
-function sizeOf({ memories, histogramTotal }: OutputTotals): number {
-  return memories.reduce((sum, { total }) => sum + total, histogramTotal?.count ?? 0);
 }
 
 function hasSamples(window: Window | undefined): boolean {

@@ -1,9 +1,9 @@
+import { shardOf } from "@quorate/placement";
 import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
 import { absent } from "../series/interner.ts";
 import { maxHints } from "../series/row-hints.ts";
 import type { SeriesRef } from "../series/series-ref.ts";
 import type { SeriesTable } from "../series/series-table.ts";
-import { hashOfText } from "./digest.ts";
 
 /** Hints are used while more than this share of the known series is not in the order of their rows. */
 const maxDisorder = 1 / 8;
@@ -34,7 +34,7 @@ export class RowFinder {
   begin({ isHashed }: SeriesBatch, tenant: string): void {
     this.#begin = this.#end = 0;
     this.#isHashed = isHashed;
-    this.#tenantHash = hashOfText(tenant);
+    this.#tenantHash = shardOf(tenant, 2 ** 32) | 0;
   }
 
   /** Looks up `series`, which is at `index` in the batch. @returns Its row, or {@link absent}. */

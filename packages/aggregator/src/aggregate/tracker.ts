@@ -59,7 +59,6 @@ export class Tracker {
   /** The start of the oldest window that is still open, of any length. */
   openMillis: number = -Infinity;
   readonly #options: TrackerOptions;
-  readonly #lookbackMillis: number;
   readonly #table: SeriesTable;
   readonly #bindings: BindingTable;
   readonly #binder: Binder;
@@ -67,10 +66,13 @@ export class Tracker {
 
   constructor(options: TrackerOptions, table: SeriesTable, bindings: BindingTable, binder: Binder) {
     this.#options = options;
-    this.#lookbackMillis = Math.min(lookbackMillis, options.seriesTtlMillis);
     this.#table = table;
     this.#bindings = bindings;
     this.#binder = binder;
+  }
+
+  get #lookbackMillis(): number {
+    return Math.min(lookbackMillis, this.#options.seriesTtlMillis);
   }
 
   /** Ingests one sample. @param binding - The series' binding at the sample's timestamp. */
@@ -80,6 +82,8 @@ export class Tracker {
     const state = states.read(row, this.#state);
     const { atMillis } = sample;
     if (atMillis <= state.lastMillis && sample.canRepeat && !isNewDelta(state, sample)) {
+      if (atMillis === state.lastMillis && sample.deltaId === 0 && isSame(state, sample))
+        return "repeated";
       // `mayHaveEnded` marks a state migrated from checkpoint format 1, which kept no earlier samples.
       // With nothing to compare it to, this sample is assumed to have been sent before.
       return (state.flags & mayHaveEnded) === 0 ? this.#insert(row, binding, sample) : "repeated";
@@ -301,7 +305,7 @@ export class Tracker {
         (isLate && isRegular) || (hasGap && isFirstGap(window, row, fromMillis, atMillis));
       const isProrated = isLong && output.plan.keepsTotal !== true;
       const series = increases === undefined ? "" : this.#identityOf(row);
-      // Every late increase is kept aside, because the totals of another replica may already have it.
+      // Every late increase is kept aside, so that the window is known to have had late samples.
       if (increase > 0 && (isProrated || (isLate && weight === 1 && output.hasTotals))) {
         const gap = {
           increase,
@@ -470,14 +474,11 @@ export class Tracker {
     const hasHistograms = binding.type.endsWith("-histogram");
     // The increase up to this sample was already counted as part of the increase up to the next one.
     const isCovered = !isDelta && binding.outputs.every(({ consumes }) => consumes === "increase");
-    if (isCovered && isLate) return "repeated";
-    // Other replicas got an overtaken sample in its place, and may have counted its increase in an earlier window.
-    if (isCovered && (first === undefined || hasHistograms))
-      return sample.isOvertaken && same === undefined ? "outOfOrder" : "repeated";
+    if (isCovered && (isLate || first === undefined || hasHistograms)) return "repeated";
+    if (first === undefined && isLate && sample.mayBeCopy) return "repeated";
     if (first === undefined || (hasHistograms && !isDelta)) return isLate ? "late" : "outOfOrder";
     const isCounter = !isDelta && binding.outputs.some(({ consumes }) => consumes === "increase");
-    // An overtaken sample was sent in order, so its counter reset is real.
-    if (isCounter && !sample.isOvertaken && makesReset(states, sample.value)) return "outOfOrder";
+    if (isCounter && makesReset(states, sample.value)) return "outOfOrder";
     // Pairs each later sample with the state before it. Deltas are independent of earlier samples, and
     // are not redone.
     const later = states.slice(1).map((after, at) => ({

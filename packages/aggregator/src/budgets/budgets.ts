@@ -7,7 +7,8 @@
  *               └────────► pass-through ─┴─► budgets ─► receivers
  * ```
  *
- * Budgets come after the aggregation, so totals and their digests never depend on them.
+ * Budgets come after the aggregation, so totals never depend on them. Only the leader admits series; its
+ * followers get the admissions from the log.
  */
 import type { Placement } from "@quorate/placement";
 import type { PoolStatus } from "@quorate/placement/internal";
@@ -90,6 +91,11 @@ export class Budgets {
 
   constructor(options: BudgetsOptions) {
     this.#options = options;
+  }
+
+  /** The setting `--max-series`. */
+  get maxSeries(): number {
+    return this.#options.maxSeries;
   }
 
   /** The number of series up to which pools may borrow; undefined if no budget sets one. */
@@ -206,7 +212,7 @@ export class Budgets {
 
   #hasRoom({ pool, isEnforced }: PoolMatch, isOutput: boolean): boolean {
     const { ledger } = this;
-    if (!isEnforced) return ledger.places.size < this.#options.maxSeries;
+    if (!isEnforced) return ledger.places.size < this.maxSeries;
     const { share = 0, limit } = pool.settings ?? {};
     // Series that have exploded hold their places for five minutes. The rule that answers them need not wait.
     const isAnswer = isOutput && this.nowMillis - pool.rejectedPassThroughMillis < exceededMillis;

@@ -13,20 +13,18 @@ const sampledRows = 2_000;
  */
 export class InputGuard {
   readonly #budgets: Budgets;
-  readonly #maxSeries: number;
   #rows = new Map<string | undefined, number>();
   /** What `#rows` was counted for: the size of the table since then, and the budgets. */
   #counted = { size: -Infinity, epoch: 0, tick: 0 };
 
-  constructor(budgets: Budgets, maxSeries: number) {
+  constructor(budgets: Budgets) {
     this.#budgets = budgets;
-    this.#maxSeries = maxSeries;
   }
 
   /** Whether a new input series may have a row in `index`. */
   admits(series: SeriesRef, index: SeriesIndex): boolean {
     const budgets = this.#budgets;
-    const maxRows = rowsPerFreeRow * (this.#maxSeries - index.size);
+    const maxRows = rowsPerFreeRow * (budgets.maxSeries - index.size);
     if (index.size < maxRows || !budgets.begin()) return true;
     const { size, epoch, tick } = this.#counted;
     if (size !== index.size || epoch !== budgets.epoch || tick !== budgets.ledger.tick)

@@ -29,8 +29,8 @@ export class Ledger {
   tick = 0;
   /** The sum of what all pools have used. */
   used = 0;
-  /** Increases whenever a place is added or removed. */
-  version = 0;
+  /** The hashes of the places that have changed since {@link Ledger.takeChanges}; undefined on a follower. */
+  changed: number[] | undefined;
   /** The pools by id. No pool has the id 0, which marks an empty slot. */
   readonly #byId: (Pool | undefined)[] = [undefined];
   readonly #onPool: (pool: Pool) => void;
@@ -63,11 +63,13 @@ export class Ledger {
     this.places.slots[at + place.state] = state;
     this.places.slots[at + place.spread] = spread;
     this.#count(at, 1);
-    this.version += 1;
+    this.#note(at);
     return at;
   }
 
   setState(at: number, state: number): void {
+    const difference = state ^ (this.places.slots[at + place.state] ?? 0);
+    if ((difference & ~(epochMask | countedFlag)) !== 0) this.#note(at);
     this.#count(at, -1);
     this.places.slots[at + place.state] = state;
     this.#count(at, 1);
@@ -75,8 +77,48 @@ export class Ledger {
 
   remove(at: number): void {
     this.#count(at, -1);
+    this.#note(at);
     this.places.remove(at);
-    this.version += 1;
+  }
+
+  /** Copies the places that have changed. One that was freed has no time left. */
+  takeChanges(): Omit<SavedPlaces, "part"> | undefined {
+    const changed = this.changed?.splice(0) ?? [];
+    if (changed.length === 0) return undefined;
+    const { slots } = this.places;
+    const positions = new Map<Pool, number>();
+    const records = new Int32Array((changed.length / 2) * stride);
+    for (let from = 0, to = 0; from < changed.length; from += 2, to += stride) {
+      const [low = 0, high = 0] = [changed[from], changed[from + 1]];
+      const at = this.places.find(low, high);
+      const state = slots[at + place.state] ?? 0;
+      const pool = at < 0 ? undefined : this.#byId[state & poolMask];
+      records[to + place.low] = low;
+      records[to + place.high] = high;
+      if (pool === undefined) continue;
+      if (!positions.has(pool)) positions.set(pool, positions.size);
+      records[to + place.state] = (state & ~(poolMask | epochMask)) | (positions.get(pool) ?? 0);
+      records[to + place.expiry] = Math.max(1, (slots[at + place.expiry] ?? 0) - this.tick);
+      records[to + place.spread] = slots[at + place.spread] ?? 0;
+    }
+    const pools = [...positions.keys()].map(({ name }) => name);
+    return { pools, records: new Uint8Array(records.buffer) };
+  }
+
+  /** Applies the result of the leader's {@link Ledger.takeChanges}. */
+  applyChanges(changes: Omit<SavedPlaces, "part">): void {
+    const pools = changes.pools.map((name) => this.poolOf(name));
+    const records = new Int32Array(new Uint8Array(changes.records).buffer);
+    for (let from = 0; from < records.length; from += stride) {
+      const known = this.places.find(records[from] ?? 0, records[from + place.high] ?? 0);
+      if (known >= 0) this.remove(known);
+      const [state = 0, ticks = 0] = [records[from + place.state], records[from + place.expiry]];
+      const pool = pools[state & poolMask];
+      if (ticks === 0 || pool === undefined) continue;
+      records[from + place.state] = (state & ~poolMask) | pool.id;
+      records[from + place.expiry] = ticks + this.tick;
+      this.#take(records, from);
+    }
   }
 
   /** Frees expired places, and counts those in held shards. @remarks O(places) */
@@ -162,6 +204,11 @@ export class Ledger {
       if (taken.slots[from + place.state] !== 0) this.#take(taken.slots, from);
   }
 
+  #note(at: number): void {
+    const { slots } = this.places;
+    this.changed?.push(slots[at + place.low] ?? 0, slots[at + place.high] ?? 0);
+  }
+
   #take(source: Int32Array, from: number): void {
     const [low, high] = [source[from] ?? 0, source[from + place.high] ?? 0];
     const [state, spread] = [source[from + place.state] ?? 0, source[from + place.spread] ?? 0];
@@ -195,7 +242,6 @@ export class Ledger {
     const pool = this.#byId[state & poolMask];
     if (pool === undefined) return;
     pool.places += change;
-    pool.digest ^= slots[at + place.high] ?? 0;
     if ((state & countedFlag) === 0) return;
     pool.count(state, change);
     const used = pool.estimate(this.held.fraction);

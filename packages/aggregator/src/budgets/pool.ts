@@ -26,9 +26,8 @@ export class Pool {
   /** The settings that are in force, or soon will be; undefined if the budget has been deleted. */
   settings: Budget | undefined;
   isEnforced = false;
-  /** The number of places, counted or not, and the XOR of their hashes. */
+  /** The number of places, counted or not. */
   places = 0;
-  digest = 0;
   /** The estimated number of series that count against the budget in all shard sets together. */
   used = 0;
   rejectedSamples = 0;

@@ -13,7 +13,8 @@ import {
   inputPaths,
   readHttpBody,
 } from "@quorate/samples";
-import { NotReadyError } from "../pipeline/pipeline.ts";
+import { NotReadyError } from "../model/not-ready-error.ts";
+import { patienceMillis } from "../model/times.ts";
 import { MixedResources } from "./mixed-resources.ts";
 import type { SenderCredentials } from "./sender-credentials.ts";
 import { SenderLimit } from "./sender-limit.ts";
@@ -40,7 +41,6 @@ export interface InputHandlerDependencies {
 
 const commonHeaders = securityHeaders.flat();
 const tenantsMax = 100;
-const vmagentMillis = 600_000;
 
 /** Serves the write endpoints, and applies the rate limit of each sender. */
 export class InputHandler {
@@ -65,7 +65,7 @@ export class InputHandler {
 
   /** Whether vmagent has written lately. Its parallel queues reorder requests when one of them retries. */
   get expectsDisorder(): boolean {
-    return this.#dependencies.clock.monotonicMillis() - this.#vmagentMillis < vmagentMillis;
+    return this.#dependencies.clock.monotonicMillis() - this.#vmagentMillis < patienceMillis;
   }
 
   /** The HTTP paths that accept samples. */
@@ -95,7 +95,7 @@ export class InputHandler {
     if (this.#limit.isExceeded(source)) {
       this.#dependencies.onDelayed(source);
       const rate = this.#options.maxSenderRate;
-      throw new NotReadyError(`Cannot accept samples: ${source} sends more than ${rate} a second`);
+      throw new NotReadyError(`${source} sends more than ${rate} a second`);
     }
     const counts = await this.#dependencies.write(input);
     this.#limit.add(source, counts.samples + counts.histograms);

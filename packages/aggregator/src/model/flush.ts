@@ -54,13 +54,7 @@ export interface PassThroughProgress {
   readonly lastEndMillis: number;
 }
 
-/** A summary of one flush and of the totals after it, by which replicas compare their results. */
-export interface Digest {
-  readonly endMillis: number;
-  /** A checksum of all running totals of this window length, including those without a result in the flush. */
-  readonly totals: number;
-  /** A checksum of the results in the flush. */
-  readonly results: number;
-  /** How many input series were not stale, silent or back from a gap, counted once for each of their outputs. */
-  readonly inputs: number;
+/** Names one receiver's progress for one window length: `60000/http://10.0.0.7:9090/api/v1/write`. */
+export function progressId(windowMillis: number, receiver: string): string {
+  return `${windowMillis}/${receiver}`;
 }

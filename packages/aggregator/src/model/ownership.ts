@@ -17,7 +17,7 @@ interface PassThroughPeriod {
 }
 
 /** The {@link Ownership.signature} of an instance without a placement. */
-export const allShards = "all";
+const allShards = "all";
 
 const always: readonly PassThroughPeriod[] = [{ fromMillis: -Infinity, untilMillis: Infinity }];
 
@@ -29,7 +29,6 @@ const always: readonly PassThroughPeriod[] = [{ fromMillis: -Infinity, untilMill
 export class Ownership {
   /** Whether routers send to this instance, so that it gets only the samples of its own output series. */
   isRouted = false;
-  readonly #id: string;
   #placement: Placement | undefined;
   #shardCount = 0;
   /** Windows that begin at or after this time are sharded by histogram, and earlier ones by series. */
@@ -44,10 +43,6 @@ export class Ownership {
   #cutoffsMillis: readonly number[] = [];
   #formerOwners: readonly FormerOwner[] = [];
   #periods: readonly PassThroughPeriod[] = always;
-
-  constructor(id: string) {
-    this.#id = id;
-  }
 
   /** The number of this instance's shard set; undefined if the instance is not in the placement. */
   get shardSet(): number | undefined {
@@ -85,8 +80,8 @@ export class Ownership {
     return this.#periods.flatMap(({ former }) => former ?? []);
   }
 
-  /** Adopts a new placement; undefined if there is none. */
-  update(placement: Placement | undefined): void {
+  /** Adopts a new placement, if there is one, and the number of the own shard set in it. */
+  update(placement: Placement | undefined, shardSet: number | undefined): void {
     this.#placement = placement;
     this.#shardCount = placement?.shardCount ?? 0;
     this.#wholeHistogramsMillis = placement?.wholeHistogramsMillis ?? Infinity;
@@ -95,12 +90,11 @@ export class Ownership {
     this.#cutoffsMillis = [];
     this.#periods = always;
     this.#shards = undefined;
-    this.#shardSet = 0;
+    this.#shardSet = shardSet;
     if (placement === undefined) return;
     const { instances } = placement;
-    this.#shardSet = instances.find(({ id }) => id === this.#id)?.shardSet;
     const shards = instances
-      .filter(({ shardSet }) => shardSet === this.#shardSet)
+      .filter((instance) => instance.shardSet === shardSet)
       .flatMap((instance) => instance.shards);
     this.#formerOwners = [
       ...formerOwnersOf(shards, this.#shardSet, instances),
@@ -134,10 +128,7 @@ export class Ownership {
     return shards.some((shard) => isOwnedAt(shard, startMillis));
   }
 
-  /**
-   * The last time before `endMillis` at which this instance's shard set got shards from routers; 0 if there is
-   * none, and undefined without routers.
-   */
+  /** This shard set's latest cut-over before `endMillis`, or 0. Undefined unless routers send here. */
   routedSince(endMillis: number): number | undefined {
     if (!this.isRouted) return undefined;
     return Math.max(0, ...this.#cutoversMillis.filter((millis) => millis < endMillis));

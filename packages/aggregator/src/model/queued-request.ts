@@ -28,6 +28,10 @@ export interface Envelope {
   readonly round?: number;
   /** Whether this pass-through request has a sample older than one that its series had earlier. */
   readonly isLate?: boolean;
+  /** Whether all samples of this pass-through request come too late to be sent before the newer ones of their series. */
+  readonly isOld?: boolean;
+  /** Whether such old samples have probably come through another replica before. */
+  readonly mayBeCopy?: boolean;
   /** What remote write 2.0 would add. If absent, a compressed body has none, and a plain one must be read. */
   readonly extras?: Extras;
 }

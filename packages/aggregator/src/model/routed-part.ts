@@ -1,10 +1,11 @@
-import type { InputCounts } from "@quorate/samples";
+import type { InputCounts, SeriesBatch } from "@quorate/samples";
+import { compressSync } from "snappy";
 
 /**
- * What an instance does with the samples that a router sends it:
+ * What a shard set does with some samples:
  * - `results`: aggregates them, and passes none through.
  * - `originals`: passes them through, and aggregates none.
- * - `all`: treats them like a sender's own request, as there is no placement.
+ * - `all`: both, as no router has split the request.
  */
 export type Use = "results" | "originals" | "all";
 
@@ -27,10 +28,18 @@ export interface RoutedSamples extends Share {
   readonly isPlain: boolean;
 }
 
-/** One message from a router to an instance. One without samples is a heartbeat. */
+/** Identifies a batch of StatsD lines, which have no timestamps to tell a copy by. */
+export interface LinesId {
+  /** The id of the replica at which the batch arrived. */
+  readonly entrance: string;
+  /** A random number. A replica offers one batch at a time, so only its last one can come again. */
+  readonly serial: number;
+}
+
+/** One message to a shard set's leader, from a router or another replica. One without samples is a heartbeat. */
 export interface RoutedPart {
-  /** The shard set that the router takes the instance to be in; 0 without a placement. */
-  readonly shardSet: number;
+  /** The shard set that the part is meant for; 0 without a placement. */
+  readonly shardSet: number | undefined;
   readonly samples?: RoutedSamples | undefined;
   /** The series in the normal form of `@quorate/samples`, compressed with Snappy. Empty without `samples`. */
   readonly compressed: Uint8Array;
@@ -40,21 +49,63 @@ export interface RoutedPart {
   readonly newestMillis?: number | undefined;
   /** A sender that was asked to retry, and the oldest timestamp that it still holds. */
   readonly held?: { readonly source: string; readonly oldestMillis: number } | undefined;
+  /** How long the router has held its oldest request, if that is unusually long. */
+  readonly delayMillis?: number | undefined;
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
   readonly expectsDisorder?: boolean | undefined;
-  /** The router's process, as its backlog marks name it. */
-  readonly router?: string | undefined;
-  /** The time at which the router got the samples, by its own clock. */
-  readonly routedMillis?: number | undefined;
-  /** Whether the router takes the instance to be down, so that no sender waits for this part. */
-  readonly isBacklog?: boolean | undefined;
+  /** Whether a sender wrote to the replica itself, and not to a router. */
+  readonly isDirect?: boolean | undefined;
+  /** Whether another replica has passed the part on. It is not passed on again. */
+  readonly isForwarded?: boolean | undefined;
+  /** Whether the shard set gets this part only once. If not, its other replicas may get the same samples. */
+  readonly isSingle?: boolean | undefined;
+  /** For StatsD: the batch's identity, and how long ago it arrived. */
+  readonly lines?: (LinesId & { readonly ageMillis: number }) | undefined;
 }
 
-/** An instance's confirmation that a part would survive a crash of its process. */
+/** The confirmation that the replicas which are in sync have a part. */
 export interface Receipt {
+  /** Whether the instance that confirms is the leader itself. */
   readonly isLeading: boolean;
-  /** Whether the instance runs without pass-through, and has no use for such samples. */
+  /** Absent in the receipts of release 0.2.0, which say only that one replica has the part. */
+  readonly isReplicated?: true;
+  /** Whether the shard set runs without pass-through, and has no use for such samples. */
   readonly dropsOriginals?: boolean;
-  /** What the instance has made of the samples; absent if it has rejected none. */
+  /** What the shard set has made of the samples; absent if it has rejected none. */
   readonly counts?: InputCounts | undefined;
+}
+
+/** An instance's response to a part that it could not confirm. */
+export interface Refusal {
+  readonly error: string;
+  /** See `NotReadyError.isFinal`. */
+  readonly isFinal?: boolean | undefined;
+}
+
+/** A whole batch, compressed. */
+export function compressedOf({ bytes, compressed }: SeriesBatch): Uint8Array {
+  return compressed ?? compressSync(bytes);
+}
+
+/** The counts for a sender's response, if none of the batch is rejected. */
+export function countsOf(batch: SeriesBatch): InputCounts {
+  const { sampleCount, histograms, exemplarCount, skipped } = batch;
+  const samples = sampleCount - histograms.size;
+  return { samples, histograms: histograms.size, exemplars: exemplarCount, skipped };
+}
+
+/** Subtracts what shard sets have rejected. A sample that two of them have rejected counts twice. */
+export function withoutRejected(
+  counts: InputCounts,
+  outcomes: readonly (InputCounts | undefined)[],
+): InputCounts {
+  const rejected = outcomes.flatMap((each) => each?.skipped ?? []);
+  if (rejected.length === 0) return counts;
+  const count = rejected.reduce((sum, each) => sum + each.count, 0);
+  return {
+    ...counts,
+    samples: Math.max(0, counts.samples - count),
+    histograms: Math.max(0, counts.histograms - Math.max(0, count - counts.samples)),
+    skipped: [...counts.skipped, ...rejected],
+  };
 }

@@ -10,8 +10,8 @@ export class Sample {
   isMarker = false;
   /** Whether the sample could arrive twice. False if its timestamp is its arrival time, as in StatsD. */
   canRepeat = true;
-  /** Whether the sample is from a router's backlog, and may have been sent before samples that are ingested already. */
-  isOvertaken = false;
+  /** Whether its sender has delivered current samples through another replica, and so probably this one too. */
+  mayBeCopy = false;
   /** Whether the next sample of the same series has the same timestamp. */
   isSuperseded = false;
   /** Whether the value is added to the gauge's last value instead of replacing it, as with StatsD's `+5`. */

@@ -1,5 +1,12 @@
 import type { Clock } from "@quorate/platform";
+import { patienceMillis, silenceMillis } from "../model/times.ts";
 import { Rhythm } from "./rhythm.ts";
+
+/** The wait for senders after an interruption: how long ago it began, and how long it lasts. */
+export interface Waking {
+  readonly ageMillis: number;
+  readonly lengthMillis: number;
+}
 
 /**
  * Decides up to when windows may be closed, so that they miss no samples that are still on their way.
@@ -18,8 +25,12 @@ import { Rhythm } from "./rhythm.ts";
  * After an interruption, senders first deliver their backlog, which may take minutes. While a
  * sender catches up, no window is closed that it has not passed. A sender whose lag does not shrink
  * has a wrong clock or old timestamps, and is not waited for.
+ *
+ * {@link ClosingTimes.closableMillis} lists all reasons for which a window waits.
  */
 export class ClosingTimes {
+  /** Why windows wait beyond the lateness, as of the last poll; undefined if they do not. */
+  reason: string | undefined;
   readonly #latenessMillis: number;
   readonly #clock: Clock;
   readonly #rhythm: Rhythm;
@@ -44,8 +55,8 @@ export class ClosingTimes {
   #firstMillis = Infinity;
   /** The monotonic time of the last message, if a router sent it. */
   #routedMillis = -Infinity;
-  /** The time up to which windows may be closed while a router has a backlog; Infinity if none has. */
-  #backlogMillis = Infinity;
+  /** The times since which routers hold requests, each with the monotonic time of its report. */
+  #delayed: readonly { readonly sinceMillis: number; readonly reportedMillis: number }[] = [];
 
   /** @param clock - A clock whose wall time never jumps, such as `SteadyClock`. */
   constructor(latenessMillis: number, clock: Clock) {
@@ -64,8 +75,8 @@ export class ClosingTimes {
     return Math.min(ourMillis, this.#senderBaseMillis + this.#clock.monotonicMillis());
   }
 
-  /** Reports a restored state: the end of its last closed window, and when it last ingested samples. */
-  restored(closedMillis: number, receivedMillis: number): void {
+  /** Reports a state that this instance has not closed itself: the end of its last closed window, and when it last ingested samples. */
+  restored(closedMillis: number, receivedMillis: number = Infinity): void {
     this.#restoredMillis = receivedMillis;
     this.#closedMillis = closedMillis;
   }
@@ -89,7 +100,7 @@ export class ClosingTimes {
       this.#behind.delete(source);
       return;
     }
-    if (known === undefined || now - known.seenMillis > silenceMillis) {
+    if (known === undefined || now - known.seenMillis > goneMillis) {
       const isWaking = this.#isInterrupted(now) || this.#isWaking(now);
       const gainedMillis = isWaking || newestMillis >= this.#closedMillis ? now : -Infinity;
       const sender = { sinceMillis: now, seenMillis: now, gainedMillis, lagMillis, newestMillis };
@@ -110,9 +121,32 @@ export class ClosingTimes {
     this.#routedMillis = origin === "router" ? now : -Infinity;
   }
 
-  /** Says whether a router has confirmed samples that it still has to deliver. */
-  awaitBacklog(isOwed: boolean): void {
-    this.#backlogMillis = isOwed ? Math.min(this.#backlogMillis, this.#closedMillis) : Infinity;
+  /** Reports that a router has held a request for so long. Its sender holds back all later ones meanwhile. */
+  delay(millis: number): void {
+    const report = {
+      sinceMillis: this.nowMillis - millis,
+      reportedMillis: this.#clock.monotonicMillis(),
+    };
+    this.#delayed = [...this.#currentDelays(), report];
+  }
+
+  /** Reports that some senders have been unable to deliver, and need time to retry. */
+  interrupt(): void {
+    const now = this.#clock.monotonicMillis();
+    if (!this.#isWaking(now)) this.#wake(now, now);
+  }
+
+  /** The present wait for senders; undefined during an interruption. */
+  get waking(): Waking | undefined {
+    const ageMillis = this.#clock.monotonicMillis() - this.#awakeMillis;
+    const isPolled = !this.#isInterrupted(this.#clock.monotonicMillis());
+    return isPolled ? { ageMillis, lengthMillis: this.#wakingMillis } : undefined;
+  }
+
+  /** Takes the place of a poll on a follower: its leader accepts samples, and waits for senders as given. */
+  follow({ ageMillis, lengthMillis }: Waking): void {
+    this.#seenMillis = this.#clock.monotonicMillis();
+    [this.#awakeMillis, this.#wakingMillis] = [this.#seenMillis - ageMillis, lengthMillis];
   }
 
   /** Reports that a router has had requests, though perhaps with nothing for this instance. */
@@ -143,22 +177,25 @@ export class ClosingTimes {
     const now = this.#clock.monotonicMillis();
     if (this.#isInterrupted(now)) this.#wake(now, this.#seenMillis);
     this.#seenMillis = now;
-    // After an interruption, no window is closed until senders have had time to retry and show their
-    // backlog.
-    if (this.#isWaking(now) || this.#areRoutersSilent(now)) return -Infinity;
-    let until = this.nowMillis;
-    for (const [source, sender] of this.#behind) {
+    const dueMillis = this.nowMillis - this.#latenessMillis;
+    let closableMillis = dueMillis;
+    this.reason = undefined;
+    const limit = (millis: number, reason: string): void => {
+      if (millis < closableMillis) [closableMillis, this.reason] = [millis, reason];
+    };
+    if (this.#isWaking(now)) limit(-Infinity, "senders get time to retry after an interruption");
+    if (this.#areRoutersSilent(now)) limit(-Infinity, "all routers are silent");
+    limit(this.#rhythm.limitMillis(now), "all senders are silent");
+    for (const { sinceMillis } of this.#currentDelays())
+      limit(sinceMillis - this.#latenessMillis, "a router waits for another shard set");
+    for (const [source, sender] of closableMillis === -Infinity ? [] : this.#behind) {
       const { sinceMillis, seenMillis, gainedMillis, newestMillis } = sender;
-      if (isHeld(sender, now)) until = Math.min(until, newestMillis);
-      else if (now - seenMillis > silenceMillis) this.#behind.delete(source);
-      else if (now - gainedMillis < silenceMillis && now - sinceMillis < patienceMillis)
-        until = Math.min(until, newestMillis);
+      const untilMillis = newestMillis - this.#latenessMillis;
+      if (isHeld(sender, now)) limit(untilMillis, `a router has asked ${source} to retry`);
+      else if (now - seenMillis > goneMillis) this.#behind.delete(source);
+      else if (now - gainedMillis < goneMillis && now - sinceMillis < patienceMillis)
+        limit(untilMillis, `${source} catches up`);
     }
-    const closableMillis = Math.min(
-      until - this.#latenessMillis,
-      this.#rhythm.limitMillis(now),
-      Math.max(this.#backlogMillis, this.nowMillis - patienceMillis),
-    );
     this.#closedMillis = Math.max(this.#closedMillis, closableMillis);
     return closableMillis;
   }
@@ -180,10 +217,7 @@ export class ClosingTimes {
    */
   earlyMillis(): number {
     const now = this.#clock.monotonicMillis();
-    if (this.#backlogMillis < Infinity || this.#areRoutersSilent(now)) return -Infinity;
-    // A series can look complete by one router's backlog, while another router still has the samples in between.
-    const isRouted = this.#routedMillis > -Infinity;
-    if (isRouted && now - this.#awakeMillis < routerSilenceMillis) return -Infinity;
+    if (this.#areRoutersSilent(now) || this.#currentDelays().length > 0) return -Infinity;
     // After an interruption, a complete window shows that its senders are back, and need not wait for others.
     if ((this.#isWaking(now) && this.#observedMillis > this.#awakeMillis) || this.#hasHeld(now)) {
       const behind = [...this.#behind.values()].flatMap((each) =>
@@ -200,10 +234,9 @@ export class ClosingTimes {
     return this.nowMillis - 1.2 * Math.max(presentMillis, previousMillis) - marginMillis;
   }
 
-  /** Whether windows wait for samples that may not come for a long time, as no sender is delivering them. */
-  isStalled(): boolean {
+  #currentDelays(): readonly { readonly sinceMillis: number; readonly reportedMillis: number }[] {
     const now = this.#clock.monotonicMillis();
-    return this.#hasHeld(now) || this.#rhythm.limitMillis(now) < Infinity;
+    return this.#delayed.filter(({ reportedMillis }) => now - reportedMillis < reportMillis);
   }
 
   #hasHeld(now: number): boolean {
@@ -216,7 +249,7 @@ export class ClosingTimes {
 
   #areRoutersSilent(now: number): boolean {
     const millis = now - this.#routedMillis;
-    return millis > routerSilenceMillis && millis < observedLatenesses * this.#latenessMillis;
+    return millis > silenceMillis && millis < observedLatenesses * this.#latenessMillis;
   }
 
   #isWaking(now: number): boolean {
@@ -225,7 +258,7 @@ export class ClosingTimes {
     const gapMillis = this.#clock.wallMillis() - this.#closedMillis;
     const isUnsure = this.#senderBaseMillis === -Infinity && gapMillis > patienceMillis;
     const isDoubtful = isUnsure && gapMillis < Infinity;
-    return now - this.#awakeMillis < this.#wakingMillis + (isDoubtful ? silenceMillis : 0);
+    return now - this.#awakeMillis < this.#wakingMillis + (isDoubtful ? goneMillis : 0);
   }
 
   /** Handles an interruption of this instance: all senders have a backlog now, and get time to deliver it. */
@@ -238,7 +271,7 @@ export class ClosingTimes {
       ? this.#clock.wallMillis() - this.#restoredMillis
       : now - sinceMillis;
     const pauseMillis = Math.min(1.1 * awayMillis, maxRetryMillis);
-    this.#wakingMillis = Math.max(pauseMillis, Math.min(this.#latenessMillis, retryMillis));
+    this.#wakingMillis = Math.max(pauseMillis, Math.min(this.#latenessMillis, senderRetryMillis));
     for (const sender of this.#behind.values())
       Object.assign(sender, { sinceMillis: now, gainedMillis: now, lagMillis: Infinity });
   }
@@ -269,20 +302,18 @@ function isHeld({ sinceMillis, heldMillis }: Sender, now: number): boolean {
 }
 
 /** Senders retry within this time after a short interruption. */
-const retryMillis = 15_000;
+const senderRetryMillis = 15_000;
 /** The longest backoff of vmagent, including its jitter. */
 const maxRetryMillis = 70_000;
 /**
  * A sender that is silent this long is gone, and one whose lag does not shrink for this long is not
  * catching up.
  */
-const silenceMillis = 30_000;
+const goneMillis = 30_000;
 /** Prometheus retries a request within five seconds. */
 const holdMillis = 6_000;
-/** Routers that are all silent this long are down or cut off. */
-const routerSilenceMillis = 5_000;
-/** The longest that windows wait for a sender that catches up. */
-const patienceMillis = 600_000;
+/** A router reports a request that it holds each second. The report counts for this long. */
+const reportMillis = 2_000;
 /**
  * The share by which this instance's clock may run faster than the senders' without closing windows
  * early.

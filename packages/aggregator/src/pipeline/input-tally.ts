@@ -40,9 +40,7 @@ export class InputTally {
    */
   add(source: string, batch: SeriesBatch, ingested: IngestResult, atMillis: number): InputCounts {
     const { rejected, rejectedExemplars, newSeries } = ingested;
-    const name = this.sources.has(source) || this.sources.size < maxSources ? source : "other";
-    const counts = this.sources.get(name) ?? { samples: 0, newSeries: 0 };
-    this.sources.set(name, counts);
+    const counts = this.#countsOf(source);
     counts.samples += batch.sampleCount;
     counts.newSeries += newSeries;
     for (const { reason, count } of batch.skipped)
@@ -63,5 +61,18 @@ export class InputTally {
     // A sample counts twice if both a rule and a budget have rejected it.
     histograms = Math.max(0, histograms);
     return { samples: Math.max(0, all - histograms), histograms, exemplars, skipped };
+  }
+
+  /** Counts samples that the leader has accepted. */
+  addReplayed(source: string, samples: number): void {
+    this.samples += samples;
+    if (samples > 0) this.#countsOf(source).samples += samples;
+  }
+
+  #countsOf(source: string): SourceCounts {
+    const name = this.sources.has(source) || this.sources.size < maxSources ? source : "other";
+    const counts = this.sources.get(name) ?? { samples: 0, newSeries: 0 };
+    this.sources.set(name, counts);
+    return counts;
   }
 }

@@ -1,11 +1,9 @@
 import { endWith, type OutputSet } from "../aggregate/output-set.ts";
 import type { Flush, FlushWindow } from "../model/flush.ts";
 import type { Ownership } from "../model/ownership.ts";
+import { patienceMillis } from "../model/times.ts";
 import type { TransferredState } from "../storage/saved-state.ts";
-import { partsOfFlush } from "./totals-exchange.ts";
-
-/** How long a flush is kept after the window that follows it has ended. */
-const keptMillis = 600_000;
+import { partsOfFlush } from "../storage/state-transfer.ts";
 
 /** Keeps the last results of the shards that an instance gives away, in memory, for their new owners. */
 export class LastFlushes {
@@ -28,7 +26,7 @@ export class LastFlushes {
   /** Takes note of a new flush, and forgets old ones. */
   offer(flush: Flush): void {
     const kept = this.#kept.filter(
-      ({ windowMillis, endMillis }) => endMillis + windowMillis + keptMillis > flush.endMillis,
+      ({ windowMillis, endMillis }) => endMillis + windowMillis + patienceMillis > flush.endMillis,
     );
     const isLast = this.#ownership.cutoffsMillis.some((millis) => this.precedes(flush, millis));
     this.#kept = isLast ? [...kept, flush] : kept;

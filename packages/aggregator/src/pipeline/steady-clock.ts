@@ -1,4 +1,5 @@
 import type { Clock } from "@quorate/platform";
+import { patienceMillis } from "../model/times.ts";
 
 /**
  * The smallest change of the wall clock that counts as a step. Smaller ones are drift, and are followed
@@ -7,8 +8,6 @@ import type { Clock } from "@quorate/platform";
 const stepMillis = 1_000;
 /** How long the timestamps of samples are observed before a step is followed. */
 const votingMillis = 5_000;
-/** A step is followed after this long if no samples arrive to confirm or contradict it. */
-const patienceMillis = 600_000;
 
 /**
  * A wall clock that does not jump. A step of the system clock may be a correction or a mistake, and a

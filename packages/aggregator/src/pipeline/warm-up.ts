@@ -2,7 +2,7 @@
  * Makes V8 compile the ingestion path before an instance reports ready. Otherwise the first requests
  * take several times as long, just when senders deliver their backlog.
  *
- * Synthetic scrapes go through separate pipelines, which have no files and no receivers.
+ * Synthetic scrapes go through separate logs, which have no files and no receivers.
  */
 import { nextTurn, noopLogger } from "@quorate/platform";
 import {
@@ -12,12 +12,15 @@ import {
   parseRules,
   planChanges,
 } from "@quorate/rules";
-import { encodeLabels, type SeriesKey } from "@quorate/samples";
+import { encodeLabels, readBatch, Scratch, type SeriesKey } from "@quorate/samples";
 import { compressSync } from "snappy";
-import { FlushQueue } from "../storage/flush-queue.ts";
 import { SeriesSamples, SeriesWriter } from "../model/write-request.ts";
-import { Pipeline, type PipelineDependencies, type PipelineOptions } from "./pipeline.ts";
-import { Ownership } from "../model/ownership.ts";
+import { configOf } from "./config.ts";
+import { Log, type LogDependencies, type LogOptions } from "./log.ts";
+import { Senders } from "./senders.ts";
+import { type Counter, Sequencer } from "./sequencer.ts";
+import { SteadyClock } from "./steady-clock.ts";
+import type { Term } from "./term.ts";
 
 const ruleFile = `
 rules: [{ match: connections, without: [pod], interval: 1m }]
@@ -29,51 +32,54 @@ rollupRules:
         storagePolicies: [1m:1d]`;
 const names = ["requests_total", "requests_total", "connections", "other"];
 const receivedMillis = Date.UTC(2026, 0);
-/** V8 recompiles code when it meets new objects, so several pipelines are run. */
-const pipelines = 3;
+/** V8 recompiles code when it meets new objects, so several logs are filled. */
+const logs = 3;
 const [scrapes, requestCount, pods, podSeries] = [2, 12, 10, 40];
 
 export async function warmUp(
-  options: PipelineOptions,
-  { client, files, counter }: Pick<PipelineDependencies, "client" | "files" | "counter">,
+  options: LogOptions,
+  dependencies: Omit<LogDependencies, "currentConfig"> & { readonly counter?: Counter | undefined },
 ): Promise<void> {
-  const { clock, timers } = client.runtime;
-  const [logger, rules] = [noopLogger, createRules()];
+  const { timers, clock } = dependencies;
+  const place = { placement: undefined, shardSet: 0, receivers: [""] };
+  const config = configOf(options, { ...place, rules: createRules() });
   const keys = Array.from({ length: requestCount }, (_, request) => keysOf(request));
   const bodies = Array.from({ length: scrapes }, (_, scrape) =>
     keys.map((each) => bodyOf(each, receivedMillis - 40_000 * (scrapes - scrape))),
   ).flat();
-  for (let left = pipelines; left > 0; left--) {
-    const queue = await FlushQueue.open({}, { files, clock, logger });
-    const ownership = new Ownership("");
-    const pipeline = new Pipeline(
+  for (let left = logs; left > 0; left--) {
+    const log = await Log.open(
       { ...options, dataDirectory: undefined },
-      {
-        client,
-        files,
-        logger,
-        queue,
-        ownership,
-        rules: () => rules,
-        hasCurrentRules: () => true,
-        counter: counter?.createEmpty(),
-      },
+      { ...dependencies, logger: noopLogger, currentConfig: () => config },
     );
-    await pipeline.join(0, () => Promise.resolve(undefined));
-    const written = [];
+    const term: Term = {
+      signal: new AbortController().signal,
+      append: (entry) => log.append(1, entry),
+      committed: () => Promise.resolve(),
+      isPresent: () => true,
+    };
+    term.append({ kind: "config", config });
+    const senders = new Senders(options.latenessMillis, new SteadyClock(clock));
+    const sequencer = new Sequencer(options, {
+      log,
+      term,
+      senders,
+      timers,
+      hasCurrentRules: () => true,
+    });
+    const [counter, scratch] = [dependencies.counter?.createEmpty(), new Scratch()];
+    const samples = { use: "all", source: "", tenant: "", canRepeat: true, isPlain: true } as const;
     for (const compressed of bodies) {
-      written.push(
-        pipeline.write({
-          format: "prometheus-1",
-          source: "",
-          receivedMillis,
-          bytes: undefined,
-          compressed,
-        }),
-      );
+      const input = {
+        format: "prometheus-1",
+        source: "",
+        receivedMillis,
+        bytes: undefined,
+      } as const;
+      const batch = readBatch({ ...input, compressed }, { scratch });
+      await sequencer.write(counter?.add("", batch) ?? batch, { samples, isDirect: true });
       await nextTurn(timers);
     }
-    await Promise.all(written);
   }
 }
 

@@ -58,7 +58,8 @@ export class Outgoing {
 
   /** Another request for the same tenant. */
   with(body: Uint8Array): Outgoing {
-    return new Outgoing({ destination: this.request.destination, body }, this.isRepeated);
+    const { destination, isOld = false } = this.request;
+    return new Outgoing({ destination, isOld, body }, this.isRepeated);
   }
 
   /** A request with only the newest sample, which a receiver that has it accepts again. */

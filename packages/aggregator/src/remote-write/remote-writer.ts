@@ -43,11 +43,19 @@ export interface RemoteWriterStatus extends SendResult, ReceiverHealth {
   readonly warnings: readonly string[];
 }
 
+/** What a previous leader may have sent of a flush. */
+export interface SendOptions {
+  /** It may have sent any of the samples. Rejections as duplicates or as out of order are then no loss. */
+  readonly isRepeated?: boolean;
+  /** It may have sent these very requests, and nothing newer. This implies `isRepeated`. */
+  readonly wasUnderWay?: boolean;
+}
+
 /** The state of one call of {@link RemoteWriter.send}. */
 interface Sending {
   readonly signal: AbortSignal;
   readonly isPassThrough: boolean;
-  readonly isRepeated: boolean;
+  readonly wasUnderWay: boolean;
   readonly tally: Tally;
   /** False once an attempt with remote write 2.0 has failed; it is not tried again for this flush. */
   mayTryVersion2: boolean;
@@ -60,8 +68,7 @@ interface Sending {
  *
  * A request goes out as remote write 2.0 if it has something that 1.0 lacks; see `protocol-choice.ts`.
  *
- * Prometheus stores nothing of a 1.0 request if it rejects one sample. After a change of leader, it rejects
- * the samples that the previous leader had sent. So a rejected request is resent as remote write 2.0, of
+ * Prometheus stores nothing of a 1.0 request if it rejects one sample. So a rejected request is resent as remote write 2.0, of
  * which the receiver stores the valid samples. If the receiver does not support 2.0, the request is
  * resent in parts; see `rejection-search.ts`. A request that is too large is split until it fits; see
  * `request-size.ts`.
@@ -79,7 +86,7 @@ export class RemoteWriter {
    */
   #searchAgainMillis = -Infinity;
   /**
-   * Limits how often rejected requests are split while a new leader resends pass-through samples: 2,500
+   * Limits how often rejected requests are split while the pass-through samples of an earlier release are sent again: 2,500
    * splits in ten minutes, enough for 17,000 rejections.
    */
   readonly #repeatSplits = new Allowance(2_500, 600_000);
@@ -119,13 +126,12 @@ export class RemoteWriter {
   /**
    * Sends a flush, and retries until every sample was either accepted or rejected for good.
    *
-   * @param options - `isRepeated`: a previous leader may have sent part of the flush already.
    * @throws The signal's reason when it aborts. Any part of the flush may have arrived by then.
    */
   async send(
     flush: Flush,
     signal: AbortSignal,
-    { isRepeated = false }: { readonly isRepeated?: boolean } = {},
+    { wasUnderWay = false, isRepeated = wasUnderWay }: SendOptions = {},
   ): Promise<SendResult> {
     signal.throwIfAborted();
     const { parallelRequests = 4 } = this.#receiver;
@@ -140,14 +146,15 @@ export class RemoteWriter {
     const sending = {
       signal: stop.signal,
       isPassThrough,
-      isRepeated,
+      wasUnderWay,
       tally,
       mayTryVersion2: true,
       smallRejections: 0,
     };
     const work = async (): Promise<void> => {
       for (let next = pending.pop(); next !== undefined; next = pending.pop()) {
-        await this.#deliver(new Outgoing(this.#addressed(next), isRepeated), sending);
+        const outgoing = new Outgoing(this.#addressed(next), isRepeated || next.mayBeCopy === true);
+        await this.#deliver(outgoing, sending);
       }
     };
     try {
@@ -203,6 +210,9 @@ export class RemoteWriter {
       if (second !== undefined) return await this.#finish(outgoing, second, sending);
       sending.mayTryVersion2 = false;
     }
+    // Nothing among old samples is worth a search, for which fresh ones would have to wait.
+    if (request.isOld === true) return this.#count(outgoing, sending, outgoing.samples, rejected);
+    if (sending.wasUnderWay && (await this.#wasStored(outgoing, rejected, sending))) return;
     const metadata = metadataOf(plainBody(request));
     if (metadata.length > 0 && points.length > 0)
       await this.#deliver(outgoing.with(metadata), sending);
@@ -211,10 +221,35 @@ export class RemoteWriter {
     for (const part of kinds) await this.#deliver(outgoing.with(encodePoints(part)), sending);
   }
 
+  /**
+   * Finds out whether a rejected request was stored when the previous leader sent it, and if so counts it.
+   * Prometheus accepts the newest sample of a series again, but none before it. The parts of a request that is
+   * too large go in order, so the last such sample speaks for all.
+   */
+  async #wasStored(outgoing: Outgoing, rejected: Rejected, sending: Sending): Promise<boolean> {
+    const samples = outgoing.points.filter(isSample);
+    const newest = new Map(samples.map((point) => [point.key, point]));
+    const earlier = samples.findLast((point) => newest.get(point.key) !== point);
+    const oldest = samples.find(({ key }) => key === earlier?.key);
+    if (oldest === undefined || !isRepetition(rejected.cause)) return false;
+    const probe = await this.#sender.send(
+      outgoing.with(encodePoints([oldest])),
+      sending.signal,
+      true,
+    );
+    if (probe.rejected === undefined) return false;
+    this.#count(outgoing, sending, samples.length - newest.size, {
+      ...rejected,
+      counts: undefined,
+    });
+    await this.#deliver(outgoing.with(encodePoints([...newest.values()])), sending);
+    return true;
+  }
+
   /** Counts a request that needs no search, and sends what its protocol could not carry. */
   async #finish(outgoing: Outgoing, delivery: Delivery, sending: Sending): Promise<void> {
     const { protocol, rejected } = delivery;
-    this.#count(sending, outgoing.samples, rejected);
+    this.#count(outgoing, sending, outgoing.samples, rejected);
     if (protocol === "1.0") {
       if (rejected === undefined && outgoing.extras.hasCustomBuckets === true)
         this.#warnOfCustomBuckets();
@@ -239,7 +274,7 @@ export class RemoteWriter {
     }
     if (sizeBytes < smallBytes) sending.smallRejections += 1;
     this.#sizeLimit.forget();
-    this.#count(sending, outgoing.samples, rejected);
+    this.#count(outgoing, sending, outgoing.samples, rejected);
   }
 
   /** Delivers the valid samples of a rejected request by splitting it. */
@@ -254,34 +289,37 @@ export class RemoteWriter {
         // The search counts whole parts.
         return rejected && { ...rejected, counts: undefined };
       },
-      isRepeated: sending.isRepeated,
-      count: (count, rejected) => this.#count(sending, count, rejected),
+      isRepeated: outgoing.isRepeated,
+      count: (count, rejected) => this.#count(outgoing, sending, count, rejected),
       maySplit: ({ cause, scope }, failures) => {
         const nowMillis = clock.monotonicMillis();
         if (scope === "histograms" && points.some(isHistogram)) return false;
         // The last split is left out: the search tries single samples instead.
         if (cause === "other") return !isPaused() && failures < splitsPerSearch - 1;
         if (failures < splitsPerSearch - 1) return true;
-        return sending.isRepeated && (!sending.isPassThrough || this.#repeatSplits.take(nowMillis));
+        return (
+          outgoing.isRepeated && (!sending.isPassThrough || this.#repeatSplits.take(nowMillis))
+        );
       },
     });
     if (saved === 0 && samples > 1 && rejection.cause === "other" && !isPaused())
       this.#searchAgainMillis = clock.monotonicMillis() + searchPauseMillis;
   }
 
-  #count(sending: Sending, samples: number, rejected: Rejected | undefined): void {
+  #count(
+    { isRepeated }: Outgoing,
+    sending: Sending,
+    samples: number,
+    rejected: Rejected | undefined,
+  ): void {
     const causes =
       rejected?.counts ?? new Map(rejected === undefined ? [] : [[rejected.cause, samples]]);
-    this.#add(sending, samples, causes);
-    if (rejected !== undefined) this.#warn(rejected, sending);
+    for (const each of [sending.tally, this.#total]) each.add(samples, causes, isRepeated);
+    if (rejected !== undefined) this.#warn(rejected, isRepeated);
     else if (samples > 0) {
       sending.smallRejections = 0;
       this.#searchAgainMillis = -Infinity;
     }
-  }
-
-  #add(sending: Sending, samples: number, causes: ReadonlyMap<RefusalCause, number>): void {
-    for (const each of [sending.tally, this.#total]) each.add(samples, causes, sending.isRepeated);
   }
 
   #warnOfCustomBuckets(): void {
@@ -292,7 +330,7 @@ export class RemoteWriter {
     this.#customBucketsMillis = nowMillis + warningMillis;
   }
 
-  #warn({ cause, reason }: Rejected, { isRepeated }: Sending): void {
+  #warn({ cause, reason }: Rejected, isRepeated: boolean): void {
     const { clock, logger } = this.#dependencies;
     // Out-of-order rejections are expected after a change of leader, and lose nothing.
     if (isRepeated && cause === "out-of-order") return;

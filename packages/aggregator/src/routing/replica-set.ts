@@ -1,141 +1,97 @@
 /**
- * Decides when a shard set has a part safely. A router has no disk, so the part must be with the replica that
- * will send its results: the leader. It waits for the other replicas too, unless they are down.
- *
- * ```text
- * leader      follower
- * has it      has it, or is down    confirmed; the follower's backlog waits in the router's memory
- * is down     has it                the router ends the leader's term, and confirms once the follower leads
- * is down     is down               the sender must retry
- * ```
+ * The replicas of one shard set, as a router sees them. Any of them confirms a part once all that are in sync
+ * have it. The router prefers the leader, which saves a hop, and goes through a follower if it must.
  */
-import { type Client, EtcdError } from "@quorate/client";
-import { type Logger, messageOf, parseFields } from "@quorate/platform";
-import { Election } from "@quorate/recipes";
+import type { RouteStatus } from "@quorate/placement/internal";
+import { type Logger, messageOf, redactUrl } from "@quorate/platform";
 import type { InputCounts } from "@quorate/samples";
-import type { RoutedPart } from "../model/routed-part.ts";
-import { NotReadyError } from "../pipeline/pipeline.ts";
-import type { BacklogMark } from "../replica/backlog-marks.ts";
-import type { Link } from "./link.ts";
+import { NotReadyError } from "../model/not-ready-error.ts";
+import type { Receipt, RoutedPart } from "../model/routed-part.ts";
+import { earlierRelease } from "../replication/http-peers.ts";
+import type { Link } from "../replication/link.ts";
 
-export interface ReplicaSetDependencies {
-  readonly client: Client;
-  readonly logger: Logger;
-  /**
-   * Whether the leader must have a part. Not among workers, as senders write to each machine themselves, nor
-   * once the store has been silent for so long that nobody leads.
-   */
-  needsLeader(): boolean;
-  /** Called for each term of a leader that this router ends. */
-  onDeposed(): void;
-  createMark(id: string): BacklogMark;
+/** A router's way to one instance. */
+export class Route {
+  readonly link: Link;
+  /** Why the instance has not confirmed the last part; undefined if it has, or has not been tried. */
+  problem: string | undefined;
+  /** The last receipt, while the instance confirms parts. */
+  receipt: Receipt | undefined;
+  readonly #logger: Logger;
+  #sentSamples = 0;
+
+  constructor(link: Link, logger: Logger) {
+    this.link = link;
+    this.#logger = logger;
+  }
+
+  get status(): RouteStatus {
+    const { id, url, shardSet } = this.link.target;
+    return {
+      id,
+      url: redactUrl(url),
+      shardSet,
+      problem: this.problem,
+      isLeading: this.receipt?.isLeading === true,
+      sentSamples: this.#sentSamples,
+      backlogBytes: 0,
+      droppedSamples: 0,
+    };
+  }
+
+  /** @returns Undefined if the part is not confirmed; {@link Route.problem} says why. */
+  async send(part: RoutedPart, samples: number): Promise<Receipt | undefined> {
+    const { id } = this.link.target;
+    const response = await this.link.send(part).catch((error: unknown) => ({
+      error: error instanceof NotReadyError ? error.problem.slice(id.length + 2) : messageOf(error),
+    }));
+    const receipt = "error" in response || response.isReplicated !== true ? undefined : response;
+    const problem = "error" in response ? response.error : receipt ? undefined : earlierRelease;
+    if (problem !== undefined && this.problem === undefined)
+      this.#logger.warn("An instance is down", { id, problem });
+    if (problem === undefined && this.problem !== undefined)
+      this.#logger.info("An instance is up", { id });
+    [this.problem, this.receipt] = [problem, receipt];
+    if (receipt !== undefined) this.#sentSamples += samples;
+    return receipt;
+  }
+
+  /** Sends a part without samples, unless the instance is down and has yet to respond to the last one. */
+  notify(part: RoutedPart): void {
+    if (this.problem === undefined || this.link.isIdle) void this.send(part, 0);
+  }
 }
 
-const deadlineMillis = 2_000;
-/** A router ends the term of one instance at most this often. Another router may reach only that one. */
-const deposePauseMillis = 10_000;
-/** A replica's windows wait this long after a refusal that it could not be told of. Prometheus retries within 5 s. */
-const holdMillis = 6_000;
-
-/** The replicas of one shard set, as a router sees them. */
 export class ReplicaSet {
-  links: readonly Link[] = [];
+  routes: readonly Route[] = [];
   readonly #shardSet: number;
-  readonly #election: Election;
-  readonly #dependencies: ReplicaSetDependencies;
-  /** The election key that was last deleted for each instance, and the monotonic time of that. */
-  readonly #deposed = new Map<string, { readonly key: string; readonly atMillis: number }>();
 
-  readonly #marks = new WeakMap<Link, BacklogMark>();
-  /** The monotonic time at which a sender was last asked to retry while all replicas were down. */
-  #heldMillis = -Infinity;
-
-  /** @param prefix - The prefix of the shard set's keys in the store. */
-  constructor(shardSet: number, prefix: string, dependencies: ReplicaSetDependencies) {
+  constructor(shardSet: number) {
     this.#shardSet = shardSet;
-    this.#election = new Election(dependencies.client, `${prefix}leader`);
-    this.#dependencies = dependencies;
   }
 
   /** Why no replica can take samples; undefined if one can. */
   get problem(): string | undefined {
-    if (this.links.some(({ problem }) => problem === undefined)) return undefined;
-    if (this.links.length === 0) return "no aggregator with this --prefix has started";
-    const reasons = this.links.map(({ target, problem }) => `${target.id}: ${problem}`);
+    if (this.routes.some(({ problem }) => problem === undefined)) return undefined;
+    if (this.routes.length === 0) return "no aggregator with this --prefix has started";
+    const reasons = this.routes.map(({ link, problem }) => `${link.target.id}: ${problem}`);
     return `all replicas of shard set ${this.#shardSet} are down (${reasons.join("; ")})`;
   }
 
   /**
-   * Sends a part to all replicas.
-   *
    * @returns What the leader has made of the samples; undefined if it has rejected none.
-   * @throws NotReadyError if the part is not safe.
+   * @throws NotReadyError if no replica confirms the part.
    */
   async send(part: RoutedPart, samples: number): Promise<InputCounts | undefined> {
-    const { links } = this;
-    const receipts = await Promise.all(links.map((link) => link.send(part, samples)));
-    if (receipts.some(Boolean))
-      for (const [at, link] of links.entries()) if (!receipts[at]) this.#markOf(link).noteMissed();
-    const leading = receipts.find((receipt) => receipt?.isLeading);
-    if (leading !== undefined) return leading.counts;
-    const holders = links.filter((_, at) => receipts[at]).map(({ target }) => target.id);
-    try {
-      if (holders.length === 0) this.#refuse(this.problem ?? "no replica has confirmed them");
-      if (this.#dependencies.needsLeader()) await this.#makeLeader(holders);
-    } catch (error) {
-      if (!(error instanceof EtcdError)) throw error;
-      if (holders.length < links.length)
-        this.#refuse(`the leader of shard set ${this.#shardSet} is unknown: ${messageOf(error)}`);
+    const rankOf = ({ problem, receipt }: Route): number =>
+      problem !== undefined ? 2 : receipt?.isLeading === true ? 0 : 1;
+    const routes = this.routes.toSorted((one, other) => rankOf(one) - rankOf(other));
+    // StatsD lines would count twice if they came through two replicas.
+    for (const route of part.samples?.canRepeat === false ? routes.slice(0, 1) : routes) {
+      if (route.problem !== undefined && route !== routes[0]) continue;
+      const receipt = await route.send(part, samples);
+      if (receipt !== undefined) return receipt.counts;
     }
-    return receipts.find(Boolean)?.counts;
-  }
-
-  /**
-   * Reports that a sender was asked to retry. If no replica can be told so, marks make their windows wait:
-   * they may be running, and hear from other routers.
-   */
-  noteHeld(): void {
-    if (this.problem === undefined) return;
-    this.#heldMillis = this.#dependencies.client.runtime.clock.monotonicMillis();
-    for (const link of this.links) this.#markOf(link).noteMissed();
-  }
-
-  /** Watches the deadlines of the links. The caller must call it as often as {@link Link.tick} asks. */
-  tick(): void {
-    const nowMillis = this.#dependencies.client.runtime.clock.monotonicMillis();
-    const isHeld = nowMillis - this.#heldMillis < holdMillis;
-    for (const link of this.links) {
-      link.tick();
-      this.#marks.get(link)?.update(link.problem === undefined && !isHeld);
-    }
-  }
-
-  #markOf(link: Link): BacklogMark {
-    const mark = this.#marks.get(link) ?? this.#dependencies.createMark(link.target.id);
-    this.#marks.set(link, mark);
-    return mark;
-  }
-
-  /** Ends terms until one of the holders leads, or nobody. @throws NotReadyError; the store's error. */
-  async #makeLeader(holders: readonly string[]): Promise<void> {
-    const { client, logger } = this.#dependencies;
-    for (let leader; (leader = await this.#election.leader({ deadlineMillis })) !== undefined;) {
-      const { key } = leader;
-      const id = String(parseFields(leader.value.text())["id"]);
-      if (holders.includes(id)) return;
-      const [last, atMillis] = [this.#deposed.get(id), client.runtime.clock.monotonicMillis()];
-      if (last?.key !== key) {
-        if (atMillis - (last?.atMillis ?? -Infinity) < deposePauseMillis)
-          this.#refuse(`this router does not reach ${id}, which leads shard set ${this.#shardSet}`);
-        this.#deposed.set(id, { key, atMillis });
-        this.#dependencies.onDeposed();
-        logger.warn("Ending the term of a leader that lacks samples", { id, successors: holders });
-      }
-      await client.delete(key, { deadlineMillis });
-    }
-  }
-
-  #refuse(problem: string): never {
-    throw new NotReadyError(`Cannot accept samples: ${problem}`);
+    throw new NotReadyError(this.problem ?? `shard set ${this.#shardSet} has not confirmed them`);
   }
 }

@@ -8,7 +8,7 @@
  * ```
  */
 import { type Client, type KeyValue, Mirror } from "@quorate/client";
-import { type Placement, shardSetPrefix, type StoredPlacement } from "@quorate/placement";
+import { type Placement, type StoredPlacement } from "@quorate/placement";
 import { presencePrefix, type RouteStatus } from "@quorate/placement/internal";
 import { type Logger, messageOf, parseFields, sleep } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
@@ -20,22 +20,21 @@ import {
   type SeriesBatch,
 } from "@quorate/samples";
 import { MetricTypes } from "../aggregate/matching/series-type.ts";
-import type { RoutedPart } from "../model/routed-part.ts";
-import { NotReadyError, type PipelineDependencies } from "../pipeline/pipeline.ts";
+import { NotReadyError } from "../model/not-ready-error.ts";
+import { compressedOf, countsOf, type RoutedPart, withoutRejected } from "../model/routed-part.ts";
+import { retryMillis, tickMillis } from "../model/times.ts";
+import type { Counter, Taps } from "../pipeline/sequencer.ts";
 import { SteadyClock } from "../pipeline/steady-clock.ts";
-import { BacklogMark } from "../replica/backlog-marks.ts";
-import { StoreWatch, type StoreWatchOptions } from "../replica/store-watch.ts";
-import { Link, type LinkDependencies, maxBacklogMillis, type Target, tickMillis } from "./link.ts";
-import { ReplicaSet } from "./replica-set.ts";
-import { compressedOf, type Split, Splitter } from "./splitter.ts";
+import { earlierRelease } from "../replication/http-peers.ts";
+import { Link, type Target } from "../replication/link.ts";
+import type { Peers } from "../replication/peers.ts";
+import { StoreWatch, type StoreWatchOptions } from "../replication/store-watch.ts";
+import { ReplicaSet, Route } from "./replica-set.ts";
+import { type Split, Splitter } from "./splitter.ts";
 
-export interface RouterOptions extends StoreWatchOptions {
-  /** The most bytes that wait in memory for all instances that are down. @default 512 MiB */
-  readonly maxBacklogBytes?: number;
-}
-
-export interface RouterDependencies
-  extends Pick<LinkDependencies, "connect">, Pick<PipelineDependencies, "taps" | "counter"> {
+export interface RouterDependencies extends Pick<Peers, "connect"> {
+  readonly taps?: Taps;
+  readonly counter?: Counter | undefined;
   readonly client: Client;
   readonly logger: Logger;
   /** Watches the rules. Whoever creates the matcher must call {@link Router.onRules} after each change. */
@@ -44,12 +43,9 @@ export interface RouterDependencies
   readonly expectsDisorder?: () => boolean;
 }
 
-/** The default of {@link RouterOptions.maxBacklogBytes}. */
-export const defaultBacklogBytes: number = 512 * 1024 * 1024;
-
 const heartbeatTicks = 1_000 / tickMillis;
-/** The pause before a failed watch of the instances is tried again. */
-const retryMillis = 1_000;
+/** A request that waits for a shard set for this long is reported to all others. */
+const slowMillis = 500;
 /** After an outage of the store, instances accept samples again within this time. */
 const recoveryMillis = 10_000;
 const noBytes = new Uint8Array();
@@ -57,18 +53,18 @@ const noBytes = new Uint8Array();
 export class Router {
   readonly watch: StoreWatch;
   /** Counts since the start, for the metrics. */
-  readonly tally = { samples: 0, retriedRequests: 0, deposedLeaders: 0 };
-  readonly #options: RouterOptions;
+  readonly tally = { samples: 0, retriedRequests: 0 };
+  readonly #options: StoreWatchOptions;
   readonly #dependencies: RouterDependencies;
   readonly #clock: SteadyClock;
-  /** Names this process in its parts and its backlog marks. */
-  readonly #name: string;
   readonly #closed = new AbortController();
   readonly #scratch = new Scratch();
   readonly #types = new MetricTypes();
   readonly #sets = new Map<number, ReplicaSet>();
-  /** The instances that have registered in the store, with the monotonic time at which they left, if they have. */
-  readonly #present = new Map<string, { readonly url: string; leftMillis: number }>();
+  /** The URLs of the instances that have registered in the store, by id. */
+  #present: ReadonlyMap<string, string> = new Map();
+  /** The requests that wait for shard sets, oldest first, each with the monotonic time of its arrival. */
+  readonly #waiting = new Set<{ readonly sinceMillis: number }>();
   #gone: readonly number[] = [];
   /** The last monotonic time at which this router waited for the store. */
   #cutOffMillis = -Infinity;
@@ -77,11 +73,10 @@ export class Router {
   #newestMillis: number | undefined;
   #tasks: readonly Promise<void>[] = [];
 
-  constructor(options: RouterOptions, dependencies: RouterDependencies) {
+  constructor(options: StoreWatchOptions, dependencies: RouterDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#clock = new SteadyClock(dependencies.client.runtime.clock);
-    this.#name = dependencies.client.runtime.random.nextBigUint64().toString(36);
     this.watch = new StoreWatch(options, { ...dependencies, clock: this.#clock });
   }
 
@@ -91,7 +86,10 @@ export class Router {
     if (problem !== undefined) return problem;
     if (this.#tasks.length === 0 || this.#closed.signal.aborted)
       return "this router is starting or stopping";
-    if (placement === undefined) return undefined;
+    const isEarlier = ({ routes }: ReplicaSet): boolean =>
+      routes.length > 0 && routes.every((route) => route.problem === earlierRelease);
+    const earlier = [...this.#sets.values()].find(isEarlier);
+    if (earlier !== undefined || placement === undefined) return earlier?.problem;
     if ((placement.placement.wholeHistogramsMillis ?? Infinity) <= this.#clock.wallMillis())
       return undefined;
     return 'the placement is from an earlier release, expected "quoratectl aggregator placement upgrade"';
@@ -105,7 +103,7 @@ export class Router {
   }
 
   get routes(): readonly RouteStatus[] {
-    return this.#links()
+    return this.#routes()
       .map(({ status }) => status)
       .filter(({ shardSet }) => !this.#gone.includes(shardSet));
   }
@@ -139,22 +137,24 @@ export class Router {
     if (canRepeat && batch.sampleCount > 0) this.#clock.observe(newestMillis, batch.sampleCount);
     const counts = countsOf(batch);
     const isPlain = batch.compressed !== undefined;
+    const waiting = { sinceMillis: this.#clock.monotonicMillis() };
+    // Senders write to the workers of every machine.
+    const isSingle = this.#options.fixedPlacement === undefined;
     try {
       const splits = this.#split(batch, canRepeat, receivedMillis);
       this.#dependencies.taps?.offer(tenant, batch, this.#types);
-      const sent = splits.map(
-        async ({ shardSet, isEarly, compressed, samples: count, ...share }) => {
-          const samples = { ...share, tenant, source, canRepeat, isPlain };
-          const confirmed = this.#setOf(shardSet).send({ shardSet, samples, compressed }, count);
-          return await (isEarly === true
-            ? confirmed.then(
-                () => undefined,
-                () => undefined,
-              )
-            : confirmed);
-        },
-      );
-      this.#boundBacklogs();
+      if (canRepeat) this.#waiting.add(waiting);
+      const sent = splits.map((split) => {
+        const { shardSet, isEarly: _, compressed, samples: count, ...share } = split;
+        const samples = { ...share, tenant, source, canRepeat, isPlain };
+        const confirmed = this.#setOf(shardSet).send(
+          { shardSet, samples, compressed, isSingle },
+          count,
+        );
+        if (this.#isNeeded(split)) return confirmed;
+        confirmed.catch(() => undefined);
+        return undefined;
+      });
       const outcomes = await Promise.all(sent);
       this.tally.samples += counts.samples + counts.histograms;
       if (newestMillis > (this.#newestMillis ?? -Infinity)) this.#newestMillis = newestMillis;
@@ -162,24 +162,23 @@ export class Router {
     } catch (error) {
       this.tally.retriedRequests += 1;
       // The sender holds back the samples of all shard sets now, so their windows must wait for it.
-      if (canRepeat && oldestMillis < Infinity) {
-        this.#notifyAll({ held: { source, oldestMillis } });
-        for (const set of this.#sets.values()) set.noteHeld();
-      }
+      if (canRepeat && oldestMillis < Infinity) this.#notifyAll({ held: { source, oldestMillis } });
       throw error;
+    } finally {
+      this.#waiting.delete(waiting);
     }
   }
 
   async close(): Promise<void> {
     this.#closed.abort();
     await Promise.all(this.#tasks);
-    for (const link of this.#links()) link.close();
+    for (const { link } of this.#routes()) link.close();
   }
 
   /** @throws NotReadyError before anything is sent, so that each retry does not repeat the other parts. */
   #split(batch: SeriesBatch, canRepeat: boolean, receivedMillis: number): readonly Split[] {
     const refuse = (problem: string | undefined): void => {
-      if (problem !== undefined) throw new NotReadyError(`Cannot accept samples: ${problem}`);
+      if (problem !== undefined) throw new NotReadyError(problem);
     };
     // StatsD samples are routed even without current rules, because their senders never retry.
     if (canRepeat || this.#tasks.length === 0) refuse(this.problem);
@@ -196,14 +195,22 @@ export class Router {
           ]
         : this.#splitterOf(placement).split(batch, canRepeat, receivedMillis);
     if (canRepeat)
-      for (const { shardSet, isEarly } of splits)
-        if (isEarly !== true) refuse(this.#setOf(shardSet).problem);
+      for (const split of splits)
+        if (this.#isNeeded(split)) refuse(this.#setOf(split.shardSet).problem);
     return splits;
+  }
+
+  /** Whether a request must wait for a part. A shard set that is about to get shards need not have been started yet. */
+  #isNeeded({ shardSet, isEarly }: Split): boolean {
+    const { routes } = this.#setOf(shardSet);
+    return isEarly !== true || routes.some(({ link }) => this.#present.has(link.target.id));
   }
 
   #splitterOf(placement: Placement): Splitter {
     this.#splitter ??= new Splitter(this.#dependencies.matcher.rules, placement, this.#gone);
-    this.#splitter.passesOriginals = !this.#links().every((link) => link.dropsOriginals);
+    this.#splitter.passesOriginals = ![...this.#sets.values()].every(({ routes }) =>
+      routes.some(({ receipt }) => receipt?.dropsOriginals === true),
+    );
     return this.#splitter;
   }
 
@@ -227,46 +234,18 @@ export class Router {
   }
 
   #setOf(shardSet: number): ReplicaSet {
-    let set = this.#sets.get(shardSet);
-    if (set === undefined) {
-      const needsLeader = (): boolean =>
-        this.#options.fixedPlacement === undefined && this.watch.oldRulesMillis === undefined;
-      const onDeposed = (): void => void (this.tally.deposedLeaders += 1);
-      const createMark = (id: string): BacklogMark =>
-        new BacklogMark(this.#dependencies.client, {
-          prefix: this.#options.prefix,
-          id,
-          router: this.#name,
-        });
-      const prefix = shardSetPrefix(this.#options.prefix, shardSet);
-      set = new ReplicaSet(shardSet, prefix, {
-        ...this.#dependencies,
-        needsLeader,
-        onDeposed,
-        createMark,
-      });
-      this.#sets.set(shardSet, set);
-    }
+    const set = this.#sets.get(shardSet) ?? new ReplicaSet(shardSet);
+    this.#sets.set(shardSet, set);
     return set;
   }
 
-  #links(): readonly Link[] {
-    return [...this.#sets.values()].flatMap(({ links }) => links);
+  #routes(): readonly Route[] {
+    return [...this.#sets.values()].flatMap(({ routes }) => routes);
   }
 
   #notifyAll(news: Omit<RoutedPart, "shardSet" | "compressed">): void {
-    for (const link of this.#links())
-      link.notify({ ...news, shardSet: link.target.shardSet, compressed: noBytes });
-  }
-
-  /** Drops the oldest parts of the longest backlogs, until all of them fit. */
-  #boundBacklogs(): void {
-    const { maxBacklogBytes = defaultBacklogBytes } = this.#options;
-    const links = this.#links();
-    while (links.reduce((sum, link) => sum + link.backlogBytes, 0) > maxBacklogBytes)
-      links
-        .reduce((one, other) => (one.backlogBytes < other.backlogBytes ? other : one))
-        .dropOldest();
+    for (const route of this.#routes())
+      route.notify({ ...news, shardSet: route.link.target.shardSet, compressed: noBytes });
   }
 
   async #follow(placements: AsyncIterable<StoredPlacement | undefined>): Promise<void> {
@@ -284,21 +263,21 @@ export class Router {
     const { logger, connect } = this.#dependencies;
     const targets: readonly Target[] =
       this.watch.placement?.placement.instances ??
-      [...this.#present].map(([id, { url }]) => ({ id, url, shardSet: 0 }));
+      [...this.#present].map(([id, url]) => ({ id, url, shardSet: 0 }));
     const nameOf = ({ id, url, shardSet }: Target): string => `${shardSet} ${id} ${url}`;
-    const former = new Map(this.#links().map((link) => [nameOf(link.target), link]));
-    for (const set of this.#sets.values()) set.links = [];
+    const former = new Map(this.#routes().map((route) => [nameOf(route.link.target), route]));
+    for (const set of this.#sets.values()) set.routes = [];
     for (const { id, url, shardSet } of targets) {
       const target = { id, url, shardSet };
-      const link =
+      const route =
         former.get(nameOf(target)) ??
-        new Link(target, { clock: this.#clock, router: this.#name, logger, connect });
+        new Route(new Link(target, { clock: this.#clock, connect }), logger);
       former.delete(nameOf(target));
-      this.#setOf(shardSet).links = [...this.#setOf(shardSet).links, link];
+      this.#setOf(shardSet).routes = [...this.#setOf(shardSet).routes, route];
     }
-    for (const link of former.values()) link.close();
-    for (const [shardSet, { links }] of this.#sets)
-      if (links.length === 0) this.#sets.delete(shardSet);
+    for (const { link } of former.values()) link.close();
+    for (const [shardSet, { routes }] of this.#sets)
+      if (routes.length === 0) this.#sets.delete(shardSet);
   }
 
   async #watchInstances(): Promise<void> {
@@ -310,13 +289,8 @@ export class Router {
       try {
         const mirror = new Mirror(client, range, { parse, signal });
         for await (const _ of mirror) {
-          // An instance that has stopped keeps its backlog for a while, as it is probably being restarted.
-          const nowMillis = this.#clock.monotonicMillis();
-          for (const each of this.#present.values())
-            each.leftMillis = Math.min(each.leftMillis, nowMillis);
-          for (const { id, url } of mirror.rows.values())
-            if (typeof id === "string" && typeof url === "string")
-              this.#present.set(id, { url, leftMillis: Infinity });
+          const rows = [...mirror.rows.values()].filter(({ url }) => typeof url === "string");
+          this.#present = new Map(rows.map(({ id, url }) => [String(id), String(url)]));
           this.#updateLinks();
         }
       } catch (error) {
@@ -333,19 +307,22 @@ export class Router {
       await sleep(client.runtime.timers, tickMillis, this.#closed.signal);
       ticks++
     ) {
-      for (const set of this.#sets.values()) set.tick();
+      for (const { link } of this.#routes()) link.tick();
       if (ticks % heartbeatTicks !== 0) continue;
       this.#findGone();
       const windowsMillis = [...(this.#splitter?.windowsMillis ?? [])];
       const newestMillis =
         this.#newestMillis && Math.min(this.#newestMillis, this.#clock.wallMillis());
       this.#newestMillis = undefined;
-      this.#notifyAll({ windowsMillis, newestMillis, expectsDisorder: expectsDisorder?.() });
-      for (const [id, { leftMillis }] of this.#present) {
-        if (this.#clock.monotonicMillis() - leftMillis < maxBacklogMillis) continue;
-        this.#present.delete(id);
-        this.#updateLinks();
-      }
+      const [oldest] = this.#waiting;
+      const waitedMillis = this.#clock.monotonicMillis() - (oldest?.sinceMillis ?? Infinity);
+      const delayMillis = waitedMillis > slowMillis ? waitedMillis : undefined;
+      this.#notifyAll({
+        windowsMillis,
+        newestMillis,
+        delayMillis,
+        expectsDisorder: expectsDisorder?.(),
+      });
     }
   }
 }
@@ -361,25 +338,4 @@ function timesOf({ numbers, sampleCount }: SeriesBatch): {
     if (atMillis > newestMillis) newestMillis = atMillis;
   }
   return { oldestMillis, newestMillis };
-}
-
-function countsOf({ sampleCount, histograms, exemplarCount, skipped }: SeriesBatch): InputCounts {
-  const samples = sampleCount - histograms.size;
-  return { samples, histograms: histograms.size, exemplars: exemplarCount, skipped };
-}
-
-/** Subtracts what the shard sets have rejected. A sample that two of them have rejected counts twice. */
-function withoutRejected(
-  counts: InputCounts,
-  outcomes: readonly (InputCounts | undefined)[],
-): InputCounts {
-  const rejected = outcomes.flatMap((each) => each?.skipped ?? []);
-  if (rejected.length === 0) return counts;
-  const count = rejected.reduce((sum, each) => sum + each.count, 0);
-  return {
-    ...counts,
-    samples: Math.max(0, counts.samples - count),
-    histograms: Math.max(0, counts.histograms - Math.max(0, count - counts.samples)),
-    skipped: [...counts.skipped, ...rejected],
-  };
 }

@@ -14,7 +14,7 @@ import { compressSync } from "snappy";
 import { lookbackMillis } from "../aggregate/counter.ts";
 import type { SeriesType } from "../aggregate/matching/series-type.ts";
 import { spreadOfLabels } from "../model/ownership.ts";
-import type { Share } from "../model/routed-part.ts";
+import { compressedOf, type Share } from "../model/routed-part.ts";
 import { viewOf } from "../series/interner.ts";
 import { maxLabelBytes } from "../series/series-index.ts";
 import { SeriesRef } from "../series/series-ref.ts";
@@ -220,11 +220,6 @@ export class Splitter {
     append(-1, -1);
     return work.subarray(bytes.length, length);
   }
-}
-
-/** A whole batch, compressed. */
-export function compressedOf({ bytes, compressed }: SeriesBatch): Uint8Array {
-  return compressed ?? compressSync(bytes);
 }
 
 const noBytes = new DataView(new ArrayBuffer(0));

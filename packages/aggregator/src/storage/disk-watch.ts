@@ -3,7 +3,7 @@ import { type FileSystem, type Logger, messageOf } from "@quorate/platform";
 /** The size of the test file: as much as a few requests need. */
 const probeBytes = 1024 * 1024;
 
-/** Tracks whether the data directory is writable: from a failed write until a test file succeeds. */
+/** Tracks whether the data directory is writable: from a failed write until the caller has mended it. */
 export class DiskWatch {
   readonly #path: string;
   readonly #files: FileSystem;
@@ -21,17 +21,19 @@ export class DiskWatch {
     return this.#problem;
   }
 
-  /** Records a failed write. @returns Whether the directory counted as writable until now. */
-  fail(error: unknown): boolean {
-    const isFirstFailure = this.#problem === undefined;
+  fail(error: unknown): void {
+    if (this.#problem === undefined)
+      this.#logger.error("Samples and windows wait for the disk", { reason: messageOf(error) });
     this.#problem = messageOf(error);
-    if (isFirstFailure)
-      this.#logger.error("Samples and windows wait for the disk", { reason: this.#problem });
-    return isFirstFailure;
   }
 
-  /** Writes a test file, and clears the problem if that succeeds. Never rejects. */
-  async probe(): Promise<void> {
+  mend(): void {
+    if (this.#problem !== undefined) this.#logger.info("The data directory can be written again");
+    this.#problem = undefined;
+  }
+
+  /** Whether a test file can be written. Never rejects. */
+  async probe(): Promise<boolean> {
     try {
       const handle = await this.#files.open(this.#path, "create-or-truncate");
       try {
@@ -41,11 +43,10 @@ export class DiskWatch {
         await handle.close();
         await this.#files.remove(this.#path);
       }
+      return true;
     } catch (error) {
-      this.#problem = messageOf(error);
-      return;
+      this.fail(error);
+      return false;
     }
-    this.#problem = undefined;
-    this.#logger.info("The data directory can be written again");
   }
 }

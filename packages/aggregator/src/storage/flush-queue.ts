@@ -36,7 +36,7 @@ export interface FlushQueueDependencies {
  * The queue accepts every flush, even when it is full, because a closed window has nowhere else to go.
  * The caller must check {@link FlushQueue.isFull}, and ask senders to retry while it is true.
  *
- * With a directory, each flush is written at once: results to a file of their own, and pass-through
+ * With a directory, a flush that is pushed is written at once: results to a file of their own, and pass-through
  * samples to a log. The oldest results and the newest pass-through samples also stay in memory.
  *
  * @example
@@ -69,6 +69,9 @@ export class FlushQueue {
   #unsavedBytes = 0;
   #savedBytes = 0;
   #samples = 0;
+  /** Whether the last write has failed, and whether one is waiting for its turn. */
+  #hasFailed = false;
+  #isSaveDue = false;
   /** The promise chain that runs file operations one after the other. Never rejects. */
   #changes: Promise<unknown> = Promise.resolve();
 
@@ -116,6 +119,11 @@ export class FlushQueue {
     return dropped === Infinity ? last : Math.max(last, dropped);
   }
 
+  /** The end of the oldest queued window that ends after `afterMillis`; Infinity if there is none. @internal */
+  nextEndMillis(windowMillis: number, afterMillis: number): number {
+    return this.#first(windowMillis, afterMillis)?.endMillis ?? Infinity;
+  }
+
   /** Whether a window of length `windowMillis` that ends after `afterMillis` is queued. */
   has(windowMillis: number, afterMillis: number): boolean {
     return this.#first(windowMillis, afterMillis) !== undefined;
@@ -159,6 +167,33 @@ export class FlushQueue {
   }
 
   /**
+   * Adds a flush that the caller can recover by itself, in place of any of the same window. Most flushes are
+   * sent soon, so it is written only once many are waiting, or by {@link FlushQueue.save}.
+   *
+   * @internal
+   */
+  hold(flush: Flush): void {
+    const { windowMillis, endMillis } = flush;
+    if (endMillis <= (this.#dropped.get(windowMillis) ?? -Infinity)) return;
+    const list = this.#items.get(windowMillis) ?? [];
+    const at = indexAfter(list, endMillis) - 1;
+    for (const before of list[at]?.endMillis === endMillis ? list.splice(at, 1) : []) {
+      if (before.state === "saved") void this.#change(() => this.#removeSaved(before));
+      this.#forget(before);
+    }
+    this.#add(unsavedItemOf(flush));
+    if (this.#unsavedBytes < recentBytesMax || this.#isSaveDue || this.#hasFailed) return;
+    this.#isSaveDue = true;
+    void this.save().finally(() => (this.#isSaveDue = false));
+  }
+
+  /** Writes the flushes that are only in memory. @returns Whether that has succeeded. @internal */
+  async save(): Promise<boolean> {
+    await this.#change(() => this.#save());
+    return !this.#hasFailed;
+  }
+
+  /**
    * The flush to send next: the oldest of one window length, or of all lengths if none is given.
    *
    * @param afterMillis - Windows that end at or before this time are skipped.
@@ -195,7 +230,7 @@ export class FlushQueue {
     const isLogged = saved.some(({ place }) => place !== undefined);
     const removed = isLogged ? this.#change(removeAll) : removeAll();
     // There may now be room for flushes whose write failed. Retry them in the background.
-    void this.#change(() => removed.then(() => this.#save()));
+    void this.#change(() => removed.then(() => (this.#hasFailed ? this.#save() : undefined)));
     await removed;
   }
 
@@ -339,35 +374,39 @@ export class FlushQueue {
   /** Writes all flushes that are not on disk. */
   async #save(): Promise<void> {
     const { files, logger } = this.#dependencies;
-    for (const item of Array.from(this.#unsaved)) {
-      if (item.state !== "unsaved" || item.flush === undefined) continue;
-      const isLogged = item.windowMillis === passThroughWindow;
-      try {
-        if (isLogged) item.place = await this.#log.append(item.flush);
-        else await writeFlush(files, this.#pathOf(item), item.flush);
-      } catch (error) {
-        const path = isLogged ? this.#directory : this.#pathOf(item);
-        logger.error("Cannot write the results of a window", { path, reason: String(error) });
-        if (!isLogged) await this.#tryRemoving(files.remove(`${path}${partSuffix}`));
-        return;
+    const unsaved = [...this.#unsaved];
+    let path = this.#directory;
+    try {
+      const logged = unsaved.filter(({ windowMillis }) => windowMillis === passThroughWindow);
+      const flushes = logged.flatMap(({ flush }) => flush ?? []);
+      const places = flushes.length === 0 ? [] : await this.#log.append(flushes);
+      for (const [at, item] of logged.entries()) await this.#noteSaved(item, places[at]);
+      for (const item of unsaved) {
+        if (item.state !== "unsaved" || item.flush === undefined) continue;
+        path = this.#pathOf(item);
+        await writeFlush(files, path, item.flush);
+        await this.#noteSaved(item, undefined);
       }
-      if (isDropped(item)) {
-        await this.#removeSaved(item);
-        continue;
-      }
-      item.state = "saved";
-      this.#unsavedBytes -= item.sizeBytes;
-      this.#savedBytes += item.sizeBytes;
-      this.#unsaved.delete(item);
-      if (this.#memoryBytes > this.#memoryBytesMax) this.#release(item);
-      else if (isLogged) this.#keepRecent(item);
+      this.#hasFailed = false;
+    } catch (error) {
+      this.#hasFailed = true;
+      logger.error("Cannot write the results of a window", { path, reason: String(error) });
+      if (path !== this.#directory) await this.#tryRemoving(files.remove(`${path}${partSuffix}`));
     }
   }
 
-  /**
-   * Keeps only the newest pass-through flushes in memory. Older ones stay queued on disk even after they
-   * are sent, in case a new leader must repeat them.
-   */
+  async #noteSaved(item: Item, place: LogPlace | undefined): Promise<void> {
+    item.place = place;
+    if (isDropped(item)) return await this.#removeSaved(item);
+    item.state = "saved";
+    this.#unsavedBytes -= item.sizeBytes;
+    this.#savedBytes += item.sizeBytes;
+    this.#unsaved.delete(item);
+    if (this.#memoryBytes > this.#memoryBytesMax) this.#release(item);
+    else if (place !== undefined) this.#keepRecent(item);
+  }
+
+  /** Keeps only the newest pass-through flushes in memory. */
   #keepRecent(item: Item): void {
     this.#recentPassThrough.add(item);
     this.#recentBytes += item.sizeBytes;

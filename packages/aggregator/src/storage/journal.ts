@@ -1,31 +1,20 @@
 /**
- * The files from which an instance recovers after a crash: a checkpoint, and all input since then.
+ * The files from which an instance recovers after a crash: a checkpoint, and the entries of the log since then.
  *
  * ```text
- * state-3      the whole state at the moment when journal-3 was begun
- * journal-3    the batches ingested and the windows closed since, in order
+ * state-3      the whole state, from just after journal-3 was begun
+ * journal-3    entries, in order
  * ```
  *
  * When the journal has grown large, the next pair is begun and the old pair removed. A new state counts
  * only once it is complete; until then, recovery uses the previous state and both journals.
  *
- * Input is written before it is acknowledged, but not synced. So it survives a crash of the process, but
- * not of the machine; replicas protect against that.
+ * An entry survives a crash of the process once it is appended, and one of the machine after a sync.
  */
 import type { FileLock, FileSystem, Logger } from "@quorate/platform";
-import type { SavedState } from "./saved-state.ts";
+import type { TransferredState } from "./saved-state.ts";
 import { readRecords, RecordWriter, type Rest } from "./record-file.ts";
-import {
-  decodeEntry,
-  decodeState,
-  encodeEntry,
-  encodeStateChunks,
-  StateFormatError,
-  type JournalEntry,
-} from "./state-format.ts";
-
-/** An item that recovery reads: first the parts of the checkpoint, then the journal's entries. */
-export type JournalPart = { readonly kind: "state"; readonly state: SavedState } | JournalEntry;
+import { decodeState, encodeStateChunks, StateFormatError } from "./state-format.ts";
 
 /** Reads and writes the checkpoints and journal files of one data directory, which it locks. */
 export class Journal {
@@ -33,21 +22,28 @@ export class Journal {
   readonly #directory: string;
   readonly #lock: FileLock;
   readonly #logger: Logger;
-  #number: number;
-  #writer: RecordWriter | undefined;
+  /** The numbers of the last complete checkpoint, and of the newest journal file. */
+  #saved: number;
+  #newest: number;
+  /** The journal files that this process has begun since the last checkpoint. The last one is being written. */
+  #writers: readonly RecordWriter[] = [];
+  #isDirectorySynced = false;
+  /** The sync that is under way; a file must not be closed meanwhile. Never rejects. */
+  #syncing: Promise<unknown> = Promise.resolve();
 
   private constructor(
     files: FileSystem,
     directory: string,
     lock: FileLock,
     logger: Logger,
-    number: number,
+    names: readonly string[],
   ) {
     this.#logger = logger;
     this.#files = files;
     this.#directory = directory;
     this.#lock = lock;
-    this.#number = number;
+    this.#saved = Math.max(0, ...numbersOf(names, "state"));
+    this.#newest = Math.max(this.#saved, ...numbersOf(names, "journal"));
   }
 
   /** Locks the directory and removes unfinished checkpoints. @throws Error if another process uses it. */
@@ -64,115 +60,109 @@ export class Journal {
       logger.warn("Removed a state that was not completely written", { name });
       await files.remove(`${directory}/${name}`);
     }
-    return new Journal(files, directory, lock, logger, Math.max(0, ...numbersOf(names, "state")));
+    return new Journal(files, directory, lock, logger, names);
   }
 
-  /**
-   * Yields the last checkpoint and every entry after it; nothing in a new directory.
-   *
-   * @throws {@link StateFormatError} for damage, or records of a later version.
-   */
-  async *read(): AsyncGenerator<JournalPart> {
-    const damaged = (path: string, { offset }: Rest): never => {
-      throw new StateFormatError(`Cannot read "${path}": it is damaged at byte ${offset}`);
-    };
-    const statePath = this.#path("state", this.#number);
-    if ((await this.#files.stat(statePath)) !== undefined) {
-      // A checkpoint is synced before it is renamed, so an incomplete record is damage and not a crash.
-      const onRest = (rest: Rest): never => damaged(statePath, rest);
-      for await (const record of readRecords(this.#files, statePath, onRest)) {
-        const state = decodeState(record);
-        if (state.part === "results" || state.part === "waiting" || state.part === "totals")
-          continue;
-        if (state.part !== "places") yield { kind: "state", state };
-      }
-    }
+  /** Yields the encoded parts of the last checkpoint; nothing in a new directory. @throws {@link StateFormatError} */
+  async *checkpointRecords(): AsyncGenerator<Uint8Array> {
+    const path = this.#path("state", this.#saved);
+    if ((await this.#files.stat(path)) === undefined) return;
+    // A checkpoint is synced before it is renamed, so an incomplete record is damage and not a crash.
+    yield* readRecords(this.#files, path, (rest) => damaged(path, rest));
+  }
+
+  /** Yields the parts of the last checkpoint, and those of format 3's file of admitted series. */
+  async *checkpoint(): AsyncGenerator<TransferredState> {
+    for await (const record of this.checkpointRecords()) yield decodeState(record);
+    const path = `${this.#directory}/${placesName}`;
+    if ((await this.#files.stat(path)) === undefined) return;
+    const onRest = (): void =>
+      this.#logger.warn("Some series that budgets have admitted are lost", { path });
+    for await (const record of readRecords(this.#files, path, onRest)) yield decodeState(record);
+  }
+
+  /** Yields the encoded entries of all journal files that the last checkpoint needs. @throws {@link StateFormatError} */
+  async *records(): AsyncGenerator<Uint8Array> {
     const numbers = numbersOf(await this.#files.list(this.#directory), "journal");
-    for (const number of numbers.filter((each) => each >= this.#number).sort((a, b) => a - b)) {
+    for (const number of numbers.filter((each) => each >= this.#saved).sort((a, b) => a - b)) {
       const path = this.#path("journal", number);
-      const onRest = (rest: Rest): void => {
+      yield* readRecords(this.#files, path, (rest) => {
         if (rest.kind === "damaged") damaged(path, rest);
         this.#logger.warn("The journal ends within a record, which is left out", { path, ...rest });
-      };
-      for await (const record of readRecords(this.#files, path, onRest)) yield decodeEntry(record);
+      });
     }
   }
 
   /** The size of the journal file that is being written. */
   get sizeBytes(): number {
-    return this.#writer?.sizeBytes ?? 0;
+    return this.#writers.at(-1)?.sizeBytes ?? 0;
   }
 
-  append(entry: JournalEntry): void {
-    this.#writer?.append(encodeEntry(entry));
+  /** @throws FileSystemError, after which nothing more may be appended to this file. */
+  append(record: Uint8Array): void {
+    this.#writers.at(-1)?.append([record]);
   }
 
-  /** Begins a new journal file without a checkpoint. Call this or `checkpoint` before the first `append`. */
-  async resume(): Promise<void> {
-    this.#writer = (await this.#createNext()).writer;
+  /** Makes all that was appended so far survive a power cut. Calls must not overlap. @throws FileSystemError */
+  async sync(): Promise<void> {
+    const synced = this.#sync(this.#writers, !this.#isDirectorySynced);
+    this.#isDirectorySynced = true;
+    this.#syncing = synced.catch(() => (this.#isDirectorySynced = false));
+    await synced;
+  }
+
+  /** Begins the next journal file. Call it before the first `append`. @throws FileSystemError */
+  async rotate(): Promise<void> {
+    const writer = await RecordWriter.create(this.#files, this.#path("journal", ++this.#newest));
+    this.#writers = [...this.#writers, writer];
+    this.#isDirectorySynced = false;
   }
 
   /**
-   * Begins the next journal file, and saves the state from which it continues.
+   * Writes a checkpoint, and removes the files that it replaces.
    *
-   * @param snapshot - Called synchronously at the moment when entries switch to the new file.
-   * @param pause - Awaited between parts of the state. Entries may be appended meanwhile.
+   * @param parts - A state from after the last {@link Journal.rotate}. Entries may be appended while it is read.
+   * @throws FileSystemError
    */
-  async checkpoint(
-    snapshot: () => Iterable<SavedState>,
-    pause: () => Promise<void>,
-  ): Promise<void> {
-    const { number, writer } = await this.#createNext();
-    const before = this.#writer;
-    this.#writer = writer;
-    await this.#save(snapshot(), number, before, pause);
+  async save(parts: AsyncIterable<TransferredState>): Promise<void> {
+    const [files, number] = [this.#files, this.#newest];
+    const path = this.#path("state", number);
+    const writer = await RecordWriter.create(files, `${path}${partSuffix}`);
+    try {
+      for await (const part of parts) writer.append(encodeStateChunks(part));
+      await writer.datasync();
+      await writer.close();
+      await files.rename(`${path}${partSuffix}`, path);
+    } catch (error) {
+      await writer.close().catch(() => undefined);
+      await files.remove(`${path}${partSuffix}`).catch(() => undefined);
+      throw error;
+    }
+    await files.syncDirectory(this.#directory);
+    this.#saved = number;
+    await this.#closeAllBut(1);
+    for (const name of await files.list(this.#directory)) {
+      const [found = number] = [...numbersOf([name], "state"), ...numbersOf([name], "journal")];
+      if (found < number || name === placesName)
+        await files.remove(`${this.#directory}/${name}`, true);
+    }
   }
 
   async close(): Promise<void> {
-    await this.#writer?.close();
-    this.#writer = undefined;
+    await this.#closeAllBut(0);
     await this.#lock.release();
   }
 
-  async #createNext(): Promise<{ readonly number: number; readonly writer: RecordWriter }> {
-    const numbers = numbersOf(await this.#files.list(this.#directory), "journal");
-    const number = Math.max(this.#number, ...numbers) + 1;
-    return {
-      number,
-      writer: await RecordWriter.create(this.#files, this.#path("journal", number)),
-    };
+  async #sync(writers: readonly RecordWriter[], hasNewFile: boolean): Promise<void> {
+    for (const writer of writers) await writer.datasync();
+    if (hasNewFile) await this.#files.syncDirectory(this.#directory);
   }
 
-  async #save(
-    state: Iterable<SavedState>,
-    next: number,
-    before: RecordWriter | undefined,
-    pause: () => Promise<void>,
-  ): Promise<void> {
-    const files = this.#files;
-    const path = this.#path("state", next);
-    await before?.close();
-    const writer = await RecordWriter.create(files, `${path}${partSuffix}`);
-    try {
-      let blocks = 0;
-      for (const part of state) {
-        writer.append(encodeStateChunks(part));
-        // Pause less often between blocks: they are quick to write, and input that arrives during a
-        // pause must be replayed after a crash.
-        if (part.part !== "block" || ++blocks % 12 === 0) await pause();
-      }
-      await writer.datasync();
-    } finally {
-      await writer.close();
-    }
-    await files.rename(`${path}${partSuffix}`, path);
-    await files.syncDirectory(this.#directory);
-    this.#number = next;
-    const names = await files.list(this.#directory);
-    for (const kind of ["state", "journal"] as const) {
-      for (const number of numbersOf(names, kind))
-        if (number < next) await files.remove(this.#path(kind, number), true);
-    }
+  async #closeAllBut(count: number): Promise<void> {
+    const closed = this.#writers.slice(0, this.#writers.length - count);
+    this.#writers = this.#writers.slice(closed.length);
+    await this.#syncing;
+    for (const writer of closed) await writer.close();
   }
 
   #path(kind: "state" | "journal", number: number): string {
@@ -182,6 +172,11 @@ export class Journal {
 
 /** The suffix of a checkpoint that is still being written. */
 const partSuffix = ".part";
+const placesName = "budget-places";
+
+function damaged(path: string, { offset }: Rest): never {
+  throw new StateFormatError(`Cannot read "${path}": it is damaged at byte ${offset}`);
+}
 
 function numbersOf(names: readonly string[], kind: string): readonly number[] {
   return names.flatMap((name) => {

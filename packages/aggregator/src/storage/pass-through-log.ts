@@ -1,5 +1,5 @@
 /**
- * Stores the flushes of pass-through samples. There are up to forty a second, so they are appended to
+ * Stores the flushes of pass-through samples. There is one for each request, so they are appended to
  * shared files (`originals-1`, `originals-2`, …), each as one record of `record-file.ts`:
  *
  * ```text
@@ -88,9 +88,9 @@ export class PassThroughLog {
     }
   }
 
-  /** Appends a flush. Once the promise resolves, it survives a power cut. @throws FileSystemError */
-  async append(flush: Flush): Promise<LogPlace> {
-    const { endMillis, requests } = flush;
+  /** Appends flushes. Once the promise resolves, they survive a power cut. @throws FileSystemError */
+  async append(flushes: readonly Flush[]): Promise<readonly LogPlace[]> {
+    const endMillis = flushes[0]?.endMillis ?? 0;
     const isOver =
       this.#open !== undefined &&
       (this.#open.writer.sizeBytes >= fileBytesMax ||
@@ -101,9 +101,15 @@ export class PassThroughLog {
     const offset = writer.sizeBytes;
     file.uses += 1;
     try {
-      writer.append([encodeHead(flush), ...requests]);
+      const places = flushes.map((flush) => {
+        const begin = writer.sizeBytes;
+        writer.append([encodeHead(flush), ...flush.requests]);
+        return { file, offset: begin, sizeBytes: writer.sizeBytes - begin };
+      });
       await writer.datasync();
       if (isFirst) await this.#files.syncDirectory(this.#directory);
+      file.uses += places.length - 1;
+      return places;
     } catch (error) {
       // No record may follow a partial one, so close this file and cut the partial record off.
       await this.close().catch(() => undefined);
@@ -111,7 +117,6 @@ export class PassThroughLog {
       await this.release({ file }).catch(() => undefined);
       throw error;
     }
-    return { file, offset, sizeBytes: writer.sizeBytes - offset };
   }
 
   /** Reads a flush back; undefined if its record is damaged. @throws FileSystemError */
@@ -156,7 +161,7 @@ export class PassThroughLog {
   }
 }
 
-const lost = "Up to ten seconds of pass-through samples are lost: the file is damaged or truncated";
+const lost = "Pass-through samples are lost: the file is damaged or truncated";
 
 function encodeHead({ endMillis, samples, requests }: Flush): Uint8Array {
   const head = Buffer.allocUnsafe(headBytes + 4 * requests.length);

@@ -33,11 +33,6 @@ export class Restorer {
     return this.#head;
   }
 
-  /** Whether the state is being migrated from the older checkpoint format 1. */
-  get isMigrated(): boolean {
-    return this.#migration !== undefined;
-  }
-
   /** Adds the next part of the state. @throws {@link StateFormatError} */
   add(part: SavedState): void {
     checked(() => this.#add(part));
@@ -56,8 +51,6 @@ export class Restorer {
         this.#head = part;
         for (const [windowMillis, closedMillis] of part.closed)
           this.#outputSet.scheduleOf(windowMillis).closedMillis = closedMillis;
-        for (const [windowMillis, digests] of part.digests ?? [])
-          this.#outputSet.scheduleOf(windowMillis).digests = digests;
         break;
       case "outputs":
         for (const saved of part.outputs) {

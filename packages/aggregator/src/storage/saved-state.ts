@@ -1,10 +1,10 @@
 import type { NativeHistogram } from "@quorate/samples";
 import type { SavedOutput } from "../aggregate/output.ts";
-import type { PlacedTotals } from "../aggregate/totals.ts";
-import type { Digest, Flush } from "../model/flush.ts";
+import type { Flush } from "../model/flush.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
 import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import type { TypeException } from "../aggregate/matching/series-type.ts";
+import type { Config, Position, Sending } from "./entry.ts";
 import type { OldPart } from "./format-1.ts";
 
 /**
@@ -21,8 +21,8 @@ export type SavedState =
       readonly shardSet?: number | undefined;
       /** When the instance last ingested samples. */
       readonly receivedMillis?: number | undefined;
-      /** The digests of the last flushes, by window length; absent in states of earlier releases. */
-      readonly digests?: ReadonlyMap<number, readonly Digest[]> | undefined;
+      /** Absent in formats 1 to 3. */
+      readonly log?: SavedLog | undefined;
     }
   | { readonly part: "outputs"; readonly level: number; readonly outputs: readonly SavedOutput[] }
   | { readonly part: "routes"; readonly bindings: readonly SavedBinding[] }
@@ -44,20 +44,28 @@ export type SavedState =
   /** A record of the older checkpoint format 1. Such a checkpoint has only a head and these records. */
   | { readonly part: "format-1"; readonly old: OldPart };
 
-/** Some of the running totals of one window length. A sequence of these ends with the one that has digests. */
-export interface Totals {
-  readonly windowMillis: number;
-  /** The end of the last window that is part of the totals. */
-  readonly closedMillis: number;
-  readonly outputs: readonly PlacedTotals[];
-  readonly digests: readonly Digest[] | undefined;
+/** What a checkpoint holds beside the aggregation. Its position is that of the last entry in it. */
+export interface SavedLog extends Position {
+  /** Names this copy of the log. A replica that loses or replaces its state gets another name. */
+  readonly replica: string;
+  readonly config: Config | undefined;
+  readonly isRouted: boolean;
+  /** Results up to this time were computed for another shard set, and may have series that this one does not own. */
+  readonly inheritedMillis: number;
+  /** The end of the last flush that each receiver has, by `progressId`. */
+  readonly sent: ReadonlyMap<string, number>;
+  readonly sending: readonly Sending[];
+  /** The last batch of StatsD lines from each replica, and the replica whose copies of lines count. */
+  readonly serials: ReadonlyMap<string, number>;
+  readonly entrance: string | undefined;
 }
 
-/** One part of a state transfer to a replica: the saved state, and the results that are still queued. */
+/** One part of a checkpoint, or of a state transfer to a replica, which adds the flushes that are still queued. */
 export type TransferredState =
   | SavedState
   | SavedPlaces
-  | ({ readonly part: "totals" } & Totals)
+  /** Some entries of the table of `series-order.ts`. */
+  | { readonly part: "order"; readonly seed: number; readonly entries: Uint8Array }
   /** One request of a queued flush. `hasMore` says that further requests of the same flush follow. */
   | { readonly part: "results"; readonly results: Flush; readonly hasMore: boolean }
   /** A keep-alive, sent while the state is not ready, so that the replica does not time out. */

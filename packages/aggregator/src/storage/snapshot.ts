@@ -18,23 +18,11 @@ const partLength = 2_000;
  */
 export function snapshotOf(
   aggregation: Aggregation,
-  {
-    shardSet,
-    receivedMillis,
-  }: Pick<Extract<SavedState, { part: "head" }>, "shardSet" | "receivedMillis">,
+  rest: Pick<Extract<SavedState, { part: "head" }>, "shardSet" | "receivedMillis" | "log">,
 ): Iterable<SavedState> {
   const { closed, tracker, binder } = aggregation;
   aggregation.bindings.pending.settleAll();
-  const head = {
-    part: "head",
-    beganMillis: tracker.beganMillis,
-    closed,
-    shardSet,
-    receivedMillis,
-    digests: new Map(
-      [...aggregation.outputs.schedules].map(([length, { digests }]) => [length, digests]),
-    ),
-  } as const;
+  const head = { part: "head", beganMillis: tracker.beganMillis, closed, ...rest } as const;
   const levels = aggregation.outputs.groups.flatMap((group) =>
     group.levels.map((outputs, level) => ({ level, outputs: [...outputs] })),
   );
@@ -103,7 +91,7 @@ function* tableParts({
 }
 
 /** Splits items into parts small enough to encode without blocking the event loop for long. */
-export function* partsOf<T>(items: Iterable<T>): Generator<readonly T[]> {
+function* partsOf<T>(items: Iterable<T>): Generator<readonly T[]> {
   let part: T[] = [];
   for (const item of items) {
     if (part.push(item) < partLength) continue;

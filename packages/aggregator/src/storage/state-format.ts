@@ -3,8 +3,8 @@
  *
  * The strings in this file are the stored format: a field may be renamed in the code, but its stored
  * name may not. Readers ignore unknown fields, so an optional field can be added. Any other change needs
- * a new version. Version 3 adds records of totals, and only those have it, so that a replica of version 2
- * can still fetch a state. Version 1, whose records have no `version`, is still read.
+ * a new version. Version 4 is that of the log. Versions 1 to 3 are still read; records of version 1 have no
+ * `version`.
  *
  * Records hold only objects, arrays, maps, numbers, strings, booleans and bytes, in the encoding of
  * `node:v8`, which all supported versions of Node share. The parts of a state are in the format of
@@ -17,9 +17,18 @@ import { type Input, type NativeHistogram, type Scratch, unpack } from "@quorate
 import { compressSync } from "snappy";
 import type { Arrival } from "../aggregate/ingester.ts";
 import type { OutputTotals, SavedOutput, SavedWindow } from "../aggregate/output.ts";
-import type { Digest, Flush } from "../model/flush.ts";
 import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import { seriesTypes } from "../aggregate/matching/series-type.ts";
+import {
+  configCodec,
+  flushCodec,
+  type LogRecord,
+  placesFields,
+  recordCodec,
+  type Sending,
+  sendingFields,
+  typesCodec,
+} from "./entry.ts";
 import { oldPartCodec } from "./format-1.ts";
 import { gapsCodec, missedCodec } from "./gap-codecs.ts";
 import { planCodec } from "./plan-codec.ts";
@@ -45,26 +54,29 @@ import {
   blockNames,
   type TransferredState,
   type SavedBinding,
-  type Totals,
+  type SavedLog,
 } from "./saved-state.ts";
 import { histogramCodec, levelCodec, memoriesCodec } from "../aggregate/value-codecs.ts";
 
-/** One journaled change of the state: a batch ingested, a window closed, or old series forgotten. */
-export type JournalEntry =
-  | ({
-      readonly kind: "batch";
-      /** The batch in the normal form of `@quorate/samples`, compressed with Snappy. */ readonly compressed: Uint8Array;
-    } & Arrival)
+/** An entry of a journal in versions 1 to 3, which had no positions. */
+export type OldEntry =
+  | ({ readonly kind: "batch"; readonly compressed: Uint8Array } & Arrival)
   | { readonly kind: "close"; readonly windowMillis: number; readonly endMillis: number }
   | { readonly kind: "forget"; readonly closedMillis: number }
-  /** Totals that were adopted from the leader, or restarted from 0. */
-  | ({ readonly kind: "totals" } & Totals)
-  /** A request as it was received. Only journals that earlier releases wrote (format 1) have such entries. */
+  /** Totals that a replica had taken from its leader. */
+  | {
+      readonly kind: "totals";
+      readonly windowMillis: number;
+      readonly closedMillis: number;
+      readonly outputs: readonly { readonly level: number; readonly totals: OutputTotals }[];
+    }
+  /** A request as it was received, in version 1. */
   | { readonly kind: "input"; readonly input: OldInput };
 
-type EntryRecord =
-  | Exclude<JournalEntry, { readonly kind: "batch" }>
-  | ({ readonly kind: "batch"; readonly sizeBytes: number } & Arrival);
+/** The batch of an old entry follows its record. */
+type OldRecord =
+  | Exclude<OldEntry, { readonly kind: "batch" }>
+  | ({ readonly kind: "batch"; readonly sizeBytes: number } & Omit<Arrival, "mayBeCopy">);
 
 type OldInput = Pick<Input, "format" | "source" | "receivedMillis" | "bytes">;
 
@@ -81,11 +93,11 @@ export class StateFormatError extends Error {
   }
 }
 
-const version = 3;
+const version = 4;
 
 /** Encodes one part of a state. */
 export function encodeState(state: TransferredState): Uint8Array {
-  return compressSync(encode(statePart, state, state.part === "totals"));
+  return compressSync(encode(statePart, state));
 }
 
 /**
@@ -99,7 +111,7 @@ export function encodeStateChunks(state: TransferredState): readonly Uint8Array[
   if (content === undefined) return [encodeState(state)];
   const serializer = new FrameSerializer();
   serializer.writeHeader();
-  serializer.writeValue(Object.assign({ version: 2 }, statePart.write(state)));
+  serializer.writeValue(Object.assign({ version }, statePart.write(state)));
   const frame = serializer.releaseBuffer();
   // The bytes are the record's last field. Only its end tag and its number of fields follow.
   const [before, after] = [frame.subarray(0, -2), frame.subarray(-2)];
@@ -131,18 +143,22 @@ export function decodeState(encoded: Uint8Array): TransferredState {
   );
 }
 
-/** Encodes a journal entry as chunks. The samples of a batch are a second chunk, so they are not copied. */
-export function encodeEntry(entry: JournalEntry): readonly Uint8Array[] {
-  if (entry.kind !== "batch") return [encode(journalEntry, entry, entry.kind === "totals")];
-  const { compressed, ...arrival } = entry;
-  return [encode(journalEntry, { ...arrival, sizeBytes: compressed.length }), compressed];
+/** Encodes an entry of the log, for the journal and for followers. */
+export function encodeRecord(logged: LogRecord): Uint8Array {
+  return encode(recordCodec, logged);
 }
 
-/** Decodes the joined chunks of {@link encodeEntry}. @throws {@link StateFormatError} */
-export function decodeEntry(encoded: Uint8Array): JournalEntry {
-  const entry = decode(() => encoded, journalEntry.read);
-  if (entry.kind !== "batch") return entry;
-  return { ...entry, compressed: encoded.subarray(encoded.length - entry.sizeBytes) };
+/** Decodes a record of a journal. Its bytes share the memory of `encoded`. @throws {@link StateFormatError} */
+export function decodeRecord(encoded: Uint8Array): LogRecord | OldEntry {
+  return decode(
+    () => encoded,
+    (stored, found) => {
+      if (found === version) return recordCodec.read(stored);
+      const old = oldRecord.read(stored);
+      if (old.kind !== "batch") return old;
+      return { ...old, compressed: encoded.subarray(encoded.length - old.sizeBytes) };
+    },
+  );
 }
 
 /** Decompresses Snappy data, with no size limit except what the format makes possible. */
@@ -151,8 +167,8 @@ export function uncompress(compressed: Uint8Array, scratch?: Scratch): Uint8Arra
   return unpack(compressed, "snappy", 22 * compressed.length, scratch);
 }
 
-function encode<T>(codec: Codec<T>, value: T, isOfTotals = false): Buffer {
-  return serialize(Object.assign({ version: isOfTotals ? version : 2 }, codec.write(value)));
+function encode<T>(codec: Codec<T>, value: T): Buffer {
+  return serialize(Object.assign({ version }, codec.write(value)));
 }
 
 function decode<T>(encoded: () => Uint8Array, read: (stored: unknown, version: number) => T): T {
@@ -160,7 +176,7 @@ function decode<T>(encoded: () => Uint8Array, read: (stored: unknown, version: n
   try {
     const stored: unknown = deserialize(encoded());
     found = number.read(fieldOf(stored, "version") ?? 1);
-    if ([1, 2, version].includes(found)) return read(stored, found);
+    if ([1, 2, 3, version].includes(found)) return read(stored, found);
   } catch (cause) {
     const reason = messageOf(cause);
     throw new StateFormatError(`Cannot read a record of the state: ${reason}`, { cause });
@@ -197,35 +213,10 @@ const outputTotals: Fields<OutputTotals> = {
   lateWindows: ["lateWindows", optional(number)],
 };
 
-const digests = list(
-  record<Digest>({
-    endMillis: ["endMillis", number],
-    totals: ["totals", number],
-    results: ["results", number],
-    inputs: ["inputs", number],
-  }),
-);
-
-const totals: Fields<Totals> = {
-  windowMillis: ["windowMillis", number],
-  closedMillis: ["closedMillis", number],
-  outputs: [
-    "outputs",
-    list(
-      record({
-        level: ["level", levelCodec],
-        totals: ["totals", record<OutputTotals>(outputTotals)],
-      }),
-    ),
-  ],
-  digests: ["digests", optional<readonly Digest[]>(digests)],
-};
-
 const output = record<SavedOutput>({
   ...outputTotals,
   windows: ["windows", list(window)],
   liveSeries: ["liveSeries", optional(number)],
-  adoptedMillis: ["adoptedMillis", optional(number)],
   isLive: ["isLive", boolean],
   isRenamed: ["isRenamed", boolean],
   feeder: ["feeder", optional(checkedLater)],
@@ -250,11 +241,17 @@ const binding = record<SavedBinding>({
   outputs: ["outputs", list(number)],
 });
 
-const flush = record<Flush>({
-  windowMillis: ["windowMillis", number],
-  endMillis: ["endMillis", number],
-  requests: ["requests", list(bytes)],
-  samples: ["samples", number],
+const log = record<SavedLog>({
+  replica: ["replica", text],
+  term: ["term", number],
+  index: ["index", number],
+  config: ["config", optional(configCodec)],
+  isRouted: ["isRouted", boolean],
+  inheritedMillis: ["inheritedMillis", number],
+  sent: ["sent", map<string, number>(text, number)],
+  sending: ["sending", list(record<Sending>(sendingFields))],
+  serials: ["serials", map<string, number>(text, number)],
+  entrance: ["entrance", optional(text)],
 });
 
 const statePart = union<"part", TransferredState>("part", {
@@ -264,12 +261,7 @@ const statePart = union<"part", TransferredState>("part", {
     closed: ["closed", list(numbers<readonly [number, number]>(2))],
     shardSet: ["shardSet", optional(number)],
     receivedMillis: ["receivedMillis", optional(number)],
-    digests: [
-      "digests",
-      optional<ReadonlyMap<number, readonly Digest[]>>(
-        map<number, readonly Digest[]>(number, digests),
-      ),
-    ],
+    log: ["log", optional(log)],
   }),
   outputs: record({
     part: ["part", oneOf("outputs")],
@@ -290,23 +282,20 @@ const statePart = union<"part", TransferredState>("part", {
   tail: record({
     part: ["part", oneOf("tail")],
     historyNext: ["historyNext", number],
-    typeExceptions: [
-      "typeExceptions",
-      list(record({ tenant: ["tenant", text], name: ["name", text] })),
-    ],
+    typeExceptions: ["typeExceptions", typesCodec],
     hints: ["rowHashes", optional(bytes)],
   }),
   "format-1": record({ part: ["part", oneOf("format-1")], old: ["old", oldPartCodec] }),
   results: record({
     part: ["part", oneOf("results")],
-    results: ["results", flush],
+    results: ["results", flushCodec],
     hasMore: ["hasMore", boolean],
   }),
-  totals: record({ part: ["part", oneOf("totals")], ...totals }),
-  places: record({
-    part: ["part", oneOf("places")],
-    pools: ["pools", list(record({ budget: ["budget", text], value: ["value", text] }))],
-    records: ["records", bytes],
+  places: record({ part: ["part", oneOf("places")], ...placesFields }),
+  order: record({
+    part: ["part", oneOf("order")],
+    seed: ["seed", number],
+    entries: ["entries", bytes],
   }),
   waiting: record({ part: ["part", oneOf("waiting")] }),
 });
@@ -318,14 +307,13 @@ const oldInput = record<OldInput>({
   bytes: ["bytes", { write: compressSync, read: (stored) => uncompress(bytes.read(stored)) }],
 });
 
-const journalEntry = union<"kind", EntryRecord>("kind", {
+const oldRecord = union<"kind", OldRecord>("kind", {
   batch: record({
     kind: ["kind", oneOf("batch")],
     sizeBytes: ["sizeBytes", number],
     tenant: ["tenant", text],
     receivedMillis: ["receivedMillis", number],
     canRepeat: ["canRepeat", boolean],
-    isOvertaken: ["isOvertaken", optional(boolean)],
   }),
   close: record({
     kind: ["kind", oneOf("close")],
@@ -333,6 +321,19 @@ const journalEntry = union<"kind", EntryRecord>("kind", {
     endMillis: ["endMillis", number],
   }),
   forget: record({ kind: ["kind", oneOf("forget")], closedMillis: ["closedMillis", number] }),
-  totals: record({ kind: ["kind", oneOf("totals")], ...totals }),
+  totals: record({
+    kind: ["kind", oneOf("totals")],
+    windowMillis: ["windowMillis", number],
+    closedMillis: ["closedMillis", number],
+    outputs: [
+      "outputs",
+      list(
+        record({
+          level: ["level", levelCodec],
+          totals: ["totals", record<OutputTotals>(outputTotals)],
+        }),
+      ),
+    ],
+  }),
   input: record({ kind: ["kind", oneOf("input")], input: ["input", oldInput] }),
 });

@@ -7,23 +7,25 @@
  *
  * The final 0 tells a complete state from a truncated one.
  */
-import { buffer } from "node:stream/consumers";
 import http from "node:http";
 import https from "node:https";
 import type { ConnectionOptions } from "node:tls";
 import { HttpError } from "@quorate/http";
+import type { Flush } from "../model/flush.ts";
 import type { TransferredState } from "./saved-state.ts";
 import { decodeState, encodeState } from "./state-format.ts";
 
 /** The HTTP path at which an instance serves its state. */
 export const statePath = "/api/v1/state";
-/** The path at which an instance serves its totals, for `?window=MILLIS&after=MILLIS`, or with `&digests` only their digests. */
+/** The path at which release 0.2.0 serves its totals. It is deprecated, and has none. */
 export const totalsPath = "/api/v1/state/totals";
+/** The path at which an instance serves the series that budgets have admitted, for `?places=all` or `direct`. */
+export const placesPath = "/api/v1/state/budgets";
 /** The path at which an instance serves its last results before a move of shards, for `?window=MILLIS&after=MILLIS`. */
 export const lastFlushPath = "/api/v1/state/last-results";
 
-/** Reads the query of {@link totalsPath} or {@link lastFlushPath}. @throws {@link HttpError} 400 if it is malformed. */
-export function parseTotalsQuery(query: URLSearchParams): {
+/** Reads the query of {@link lastFlushPath}. @throws {@link HttpError} 400 if it is malformed. */
+export function parseWindowQuery(query: URLSearchParams): {
   readonly windowMillis: number;
   readonly afterMillis: number;
 } {
@@ -38,6 +40,14 @@ export function parseTotalsQuery(query: URLSearchParams): {
 
 /** A transfer fails if no bytes move for this long. */
 export const transferSilenceMillis = 30_000;
+
+/** The parts in which a flush is transferred, one for each request. */
+export function* partsOfFlush({ requests, ...results }: Flush): Generator<TransferredState> {
+  for (const [index, request] of requests.entries()) {
+    const hasMore = index < requests.length - 1;
+    yield { part: "results", results: { ...results, requests: [request] }, hasMore };
+  }
+}
 
 /** Encodes a state for another instance. */
 export async function* encodeTransfer(
@@ -79,17 +89,22 @@ export async function* fetchState(
 export async function* decodeTransfer(
   chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
 ): AsyncGenerator<TransferredState, boolean> {
-  for await (const frame of readFrames(chunks)) {
-    if (frame.length === 0) return true;
-    yield decodeState(frame);
+  for await (const frames of readFrames(chunks)) {
+    for (const frame of frames) {
+      if (frame.length === 0) return true;
+      yield decodeState(frame);
+    }
   }
   return false;
 }
 
-/** Cuts a stream into frames, each of which follows its length. An incomplete last one is left out. */
+/**
+ * Cuts a stream into frames, each of which follows its length, and yields those that arrive together.
+ * An incomplete last one is left out.
+ */
 export async function* readFrames(
   chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
-): AsyncGenerator<Buffer> {
+): AsyncGenerator<readonly Buffer[]> {
   let pending: Buffer[] = [];
   let missingBytes = 4;
   for await (const chunk of chunks) {
@@ -97,27 +112,18 @@ export async function* readFrames(
     missingBytes -= chunk.length;
     // Concatenate only once a part is complete; doing so for every chunk would take quadratic time.
     if (missingBytes > 0) continue;
-    let buffered = Buffer.concat(pending);
+    const frames: Buffer[] = [];
+    let buffered = pending.length === 1 ? chunk : Buffer.concat(pending);
     for (;;) {
       const length = buffered.length < 4 ? undefined : buffered.readUInt32LE(0);
       missingBytes = 4 + (length ?? 0) - buffered.length;
       if (length === undefined || missingBytes > 0) break;
-      yield buffered.subarray(4, 4 + length);
+      frames.push(buffered.subarray(4, 4 + length));
       buffered = buffered.subarray(4 + length);
     }
-    pending = [buffered];
+    pending = buffered.length === 0 ? [] : [buffered];
+    if (frames.length > 0) yield frames;
   }
-}
-
-/** Asks the replica at `url` to give up its leadership. @throws Error if it does not respond with 200. */
-export async function askToResign(
-  url: string,
-  signal: AbortSignal,
-  authorization?: string,
-  tls: readonly ConnectionOptions[] = [],
-): Promise<void> {
-  const options = { signal, authorization, tls, method: "POST" };
-  await buffer((await openRequest(new URL("/resign?force", url), options)).response);
 }
 
 /** An instance has responded with another status than 200. */
@@ -184,7 +190,8 @@ export function openRequest(
   });
 }
 
-function lengthOf(length: number): Buffer {
+/** The four bytes that precede a frame. */
+export function lengthOf(length: number): Buffer {
   const bytes = Buffer.allocUnsafe(4);
   bytes.writeUInt32LE(length);
   return bytes;

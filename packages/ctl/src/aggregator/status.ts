@@ -10,7 +10,7 @@ import {
   summarizeRouter,
 } from "@quorate/operations/aggregators";
 import { formatInstant, sizeText } from "@quorate/operations/text";
-import type { AggregatorStatus, ReceiverStatus } from "@quorate/placement/internal";
+import type { ReceiverStatus } from "@quorate/placement/internal";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
 import { formatTable } from "../program/table.ts";
@@ -61,7 +61,7 @@ export async function status(context: Context, { url: urls, prefix }: StatusFlag
     ].join("\n"),
   );
   for (const { status: reported } of instances)
-    for (const warning of reported === undefined ? [] : warningsOf(reported))
+    for (const warning of reported?.warnings ?? [])
       output.note(`Warning of ${JSON.stringify(reported?.id)}: ${warning}`);
   const explosions = instances
     .map((each) => each.status?.explosions ?? [])
@@ -102,13 +102,6 @@ function describeRouters(routers: readonly RouterSummary[]): string {
     String(droppedSamples ?? "-"),
   ]);
   return formatTable(["router", "state", "samples", "backlog", "dropped samples"], cells);
-}
-
-function warningsOf({ state, comparison, warnings = [] }: AggregatorStatus): readonly string[] {
-  // One flush differs whenever a sample comes too late for one replica. A leader's count is from before it led.
-  const count = state === "leader" ? 0 : (comparison?.differingInARow ?? 0);
-  const differs = `its last ${count} flushes differed from the leader's, so one of the two misses samples`;
-  return count > 1 ? [...warnings, differs] : warnings;
 }
 
 function timeOf(text: string | null): string {

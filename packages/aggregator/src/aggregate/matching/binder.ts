@@ -77,18 +77,13 @@ export class Binder {
     this.#generation += 1;
   }
 
-  /**
-   * Learns metric types from a batch's metadata. Call it before each batch. @returns Whether a type has
-   * changed.
-   */
-  begin(tenant: string, metadata: readonly FamilyMetadata[]): boolean {
+  /** Learns metric types from a batch's metadata. Call it before each batch. */
+  begin(tenant: string, metadata: readonly FamilyMetadata[]): void {
     const caches = this.#current();
     if (caches.selector.sizeBytes + caches.bindings.sizeBytes > maxCacheBytes) {
       this.#caches = this.#createCaches(caches.rules);
     }
-    const isChanged = metadata.filter((each) => this.types.learn(tenant, each)).length > 0;
-    if (isChanged) this.#generation += 1;
-    return isChanged;
+    for (const each of metadata) if (this.types.learn(tenant, each)) this.#generation += 1;
   }
 
   /**

@@ -23,11 +23,16 @@ const maxNameLength = 1_000;
  */
 export class MetricTypes {
   /** The metric names whose suffix the metadata contradicts. */
-  readonly #exceptions = new TenantNames();
+  #exceptions = new TenantNames();
   /** The metric names seen with the suffix `_total`, stored without it. */
   readonly #totals = new TenantNames();
   /** A cache for the name that was looked up last. */
   #last = { name: "", isCounter: false };
+
+  /** A number that increases whenever an exception is added or removed. */
+  get version(): number {
+    return this.#exceptions.version;
+  }
 
   get exceptions(): readonly TypeException[] {
     return this.#exceptions.list();
@@ -70,7 +75,9 @@ export class MetricTypes {
     return !isNamedAsCounter(family) && this.#exceptions.delete(tenant, family);
   }
 
+  /** Replaces the exceptions. */
   restore(exceptions: readonly TypeException[]): void {
+    this.#exceptions = new TenantNames();
     for (const { tenant, name } of exceptions) this.#exceptions.add(tenant, name);
   }
 
@@ -84,6 +91,7 @@ export class MetricTypes {
 
 /** A bounded set of metric names for each tenant. */
 class TenantNames {
+  version = 0;
   readonly #names = new Map<string, Set<string>>();
   #size = 0;
 
@@ -104,6 +112,7 @@ class TenantNames {
     if (isFull || name.length > maxNameLength || names.has(name)) return false;
     this.#names.set(tenant, names.add(name));
     this.#size += 1;
+    this.version += 1;
     return true;
   }
 
@@ -113,6 +122,7 @@ class TenantNames {
     if (names?.delete(name) !== true) return false;
     if (names.size === 0) this.#names.delete(tenant);
     this.#size -= 1;
+    this.version += 1;
     return true;
   }
 }

@@ -7,6 +7,7 @@
  * - Usually the rounds are those assigned on arrival, and no request is decompressed.
  * - Each flush waits for a short delay. If an out-of-order request arrives meanwhile, everything up to
  *   it is sorted. The delay then becomes the lateness, until no request has been late for ten minutes.
+ * - Samples that come too late for that are sent beside the others, in requests of their own.
  * - A backlog of small rounds is merged into one, since each round costs a round trip to the receiver.
  */
 import type { Clock } from "@quorate/platform";
@@ -21,6 +22,7 @@ import {
   type QueuedRequest,
   samplesOf,
 } from "../../model/queued-request.ts";
+import { patienceMillis } from "../../model/times.ts";
 import { ReorderBuffer } from "./reorder-buffer.ts";
 import { requestSeriesMax } from "../../model/write-request.ts";
 
@@ -44,6 +46,15 @@ export interface PassThroughFeedDependencies {
   readonly nextTurn: () => Promise<void>;
 }
 
+/** The rounds that some flushes make. The caller must finish sending each one before it begins the next. */
+export interface Rounds {
+  /** The `endMillis` of the last of those flushes. */
+  readonly untilMillis: number;
+  readonly rounds: readonly Flush[];
+  /** Whether samples were sorted. If not, {@link roundsBetween} gives the same rounds again. */
+  readonly isSorted: boolean;
+}
+
 /** A flush that was read from the queue and has not been sent yet. */
 interface Waiting {
   readonly endMillis: number;
@@ -55,7 +66,6 @@ interface Waiting {
   requests: readonly QueuedRequest[] | undefined;
 }
 
-const disorderMillis = 600_000;
 /** When this many samples or bytes are waiting, the oldest flushes are sent before their delay is over. */
 const waitingSamplesMax = 1_000_000;
 const waitingBytesMax = 64 * 1024 * 1024;
@@ -104,49 +114,37 @@ export class PassThroughFeed {
     this.#nextTurn = nextTurn;
   }
 
-  /** Whether `next` has returned all flushes that end by `endMillis`. */
-  hasReturned(endMillis: number): boolean {
-    const [first] = this.#waiting;
-    if (first !== undefined) return first.endMillis > endMillis;
-    return (
-      this.#readEndMillis >= endMillis || !this.#queue.has(passThroughWindow, this.#readEndMillis)
-    );
-  }
-
   /**
-   * Returns the samples whose delay is over; undefined if there are none. The caller must finish sending
-   * each returned flush before it begins the next.
+   * Returns the samples whose delay is over; undefined if there are none.
    *
    * @throws FileSystemError if the queue cannot be read. No samples are lost then.
    */
-  async next(): Promise<readonly Flush[] | undefined> {
+  async next(): Promise<Rounds | undefined> {
     await this.#read();
     const due = this.#takeDue();
     const [first] = due;
     const endMillis = due.at(-1)?.endMillis;
     if (first === undefined || endMillis === undefined) return undefined;
-    let rounds: readonly (readonly QueuedRequest[])[] = roundsOf(due);
+    const rounds = roundsOf(due);
     const samples = due.reduce((sum, each) => sum + each.samples, 0);
     const isBacklog = this.#ageOf(first) > this.#delayMillis() + backlogMillis;
     const isSlow = isBacklog && rounds.length > 2 && samples < rounds.length * smallRoundSamples;
-    if (isSlow || first.endMillis <= this.#late.endMillis) {
-      const overtaken = this.#waiting.filter((each) => each.endMillis <= this.#late.endMillis);
-      for (const each of [...due, ...overtaken]) {
-        if (each.requests === undefined) continue;
-        for (const request of each.requests) this.#buffer.add(request, each.endMillis);
-        each.requests = undefined;
-        await this.#nextTurn();
-      }
-      rounds = this.#buffer.release(endMillis);
-    } else rounds = rounds.map(joinSmall);
-    return rounds
-      .filter(({ length }) => length > 0)
-      .map((requests) => ({
-        windowMillis: passThroughWindow,
-        endMillis,
-        requests: requests.map(encodeQueued),
-        samples: requests.reduce((sum, request) => sum + samplesOf(request), 0),
-      }));
+    if (!isSlow && first.endMillis > this.#late.endMillis)
+      return { untilMillis: endMillis, rounds: joined(rounds, endMillis), isSorted: false };
+    const overtaken = this.#waiting.filter((each) => each.endMillis <= this.#late.endMillis);
+    const old: QueuedRequest[] = [];
+    for (const each of [...due, ...overtaken]) {
+      if (each.requests === undefined) continue;
+      for (const request of each.requests)
+        if (request.isOld === true) old.push(request);
+        else this.#buffer.add(request, each.endMillis);
+      each.requests = undefined;
+      if (each.samples > 0) await this.#nextTurn();
+    }
+    const [doubtful = [], others = []] = this.#buffer.release(endMillis);
+    const sorted = [doubtful, [...others, ...joinSmall(old)]].filter(({ length }) => length > 0);
+    const flushes = sorted.map((requests) => flushOf(requests, endMillis));
+    return { untilMillis: endMillis, rounds: flushes, isSorted: true };
   }
 
   /**
@@ -206,7 +204,7 @@ export class PassThroughFeed {
     const usualMillis =
       this.#expectsDisorder?.() === true ? latenessMillis : Math.min(500, latenessMillis);
     const { originalsDelayMillis = usualMillis } = this.#delays;
-    const isDisordered = this.#clock.monotonicMillis() - this.#late.readMillis < disorderMillis;
+    const isDisordered = this.#clock.monotonicMillis() - this.#late.readMillis < patienceMillis;
     return Math.max(originalsDelayMillis, isDisordered ? latenessMillis : 0);
   }
 
@@ -215,7 +213,36 @@ export class PassThroughFeed {
   }
 }
 
-function roundsOf(flushes: readonly Waiting[]): readonly (readonly QueuedRequest[])[] {
+/** The rounds that the queued flushes after `afterMillis` and up to `untilMillis` make without sorting. */
+export async function roundsBetween(
+  queue: FlushQueue,
+  afterMillis: number,
+  untilMillis: number,
+): Promise<readonly Flush[]> {
+  const flushes = [];
+  for (let flush; (flush = await queue.next(passThroughWindow, afterMillis)) !== undefined;) {
+    if ((afterMillis = flush.endMillis) > untilMillis) break;
+    flushes.push({ endMillis: flush.endMillis, requests: flush.requests.map(decodeQueued) });
+  }
+  return joined(roundsOf(flushes), untilMillis);
+}
+
+function joined(
+  rounds: readonly (readonly QueuedRequest[])[],
+  endMillis: number,
+): readonly Flush[] {
+  return rounds.map((round) => flushOf(joinSmall(round), endMillis));
+}
+
+function flushOf(requests: readonly QueuedRequest[], endMillis: number): Flush {
+  const samples = requests.reduce((sum, request) => sum + samplesOf(request), 0);
+  const encoded = requests.map(encodeQueued);
+  return { windowMillis: passThroughWindow, endMillis, requests: encoded, samples };
+}
+
+function roundsOf(
+  flushes: readonly Pick<Waiting, "requests" | "endMillis">[],
+): readonly (readonly QueuedRequest[])[] {
   const rounds: QueuedRequest[][] = [];
   let last: number | undefined;
   for (const { requests = [], endMillis } of flushes) {
@@ -238,7 +265,8 @@ function joinSmall(round: readonly QueuedRequest[]): readonly QueuedRequest[] {
   const open = new Map<string, (typeof groups)[number]>();
   for (const request of round) {
     // Joining a request to one that goes out as remote write 2.0 would make it need a conversion too.
-    const kind = `${Object.keys(extrasOf(request)).length > 0} ${request.destination.tenant}`;
+    const hasExtras = Object.keys(extrasOf(request)).length > 0;
+    const kind = `${hasExtras} ${request.isOld} ${request.mayBeCopy} ${request.destination.tenant}`;
     const [samples, size] = [samplesOf(request), plainSizeOf(request)];
     const group = open.get(kind);
     if (

@@ -1,130 +1,82 @@
-import { type Clock, deferred, type Timers } from "@quorate/platform";
-import type { SeriesBatch } from "@quorate/samples";
+import { BatchSelection, type SeriesBatch, seriesLayout } from "@quorate/samples";
 import { defaultDestination } from "../../model/destination.ts";
-import { passThroughWindow } from "../../model/flush.ts";
-import type { FlushQueue } from "../../storage/flush-queue.ts";
-import { compressedBody, encodeQueued } from "../../model/queued-request.ts";
+import { type Flush, passThroughWindow } from "../../model/flush.ts";
+import { compressedBody, encodeQueued, type Envelope } from "../../model/queued-request.ts";
 import { type Extras, findExtras } from "../../model/write-request.ts";
-import { SeriesOrder } from "./series-order.ts";
+import { type SeriesOrder, verdicts } from "./series-order.ts";
 
-export interface PassThroughWriterDependencies {
-  readonly queue: FlushQueue;
-  readonly clock: Pick<Clock, "wallMillis">;
-  readonly timers: Timers;
-  /** How long after a newer request an out-of-order request may still arrive. */
-  readonly latenessMillis: number;
+/** The circumstances in which pass-through samples arrived. */
+export interface PassThroughArrival {
+  /** Empty for no tenant. */
+  readonly tenant: string;
+  readonly nowMillis: number;
+  /** The flush must end after this time, even if the clock is not there yet. */
+  readonly afterMillis: number;
+  /** Whether the sender is known to write to another replica too. */
+  readonly mayBeCopy: boolean;
 }
 
-/** The requests that are collected into one flush, so that they share one disk write. */
-interface Group {
-  readonly endMillis: number;
-  readonly requests: Uint8Array[];
-  samples: number;
-  readonly saved: Promise<void>;
-}
+/** The least time between the ends of two flushes. A double holds it exactly beside a Unix time. */
+const stepMillis = 2 ** -8;
 
-/** How long a group collects requests. Senders wait this long for their acknowledgement. */
-const groupMillis = 25;
-/**
- * The shortest time for which a series' newest timestamp is remembered, to detect out-of-order samples.
- * A longer lateness extends it.
- */
-const memoryMillisMin = 60_000;
-
-/** Compresses incoming pass-through samples and puts them into the flush queue. */
+/** Turns the pass-through samples of each request into a flush, without those that came before. */
 export class PassThroughWriter {
-  readonly #dependencies: PassThroughWriterDependencies;
   readonly #order: SeriesOrder;
-  #group: Group | undefined;
-  #endMillis = -Infinity;
+  readonly #heldMillis: number;
   #round = 0;
-  /** Resolves when the newest group is queued or has failed. Never rejects. */
-  #settled: Promise<unknown> = Promise.resolve();
 
-  constructor(dependencies: PassThroughWriterDependencies) {
-    this.#dependencies = dependencies;
-    this.#order = new SeriesOrder(Math.max(dependencies.latenessMillis, memoryMillisMin));
+  /** @param heldMillis - The longest that samples are held back for older ones. */
+  constructor(order: SeriesOrder, heldMillis: number) {
+    this.#order = order;
+    this.#heldMillis = heldMillis;
+    order.endRound();
   }
 
   /**
-   * The `endMillis` of the newest pass-through flush, even one not queued yet; -Infinity if there is
-   * none.
+   * @param batch - The samples, as a plain remote-write request. The caller may reuse its memory at once.
+   * @returns Undefined if nothing is left to send.
    */
-  get lastEndMillis(): number {
-    return Math.max(this.#endMillis, this.#dependencies.queue.lastEndMillis(passThroughWindow));
-  }
-
-  /**
-   * Queues the pass-through samples of one request. Resolves when they are on disk.
-   *
-   * @param tenant - Empty for no tenant.
-   * @param part - The samples, as a plain remote-write request. The caller may reuse its memory at once.
-   * @param afterMillis - A time after which their flush must end, even if the clock is not there yet.
-   * @throws Error if the samples could not be written. They may still be sent.
-   */
-  add(tenant: string, part: SeriesBatch, afterMillis: number = -Infinity): Promise<void> {
-    const { bytes, compressed, sampleCount: samples } = part;
-    if (bytes.length === 0) return Promise.resolve();
-    if (afterMillis > -Infinity && this.#endMillis <= afterMillis)
-      [this.#group, this.#endMillis] = [undefined, afterMillis];
-    const group = (this.#group ??= this.#open());
-    const { beginsRound, isLate } = this.#order.add(
-      tenant,
-      part,
-      this.#dependencies.clock.wallMillis(),
-    );
-    // Requests with the same round number may be sent in parallel. The number is derived from the time,
-    // so that it differs from those that an earlier process queued.
-    if (beginsRound) this.#round = Math.max(this.#round + 1, group.endMillis * 1_000);
-    const destination = { ...defaultDestination, tenant };
-    const body = compressed ?? compressedBody({ destination, body: bytes });
-    const round = this.#round;
-    const extras = extrasOfBatch(part);
-    group.requests.push(
-      encodeQueued({ destination, samples, isCompressed: true, round, isLate, extras, body }),
-    );
-    group.samples += samples;
-    return group.saved;
-  }
-
-  /** Waits until everything added so far is in the queue. Never rejects. */
-  async settled(): Promise<void> {
-    await this.#settled;
-  }
-
-  #open(): Group {
-    const { clock, timers } = this.#dependencies;
-    this.#endMillis = Math.max(this.lastEndMillis + 1, Math.floor(clock.wallMillis()));
-    const { promise, resolve } = deferred();
-    const saved = promise.then(() => this.#save(group));
-    const group: Group = { endMillis: this.#endMillis, requests: [], samples: 0, saved };
-    // The queue writes flushes in the order of their arrival, so waiting for this group covers all
-    // earlier ones.
-    this.#settled = saved.catch(() => undefined);
-    timers.setTimer(groupMillis, resolve);
-    return group;
-  }
-
-  async #save({ endMillis, requests, samples }: Group): Promise<void> {
-    const { queue } = this.#dependencies;
-    if (this.#group?.endMillis === endMillis) this.#group = undefined;
-    const isSaved = await queue.push({
-      windowMillis: passThroughWindow,
-      endMillis,
-      requests,
-      samples,
-    });
-    if (!isSaved && queue.isDurable) {
-      throw new Error(
-        "Cannot queue pass-through samples: they could not be written to the data directory",
-      );
-    }
+  write(batch: SeriesBatch, arrival: PassThroughArrival): Flush | undefined {
+    if (batch.bytes.length === 0) return undefined;
+    const { tenant, nowMillis, afterMillis, mayBeCopy } = arrival;
+    const endMillis = Math.max(afterMillis + stepMillis, Math.floor(nowMillis));
+    const found = this.#order.add(tenant, batch, nowMillis, this.#heldMillis);
+    // The number of a round is derived from the time, so that it differs from those of earlier leaders.
+    if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));
+    const requests: Uint8Array[] = [];
+    let samples = 0;
+    const add = (part: SeriesBatch | undefined, envelope: Partial<Envelope>): void => {
+      if (part === undefined) return;
+      const destination = { ...defaultDestination, tenant };
+      const body = part.compressed ?? compressedBody({ destination, body: part.bytes });
+      const extras = extrasOfBatch(part, batch);
+      const common = { samples: part.sampleCount, isCompressed: true, round: this.#round };
+      requests.push(encodeQueued({ destination, ...common, ...envelope, extras, body }));
+      samples += part.sampleCount;
+    };
+    const { isLate, verdicts: all } = found;
+    add(all === undefined ? batch : select(batch, all, verdicts.send), { isLate });
+    if (all?.includes(verdicts.old) === true)
+      add(select(batch, all, verdicts.old), { isOld: true, mayBeCopy });
+    if (requests.length === 0) return undefined;
+    return { windowMillis: passThroughWindow, endMillis, requests, samples };
   }
 }
 
-/** What remote write 2.0 would add to a batch. Only a batch with native histograms has to be read again. */
-function extrasOfBatch(batch: SeriesBatch): Extras {
-  const { bytes, compressed, histograms, metadata, sampleCount, hasStartTimes } = batch;
+/** The samples with one verdict. Metadata, and exemplars that come alone, go with those to send. */
+function select(batch: SeriesBatch, all: Uint8Array, verdict: number): SeriesBatch | undefined {
+  const selection = new BatchSelection(batch, verdict === verdicts.send);
+  for (let series = 0, at = 0; series < batch.seriesCount; series++) {
+    const end = batch.layout[series * seriesLayout.stride + seriesLayout.samplesEnd] ?? 0;
+    if (at === end && verdict === verdicts.send) selection.keepSeries(series);
+    for (; at < end; at++) if (all[at] === verdict) selection.keepSample(series, at);
+  }
+  return selection.finish();
+}
+
+/** What remote write 2.0 would add to a part of a batch. Only one with native histograms has to be read again. */
+function extrasOfBatch(part: SeriesBatch, { compressed, hasStartTimes }: SeriesBatch): Extras {
+  const { bytes, histograms, metadata, sampleCount } = part;
   // Senders of 1.0 put metadata into requests without samples.
   const hasMetadata = compressed === undefined && metadata.length > 0 && sampleCount > 0;
   return {

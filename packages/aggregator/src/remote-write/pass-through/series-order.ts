@@ -1,212 +1,289 @@
 /**
- * Finds out which pass-through requests may be sent in parallel, and which arrived out of order. It
- * allocates no string or object for a series.
+ * Finds out which pass-through samples have been seen before, which arrived out of order, and which requests
+ * may be sent in parallel. It allocates no string or object for a series.
  *
- * A table holds a 64-bit hash of each recent series, the timestamp of its newest sample, and the number
- * of the last request that had it. Requests are grouped into rounds that share no series: a request with
- * a series of the current round begins the next round.
+ * A table holds a 64-bit hash of each recent series, and the number of the last request that had it. Requests
+ * are grouped into rounds that share no series: a request with a series of the current round begins the next.
  *
  * ```text
  * requests   a b   c d   e  |  a b   c d  |  c
  * round      1     1     1  |  2     2    |  3
  * ```
  *
+ * The table also holds each series' _run_: its last samples, as far back as they came at equal steps. A sample
+ * that falls on one of those steps is a copy, as a retry brings it, or a sender that writes to every replica.
+ *
+ * ```text
+ * seen       0   15        45   60   75     the run is 45 to 75, in 2 steps
+ * arriving            30        60          30 is late and is sent; 60 is repeated
+ * ```
+ *
  * Entries are stored in the order in which their series first arrived. Senders repeat that order, so the
  * next entry is tried before the hash table, which is seldom in the processor's cache.
- *
- * A hash collision costs an extra round or a needless sort, but never loses a sample.
  */
 import { randomInt } from "node:crypto";
 import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
+import { patienceMillis } from "../../model/times.ts";
+import type { TransferredState } from "../../storage/saved-state.ts";
+
+/** What is to be done with a sample. */
+export const verdicts = {
+  send: 0,
+  /** It has been sent already, or is queued. */
+  repeated: 1,
+  /** Newer samples of its series have been sent by now, so most receivers will reject it. */
+  old: 2,
+} as const;
 
 /** How a request relates to the requests that arrived before it. */
 export interface Position {
-  /**
-   * Whether the request may share a series with the current round (the requests that are sent in
-   * parallel), and so must wait until that round is sent.
-   */
-  readonly beginsRound: boolean;
-  /** Whether the request has a sample older than one that its series had earlier. */
-  readonly isLate: boolean;
+  /** Whether the request may share a series with the current round, and so must wait until that is sent. */
+  beginsRound: boolean;
+  /** Whether a sample to send is older than one that its series had earlier. */
+  isLate: boolean;
+  /** One of {@link verdicts} for each sample; undefined if all are to be sent. */
+  verdicts: Uint8Array | undefined;
 }
 
-/** The 32-bit words of an entry: the hash (2), last request, second of last use, newest timestamp (2). */
-const entryWords = 6;
+/** The 32-bit words of an entry. */
+const word = {
+  low: 0,
+  high: 1,
+  request: 2,
+  /** The second at which the newest sample arrived. */
+  second: 3,
+  /** The newest timestamp, which takes two words. */
+  newest: 4,
+  /** The time from the run's first sample to the newest. */
+  span: 6,
+  /** The run's steps in the upper half, and a checksum of the newest value in the lower. */
+  steps: 7,
+} as const;
+const entryWords = 8;
 const entriesMin = 1 << 12;
 /**
- * The most series in the table, which then takes 104 MiB. If over two thirds of them are recent when it
+ * The most series in the table, which then takes 128 MiB. If over two thirds of them are recent when it
  * fills, all are forgotten.
  */
 const entriesMax = 3 << 20;
-
 /** The number of series that are hashed in one go before they are looked up. */
 const scanSeriesMax = 512;
+/** From this many steps on, a run cannot be one of every second or third sample by chance. */
+const sureSteps = 8;
+const entriesPerPart = 1 << 15;
 
-/**
- * Remembers recent pass-through series, to tell which requests can be sent in parallel and which are out
- * of order.
- */
+/** Remembers recent pass-through series. */
 export class SeriesOrder {
-  readonly #memorySeconds: number;
+  #seed = randomSeed;
   #words = new Int32Array(entriesMin * entryWords);
   #times = new Float64Array(this.#words.buffer);
   /** An open-addressing hash table, at most half full. A slot holds an entry's index plus one, or 0. */
   #slots = new Int32Array(2 * entriesMin);
   #count = 0;
   /** The sequence numbers of the last request and of the first request of the current round. */
-  #request = 0;
+  #request = 1;
   #roundBegin = 0;
   /**
    * The series of requests up to this sequence number may be missing from the table. A new request might
    * share a series with them, so it must not be sent in parallel with them.
    */
   #forgottenUntil = 0;
-  readonly #scanned = new ScannedSeries();
+  /** The 64-bit hashes of a run of series in a request, as two words each. */
+  readonly #hashes = new Int32Array(2 * scanSeriesMax);
 
-  /** @param memoryMillis - How long a series is remembered after its last sample. */
-  constructor(memoryMillis: number) {
-    this.#memorySeconds = Math.ceil(memoryMillis / 1_000);
+  /** Makes the next request begin a round. */
+  endRound(): void {
+    this.#forgottenUntil = this.#request;
   }
 
-  /** Records the series of a request, and returns how it relates to earlier requests. */
-  add(tenant: string, request: SeriesBatch, nowMillis: number): Position {
-    const second = Math.floor(nowMillis / 1_000) | 0;
+  /**
+   * Records the samples of a request, and returns how it relates to earlier requests.
+   *
+   * @param heldMillis - The longest that samples are held back for older ones.
+   */
+  add(tenant: string, request: SeriesBatch, nowMillis: number, heldMillis: number): Position {
     if (this.#request === 0x7fff_ffff) this.#startAgain();
     this.#request += 1;
-    let seed = randomSeed;
+    let seed = this.#seed;
     for (let i = 0; i < tenant.length; i += 1) seed = mix(seed ^ tenant.charCodeAt(i));
     const layout = hashedLayoutOf(request);
-    const scanned = this.#scanned;
-    const found = { beginsRound: false, isLate: false };
-    for (let first = 0; first < request.seriesCount; first += scanned.count) {
-      scanned.scan(request, layout, first, seed);
-      if ((this.#count + scanned.count) * entryWords > this.#words.length) this.#rebuild(second);
-      found.isLate ||= scanned.isUnsorted;
-      this.#note(second, found);
+    const found: Position = { beginsRound: false, isLate: false, verdicts: undefined };
+    for (let first = 0; first < request.seriesCount; first += scanSeriesMax) {
+      const count = Math.min(request.seriesCount - first, scanSeriesMax);
+      this.#hash(layout, first, count, seed);
+      this.#reserve(count, secondOf(nowMillis));
+      this.#note(request, first, count, { nowMillis, heldMillis }, found);
     }
     found.beginsRound ||= this.#forgottenUntil >= this.#roundBegin;
     if (found.beginsRound) this.#roundBegin = this.#request;
     return found;
   }
 
-  // Hot: once for each series. The loop is kept short so that the processor can overlap its cache
-  // misses.
-  #note(second: number, found: { beginsRound: boolean; isLate: boolean }): void {
-    const { count, hashes, oldest, newest } = this.#scanned;
-    const words = this.#words;
-    const times = this.#times;
-    const request = this.#request;
-    let entry = -1;
-    for (let i = 0; i < count; i += 1) {
-      const low = hashes[2 * i] ?? 0;
-      const high = hashes[2 * i + 1] ?? 0;
-      entry += 1;
-      const isNext =
-        entry < this.#count &&
-        words[entry * entryWords] === low &&
-        words[entry * entryWords + 1] === high;
-      if (!isNext) entry = this.#obtain(low, high);
-      const at = entry * entryWords;
-      const seenIn = words[at + 2] ?? 0;
-      if (seenIn !== 0 && seenIn >= this.#roundBegin && seenIn < request) found.beginsRound = true;
-      words[at + 2] = request;
-      const timeAt = (at >> 1) + 2;
-      // Timestamps expire, so that one sample from the future does not make its series late for ever.
-      const isKnown = seenIn !== 0 && this.#isRecent(words[at + 3] ?? 0, second);
-      const before = isKnown ? (times[timeAt] ?? 0) : -Infinity;
-      if ((oldest[i] ?? 0) < before) found.isLate = true;
-      if ((newest[i] ?? 0) < before) continue;
-      times[timeAt] = newest[i] ?? 0;
-      words[at + 3] = second;
+  /** A copy of the table, for another replica. */
+  save(): readonly TransferredState[] {
+    const [step, end] = [entriesPerPart * entryWords, this.#count * entryWords];
+    return Array.from({ length: Math.ceil(end / step) }, (_, at) => ({
+      part: "order",
+      seed: this.#seed,
+      entries: new Uint8Array(this.#words.slice(at * step, Math.min(end, (at + 1) * step)).buffer),
+    }));
+  }
+
+  /** Adds a part of {@link SeriesOrder.save} to a table that holds nothing else. */
+  restore({ seed, entries }: Extract<TransferredState, { part: "order" }>): void {
+    this.#seed = seed;
+    const saved = new Int32Array(new Uint8Array(entries).buffer);
+    for (let from = 0; from < saved.length; from += entryWords) {
+      this.#reserve(1, saved[from + word.second] ?? 0);
+      this.#words[this.#copy(saved, from) + word.request] = 1;
     }
   }
 
+  // Hot: once for each pass-through series.
+  #hash(layout: Int32Array, first: number, count: number, seed: number): void {
+    const { stride, hash } = seriesLayout;
+    for (let i = 0, at = first * stride; i < count; i += 1, at += stride) {
+      const low = (layout[at + hash] ?? 0) ^ seed;
+      const high = mix((layout[at + hash + 1] ?? 0) ^ mix(low));
+      this.#hashes[2 * i] = mix(low ^ high);
+      this.#hashes[2 * i + 1] = high;
+    }
+  }
+
+  // Hot: once for each pass-through series.
+  #note(
+    { layout, numbers, sampleCount }: SeriesBatch,
+    first: number,
+    count: number,
+    time: Time,
+    found: Position,
+  ): void {
+    const { stride, samplesEnd } = seriesLayout;
+    const [words, times, hashes, request] = [this.#words, this.#times, this.#hashes, this.#request];
+    const bits = new Int32Array(numbers.buffer, numbers.byteOffset, 4 * sampleCount);
+    const second = secondOf(time.nowMillis);
+    let sample = first === 0 ? 0 : (layout[(first - 1) * stride + samplesEnd] ?? 0);
+    for (let i = 0, at = -entryWords; i < count; i += 1) {
+      const low = hashes[2 * i] ?? 0;
+      const high = hashes[2 * i + 1] ?? 0;
+      at += entryWords;
+      const isNext =
+        at < this.#count * entryWords && words[at] === low && words[at + word.high] === high;
+      if (!isNext) at = this.#obtain(low, high);
+      const end = layout[(first + i) * stride + samplesEnd] ?? 0;
+      let isSent = sample === end;
+      for (; sample < end; sample += 1) {
+        const atMillis = numbers[2 * sample] ?? 0;
+        const value = (bits[4 * sample + 2] ?? 0) ^ (bits[4 * sample + 3] ?? 0);
+        const checksum = (value ^ (value >>> 16)) & 0xffff;
+        const millis = atMillis - (times[(at + word.newest) >> 1] ?? 0);
+        if (millis > 0) {
+          this.#extendRun(at, millis, checksum);
+          times[(at + word.newest) >> 1] = atMillis;
+          words[at + word.second] = second;
+          isSent = true;
+          continue;
+        }
+        const verdict = this.#judge(at, -millis, checksum, time);
+        if (verdict === verdicts.send) isSent = found.isLate = true;
+        else (found.verdicts ??= new Uint8Array(sampleCount))[sample] = verdict;
+      }
+      if (!isSent) continue;
+      const seenIn = words[at + word.request] ?? 0;
+      if (seenIn !== 0 && seenIn >= this.#roundBegin && seenIn < request) found.beginsRound = true;
+      words[at + word.request] = request;
+    }
+  }
+
+  /** Adds a step of `millis` to a series' run, or begins another run with it. */
+  #extendRun(at: number, millis: number, checksum: number): void {
+    const words = this.#words;
+    const span = words[at + word.span] ?? 0;
+    const steps = (words[at + word.steps] ?? 0) >>> 16;
+    const fits = 4 * Math.abs(millis * steps - span) < span && steps < 0xffff;
+    const next = fits ? span + millis : millis;
+    const isKept = next < 2 ** 31;
+    words[at + word.span] = isKept ? next : 0;
+    words[at + word.steps] = ((isKept ? (fits ? steps + 1 : 1) : 0) << 16) | checksum;
+  }
+
+  /** The verdict on a sample that is `millis` older than the newest one of its series. */
+  #judge(at: number, millis: number, checksum: number, { nowMillis, heldMillis }: Time): number {
+    const words = this.#words;
+    const both = words[at + word.steps] ?? 0;
+    if (millis === 0) return (both & 0xffff) === checksum ? verdicts.repeated : verdicts.old;
+    const steps = both >>> 16;
+    const stepMillis = steps === 0 ? 0 : (words[at + word.span] ?? 0) / steps;
+    const back = Math.round(millis / stepMillis);
+    const toleranceMillis = stepMillis / (steps < sureSteps ? 50 : 4);
+    if (back >= 1 && back <= steps && Math.abs(millis - back * stepMillis) <= toleranceMillis)
+      return verdicts.repeated;
+    const waitedMillis = 1_000 * (((secondOf(nowMillis) - (words[at + word.second] ?? 0)) | 0) - 1);
+    // While a sender catches up, samples that lie far apart arrive together.
+    const ageMillis = nowMillis - (this.#times[(at + word.newest) >> 1] ?? 0);
+    const isFarBack = ageMillis < heldMillis + stepMillis && millis > 2 * heldMillis + stepMillis;
+    return waitedMillis > heldMillis || isFarBack ? verdicts.old : verdicts.send;
+  }
+
   #startAgain(): void {
-    this.#words.fill(0);
-    this.#slots.fill(0);
-    this.#count = this.#request = this.#roundBegin = this.#forgottenUntil = 0;
+    for (let entry = 0; entry < this.#count; entry += 1)
+      this.#words[entry * entryWords + word.request] = 1;
+    this.#request = this.#roundBegin = this.#forgottenUntil = 1;
   }
 
-  #isRecent(usedSecond: number, second: number): boolean {
-    return Math.abs((second - usedSecond) | 0) <= this.#memorySeconds;
-  }
-
-  /** Finds or adds the entry with this hash, and returns its index. A new entry has request number 0. */
+  /** Finds or adds the entry with this hash, and returns its offset. A new entry has request number 0. */
   #obtain(low: number, high: number): number {
     const words = this.#words;
     const slots = this.#slots;
     const mask = slots.length - 1;
     let slot = low & mask;
-    for (let entry; (entry = (slots[slot] ?? 0) - 1) >= 0; slot = (slot + 1) & mask)
-      if (words[entry * entryWords] === low && words[entry * entryWords + 1] === high) return entry;
-    const entry = this.#count++;
-    slots[slot] = entry + 1;
-    words[entry * entryWords] = low;
-    words[entry * entryWords + 1] = high;
-    return entry;
+    for (let at; (at = ((slots[slot] ?? 0) - 1) * entryWords) >= 0; slot = (slot + 1) & mask)
+      if (words[at] === low && words[at + word.high] === high) return at;
+    const at = this.#count * entryWords;
+    slots[slot] = ++this.#count;
+    words[at] = low;
+    words[at + word.high] = high;
+    this.#times[(at + word.newest) >> 1] = -Infinity;
+    return at;
   }
 
-  /** Makes room in the table by dropping old series and by growing it. */
-  #rebuild(second: number): void {
+  #copy(source: Int32Array, from: number): number {
+    const to = this.#obtain(source[from] ?? 0, source[from + word.high] ?? 0);
+    for (let i = word.request; i < entryWords; i += 1) this.#words[to + i] = source[from + i] ?? 0;
+    return to;
+  }
+
+  /** Makes room for `more` entries, by dropping old series and by growing the table. */
+  #reserve(more: number, second: number): void {
     const old = this.#words;
     const oldEnd = this.#count * entryWords;
+    if (oldEnd + more * entryWords <= old.length) return;
+    const isRecent = (at: number): boolean =>
+      Math.abs((second - (old[at + word.second] ?? 0)) | 0) <= patienceMillis / 1_000;
     let kept = 0;
-    for (let at = 0; at < oldEnd; at += entryWords)
-      if (this.#isRecent(old[at + 3] ?? 0, second)) kept += 1;
+    for (let at = 0; at < oldEnd; at += entryWords) if (isRecent(at)) kept += 1;
     const fits = 3 * (kept + scanSeriesMax) <= 2 * entriesMax;
-    if (!fits || kept < this.#count) this.#forgottenUntil = this.#request;
+    if (!fits || kept < this.#count) this.endRound();
     const entries = Math.min(Math.max(2 * (kept + scanSeriesMax), entriesMin), entriesMax);
     this.#words = new Int32Array(entries * entryWords);
     this.#times = new Float64Array(this.#words.buffer);
     this.#slots = new Int32Array(2 ** Math.ceil(Math.log2(2 * entries)));
     this.#count = 0;
-    for (let from = 0; fits && from < oldEnd; from += entryWords) {
-      if (!this.#isRecent(old[from + 3] ?? 0, second)) continue;
-      const to = this.#obtain(old[from] ?? 0, old[from + 1] ?? 0) * entryWords;
-      for (let i = 2; i < entryWords; i += 1) this.#words[to + i] = old[from + i] ?? 0;
-    }
+    for (let from = 0; fits && from < oldEnd; from += entryWords)
+      if (isRecent(from)) this.#copy(old, from);
   }
 }
 
-/** The hashes, and the oldest and newest timestamps, of a run of series in a request. */
-class ScannedSeries {
-  count = 0;
-  /** Whether any of the series has out-of-order samples within the request. */
-  isUnsorted = false;
-  /** The 64-bit hash of each series, as two words. */
-  readonly hashes = new Int32Array(2 * scanSeriesMax);
-  readonly oldest = new Float64Array(scanSeriesMax);
-  readonly newest = new Float64Array(scanSeriesMax);
+/** Keeps senders from choosing labels that crowd one place of the table. Nothing that is sent depends on it. */
+const randomSeed = randomInt(2 ** 32) | 0;
 
-  /** Scans up to `scanSeriesMax` series of a batch, beginning at index `first`. */
-  // Hot: once for each pass-through series.
-  scan(
-    { numbers, seriesCount }: SeriesBatch,
-    layout: Int32Array,
-    first: number,
-    seed: number,
-  ): void {
-    const { stride, hash, samplesEnd } = seriesLayout;
-    const count = (this.count = Math.min(seriesCount - first, scanSeriesMax));
-    this.isUnsorted = false;
-    let sample = first === 0 ? 0 : (layout[(first - 1) * stride + samplesEnd] ?? 0);
-    for (let i = 0, at = first * stride; i < count; i += 1, at += stride) {
-      const low = (layout[at + hash] ?? 0) ^ seed;
-      const high = mix((layout[at + hash + 1] ?? 0) ^ mix(low));
-      this.hashes[2 * i] = mix(low ^ high);
-      this.hashes[2 * i + 1] = high;
-      let oldest = Infinity;
-      let newest = -Infinity;
-      for (const end = layout[at + samplesEnd] ?? 0; sample < end; sample += 1) {
-        const timeMillis = numbers[2 * sample] ?? 0;
-        if (timeMillis < oldest) oldest = timeMillis;
-        if (timeMillis < newest) this.isUnsorted = true;
-        else newest = timeMillis;
-      }
-      this.oldest[i] = oldest;
-      this.newest[i] = newest;
-    }
-  }
+interface Time {
+  readonly nowMillis: number;
+  readonly heldMillis: number;
+}
+
+function secondOf(millis: number): number {
+  return Math.floor(millis / 1_000) | 0;
 }
 
 /** The finalizer of MurmurHash3. */
@@ -215,6 +292,3 @@ function mix(value: number): number {
   const b = Math.imul(a ^ (a >>> 13), 0xc2b2ae35);
   return b ^ (b >>> 16);
 }
-
-/** Keeps senders from choosing labels that crowd one place of the table. Nothing that is sent depends on it. */
-const randomSeed = randomInt(2 ** 32) | 0;

@@ -1,14 +1,10 @@
 /** Checks that the aggregator's replicas can replace each other, and that their totals are complete. */
 import type { AggregatorStatus } from "@quorate/placement/internal";
-import { counted } from "../../text/index.ts";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 import { roughDuration, timeOf } from "../wording.ts";
 
 /** Events at aggregators that are older than this are no longer reported. */
 export const recentMillis: number = 10 * 60_000;
-
-/** A single flush differs whenever a sample reaches one replica too late. */
-const minDifferingFlushes = 3;
 
 const reachLeader =
   "Replicas must reach each other at their --advertise-url, with certificates from a CA in --cacert.";
@@ -46,43 +42,26 @@ const checks: readonly Check[] = [
         : [`it has not heard from the store for ${roughDuration(oldRulesSeconds * 1_000)}`],
   },
   {
-    code: "replica-cannot-fetch-totals",
+    code: "replica-out-of-sync",
     severity: "warning",
-    summary:
-      "Replicas cannot fetch the leader's totals. If one of them takes over, its totals restart from 0.",
-    steps: [step(reachLeader)],
-    casesOf: ({ comparison }) => [comparison?.problem ?? []].flat(),
-  },
-  {
-    code: "replicas-differ",
-    severity: "warning",
-    summary: "Replicas compute other results than their leader, so one of them misses samples.",
+    summary: "Replicas are not in sync with their leader, so they cannot take over.",
     steps: [
+      step(reachLeader),
       step(
-        "Let every sender write to every replica, and give all replicas the same flags. Compare their series:",
-        "quoratectl aggregator status",
+        "If all replicas that were in sync are lost for good, empty the data directory of this one.",
       ),
     ],
-    casesOf: ({ state, comparison }, sinceMillis) => {
-      const { differingInARow = 0, lastDifferedMillis = 0 } = comparison ?? {};
-      const isCurrent = state !== "leader" && lastDifferedMillis >= sinceMillis;
-      return isCurrent && differingInARow >= minDifferingFlushes
-        ? [`its last ${differingInARow} flushes differed, until ${timeOf(lastDifferedMillis)}`]
-        : [];
-    },
+    casesOf: ({ state, startProblem }) =>
+      state === "waiting for the leader" ? [startProblem ?? []].flat() : [],
   },
   {
     code: "totals-restarted",
     severity: "notice",
     summary:
-      "A new leader could not learn which totals were last sent, and restarted them from 0. rate() and increase() treat that as a counter reset.",
-    steps: [step(`If it happens at every change of leader, see its log. ${reachLeader}`)],
-    casesOf: ({ comparison }, sinceMillis) => {
-      const { restartedTotals = 0, lastRestartedMillis = 0 } = comparison ?? {};
-      return lastRestartedMillis >= sinceMillis
-        ? [`${counted(restartedTotals, "total")}, the last at ${timeOf(lastRestartedMillis)}`]
-        : [];
-    },
+      "No replica had the state of a shard set. Its open windows and unsent samples are lost, and its totals restarted from 0.",
+    steps: [step("Run two replicas on different machines, each with a disk that outlives it.")],
+    casesOf: ({ lostStateMillis = 0 }, sinceMillis) =>
+      lostStateMillis >= sinceMillis ? [`it began without it at ${timeOf(lostStateMillis)}`] : [],
   },
   {
     code: "increases-left-out",

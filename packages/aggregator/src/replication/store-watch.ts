@@ -3,6 +3,7 @@ import { type Placement, PlacementStore, type StoredPlacement } from "@quorate/p
 import { otherWorkersProblem } from "@quorate/placement/internal";
 import { type Clock, type Logger, messageOf, sleep } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
+import { patienceMillis, retryMillis } from "../model/times.ts";
 
 export interface StoreWatchOptions {
   /** The prefix of all the aggregator's keys in etcd or Quorate. */
@@ -19,19 +20,11 @@ export interface StoreWatchDependencies {
   readonly matcher: Matcher;
 }
 
-/** The pause before a failed watch of the placement is tried again. */
-const retryMillis = 1_000;
 /**
  * After this long without a response from etcd or Quorate, senders are asked to retry. A change of shards
  * can take effect ten seconds after it is written, and must not be missed.
  */
 const storeSilenceMaxMillis = 7_500;
-/**
- * After this long without a response from etcd or Quorate, samples are accepted again with the last
- * known rules. Senders do not keep samples for ever, and if that whole cluster is down, nobody can
- * change rules.
- */
-const patienceMillis = 600_000;
 
 /** Follows the placement, and tells whether it and the rules are current enough to accept samples. */
 export class StoreWatch {
@@ -76,7 +69,7 @@ export class StoreWatch {
 
   /**
    * Whether samples may be accepted with the known rules and placement: etcd or Quorate has confirmed
-   * them recently, or has been silent for so long that the wait is over.
+   * them recently, or has been silent for so long that the wait is over. Senders do not keep samples for ever.
    */
   isCurrent(): boolean {
     const areOld = this.oldRulesMillis !== undefined;

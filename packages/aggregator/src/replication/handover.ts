@@ -6,30 +6,19 @@ import type { Client } from "@quorate/client";
 import { shardSetPrefix } from "@quorate/placement";
 import { type Logger, messageOf, nextTurn } from "@quorate/platform";
 import type { Flush, FlushWindow } from "../model/flush.ts";
-import type { Ownership } from "../model/ownership.ts";
 import { withoutStartZeros } from "../model/start-zeros.ts";
-import type { LastFlushes } from "../pipeline/last-flushes.ts";
-import type { TransferredState } from "../storage/saved-state.ts";
-import { Progress, type ProgressId } from "./progress.ts";
-import { candidateUrls } from "./successors.ts";
-
-/** Reads what `LastFlushes.serve` streams at an instance of another shard set. */
-export type FetchLastFlush = (
-  instance: { readonly url: string; readonly shardSet: number },
-  request: { readonly windowMillis: number; readonly afterMillis: number },
-  signal: AbortSignal,
-) => AsyncIterable<TransferredState>;
+import { lagMillis } from "../model/times.ts";
+import type { Log } from "../pipeline/log.ts";
+import { candidateUrls } from "./in-sync.ts";
+import type { Peers } from "./peers.ts";
+import { readProgress } from "./progress.ts";
 
 export interface HandoverDependencies {
   readonly client: Client;
   readonly logger: Logger;
-  readonly ownership: Ownership;
-  readonly lastFlushes: LastFlushes;
-  readonly fetchLastFlush: FetchLastFlush;
+  readonly log: Pick<Log, "state">;
+  readonly peers: Pick<Peers, "fetch">;
 }
-
-/** A replica of a former owner that sends nothing for this long is given up. The window waits meanwhile. */
-const silenceMillis = 3_000;
 
 export class Handover {
   readonly #prefix: string;
@@ -46,8 +35,9 @@ export class Handover {
    *
    * @param id - The receiver's progress for the flush's window length.
    */
-  async fit(flush: Flush, id: ProgressId, signal: AbortSignal): Promise<Flush> {
-    const { client, logger, ownership, lastFlushes } = this.#dependencies;
+  async fit(flush: Flush, id: string, signal: AbortSignal): Promise<Flush> {
+    const { client, logger, log } = this.#dependencies;
+    const { ownership, lastFlushes } = log.state;
     const { windowMillis } = flush;
     const last = { windowMillis, endMillis: flush.endMillis - windowMillis };
     const formers = ownership.formerOwners.filter(({ cutoverMillis }) =>
@@ -70,30 +60,34 @@ export class Handover {
   /** Reads the requests of a shard set's flush, from its leader or else a follower. @throws Error with the reason. */
   async #read(
     shardSet: number,
-    { windowMillis, endMillis, id }: FlushWindow & { readonly id: ProgressId },
+    { windowMillis, endMillis, id }: FlushWindow & { readonly id: string },
     onRequest: (bytes: Uint8Array) => void,
     lost: AbortSignal,
   ): Promise<void> {
-    const { client, fetchLastFlush } = this.#dependencies;
+    const { client, peers } = this.#dependencies;
     const { timers } = client.runtime;
     const prefix = shardSetPrefix(this.#prefix, shardSet);
-    const { ends } = await new Progress(client, prefix).read(lost);
-    if ((ends.get(id) ?? 0) < endMillis) throw new Error("it has not sent them");
-    const request = { windowMillis, afterMillis: endMillis - windowMillis };
+    if ((await readProgress(client, prefix, id, lost)) < endMillis)
+      throw new Error("it has not sent them");
+    const request = {
+      kind: "last results",
+      windowMillis,
+      afterMillis: endMillis - windowMillis,
+    } as const;
     let problem: unknown = new Error("none of its replicas runs");
     for (const url of await candidateUrls(client, prefix, lost)) {
       const silence = new AbortController();
       const abort = (): void => silence.abort(new Error("it does not respond"));
       const signal = AbortSignal.any([lost, silence.signal]);
-      let timer = timers.setTimer(silenceMillis, abort);
+      let timer = timers.setTimer(lagMillis, abort);
       try {
         let hasAll = false;
-        for await (const part of fetchLastFlush({ url, shardSet }, request, signal)) {
+        for await (const part of peers.fetch({ url, shardSet }, request, signal)) {
           if (part.part !== "results") continue;
           for (const bytes of part.results.requests) onRequest(bytes);
           hasAll = !part.hasMore;
           timer.cancel();
-          timer = timers.setTimer(silenceMillis, abort);
+          timer = timers.setTimer(lagMillis, abort);
         }
         if (hasAll) return;
         problem = new Error("it had none, or has restarted since");

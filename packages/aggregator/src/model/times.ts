@@ -1,0 +1,20 @@
+/**
+ * The times on which the parts of an aggregator must agree. Each of the first three is longer than the one before,
+ * so that the part nearest to a fault is the first to act on it.
+ */
+
+/** A follower that lags for this long leaves the in-sync set. */
+export const lagMillis = 3_000;
+/** A request that is not confirmed within this time fails, and its sender retries. */
+export const requestMillis = 4_000;
+/** A peer that owes a response for this long is down. */
+export const silenceMillis = 5_000;
+
+/** The interval of all regular checks. Waits are counted in ticks, so that a stalled process blames nobody. */
+export const tickMillis = 250;
+/** The pause before a failed call to the store is tried again. */
+export const retryMillis = 1_000;
+/** The longest wait for a sender's backlog, for the store, or for a router that has gone. */
+export const patienceMillis = 600_000;
+/** A long request to a peer is replaced at this age, because a server ends a request after five minutes. */
+export const connectionMillis = 240_000;

@@ -1,0 +1,170 @@
+/** Closes windows on the leader when they are due, and frees the series and the places that have expired. */
+import { type Logger, nextTurn, type Runtime, sleep } from "@quorate/platform";
+import { inSpan } from "@quorate/platform/tracing";
+import type { Tracer } from "@opentelemetry/api";
+import { findCollisions } from "../aggregate/collisions.ts";
+import { findIncomplete } from "../aggregate/completeness.ts";
+import { gateResults } from "../budgets/gates.ts";
+import { type FlushWindow, passThroughWindow, type PassThroughProgress } from "../model/flush.ts";
+import { tickMillis } from "../model/times.ts";
+import type { Entry, Settings } from "../storage/entry.ts";
+import { RemoteWriteFlushBuilder } from "../storage/remote-write-flush-builder.ts";
+import type { Log } from "./log.ts";
+import type { Senders } from "./senders.ts";
+import type { Term } from "./term.ts";
+
+export interface CloserOptions extends Pick<Settings, "latenessMillis" | "seriesTtlMillis"> {
+  /** Whether a window is closed before its lateness is over, once all its samples have arrived. @default false */
+  readonly closesEarly?: boolean;
+}
+
+export interface CloserDependencies extends Pick<Runtime, "timers"> {
+  readonly log: Log;
+  readonly term: Term;
+  readonly senders: Senders;
+  readonly logger: Logger;
+  readonly tracer: Tracer | undefined;
+  /** Why senders are asked to retry; undefined if they are not. */
+  problem(): string | undefined;
+}
+
+/** Interval between progress records for pass-through samples. */
+const passThroughStepMillis = 5_000;
+/** Interval between searches for colliding output series. */
+const searchMillis = 30_000;
+
+export class Closer {
+  /** Warnings about output series with the same labels, as of the last search. */
+  collisions: readonly string[] = [];
+  passThroughProgress: PassThroughProgress = { untilMillis: -Infinity, lastEndMillis: -Infinity };
+  readonly #options: CloserOptions;
+  readonly #dependencies: CloserDependencies;
+  /** For each window length, the first row that was not complete in the window that ends at `endMillis`. */
+  readonly #incomplete = new Map<number, { readonly endMillis: number; readonly row: number }>();
+  #forgottenMillis = -Infinity;
+  #searchedMillis = -Infinity;
+
+  constructor(options: CloserOptions, dependencies: CloserDependencies) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+  }
+
+  /** Finishes the operation that the previous leader has left, if any. @throws The reason of the term's signal. */
+  async finish(): Promise<void> {
+    const { log, term, timers } = this.#dependencies;
+    const { state } = log;
+    if (!state.isBusy) return;
+    while (state.hasSteps) {
+      await nextTurn(timers);
+      term.append({ kind: "step" });
+    }
+    const { closing } = state;
+    const builder = closing && new RemoteWriteFlushBuilder(closing);
+    if (builder !== undefined)
+      await this.#inSlices(state.results(gateResults(state.budgets, builder.add.bind(builder))));
+    this.#appendAdmissions();
+    const results = builder?.finish();
+    term.append({ kind: "done", results: results?.samples === 0 ? undefined : results });
+  }
+
+  /** Closes windows up to `endMillis`, whatever senders may still have for them. */
+  async close({ windowMillis, endMillis }: FlushWindow): Promise<void> {
+    const { log, tracer } = this.#dependencies;
+    for (let next; (next = log.state.aggregation.nextEnd(windowMillis, endMillis));) {
+      const window = { windowMillis, endMillis: next };
+      await inSpan(tracer, "close windows", window, () => this.#run({ kind: "close", ...window }));
+    }
+  }
+
+  /** Works until the term ends. Ticks go on during long work, which `ClosingTimes` would take for an interruption. */
+  async run(): Promise<void> {
+    const { term, senders, timers, problem } = this.#dependencies;
+    const millis = Math.min(2 * tickMillis, this.#options.latenessMillis / 4);
+    let work: Promise<void> | undefined;
+    let failure: { readonly error: unknown } | undefined;
+    while (failure === undefined && (await sleep(timers, millis, term.signal))) {
+      // Senders that are asked to retry, or that wait for a confirmation, still hold samples of open windows.
+      if (problem() !== undefined) continue;
+      const closableMillis = senders.closingTimes.closableMillis();
+      await term.committed("synced");
+      work ??= this.#work(closableMillis)
+        .catch((error: unknown) => void (failure = { error }))
+        .finally(() => (work = undefined));
+    }
+    await work;
+    if (failure !== undefined) throw failure.error;
+  }
+
+  async #work(closableMillis: number): Promise<void> {
+    const { state, queue } = this.#dependencies.log;
+    const untilMillis = Math.floor(closableMillis / passThroughStepMillis) * passThroughStepMillis;
+    const lastEndMillis = queue.lastEndMillis(passThroughWindow);
+    if (state.config?.settings.passesOriginals === true)
+      this.passThroughProgress = { untilMillis, lastEndMillis };
+    const complete = await this.#completeWindows(closableMillis);
+    const limitOf = (windowMillis: number): number => complete.get(windowMillis) ?? closableMillis;
+    for (let due; (due = state.aggregation.nextDue(limitOf));) await this.close(due);
+    if (closableMillis - this.#forgottenMillis > this.#options.seriesTtlMillis / 4) {
+      this.#forgottenMillis = closableMillis;
+      await this.#run({ kind: "forget", closedMillis: closableMillis });
+    }
+    await this.#searchCollisions(closableMillis);
+    state.budgets.maintain();
+    this.#appendAdmissions();
+  }
+
+  async #run(first: Entry): Promise<void> {
+    const { log, term } = this.#dependencies;
+    while (!log.isIdle) await log.idle();
+    term.append(first);
+    await this.finish();
+  }
+
+  #appendAdmissions(): void {
+    const { log, term } = this.#dependencies;
+    const changes = log.state.budgets.ledger.takeChanges();
+    if (changes !== undefined) term.append({ kind: "admissions", ...changes });
+  }
+
+  async #searchCollisions(closableMillis: number): Promise<void> {
+    const { log, logger } = this.#dependencies;
+    if (!(closableMillis - this.#searchedMillis >= searchMillis)) return;
+    this.#searchedMillis = closableMillis;
+    const before = new Set(this.collisions);
+    this.collisions = await this.#inSlices(findCollisions(log.state.aggregation, closableMillis));
+    for (const problem of this.collisions.filter((each) => !before.has(each)))
+      logger.warn("Results have the same labels", { problem });
+  }
+
+  /** The windows that are complete before their lateness is over: the end of the next one, by length. */
+  async #completeWindows(closableMillis: number): Promise<ReadonlyMap<number, number>> {
+    const { log, senders } = this.#dependencies;
+    const { aggregation } = log.state;
+    const complete = new Map<number, number>();
+    if (this.#options.closesEarly !== true) return complete;
+    const earlyMillis = senders.closingTimes.earlyMillis();
+    for (const [windowMillis, closedMillis] of aggregation.closed) {
+      const endMillis = closedMillis + windowMillis;
+      if (endMillis <= closableMillis || endMillis > earlyMillis) continue;
+      const known = this.#incomplete.get(windowMillis);
+      const fromRow = known?.endMillis === endMillis ? known.row : 0;
+      const row = await this.#inSlices(
+        findIncomplete(aggregation, { windowMillis, endMillis }, fromRow),
+      );
+      if (row === undefined) complete.set(windowMillis, endMillis);
+      else this.#incomplete.set(windowMillis, { endMillis, row });
+    }
+    return complete;
+  }
+
+  /** Runs a generator to its end, with a turn of the event loop between its steps. */
+  async #inSlices<Result>(steps: Iterator<undefined, Result>): Promise<Result> {
+    const { term, timers } = this.#dependencies;
+    for (;;) {
+      term.signal.throwIfAborted();
+      const step = steps.next();
+      if (step.done === true) return step.value;
+      await nextTurn(timers);
+    }
+  }
+}

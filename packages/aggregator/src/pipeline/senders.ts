@@ -1,0 +1,52 @@
+import { patienceMillis } from "../model/times.ts";
+import type { RequestEntry } from "../storage/entry.ts";
+import { ClosingTimes } from "./closing-times.ts";
+import { InputTally } from "./input-tally.ts";
+import type { SteadyClock } from "./steady-clock.ts";
+
+/**
+ * What the requests in the log show of their senders. No result depends on it but through a leader's entries.
+ * Followers keep it too, so that they know at once which windows must wait if they come to lead.
+ */
+export class Senders {
+  readonly tally: InputTally = new InputTally();
+  readonly clock: SteadyClock;
+  readonly closingTimes: ClosingTimes;
+  /** The monotonic time of the last StatsD lines that other replicas may have got too. */
+  linesMillis: number = -Infinity;
+  #routedMillis = -Infinity;
+  #disorderMillis = -Infinity;
+
+  constructor(latenessMillis: number, clock: SteadyClock) {
+    this.clock = clock;
+    this.closingTimes = new ClosingTimes(latenessMillis, clock);
+  }
+
+  /** Whether a router has sent lately. */
+  get areRouted(): boolean {
+    return this.clock.monotonicMillis() - this.#routedMillis < patienceMillis;
+  }
+
+  /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
+  get expectDisorder(): boolean {
+    return this.clock.monotonicMillis() - this.#disorderMillis < patienceMillis;
+  }
+
+  note(request: RequestEntry): void {
+    const { clock, closingTimes } = this;
+    const { isRouted, source, samples, newestMillis, oldestMillis, heardMillis, held } = request;
+    const nowMillis = clock.monotonicMillis();
+    if (isRouted) this.#routedMillis = nowMillis;
+    if (request.expectsDisorder === true) this.#disorderMillis = nowMillis;
+    if (request.lines?.isSingle === false) this.linesMillis = nowMillis;
+    closingTimes.heardFrom(isRouted ? "router" : "sender");
+    if (heardMillis !== undefined) closingTimes.heardOf(heardMillis);
+    if (held !== undefined) closingTimes.hold(held.source, held.oldestMillis);
+    if (request.delayMillis !== undefined) closingTimes.delay(request.delayMillis);
+    if (newestMillis > -Infinity) {
+      if (request.lines === undefined) clock.observe(newestMillis, samples);
+      closingTimes.received(source, newestMillis);
+    }
+    if (oldestMillis < Infinity) closingTimes.observeDelay(oldestMillis);
+  }
+}

@@ -1,0 +1,245 @@
+/** Ingests requests on the leader, and makes an entry of each. All decisions about a request are made here, once. */
+import { type Timers, within } from "@quorate/platform";
+import { type InputCounts, rereadBatch, Scratch, type SeriesBatch } from "@quorate/samples";
+import type { MetricTypes } from "../aggregate/matching/series-type.ts";
+import { gatePassThrough } from "../budgets/gates.ts";
+import { InputGuard } from "../budgets/input-guard.ts";
+import { passThroughWindow } from "../model/flush.ts";
+import { NotReadyError } from "../model/not-ready-error.ts";
+import { compressedOf, type RoutedPart, type RoutedSamples } from "../model/routed-part.ts";
+import { requestMillis } from "../model/times.ts";
+import type { PassThroughDelays } from "../remote-write/pass-through/pass-through-feed.ts";
+import { PassThroughWriter } from "../remote-write/pass-through/pass-through-writer.ts";
+import type { RequestEntry } from "../storage/entry.ts";
+import { uncompress } from "../storage/state-format.ts";
+import type { Log } from "./log.ts";
+import type { Senders } from "./senders.ts";
+import type { Term } from "./term.ts";
+
+/** Gets each batch, to list the arriving series for `/arrivals`. */
+export interface Taps {
+  offer(tenant: string, batch: SeriesBatch, types: MetricTypes): void;
+}
+
+/** Counts the series that senders write. */
+export interface Counter {
+  add(tenant: string, batch: SeriesBatch): SeriesBatch;
+  createEmpty(): Counter;
+}
+
+export interface SequencerDependencies {
+  readonly log: Log;
+  readonly term: Term;
+  readonly senders: Senders;
+  readonly timers: Timers;
+  readonly taps?: Taps | undefined;
+  /** Whether the known rules and placement are certainly current. If not, senders are asked to retry. */
+  hasCurrentRules(): boolean;
+}
+
+/** Where a batch has come from. */
+type Origin = Omit<RoutedPart, "shardSet" | "compressed" | "samples"> & {
+  readonly samples: RoutedSamples;
+};
+
+/** Two replicas get copies of a StatsD line within this time, and hand them on within it. */
+const copyMillis = 200;
+/** The StatsD lines of another replica count once the one that is present has had none for this long. */
+const idleEntranceMillis = 60_000;
+/** The most senders of which it is known whether they write to several replicas. */
+const maxSenders = 10_000;
+
+export class Sequencer {
+  readonly #latenessMillis: number;
+  readonly #dependencies: SequencerDependencies;
+  readonly #guard: InputGuard;
+  readonly #passThrough: PassThroughWriter;
+  readonly #scratch = new Scratch();
+  /** The newest timestamp in each sender's last request to the leader itself, and in its last one to a follower. */
+  readonly #paths = new Map<string, [own: number, forwarded: number]>();
+  /** The commit that a request has given up on, until it comes. */
+  #overdue: Promise<unknown> | undefined;
+
+  constructor(delays: PassThroughDelays, dependencies: SequencerDependencies) {
+    const { latenessMillis, originalsDelayMillis = 0 } = delays;
+    const { budgets, order } = dependencies.log.state;
+    this.#latenessMillis = latenessMillis;
+    this.#dependencies = dependencies;
+    this.#guard = new InputGuard(budgets);
+    this.#passThrough = new PassThroughWriter(
+      order,
+      Math.max(latenessMillis, originalsDelayMillis),
+    );
+  }
+
+  /** Why samples cannot be accepted now; undefined if they can. */
+  problem(canRepeat: boolean = true): string | undefined {
+    const { log, hasCurrentRules } = this.#dependencies;
+    // StatsD samples are accepted even without current rules or a working disk, because their senders
+    // never retry.
+    if (canRepeat && !hasCurrentRules())
+      return "the leader waits for the store to confirm its rules, which may have changed";
+    if (log.diskProblem !== undefined)
+      return canRepeat ? `the leader waits for its disk (${log.diskProblem})` : undefined;
+    if (this.#overdue !== undefined) return unconfirmed;
+    return log.queue.isFull ? "the receivers do not accept the results" : undefined;
+  }
+
+  /**
+   * Ingests what a router or a follower has sent.
+   *
+   * @returns Undefined if there are no samples, or they are a copy.
+   * @throws NotReadyError if the sender should retry.
+   */
+  async writePart(part: RoutedPart): Promise<InputCounts | undefined> {
+    const { samples, compressed } = part;
+    this.#checkReady(samples?.canRepeat ?? true);
+    if (samples === undefined) this.#append(this.#entryOf(part));
+    if (samples === undefined || this.#isCopy(part)) return void (await this.#committed());
+    const batch = rereadBatch(uncompress(compressed, this.#scratch), this.#scratch);
+    const mayForward = samples.isPlain || samples.use === "results";
+    return await this.write(
+      mayForward ? { ...batch, compressed } : batch,
+      { ...part, samples },
+      compressed,
+    );
+  }
+
+  /**
+   * Ingests a batch at once. When the promise resolves, all replicas that are in sync have it.
+   *
+   * @param packed - The batch's bytes compressed with Snappy, if the caller has them.
+   * @throws NotReadyError if the sender should retry.
+   */
+  async write(batch: SeriesBatch, origin: Origin, packed?: Uint8Array): Promise<InputCounts> {
+    const { log, senders, taps } = this.#dependencies;
+    const { source, tenant, canRepeat } = origin.samples;
+    this.#checkReady(canRepeat);
+    const { state } = log;
+    const { types } = state.aggregation.binder;
+    const [entry, typesVersion] = [this.#entryOf(origin), types.version];
+    const { receivedMillis, isRouted } = entry;
+    const path = origin.isSingle === true ? undefined : this.#pathOf(source);
+    const side = origin.isForwarded === true ? 1 : 0;
+    const mayBeCopy = (path?.[1 - side] ?? 0) > receivedMillis - 2 * this.#latenessMillis;
+    const refused: number[] = [];
+    const aggregated = state.ingest(
+      batch,
+      { tenant, receivedMillis, canRepeat, mayBeCopy },
+      origin.samples,
+      (series, index) => this.#guard.admits(series, index) || (refused.push(series.begin), false),
+    );
+    const ingested = gatePassThrough(state.budgets, batch, aggregated, { tenant, isRouted });
+    const { newestMillis, oldestMillis, isWithoutEffect } = ingested;
+    if (path !== undefined && newestMillis > -Infinity) path[side] = newestMillis;
+    const counts = senders.tally.add(source, batch, ingested, receivedMillis);
+    taps?.offer(tenant, batch, types);
+    const compressed = isWithoutEffect ? undefined : (packed ?? compressedOf(batch));
+    const passing = ingested.passThrough.finish(this.#scratch);
+    const nowMillis = senders.clock.wallMillis();
+    const afterMillis = this.#afterMillis(newestMillis, nowMillis);
+    this.#append({
+      ...entry,
+      samples: counts.samples + counts.histograms,
+      newestMillis,
+      oldestMillis,
+      beganMillis: state.aggregation.tracker.beganMillis,
+      batch: compressed,
+      refused: refused.length > 0 && !isWithoutEffect ? refused : undefined,
+      types: types.version === typesVersion ? undefined : types.exceptions,
+      originals:
+        passing && this.#passThrough.write(passing, { tenant, nowMillis, afterMillis, mayBeCopy }),
+    });
+    if (canRepeat || log.diskProblem === undefined) await this.#committed();
+    return counts;
+  }
+
+  /** An entry without samples. */
+  #entryOf(origin: Omit<RoutedPart, "shardSet" | "compressed">): RequestEntry {
+    const { log, senders } = this.#dependencies;
+    const { samples, lines, isSingle = false } = origin;
+    const steadyMillis = senders.clock.wallMillis();
+    return {
+      kind: "request",
+      isRouted: origin.isDirect !== true,
+      source: samples?.source ?? "",
+      tenant: samples?.tenant ?? "",
+      // After a jump of the system clock, it is not known at first whether the old or the new time is
+      // right. The later of the two decides which samples are rejected as too far in the future.
+      receivedMillis: steadyMillis + Math.max(0, senders.clock.stepMillis()),
+      samples: 0,
+      newestMillis: -Infinity,
+      oldestMillis: Infinity,
+      heardMillis: origin.newestMillis,
+      beganMillis: log.state.aggregation.tracker.beganMillis,
+      windowsMillis: origin.windowsMillis,
+      held: origin.held,
+      delayMillis: origin.delayMillis,
+      expectsDisorder: origin.expectsDisorder,
+      lines: lines && { entrance: lines.entrance, serial: lines.serial, isSingle },
+    };
+  }
+
+  #append(request: RequestEntry): void {
+    const { log, term, senders } = this.#dependencies;
+    const changes = log.state.budgets.ledger.takeChanges();
+    if (changes !== undefined) term.append({ kind: "admissions", ...changes });
+    term.append(request);
+    senders.note(request);
+  }
+
+  async #committed(): Promise<void> {
+    const { term, timers } = this.#dependencies;
+    const committed = term.committed("synced").then(() => true);
+    if ((await within(timers, requestMillis, committed)) === true) return;
+    // Further requests would only pile up in memory.
+    this.#overdue ??= committed.catch(() => undefined).finally(() => (this.#overdue = undefined));
+    throw new NotReadyError(unconfirmed);
+  }
+
+  #checkReady(canRepeat: boolean): void {
+    this.#dependencies.term.signal.throwIfAborted();
+    const problem = this.problem(canRepeat);
+    if (problem !== undefined) throw new NotReadyError(problem);
+  }
+
+  /**
+   * Whether StatsD lines have been counted already. A sender may write them to every replica, and nothing in
+   * a line tells its copy from an equal line. So those of one replica count, until it is gone or gets none.
+   */
+  #isCopy({ lines, isSingle }: RoutedPart): boolean {
+    const { log, term, senders } = this.#dependencies;
+    const { serials, entrance } = log.state;
+    if (lines === undefined) return false;
+    if (serials.get(lines.entrance) === lines.serial) return true;
+    if (isSingle === true || entrance === undefined || entrance === lines.entrance) return false;
+    const afterMillis = senders.clock.monotonicMillis() - lines.ageMillis - senders.linesMillis;
+    return afterMillis < (term.isPresent(entrance) ? idleEntranceMillis : copyMillis);
+  }
+
+  #pathOf(source: string): [number, number] {
+    if (this.#paths.size >= maxSenders) this.#paths.clear();
+    const path = this.#paths.get(source) ?? [0, 0];
+    this.#paths.set(source, path);
+    return path;
+  }
+
+  /**
+   * The time after which the next pass-through flush must end. That is the end of the last one, or a move of
+   * shards to this set that samples have reached before the clock: only later flushes wait for the former owner.
+   */
+  #afterMillis(newestMillis: number, nowMillis: number): number {
+    const { queue, state } = this.#dependencies.log;
+    const lastMillis = queue.lastEndMillis(passThroughWindow);
+    if (newestMillis < Math.floor(nowMillis)) return lastMillis;
+    const { formerOwners, formerPassThroughOwners } = state.ownership;
+    // A sender whose clock is far ahead must not hold back the samples of all others.
+    const reachedMillis = Math.min(newestMillis, nowMillis + this.#latenessMillis);
+    const cutovers = [...formerOwners, ...formerPassThroughOwners].map(
+      (each) => each.cutoverMillis,
+    );
+    return Math.max(lastMillis, ...cutovers.filter((millis) => millis <= reachedMillis));
+  }
+}
+
+const unconfirmed = "the leader waits for its disk or for a follower to confirm earlier samples";

@@ -1,0 +1,381 @@
+/**
+ * The state of a shard set, which only the entries of its log change. Replicas that apply the same entries have
+ * the same open windows and totals. Their queues are equal byte for byte, because flushes are entries too.
+ *
+ * ```text
+ * config ─► aggregation ─► results ─┬─► queue ─► sent
+ * request ──────┴─────► originals ──┘
+ * ```
+ */
+import { assertNever } from "@quorate/encoding";
+import { decodePlacement } from "@quorate/placement/internal";
+import type { Plan } from "@quorate/planner";
+import type { Clock } from "@quorate/platform";
+import type { CompiledRules } from "@quorate/rules";
+import {
+  isStaleMarker,
+  type NativeHistogram,
+  rereadBatch,
+  Scratch,
+  type SeriesBatch,
+  type SeriesKey,
+  staleMarker,
+} from "@quorate/samples";
+import { Aggregation, type AggregationOptions, type Emit } from "../aggregate/aggregation.ts";
+import { type Arrival, Ingester, type IngestResult } from "../aggregate/ingester.ts";
+import { Budgets } from "../budgets/budgets.ts";
+import { type Flush, type FlushWindow, passThroughWindow, progressId } from "../model/flush.ts";
+import { Ownership } from "../model/ownership.ts";
+import { decodeQueued } from "../model/queued-request.ts";
+import type { Share } from "../model/routed-part.ts";
+import type { SavedPlaces } from "../model/saved-places.ts";
+import { SeriesOrder } from "../remote-write/pass-through/series-order.ts";
+import type { Config, Entry, RequestEntry, Sending, Settings } from "../storage/entry.ts";
+import type { FlushQueue } from "../storage/flush-queue.ts";
+import { Restorer } from "../storage/restorer.ts";
+import type { SavedLog, TransferredState } from "../storage/saved-state.ts";
+import { snapshotOf } from "../storage/snapshot.ts";
+import { uncompress } from "../storage/state-format.ts";
+import { isSameConfig, rulesOf, settingsOf } from "./config.ts";
+import { LastFlushes } from "./last-flushes.ts";
+
+/** A result that waits for the end of its closing. A staleness marker has no value, as a NaN could lose its bits. */
+type Result = readonly [SeriesKey, number, number | NativeHistogram | undefined, Plan, number?];
+
+/** Closing windows or forgetting series, from its first entry until `done`. */
+interface Operation {
+  /** Undefined after the last step. */
+  steps: Iterator<undefined> | undefined;
+  /** The window that is being closed, and the end of the one before. */
+  window?: FlushWindow & { readonly beforeMillis: number };
+  readonly results: Result[];
+}
+
+/** The part of a checkpoint's head that is the log's own. */
+export type LogHead = Pick<SavedLog, "replica" | "term" | "index">;
+
+export class StateMachine {
+  readonly ownership: Ownership = new Ownership();
+  readonly budgets: Budgets;
+  readonly lastFlushes: LastFlushes;
+  readonly order: SeriesOrder = new SeriesOrder();
+  readonly queue: FlushQueue;
+  /** The results of the last window of each length. */
+  readonly latest: Map<number, Flush> = new Map();
+  /** These fields are described in {@link SavedLog}. */
+  readonly sent: Map<string, number> = new Map();
+  readonly sending: Map<string, Sending> = new Map();
+  readonly serials: Map<string, number> = new Map();
+  entrance: string | undefined;
+  inheritedMillis: number = -Infinity;
+  config: Config | undefined;
+  /** The shard set that the state belongs to; undefined if it belongs to none. */
+  shardSet: number | undefined;
+  /** When samples were last ingested, by any leader. */
+  receivedMillis: number | undefined;
+  /** Measures how long the entries take to replay: samples, and once more those whose rows were not guessed. */
+  work = 0;
+  readonly #options: AggregationOptions;
+  readonly #scratch = new Scratch();
+  #rules: ReadonlyMap<string, CompiledRules> = new Map();
+  #aggregation: Aggregation;
+  #ingester: Ingester;
+  #admitsInput: AggregationOptions["admitsInput"];
+  #operation: Operation | undefined;
+
+  /** @param settings - They hold until the first config. */
+  constructor(settings: Settings, queue: FlushQueue, clock: Clock) {
+    const { ownership } = this;
+    const options = {
+      ...settingsOf(settings),
+      clock,
+      ownership,
+      rules: () => this.#rules,
+      admitsInput: (series, index) => this.#admitsInput?.(series, index) ?? true,
+    } satisfies AggregationOptions & { clock: Clock };
+    this.#options = options;
+    this.queue = queue;
+    this.budgets = new Budgets(options);
+    this.lastFlushes = new LastFlushes(ownership, () => this.#aggregation.outputs);
+    this.#aggregation = new Aggregation(options);
+    this.#ingester = new Ingester(this.#aggregation);
+  }
+
+  get aggregation(): Aggregation {
+    return this.#aggregation;
+  }
+
+  /** Whether an operation has begun and is not done. No checkpoint can be made meanwhile. */
+  get isBusy(): boolean {
+    return this.#operation !== undefined;
+  }
+
+  /** Whether the operation needs more steps. */
+  get hasSteps(): boolean {
+    return this.#operation?.steps !== undefined;
+  }
+
+  /** The window that the operation closes, if it does. */
+  get closing(): FlushWindow | undefined {
+    const window = this.#operation?.window;
+    return window && { windowMillis: window.windowMillis, endMillis: window.endMillis };
+  }
+
+  /** The end of the newest window that is closed, of any length. */
+  get closedMillis(): number {
+    return Math.max(...this.#aggregation.closed.map(([, endMillis]) => endMillis));
+  }
+
+  /** Each window length, with the end up to which all results have been queued. */
+  get finished(): readonly (readonly [windowMillis: number, endMillis: number])[] {
+    const { windowMillis, beforeMillis = 0 } = this.#operation?.window ?? {};
+    return this.#aggregation.closed.map(([length, endMillis]) => [
+      length,
+      length === windowMillis ? beforeMillis : endMillis,
+    ]);
+  }
+
+  /** The end of the last flush of a window length that all receivers have; 0 if there is none. */
+  sentMillis(windowMillis: number): number {
+    const ids = (this.config?.receivers ?? [""]).map((name) => progressId(windowMillis, name));
+    return Math.min(...ids.map((id) => this.sent.get(id) ?? 0));
+  }
+
+  /**
+   * Applies an entry.
+   *
+   * @param isIngested - True on the leader, which has ingested a request in order to make its entry.
+   */
+  apply(entry: Entry, isIngested: boolean): void {
+    switch (entry.kind) {
+      case "config":
+        return this.configure(entry.config);
+      case "request":
+        if (!isIngested) this.#replay(entry);
+        return this.#noteRequest(entry);
+      case "close": {
+        const { windowMillis, endMillis } = entry;
+        const beforeMillis = this.#aggregation.outputs.scheduleOf(windowMillis).closedMillis;
+        const window = { windowMillis, endMillis, beforeMillis };
+        const operation: Operation = { steps: undefined, window, results: [] };
+        operation.steps = this.#close(window, operation.results);
+        this.#operation = operation;
+        return this.#step();
+      }
+      case "forget":
+        this.#operation = { steps: this.#aggregation.forget(entry.closedMillis), results: [] };
+        return this.#step();
+      case "step":
+        return this.#step();
+      case "done":
+        return this.#finish(entry.results);
+      case "admissions":
+        return isIngested ? undefined : this.budgets.ledger.applyChanges(entry);
+      case "sending": {
+        const known = this.sending.get(entry.receiver);
+        const sorted = known?.untilMillis === entry.untilMillis ? known.sorted : undefined;
+        return void this.sending.set(entry.receiver, { ...entry, sorted: entry.sorted ?? sorted });
+      }
+      case "sent": {
+        const { receiver, windowMillis, endMillis } = entry;
+        this.sent.set(progressId(windowMillis, receiver), endMillis);
+        if (windowMillis === passThroughWindow) this.sending.delete(receiver);
+        return this.#dropSent(windowMillis);
+      }
+      default:
+        assertNever(entry);
+    }
+  }
+
+  /** Aggregates a batch. @param admitsInput - Decides on new input series. */
+  ingest(
+    batch: SeriesBatch,
+    arrival: Arrival,
+    share?: Share,
+    admitsInput?: AggregationOptions["admitsInput"],
+  ): IngestResult {
+    const { index } = this.#aggregation.table;
+    const searchedBefore = index.searchedRows;
+    this.#admitsInput = admitsInput;
+    const ingested = this.#ingester.ingest(batch, arrival, share);
+    if (!ingested.isWithoutEffect)
+      this.work += batch.sampleCount + index.searchedRows - searchedBefore;
+    return ingested;
+  }
+
+  /** Hands the results of the window that is being closed to `emit`, in slices. */
+  *results(emit: Emit): Generator<undefined> {
+    const { results = [] } = this.#operation ?? {};
+    for (const [at, [key, atMillis, value, plan, startMillis]] of results.entries()) {
+      emit(key, atMillis, value ?? staleMarker, plan, startMillis);
+      if (at % resultsPerSlice === resultsPerSlice - 1) yield;
+    }
+  }
+
+  configure(config: Config): void {
+    if (isSameConfig(config, this.config) && this.shardSet === config.shardSet) return;
+    if (this.shardSet !== config.shardSet)
+      this.inheritedMillis = Math.max(this.closedMillis, this.closing?.endMillis ?? -Infinity);
+    this.#rules = rulesOf(config, this.config, this.#rules);
+    [this.config, this.shardSet] = [config, config.shardSet];
+    Object.assign(this.#options, config.settings);
+    const placement =
+      config.placement === undefined ? undefined : decodePlacement(config.placement);
+    this.ownership.update(placement, config.shardSet);
+    this.#aggregation.binder.invalidate();
+    this.budgets.invalidate();
+    for (const id of this.sent.keys()) this.#dropSent(Number.parseInt(id, 10));
+  }
+
+  /** Notes queued pass-through samples as seen. */
+  remember({ requests, endMillis }: Flush): void {
+    for (const { isOld, isCompressed, destination, body } of requests.map(decodeQueued)) {
+      if (isOld === true) continue;
+      const bytes = isCompressed === true ? uncompress(body, this.#scratch) : body;
+      this.order.add(destination.tenant, rereadBatch(bytes, this.#scratch), endMillis, 0);
+    }
+  }
+
+  /** Takes a snapshot. Until all its parts are read, no operation may begin; see `snapshot.ts`. */
+  snapshot(head: LogHead): Iterable<TransferredState> {
+    const { shardSet, receivedMillis, config, inheritedMillis, entrance, budgets } = this;
+    const log: SavedLog = {
+      ...head,
+      config,
+      isRouted: this.ownership.isRouted,
+      inheritedMillis,
+      sent: new Map(this.sent),
+      sending: [...this.sending.values()],
+      serials: new Map(this.serials),
+      entrance,
+    };
+    const parts = snapshotOf(this.#aggregation, { shardSet, receivedMillis, log });
+    const places = budgets.ledger.save([...budgets.ledger.pools.values()]);
+    this.work = 0;
+    return (function* () {
+      yield* parts;
+      yield* places;
+    })();
+  }
+
+  /**
+   * Loads a snapshot, and any flushes that come with it, into a state that is still empty.
+   *
+   * @param current - The config for a state of an earlier release, which holds none.
+   * @returns Undefined unless the snapshot is of a log.
+   * @throws StateFormatError
+   */
+  async restore(
+    parts: AsyncIterable<TransferredState>,
+    current: Config,
+  ): Promise<LogHead | undefined> {
+    const restorer = new Restorer(this.#options);
+    const places: SavedPlaces[] = [];
+    let requests: Uint8Array[] = [];
+    for await (const part of parts) {
+      if (part.part === "places") places.push(part);
+      else if (part.part === "order") this.order.restore(part);
+      else if (part.part === "results") {
+        requests.push(...part.results.requests);
+        if (part.hasMore) continue;
+        this.queue.hold({ ...part.results, requests });
+        requests = [];
+      } else if (part.part !== "waiting") restorer.add(part);
+      if (part.part !== "head") continue;
+      const config = part.log === undefined ? current : part.log.config;
+      if (config !== undefined) this.configure(config);
+    }
+    this.#aggregation = restorer.finish();
+    this.#ingester = new Ingester(this.#aggregation);
+    const { log, shardSet, receivedMillis } = restorer.head ?? {};
+    [this.shardSet, this.receivedMillis] = [shardSet, receivedMillis];
+    this.budgets.ledger.adopt(places, () => true);
+    if (log === undefined) return undefined;
+    [this.ownership.isRouted, this.inheritedMillis] = [log.isRouted, log.inheritedMillis];
+    this.entrance = log.entrance;
+    for (const [entrance, serial] of log.serials) this.serials.set(entrance, serial);
+    for (const sending of log.sending) this.sending.set(sending.receiver, sending);
+    for (const [id, endMillis] of log.sent) this.sent.set(id, endMillis);
+    for (const id of this.sent.keys()) this.#dropSent(Number.parseInt(id, 10));
+    return log;
+  }
+
+  #replay(entry: RequestEntry): void {
+    const { tenant, receivedMillis, lines, types, batch, refused, originals } = entry;
+    const { binder, tracker } = this.#aggregation;
+    if (types !== undefined) {
+      binder.types.restore(types);
+      binder.invalidate();
+    }
+    if (batch !== undefined) {
+      const read = rereadBatch(uncompress(batch, this.#scratch), this.#scratch);
+      const turnedDown = new Set(refused);
+      const arrival = { tenant, receivedMillis, canRepeat: lines === undefined };
+      // The types are the leader's, which also knows the names of series that no follower sees.
+      this.ingest(
+        { ...read, metadata: [] },
+        arrival,
+        replayed,
+        ({ begin }) => !turnedDown.has(begin),
+      );
+    }
+    tracker.beganMillis = entry.beganMillis;
+    if (originals !== undefined) this.remember(originals);
+  }
+
+  #noteRequest(entry: RequestEntry): void {
+    const { isRouted, windowsMillis = [], lines, samples, originals } = entry;
+    this.ownership.isRouted ||= isRouted;
+    for (const windowMillis of windowsMillis) this.#aggregation.outputs.scheduleOf(windowMillis);
+    if (samples > 0) this.receivedMillis = entry.receivedMillis;
+    if (lines !== undefined) this.serials.set(lines.entrance, lines.serial);
+    if (lines?.isSingle === false) this.entrance = lines.entrance;
+    if (originals === undefined) return;
+    this.queue.hold(originals);
+    this.work += originals.samples / passThroughPerSample;
+  }
+
+  *#close(
+    window: { readonly windowMillis: number; endMillis: number },
+    results: Result[],
+  ): Generator<undefined> {
+    const aggregation = this.#aggregation;
+    const { windowMillis, endMillis } = window;
+    yield* aggregation.prepareClose(windowMillis, endMillis);
+    // Samples for an earlier window may have arrived during the preparation.
+    window.endMillis = aggregation.nextEnd(windowMillis, endMillis) ?? endMillis;
+    yield* aggregation.close(
+      windowMillis,
+      window.endMillis,
+      (key, atMillis, value, plan, start) => {
+        const isMarker = typeof value === "number" && isStaleMarker(value);
+        results.push([key, atMillis, isMarker ? undefined : value, plan, start ?? 0]);
+      },
+    );
+  }
+
+  #step(): void {
+    const operation = this.#operation;
+    if (operation?.steps?.next().done === true) operation.steps = undefined;
+  }
+
+  #finish(results: Flush | undefined): void {
+    // A state from a checkpoint can have its rows in other places, and so need another number of steps.
+    while (this.hasSteps) this.#step();
+    this.#operation = undefined;
+    if (results === undefined) return;
+    this.latest.set(results.windowMillis, results);
+    this.lastFlushes.offer(results);
+    this.queue.hold(results);
+  }
+
+  #dropSent(windowMillis: number): void {
+    const sentMillis = this.sentMillis(windowMillis);
+    if (sentMillis > 0) void this.queue.drop(windowMillis, sentMillis);
+  }
+}
+
+const replayed: Share = { use: "results" };
+const resultsPerSlice = 4_000;
+/** How many pass-through samples take as long to replay as one that is aggregated. */
+const passThroughPerSample = 4;

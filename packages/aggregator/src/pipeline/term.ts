@@ -1,0 +1,18 @@
+import type { Entry } from "../storage/entry.ts";
+
+/** One replica's time as the leader, as the parts that make entries see it. */
+export interface Term {
+  /** Aborts when the term is over, with a `NotReadyError`. */
+  readonly signal: AbortSignal;
+  /** Appends an entry to the log, and applies it. @throws The signal's reason. */
+  append(entry: Entry): void;
+  /**
+   * Waits until all replicas that are in sync have all entries so far.
+   *
+   * @param level - `synced` if the entries that need it must also survive a power cut.
+   * @throws The signal's reason.
+   */
+  committed(level: "written" | "synced"): Promise<void>;
+  /** Whether the instance with this id is the leader, or is connected to it. */
+  isPresent(id: string): boolean;
+}

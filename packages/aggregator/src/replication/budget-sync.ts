@@ -1,0 +1,105 @@
+/**
+ * Lets a leader copy the series that the budgets of other shard sets have admitted, and that count here too:
+ *
+ * ```text
+ * the next owner of a shard     from the former one   until the move is over
+ * sets without pass-through     from the set with it  while senders write to all instances
+ * ```
+ */
+import type { Client } from "@quorate/client";
+import { shardSetPrefix } from "@quorate/placement";
+import { type Logger, messageOf, sleep } from "@quorate/platform";
+import { exceededMillis } from "../budgets/budgets.ts";
+import { kinds } from "../budgets/places.ts";
+import type { Pool } from "../budgets/pool.ts";
+import type { SavedPlaces } from "../model/saved-places.ts";
+import type { Log } from "../pipeline/log.ts";
+import { candidateUrls } from "./in-sync.ts";
+import type { Peers } from "./peers.ts";
+
+export interface BudgetSyncDependencies {
+  readonly client: Client;
+  readonly logger: Logger;
+  readonly log: Log;
+  readonly peers: Peers;
+}
+
+const roundMillis = 1_000;
+/** The pause between copies from the same instance, while nothing is known to have changed. */
+const pauseMillis = 10_000;
+/** How long after a move the former owner is still asked, since it closes its last windows later. */
+const afterMoveMillis = 30_000;
+
+export class BudgetSync {
+  readonly #prefix: string;
+  readonly #dependencies: BudgetSyncDependencies;
+  /** When places were last copied from each other shard set, for a move and for direct series. */
+  readonly #inherited = new Map<number, number>();
+  #directMillis = -Infinity;
+  #problem: string | undefined;
+
+  constructor(prefix: string, dependencies: BudgetSyncDependencies) {
+    this.#prefix = prefix;
+    this.#dependencies = dependencies;
+  }
+
+  /** Copies places until the signal aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { client, logger, log } = this.#dependencies;
+    do {
+      if (!log.state.budgets.begin()) continue;
+      const outcomes = await Promise.allSettled([
+        this.#followPassingSet(signal),
+        this.#inherit(signal),
+      ]);
+      const failure = outcomes.find((each) => each.status === "rejected");
+      const problem = failure && messageOf(failure.reason);
+      if (problem !== undefined && this.#problem === undefined && !signal.aborted)
+        logger.warn("Cannot copy the series that budgets have admitted", { reason: problem });
+      this.#problem = problem;
+    } while (await sleep(client.runtime.timers, roundMillis, signal));
+  }
+
+  async #followPassingSet(signal: AbortSignal): Promise<void> {
+    const { ledger, nowMillis, directMillis } = this.#dependencies.log.state.budgets;
+    if (ledger.held.passesDirect || nowMillis - directMillis > exceededMillis) return;
+    const isUrgent = ledger.held.untilMillis - nowMillis < 2 * roundMillis;
+    if (nowMillis - this.#directMillis < pauseMillis && !isUrgent) return;
+    const parts = await this.#fetch(ledger.held.passingSet, "direct", signal);
+    if (parts === undefined || ledger.held.passesDirect) return;
+    const isDirect = (_: Pool, kind: number): boolean => kind === kinds.direct;
+    ledger.adopt(parts, isDirect, isDirect);
+    this.#directMillis = nowMillis;
+  }
+
+  async #inherit(signal: AbortSignal): Promise<void> {
+    const { budgets, ownership } = this.#dependencies.log.state;
+    const { ledger, nowMillis } = budgets;
+    const copies = ownership.formerOwners.map(async ({ shardSet, cutoverMillis }) => {
+      const leftMillis = cutoverMillis - nowMillis;
+      if (leftMillis < -afterMoveMillis || leftMillis > exceededMillis) return;
+      const isUrgent = Math.abs(leftMillis) < 2 * roundMillis;
+      if (nowMillis - (this.#inherited.get(shardSet) ?? 0) < pauseMillis && !isUrgent) return;
+      const parts = await this.#fetch(shardSet, "all", signal);
+      if (parts === undefined) return;
+      ledger.adopt(parts, (_, kind, spread) => kind !== kinds.direct && ledger.held.has(spread));
+      this.#inherited.set(shardSet, nowMillis);
+    });
+    await Promise.all(copies);
+  }
+
+  /** Asks the leader of a shard set; undefined if it has none, or the signal has aborted. */
+  async #fetch(
+    shardSet: number,
+    places: "all" | "direct",
+    signal: AbortSignal,
+  ): Promise<readonly SavedPlaces[] | undefined> {
+    const { client, peers } = this.#dependencies;
+    const [url] = await candidateUrls(client, shardSetPrefix(this.#prefix, shardSet), signal);
+    if (url === undefined) return undefined;
+    const parts: SavedPlaces[] = [];
+    for await (const part of peers.fetch({ url, shardSet }, { kind: "places", places }, signal))
+      if (part.part === "places") parts.push(part);
+    return signal.aborted ? undefined : parts;
+  }
+}

@@ -1,0 +1,174 @@
+/** Follows one term of a leader: appends its entries, confirms them, and passes requests on to it. */
+import {
+  LinkedSignal,
+  type Logger,
+  messageOf,
+  redactUrl,
+  sleep,
+  type Timers,
+  within,
+} from "@quorate/platform";
+import { connectionMillis, lagMillis, silenceMillis, tickMillis } from "../model/times.ts";
+import type { Log } from "../pipeline/log.ts";
+import type { Senders } from "../pipeline/senders.ts";
+import type { TransferredState } from "../storage/saved-state.ts";
+import { decodeState } from "../storage/state-format.ts";
+import { idOf, type InSyncSet } from "./in-sync.ts";
+import { Link } from "./link.ts";
+import type { LeaderMessage, Peer, Peers, Report } from "./peers.ts";
+
+export interface FollowerDependencies {
+  readonly log: Log;
+  readonly senders: Senders;
+  readonly peers: Peers;
+  readonly timers: Timers;
+  readonly logger: Logger;
+}
+
+export class Follower {
+  readonly term: number;
+  /** Carries requests to the leader. */
+  readonly link: Link;
+  /** The monotonic time of the leader's last message, or else that at which this replica began to follow it. */
+  heardMillis: number;
+  /** Why the last attempt to follow has failed, until one succeeds. */
+  problem: string | undefined;
+  readonly #leader: Peer;
+  readonly #dependencies: FollowerDependencies;
+  readonly #closed = new AbortController();
+  readonly #done: Promise<unknown>;
+  /** The monotonic time of the last heartbeat, which comes only while this log is the leader's. */
+  #matchedMillis = -Infinity;
+  /** Tells the leader how this replica stands; undefined without a connection. */
+  #report: (() => void) | undefined;
+
+  constructor(
+    { term, leader, url }: InSyncSet,
+    shardSet: number,
+    dependencies: FollowerDependencies,
+  ) {
+    const { senders, peers } = dependencies;
+    const { clock } = senders;
+    [this.term, this.#leader, this.#dependencies] = [term, { url, shardSet }, dependencies];
+    this.heardMillis = clock.monotonicMillis();
+    this.link = new Link({ id: idOf(leader), url, shardSet }, { clock, connect: peers.connect });
+    this.#done = Promise.all([this.#run(), this.#tick()]);
+  }
+
+  /** Whether this replica gets the leader's entries as they come. */
+  get isFollowing(): boolean {
+    return this.#dependencies.senders.clock.monotonicMillis() - this.#matchedMillis < lagMillis;
+  }
+
+  /** Stops following. Once the promise resolves, the log gets no further entry. */
+  async close(): Promise<void> {
+    this.#closed.abort();
+    this.link.close();
+    await this.#done;
+  }
+
+  async #tick(): Promise<void> {
+    while (await sleep(this.#dependencies.timers, tickMillis, this.#closed.signal)) {
+      this.link.tick();
+      this.#report?.();
+    }
+  }
+
+  async #run(): Promise<void> {
+    const { log, timers, logger } = this.#dependencies;
+    const { signal } = this.#closed;
+    for (let pauseMillis = 0; await sleep(timers, pauseMillis, signal);) {
+      pauseMillis = tickMillis;
+      // A replica that cannot write would confirm nothing. It comes back after a checkpoint has mended its journal.
+      if (log.diskProblem !== undefined && !log.state.isBusy) continue;
+      const renewal = new AbortController();
+      using connection = new LinkedSignal(signal, renewal.signal);
+      try {
+        await this.#follow(connection.signal);
+        pauseMillis = 0;
+      } catch (error) {
+        const problem = `Cannot follow ${redactUrl(this.#leader.url)}: ${messageOf(error)}`;
+        if (this.problem === undefined && !signal.aborted)
+          logger.warn("Cannot follow the leader", { problem });
+        [this.problem, this.#matchedMillis] = [problem, -Infinity];
+      } finally {
+        log.onProgress = this.#report = undefined;
+        renewal.abort();
+      }
+    }
+  }
+
+  /** Follows over one connection, until that is due to be renewed. @throws Error with the reason. */
+  async #follow(signal: AbortSignal): Promise<void> {
+    const { log, senders, peers, timers } = this.#dependencies;
+    const { clock } = senders;
+    const wait = async <Value>(work: Promise<Value>): Promise<Value> => {
+      const outcome = await within(
+        timers,
+        silenceMillis,
+        work.then((value) => ({ value })),
+        signal,
+      );
+      signal.throwIfAborted();
+      if (outcome === undefined) throw new Error("it does not respond");
+      return outcome.value;
+    };
+    const connection = await wait(peers.follow(this.#leader, signal));
+    const incoming = connection.messages[Symbol.asyncIterator]();
+    const openedMillis = clock.monotonicMillis();
+    let [isMatched, arrived]: [boolean, LeaderMessage[]] = [false, []];
+    const report = (): void =>
+      connection.write(isMatched ? { kind: "confirm", ...reportOf(log) } : { kind: "waiting" });
+    const next = async (): Promise<LeaderMessage> => {
+      for (;;) {
+        const message = arrived.pop();
+        if (message?.kind === "refused") throw new Error(message.reason);
+        if (message !== undefined && message.kind !== "waiting") return message;
+        if (message !== undefined) continue;
+        const batch = await wait(incoming.next());
+        if (batch.done === true) throw new Error("it has closed the connection");
+        [arrived, this.heardMillis] = [batch.value.toReversed(), clock.monotonicMillis()];
+      }
+    };
+    connection.write({ kind: "hello", leaderTerm: this.term, ...reportOf(log) });
+    log.onProgress = this.#report = report;
+    for (;;) {
+      const message = arrived.at(-1)?.kind === "entry" ? arrived.pop() : await next();
+      if (message?.kind === "state") await log.replace(stateOf(message.encoded, next));
+      else if (message !== undefined) this.#apply(message);
+      isMatched = true;
+      if (arrived.length > 0) continue;
+      report();
+      if (log.diskProblem !== undefined && !log.state.isBusy) throw new Error(log.diskProblem);
+      if (clock.monotonicMillis() - openedMillis > connectionMillis) return;
+    }
+  }
+
+  #apply(message: LeaderMessage): void {
+    const { log, senders } = this.#dependencies;
+    if (message.kind === "entry") {
+      const entry = log.accept(message.encoded);
+      if (entry.kind !== "request") return;
+      senders.note(entry);
+      senders.tally.addReplayed(entry.source, entry.samples);
+    } else if (message.kind === "heartbeat") {
+      [this.problem, this.#matchedMillis] = [undefined, senders.clock.monotonicMillis()];
+      log.tail.trim(message.baseIndex);
+      senders.closingTimes.restored(log.state.closedMillis, log.state.receivedMillis);
+      if (message.waking !== undefined) senders.closingTimes.follow(message.waking);
+    }
+  }
+}
+
+function reportOf({ replica, term, index, written, synced }: Log): Report {
+  return { replica, term, index, written, synced };
+}
+
+/** The parts of a copy of the state, of which the first has arrived. */
+async function* stateOf(
+  first: Uint8Array,
+  next: () => Promise<LeaderMessage>,
+): AsyncGenerator<TransferredState> {
+  yield decodeState(first);
+  for (let message; (message = await next()).kind === "state";) yield decodeState(message.encoded);
+}

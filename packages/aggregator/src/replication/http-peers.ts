@@ -1,0 +1,294 @@
+/**
+ * Carries parts and the log between processes. Each connection is one long HTTP request, in which both sides
+ * go on writing. A frame is its length in four bytes, and then its bytes.
+ *
+ * ```text
+ * parts    request     frames: length of the head | head, in JSON | compressed series
+ *          response    a line of JSON for each part
+ * log      request     frames of JSON
+ *          response    frames: a byte for the kind | an entry, a part of a state, or JSON
+ * ```
+ */
+import { createHash } from "node:crypto";
+import type { Writable } from "node:stream";
+import { pipeline } from "node:stream/promises";
+import type { ConnectionOptions } from "node:tls";
+import type { Client } from "@quorate/client";
+import { type Access, type Call, HttpError, type Route, route } from "@quorate/http";
+import { createTicket, shardSetPrefix, shardSetWriter } from "@quorate/placement";
+import { messageOf, parseFields } from "@quorate/platform";
+import { NotReadyError } from "../model/not-ready-error.ts";
+import type { Receipt, Refusal, RoutedPart } from "../model/routed-part.ts";
+import { patienceMillis } from "../model/times.ts";
+import {
+  fetchState,
+  lastFlushPath,
+  lengthOf,
+  openRequest,
+  placesPath,
+  readFrames,
+  statePath,
+  StatusError,
+} from "../storage/state-transfer.ts";
+import type {
+  Connection,
+  FollowerMessage,
+  LeaderMessage,
+  Peer,
+  Peers,
+  StateQuery,
+} from "./peers.ts";
+
+const partsPath = "/api/v1/routed";
+const logPath = "/api/v1/log";
+const binaryKinds = ["entry", "state"] as const;
+
+/** The peers of a process. It authenticates by tickets in the store. */
+export function httpPeers(
+  client: Client,
+  prefix: string,
+  tls: () => Promise<readonly ConnectionOptions[]>,
+): Peers {
+  const ticketFor = ({ shardSet }: Peer, signal: AbortSignal): Promise<string> =>
+    createTicket(client, shardSetPrefix(prefix, shardSet), { signal });
+  /** The last ticket for each URL. An instance that has seen it admits it again, even while the store is away. */
+  const tickets = new Map<string, string>();
+  const open = async (
+    peer: Peer,
+    path: string,
+    signal: AbortSignal,
+  ): ReturnType<typeof openRequest> => {
+    const key = peer.url + path;
+    const known = tickets.get(key);
+    const authorization = known ?? (await ticketFor(peer, signal));
+    tickets.set(key, authorization);
+    const options = { signal, authorization, tls: await tls(), method: "POST", isOpenEnded: true };
+    try {
+      return await openRequest(new URL(path, peer.url), options);
+    } catch (error) {
+      if (!(error instanceof StatusError)) throw error;
+      if (error.status === 404) throw new Error(earlierRelease, { cause: error });
+      if (error.status !== 401) throw error;
+      tickets.delete(key);
+      if (known === undefined) throw error;
+      return await open(peer, path, signal);
+    }
+  };
+  return {
+    connect: async (peer, signal) => {
+      const { request, response } = await open(peer, partsPath, signal);
+      return new PartStream(request, response.setEncoding("utf8"));
+    },
+    follow: async (peer, signal) => {
+      const { request, response } = await open(peer, logPath, signal);
+      const write = (message: FollowerMessage): void =>
+        void request.write(Buffer.concat(frameOf(Buffer.from(JSON.stringify(message)))));
+      return { write, messages: readLeader(response) };
+    },
+    async *fetch(peer, query, signal) {
+      yield* fetchState(
+        peer.url,
+        signal,
+        await ticketFor(peer, signal),
+        await tls(),
+        pathOf(query),
+      );
+    },
+  };
+}
+
+/** The problem with an instance that has no log. */
+export const earlierRelease =
+  "it runs an earlier release, expected the instances to be upgraded first";
+
+function pathOf(query: StateQuery): string {
+  if (query.kind === "state") return statePath;
+  if (query.kind === "places") return `${placesPath}?places=${query.places}`;
+  return `${lastFlushPath}?window=${query.windowMillis}&after=${query.afterMillis}`;
+}
+
+/**
+ * The sending end of a connection for parts. Parts wait while earlier ones lack their responses, and then travel
+ * together, so a busy instance wakes up once for many small parts.
+ */
+class PartStream implements Connection<RoutedPart, Receipt | Refusal> {
+  readonly messages: AsyncIterable<Receipt | Refusal>;
+  readonly #request: Writable;
+  /** The frames of the parts that wait, in two chunks each. */
+  #waiting: Uint8Array[] = [];
+  #dueResponses = 0;
+
+  constructor(request: Writable, response: AsyncIterable<string>) {
+    this.#request = request;
+    this.messages = this.#read(response);
+  }
+
+  write({ compressed, ...rest }: RoutedPart): void {
+    const head = Buffer.from(`00000000${JSON.stringify(rest)}`);
+    head.writeUInt32LE(head.length - 4 + compressed.length, 0);
+    head.writeUInt32LE(head.length - 8, 4);
+    this.#waiting.push(head, compressed);
+    this.#flush();
+  }
+
+  #flush(): void {
+    if (this.#dueResponses > 0 || this.#waiting.length === 0) return;
+    this.#dueResponses = this.#waiting.length / 2;
+    this.#request.write(Buffer.concat(this.#waiting));
+    this.#waiting = [];
+  }
+
+  async *#read(chunks: AsyncIterable<string>): AsyncGenerator<Receipt | Refusal> {
+    let rest = "";
+    try {
+      for await (const chunk of chunks) {
+        const lines = (rest + chunk).split("\n");
+        rest = lines.pop() ?? "";
+        this.#dueResponses -= lines.length;
+        this.#flush();
+        for (const line of lines) yield toResponse(parseFields(line));
+      }
+    } catch (error) {
+      throw new Error("the connection is lost", { cause: error });
+    }
+  }
+}
+
+async function* readLeader(
+  chunks: AsyncIterable<Buffer>,
+): AsyncGenerator<readonly LeaderMessage[]> {
+  for await (const frames of readFrames(chunks))
+    yield frames.map((frame) => {
+      const [kind, encoded] = [binaryKinds[frame[0] ?? 0], frame.subarray(1)];
+      return kind === undefined ? toMessage<LeaderMessage>(encoded) : { kind, encoded };
+    });
+}
+
+/** What an instance does with the calls of its peers. */
+export interface PeerService {
+  /** Must begin to ingest a part before it returns, so that parts keep their order. */
+  writePart(part: RoutedPart): Promise<Receipt>;
+  serveLog(messages: AsyncIterable<FollowerMessage>): AsyncIterable<readonly LeaderMessage[]>;
+}
+
+/**
+ * The routes at which an instance accepts parts, and streams its log.
+ *
+ * @param prefix - Returns the key prefix of the instance's shard set.
+ */
+export function peerRoutes(
+  client: Client,
+  prefix: () => string,
+  service: PeerService,
+): readonly Route[] {
+  const access = ticketAccess(client, prefix);
+  return [
+    route({
+      methods: ["POST"],
+      path: partsPath,
+      access,
+      handle: (call) => serveParts(call, service),
+    }),
+    route({ methods: ["POST"], path: logPath, access, handle: (call) => serveLog(call, service) }),
+  ];
+}
+
+async function serveParts({ request, response }: Call, service: PeerService): Promise<void> {
+  response.writeHead(200, { "content-type": "application/x-ndjson" }).flushHeaders();
+  let responded: Promise<void> = Promise.resolve();
+  try {
+    for await (const frames of readFrames(request)) {
+      for (const frame of response.writableEnded ? [] : frames) {
+        const headEnd = 4 + frame.readUInt32LE(0);
+        const fields = parseFields(frame.toString("utf8", 4, headEnd));
+        const part = { ...toHead(fields), compressed: frame.subarray(headEnd) };
+        const outcome = service.writePart(part).catch(refusalOf);
+        responded = responded.then(async () => {
+          const line = await outcome;
+          if (!response.writableEnded) response.write(`${JSON.stringify(line)}\n`);
+          // A router of release 0.2.0 names itself, and expects the connection to end with a refusal.
+          if ("error" in line && "router" in fields) response.end();
+        });
+      }
+    }
+  } catch {
+    // The caller has gone or renews the connection. Its senders retry whatever it has no receipt for.
+  }
+  await responded;
+  response.end();
+}
+
+/** What the caller of a part is told of an error. */
+export function refusalOf(error: unknown): Refusal {
+  return error instanceof NotReadyError
+    ? { error: error.problem, isFinal: error.isFinal }
+    : { error: messageOf(error), isFinal: true };
+}
+
+async function serveLog({ request, response }: Call, service: PeerService): Promise<void> {
+  response.writeHead(200, { "content-type": "application/octet-stream" }).flushHeaders();
+  async function* incoming(): AsyncGenerator<FollowerMessage> {
+    for await (const frames of readFrames(request))
+      for (const frame of frames) yield toMessage<FollowerMessage>(frame);
+  }
+  async function* outgoing(): AsyncGenerator<Buffer> {
+    for await (const messages of service.serveLog(incoming()))
+      yield Buffer.concat(messages.flatMap(framesOfLeader));
+  }
+  // The follower connects again, whatever has ended the stream.
+  await pipeline(outgoing(), response).catch(() => response.destroy());
+}
+
+function framesOfLeader(message: LeaderMessage): readonly Uint8Array[] {
+  return "encoded" in message
+    ? frameOf(Uint8Array.of(binaryKinds.indexOf(message.kind)), message.encoded)
+    : frameOf(Uint8Array.of(binaryKinds.length), Buffer.from(JSON.stringify(message)));
+}
+
+function frameOf(...chunks: readonly Uint8Array[]): readonly Uint8Array[] {
+  return [lengthOf(chunks.reduce((sum, { length }) => sum + length, 0)), ...chunks];
+}
+
+/** Admits only tickets: parts skip the checks of a sender's credentials and of its labels. */
+function ticketAccess(client: Client, prefix: () => string): Access<unknown> {
+  const writer = shardSetWriter(client, prefix);
+  /** The monotonic time at which each ticket was last used, by its hash. */
+  const used = new Map<string, number>();
+  return {
+    name: "router",
+    admit: (request, serve) => {
+      const { authorization = "" } = request.headers;
+      if (!/^Ticket \w+$/.test(authorization))
+        throw new HttpError(
+          401,
+          "Only routers and replicas call here; senders write to /api/v1/write",
+        );
+      const nowMillis = client.runtime.clock.monotonicMillis();
+      for (const [each, millis] of used) if (nowMillis - millis > patienceMillis) used.delete(each);
+      const hash = createHash("sha256").update(authorization).digest("base64");
+      const admitted = (): Promise<void> | void => {
+        used.set(hash, nowMillis);
+        return serve(undefined);
+      };
+      return used.has(hash) ? admitted() : writer.admit(request, admitted);
+    },
+  };
+}
+
+function toHead(fields: object): Omit<RoutedPart, "compressed"> {
+  if (!Number.isInteger(Reflect.get(fields, "shardSet")))
+    throw new TypeError("The part names no shard set");
+  return fields as Omit<RoutedPart, "compressed">;
+}
+
+function toResponse(fields: object): Receipt | Refusal {
+  if (typeof Reflect.get(fields, "error") === "string") return fields as Refusal;
+  if (typeof Reflect.get(fields, "isLeading") === "boolean") return fields as Receipt;
+  throw new TypeError("The line is no receipt");
+}
+
+function toMessage<Message extends { readonly kind: string }>(json: Buffer): Message {
+  const fields = parseFields(json.toString());
+  if (typeof fields["kind"] !== "string") throw new TypeError("The frame is no message");
+  return fields as Message;
+}

@@ -1,0 +1,399 @@
+/**
+ * One term of a leader: it streams the log to its followers, commits entries, and keeps the in-sync set.
+ *
+ * ```text
+ *              its log differs                  keeps pace            has all that was committed
+ * connects ───────────────────► copying ─► catching up ─► joining ─────────────────────────► in sync
+ *     └── its log is a beginning of ours ──────┘  ▲            └────────── lags ────────────────┘
+ *                                                 └──────────────────────────┘
+ * ```
+ *
+ * A commit waits for a follower from `joining` on, and until the store has a set without it.
+ */
+import { EtcdError } from "@quorate/client";
+import {
+  deferred,
+  type Deferred,
+  LinkedSignal,
+  type Logger,
+  sleep,
+  type Timers,
+  within,
+} from "@quorate/platform";
+import { Fifo } from "../model/fifo.ts";
+import { NotReadyError } from "../model/not-ready-error.ts";
+import { lagMillis, tickMillis } from "../model/times.ts";
+import type { Waking } from "../pipeline/closing-times.ts";
+import type { Log } from "../pipeline/log.ts";
+import type { Term } from "../pipeline/term.ts";
+import type { Entry } from "../storage/entry.ts";
+import { transferSilenceMillis } from "../storage/state-transfer.ts";
+import { idOf, type InSyncSet, type SetKeys } from "./in-sync.ts";
+import type { FollowerMessage, LeaderMessage, Report } from "./peers.ts";
+
+export interface LeaderDependencies {
+  readonly log: Log;
+  readonly logger: Logger;
+  readonly timers: Timers;
+  /** Undefined for an instance that is in no shard set, and so has no followers. */
+  readonly keys: SetKeys | undefined;
+  /** How long windows wait for senders; undefined while senders are asked to retry. */
+  waking(): Waking | undefined;
+  /** Called when a follower that was in sync falls silent. It may hold requests of senders. */
+  onSilence(): void;
+}
+
+/** What the leader knows of one follower. */
+interface Progress {
+  replica: string;
+  state: "copying" | "catching up" | "joining" | "in sync";
+  /** What it has confirmed in this term; -1 before that. */
+  written: number;
+  synced: number;
+  /** The entries after this index are kept for it. */
+  keptIndex: number;
+  /** While `joining`: the end of the log when commits began to wait for it. */
+  goalIndex: number;
+  /** The end of the log when it was last found to keep pace, and the ticks since then. */
+  dueIndex: number;
+  lagTicks: number;
+  /** The ticks since its last message. */
+  silentTicks: number;
+  isHeartbeatDue: boolean;
+  /** Undefined while it is not connected. */
+  connection: AbortController | undefined;
+  /** Resolved when there is something to send. */
+  woken: Deferred<void> | undefined;
+}
+
+const maxLagTicks = lagMillis / tickMillis;
+/** A follower keeps pace if it confirms within this many ticks. It has as long to renew its connection. */
+const paceTicks = 1_000 / tickMillis;
+/** The most bytes of entries that are kept for a follower that is away, and for one that catches up. */
+const maxAwayBytes = 64 * 1024 * 1024;
+const maxBehindBytes = 512 * 1024 * 1024;
+const maxWriteBytes = 1024 * 1024;
+
+export class Leader implements Term {
+  readonly term: number;
+  readonly #set: InSyncSet;
+  readonly #dependencies: LeaderDependencies;
+  readonly #ended = new AbortController();
+  readonly #over = new LinkedSignal(this.#ended.signal);
+  readonly #followers = new Set<Progress>();
+  /** The followers that the store's set has, or may get by a write whose outcome is unknown. */
+  #members: Set<string>;
+  readonly #committed = { written: -1, synced: -1 };
+  readonly #waiters = {
+    written: new Fifo<Deferred<void> & { readonly index: number }>(),
+    synced: new Fifo<Deferred<void> & { readonly index: number }>(),
+  };
+  #changed = deferred();
+
+  /** @param set - What this replica has written to begin the term. @param previous - The leader before, if any. */
+  constructor(set: InSyncSet, previous: string | undefined, dependencies: LeaderDependencies) {
+    const { log } = dependencies;
+    [this.term, this.#set, this.#dependencies] = [set.term, set, dependencies];
+    this.#members = new Set(set.members.filter((replica) => replica !== log.replica));
+    for (const replica of new Set([...this.#members, previous ?? log.replica]))
+      if (replica !== log.replica) this.#add(replica);
+    log.onProgress = () => this.#advance();
+    log.state.budgets.ledger.changed = [];
+  }
+
+  get signal(): AbortSignal {
+    return this.#over.signal;
+  }
+
+  /** A follower that is in sync, connected and keeps pace; undefined if there is none. */
+  get successor(): string | undefined {
+    const members = this.#dependencies.keys?.stored?.members ?? [];
+    return [...this.#followers].find(
+      ({ replica, state, connection, lagTicks }) =>
+        state === "in sync" && members.includes(replica) && connection && lagTicks < paceTicks,
+    )?.replica;
+  }
+
+  append(entry: Entry): void {
+    this.signal.throwIfAborted();
+    this.#dependencies.log.append(this.term, entry);
+  }
+
+  committed(level: "written" | "synced"): Promise<void> {
+    const { index } = this.#dependencies.log;
+    const waiter = { ...deferred(), index };
+    if (this.signal.aborted) waiter.reject(this.signal.reason);
+    else if (this.#committed[level] >= index) waiter.resolve();
+    else this.#waiters[level].push(waiter);
+    return waiter.promise;
+  }
+
+  isPresent(id: string): boolean {
+    const connected = [...this.#followers].filter(({ connection }) => connection !== undefined);
+    return [this.#dependencies.log, ...connected].some(({ replica }) => idOf(replica) === id);
+  }
+
+  /** Watches the followers and keeps the store's set, until the term ends. */
+  async run(): Promise<void> {
+    const { timers, keys } = this.#dependencies;
+    const kept = keys && this.#keepSet(keys).finally(() => this.end());
+    kept?.catch(() => undefined);
+    while (await sleep(timers, tickMillis, this.signal)) this.#tick();
+    await kept;
+  }
+
+  /** Ends the term if the store has a later one. The caller must call it after each change of the keys. */
+  checkSet(): void {
+    const known = this.#dependencies.keys?.known;
+    if (known === undefined || known.term < this.term) return;
+    if (known.term > this.term || known.leader !== this.#set.leader) this.end();
+  }
+
+  end(): void {
+    if (this.signal.aborted) return;
+    const { log } = this.#dependencies;
+    const reason = new NotReadyError("this instance no longer leads", { isFinal: false });
+    this.#ended.abort(reason);
+    log.onProgress = undefined;
+    log.state.budgets.ledger.changed = undefined;
+    for (const { reject } of [...this.#waiters.written, ...this.#waiters.synced]) reject(reason);
+    for (const follower of this.#followers) this.#disconnect(follower);
+  }
+
+  /** Streams the log to one follower, until its messages or the term end. */
+  async *serve(messages: AsyncIterable<FollowerMessage>): AsyncGenerator<readonly LeaderMessage[]> {
+    const { tail } = this.#dependencies.log;
+    const incoming = messages[Symbol.asyncIterator]();
+    const first = await incoming.next();
+    const hello = first.done === true ? undefined : first.value;
+    if (hello?.kind !== "hello" || hello.leaderTerm > this.term || this.signal.aborted)
+      return yield [{ kind: "refused", reason: "it no longer leads" }];
+    const connection = new AbortController();
+    const follower = this.#connect(hello, connection);
+    void this.#listen(follower, incoming, connection);
+    try {
+      let index =
+        follower.state === "copying" ? yield* this.#copy(follower, connection) : hello.index;
+      while (!connection.signal.aborted) {
+        const entries = tail.after(index, maxWriteBytes);
+        const next: LeaderMessage[] = entries.map(({ encoded }) => ({ kind: "entry", encoded }));
+        index += entries.length;
+        if (follower.isHeartbeatDue) {
+          const waking = this.#dependencies.waking();
+          next.push({ kind: "heartbeat", baseIndex: tail.baseIndex, waking });
+          follower.isHeartbeatDue = false;
+        }
+        if (next.length > 0) yield next;
+        else await (follower.woken = deferred()).promise;
+      }
+    } finally {
+      if (follower.connection === connection) this.#disconnect(follower);
+    }
+  }
+
+  #add(replica: string): Progress {
+    const { index, tail } = this.#dependencies.log;
+    const follower: Progress = {
+      replica,
+      state: this.#members.has(replica) ? "in sync" : "catching up",
+      written: -1,
+      synced: -1,
+      keptIndex: tail.baseIndex,
+      goalIndex: 0,
+      dueIndex: index,
+      lagTicks: 0,
+      silentTicks: 0,
+      isHeartbeatDue: true,
+      connection: undefined,
+      woken: undefined,
+    };
+    this.#followers.add(follower);
+    return follower;
+  }
+
+  #connect(hello: Report, connection: AbortController): Progress {
+    const { log } = this.#dependencies;
+    const known = [...this.#followers].find(({ replica }) => replica === hello.replica);
+    const follower = known ?? this.#add(hello.replica);
+    // An instance that has lost its state comes back under another name.
+    for (const other of this.#followers)
+      if (other !== follower && !other.connection && idOf(other.replica) === idOf(hello.replica))
+        this.#forget(other);
+    follower.connection?.abort();
+    follower.woken?.resolve();
+    Object.assign(follower, { connection, silentTicks: 0, isHeartbeatDue: true });
+    if (log.tail.continues(hello)) {
+      follower.keptIndex = hello.index;
+      if (follower.state === "copying") follower.state = "catching up";
+    } else {
+      Object.assign(follower, { state: "copying", written: -1, synced: -1, keptIndex: Infinity });
+      this.#changed.resolve();
+    }
+    return follower;
+  }
+
+  async #listen(
+    follower: Progress,
+    incoming: AsyncIterator<FollowerMessage>,
+    connection: AbortController,
+  ): Promise<void> {
+    for (;;) {
+      const next = await incoming.next().catch(() => undefined);
+      if (follower.connection !== connection) return;
+      if (next === undefined || next.done === true) return this.#disconnect(follower);
+      follower.silentTicks = 0;
+      if (next.value.kind === "confirm") this.#confirm(follower, next.value);
+    }
+  }
+
+  #confirm(follower: Progress, { replica, written, synced }: Report): void {
+    const { index } = this.#dependencies.log;
+    Object.assign(follower, { replica, written, synced, keptIndex: written });
+    if (follower.state === "copying")
+      Object.assign(follower, { state: "catching up", dueIndex: index, lagTicks: 0 });
+    if (synced >= follower.dueIndex) {
+      if (follower.state === "catching up" && follower.lagTicks < paceTicks)
+        Object.assign(follower, { state: "joining", goalIndex: index });
+      Object.assign(follower, { dueIndex: index, lagTicks: 0 });
+    }
+    if (follower.state === "joining" && synced >= follower.goalIndex) {
+      follower.state = "in sync";
+      this.#changed.resolve();
+    }
+    this.#advance();
+  }
+
+  /** Sends a copy of the state. @returns The index of the last entry in it. */
+  async *#copy(
+    follower: Progress,
+    { signal }: AbortController,
+  ): AsyncGenerator<readonly LeaderMessage[], number> {
+    const { log, timers } = this.#dependencies;
+    let index = 0;
+    let made: ReturnType<Log["copy"]> | undefined;
+    try {
+      while (!signal.aborted) {
+        // A member must keep its state for as long as it may be elected.
+        if (!this.#members.has(follower.replica))
+          made ??= log.copy((position) => {
+            index = position.index;
+            if (!signal.aborted) follower.keptIndex = index;
+          });
+        const outcome =
+          made &&
+          (await within(
+            timers,
+            tickMillis,
+            made.then((parts) => ({ parts })),
+          ));
+        if (outcome?.parts !== undefined) {
+          for await (const encoded of outcome.parts)
+            if (!signal.aborted) yield [{ kind: "state", encoded }];
+            else return index;
+          yield [{ kind: "copied" }];
+          return index;
+        }
+        if (outcome !== undefined) made = undefined;
+        if (made === undefined) await sleep(timers, tickMillis / 5, signal);
+        yield [{ kind: "waiting" }];
+      }
+      return index;
+    } finally {
+      // Only a generator that has begun closes its file.
+      void made?.then((parts) => parts?.next().then(() => parts.return(undefined))).catch(() => 0);
+    }
+  }
+
+  #disconnect(follower: Progress): void {
+    follower.connection?.abort();
+    follower.connection = undefined;
+    follower.woken?.resolve();
+    follower.lagTicks = Math.max(follower.lagTicks, maxLagTicks - paceTicks);
+    if (follower.state === "copying") this.#forget(follower);
+  }
+
+  #forget(follower: Progress): void {
+    this.#followers.delete(follower);
+    this.#changed.resolve();
+  }
+
+  #tick(): void {
+    const { log, logger, onSilence } = this.#dependencies;
+    for (const follower of this.#followers) {
+      const { replica, state, connection } = follower;
+      follower.isHeartbeatDue = true;
+      if (++follower.silentTicks > transferSilenceMillis / tickMillis) this.#disconnect(follower);
+      if (++follower.lagTicks <= maxLagTicks || state === "copying" || state === "catching up")
+        continue;
+      const problem = connection === undefined ? "it is not connected" : "it does not keep pace";
+      if (state === "in sync")
+        logger.warn("A follower is out of sync", { id: idOf(replica), problem });
+      if (connection !== undefined) onSilence();
+      follower.state = "catching up";
+      this.#changed.resolve();
+    }
+    for (const follower of this.#followers) {
+      const maxBytes = follower.connection === undefined ? maxAwayBytes : maxBehindBytes;
+      const isOldest = follower.keptIndex <= log.tail.baseIndex;
+      if (log.tail.sizeBytes <= maxBytes || !isOldest || isAwaited(follower)) continue;
+      this.#disconnect(follower);
+      this.#forget(follower);
+    }
+    this.#advance();
+  }
+
+  /** Commits what all awaited replicas have, frees what no follower needs, and wakes those that stream. */
+  #advance(): void {
+    const { log } = this.#dependencies;
+    let [{ written, synced, index: keptIndex }, members] = [log, 0];
+    for (const follower of this.#followers) {
+      const isMember = this.#members.has(follower.replica);
+      if (isMember) members += 1;
+      if (isMember || isAwaited(follower)) {
+        written = Math.min(written, follower.written);
+        synced = Math.min(synced, follower.synced);
+      }
+      keptIndex = Math.min(keptIndex, follower.keptIndex);
+      follower.woken?.resolve();
+    }
+    log.tail.trim(keptIndex);
+    if (members < this.#members.size) return;
+    for (const [level, index] of [
+      ["written", written],
+      ["synced", synced],
+    ] as const) {
+      const waiters = this.#waiters[level];
+      this.#committed[level] = Math.max(this.#committed[level], index);
+      while ((waiters.first?.index ?? Infinity) <= index) waiters.shift()?.resolve();
+    }
+  }
+
+  async #keepSet(keys: SetKeys): Promise<void> {
+    const { log, logger, timers } = this.#dependencies;
+    let isUncertain = false;
+    while (!this.signal.aborted) {
+      this.#changed = deferred();
+      const inSync = [...this.#followers].filter(({ state }) => state === "in sync");
+      const followers = inSync.map(({ replica }) => replica).sort();
+      const set = { ...this.#set, members: [log.replica, ...followers] };
+      try {
+        if (isUncertain || JSON.stringify(keys.stored) !== JSON.stringify(set)) {
+          for (const replica of followers) this.#members.add(replica);
+          isUncertain = true;
+          if (await keys.write(set, this.signal)) {
+            [this.#members, isUncertain] = [new Set(followers), false];
+            logger.info("In sync", { replicas: set.members.map(idOf) });
+            this.#advance();
+          }
+        }
+      } catch (error) {
+        if (!(error instanceof EtcdError) && !this.signal.aborted) throw error;
+      }
+      await within(timers, tickMillis, this.#changed.promise, this.signal);
+    }
+  }
+}
+
+function isAwaited({ state }: Progress): boolean {
+  return state === "joining" || state === "in sync";
+}

@@ -1,0 +1,220 @@
+/** All that a replica does while it leads: it orders requests, closes windows, replicates, and sends. */
+import { type Client, EtcdError } from "@quorate/client";
+import { type Logger, sleep, within } from "@quorate/platform";
+import { passThroughWindow, progressId } from "../model/flush.ts";
+import { requestMillis, tickMillis } from "../model/times.ts";
+import { Closer, type CloserOptions } from "../pipeline/closer.ts";
+import type { Log } from "../pipeline/log.ts";
+import type { Senders } from "../pipeline/senders.ts";
+import { Sequencer, type SequencerDependencies } from "../pipeline/sequencer.ts";
+import type { PassThroughDelays } from "../remote-write/pass-through/pass-through-feed.ts";
+import type { Config } from "../storage/entry.ts";
+import { BudgetSync } from "./budget-sync.ts";
+import type { Candidacy } from "./candidacy.ts";
+import { Delivery, type ResultReceiver } from "./delivery.ts";
+import { Handover } from "./handover.ts";
+import type { InSyncSet, SetKeys } from "./in-sync.ts";
+import { Leader } from "./leader.ts";
+import type { Peers } from "./peers.ts";
+
+export interface LeadershipOptions extends CloserOptions, PassThroughDelays {
+  /** The prefix of all the aggregator's keys. */
+  readonly prefix: string;
+}
+
+export interface LeadershipDependencies extends Pick<
+  SequencerDependencies,
+  "taps" | "hasCurrentRules"
+> {
+  readonly client: Client;
+  readonly logger: Logger;
+  readonly log: Log;
+  readonly senders: Senders;
+  readonly peers: Peers;
+  /** The receivers of results; at least one. */
+  readonly receivers: readonly ResultReceiver[];
+  /** The present rules, and the last placement in which this instance has the leader's shard set. */
+  config(): Config;
+}
+
+/** The part of a shard set that is in the store. */
+export interface Membership {
+  readonly keys: SetKeys;
+  readonly candidacy: Candidacy;
+}
+
+/** How long a leader that resigns waits for the requests that are on their way to receivers. */
+const drainMillis = 1_000;
+
+export class Leadership {
+  readonly leader: Leader;
+  readonly closer: Closer;
+  readonly #sequencer: Sequencer;
+  readonly #options: LeadershipOptions;
+  readonly #dependencies: LeadershipDependencies;
+  readonly #membership: Membership | undefined;
+  #delivery: Delivery | undefined;
+  #state: "starting" | "leading" | "resigning" = "starting";
+
+  /**
+   * @param previous - The leader of the term before, if there was one.
+   * @param membership - Undefined for an instance that the placement does not list. It ingests, and sends nothing.
+   */
+  constructor(
+    options: LeadershipOptions,
+    { set, previous }: { readonly set: InSyncSet; readonly previous: string | undefined },
+    membership: Membership | undefined,
+    dependencies: LeadershipDependencies,
+  ) {
+    const { client, senders } = dependencies;
+    const { timers, tracer } = client.runtime;
+    [this.#options, this.#membership, this.#dependencies] = [options, membership, dependencies];
+    const problem = (): string | undefined => this.#sequencer.problem();
+    const term = (this.leader = new Leader(set, previous, {
+      ...dependencies,
+      timers,
+      keys: membership?.keys,
+      waking: () => (problem() === undefined ? senders.closingTimes.waking : undefined),
+      onSilence: () => senders.closingTimes.interrupt(),
+    }));
+    this.#sequencer = new Sequencer(options, { ...dependencies, term, timers });
+    this.closer = new Closer(options, { ...dependencies, term, timers, tracer, problem });
+  }
+
+  /** Ingests requests; undefined at the start and at the end of the term. */
+  get sequencer(): Sequencer | undefined {
+    return this.#state === "leading" && !this.leader.signal.aborted ? this.#sequencer : undefined;
+  }
+
+  /** Why windows wait beyond the lateness; undefined if they do not. */
+  get waitsFor(): string | undefined {
+    return this.#sequencer.problem() ?? this.#dependencies.senders.closingTimes.reason;
+  }
+
+  /** Leads until the term ends. The log must be idle. */
+  async run(): Promise<void> {
+    const { leader } = this;
+    const guard = (task: Promise<void>): Promise<void> =>
+      task.catch((error: unknown) => {
+        // Any other error is a bug, and ends the process.
+        if (!leader.signal.aborted) throw error;
+      });
+    await Promise.all([guard(leader.run()), guard(this.#work(guard))]);
+  }
+
+  /** Appends the present rules and placement. The caller must call it after each change of those. */
+  configure(): void {
+    if (this.leader.signal.aborted) return;
+    this.leader.append({ kind: "config", config: this.#dependencies.config() });
+  }
+
+  /**
+   * Asks a follower that is in sync to begin the next term, once it has all that is under way here.
+   *
+   * @returns False if there is none.
+   * @throws The store's error; this replica then goes on leading.
+   */
+  async resign(): Promise<boolean> {
+    const { leader } = this;
+    const { timers } = this.#dependencies.client.runtime;
+    const keys = this.#membership?.keys;
+    if (keys === undefined || leader.successor === undefined) return false;
+    if (this.#state !== "leading") return this.#state === "resigning";
+    this.#state = "resigning";
+    using paused = this.#delivery?.pause();
+    try {
+      await within(timers, drainMillis, paused?.idle ?? Promise.resolve(), leader.signal);
+      const hasDisk = this.#dependencies.log.diskProblem === undefined;
+      if (hasDisk) await within(timers, requestMillis, leader.committed("synced"));
+      for (let tries = 0; tries < 3 && !leader.signal.aborted; tries++) {
+        const [{ stored }, { successor }] = [keys, leader];
+        if (stored === undefined || successor === undefined) return false;
+        const url = keys.candidates.find(({ replica }) => replica === successor)?.url ?? "";
+        const offer = { ...stored, term: leader.term + 1, leader: successor, url, isOffered: true };
+        await keys.write(offer, this.#dependencies.client.closed);
+      }
+    } catch (error) {
+      if (!leader.signal.aborted) throw error;
+    } finally {
+      this.#state = "leading";
+    }
+    return leader.signal.aborted;
+  }
+
+  async #work(guard: (task: Promise<void>) => Promise<void>): Promise<void> {
+    const { log, senders } = this.#dependencies;
+    const [{ state }, { leader, closer }, membership] = [log, this, this.#membership];
+    const isUpgraded = log.term === 0 && !log.isEmpty;
+    const [wasEmpty, former] = [log.isEmpty, state.shardSet];
+    this.configure();
+    await closer.finish();
+    if (membership !== undefined)
+      await this.#continueFrom(membership.keys, { isUpgraded, wasEmpty, former });
+    senders.closingTimes.restored(state.closedMillis, state.receivedMillis);
+    this.#state = "leading";
+    const tasks = [closer.run()];
+    if (membership !== undefined) {
+      const { prefix, latenessMillis } = this.#options;
+      const parts = { ...this.#dependencies, term: leader, keys: membership.keys };
+      // Senders may have delivered to the earlier leader first, so it can be ahead by up to the lateness.
+      const repeatedUntilMillis = isUpgraded ? senders.clock.wallMillis() + latenessMillis : 0;
+      this.#delivery = new Delivery(
+        { ...this.#options, repeatedUntilMillis },
+        {
+          ...parts,
+          handover: new Handover(prefix, parts),
+          passThroughProgress: () => closer.passThroughProgress,
+        },
+      );
+      const budgets = new BudgetSync(prefix, parts);
+      tasks.push(this.#delivery.run(), budgets.run(leader.signal), this.#watch(membership));
+    }
+    await Promise.all(tasks.map(guard));
+  }
+
+  /** Takes what receivers have from the store, where this log does not say it. */
+  async #continueFrom(
+    keys: SetKeys,
+    origin: {
+      readonly isUpgraded: boolean;
+      readonly wasEmpty: boolean;
+      readonly former: number | undefined;
+    },
+  ): Promise<void> {
+    const { log, receivers, senders } = this.#dependencies;
+    const { state, queue } = log;
+    const advance = (receiver: string, windowMillis: number, endMillis: number): void => {
+      if (endMillis > (state.sent.get(progressId(windowMillis, receiver)) ?? 0))
+        this.leader.append({ kind: "sent", receiver, windowMillis, endMillis });
+    };
+    for (const [id, endMillis] of origin.isUpgraded || origin.wasEmpty ? keys.sent : []) {
+      const windowMillis = Number.parseInt(id, 10);
+      if (!(windowMillis >= 0 && endMillis > 0)) continue;
+      // New totals must not begin in a window that receivers have already.
+      if (origin.wasEmpty && windowMillis > 0) await this.closer.close({ windowMillis, endMillis });
+      advance(id.slice(id.indexOf("/") + 1), windowMillis, endMillis);
+    }
+    // After the first placement, all shard sets have the pass-through samples, and only one may send them.
+    const isSplit = origin.former === 0 && state.shardSet !== 0;
+    if (isSplit && !state.ownership.passesThrough(senders.clock.wallMillis()))
+      for (const { name } of receivers)
+        advance(name, passThroughWindow, queue.lastEndMillis(passThroughWindow));
+  }
+
+  /** Leaves the work to a follower if the disk fails, and keeps this instance's key the oldest. */
+  async #watch({ keys, candidacy }: Membership): Promise<void> {
+    const { client, log } = this.#dependencies;
+    const { signal } = this.leader;
+    do {
+      const revision = candidacy.own?.createRevision ?? 0;
+      const older = keys.candidates.filter(({ createRevision }) => createRevision < revision);
+      try {
+        if (log.diskProblem !== undefined) await this.resign();
+        // Tools take the oldest key for the leader's, and an instance of an earlier release leads by it.
+        if (older.length > 0) await keys.delete(older, signal);
+      } catch (error) {
+        if (!(error instanceof EtcdError)) throw error;
+      }
+    } while (await sleep(client.runtime.timers, tickMillis, signal));
+  }
+}

@@ -1,0 +1,333 @@
+/**
+ * One replica's part in its shard set: it follows the leader, and begins a term of its own when it may.
+ *
+ * ```text
+ * this replica                                    begins a term
+ * is in sync                                      when the leader resigns, has lost the store, or is silent
+ * is not in sync                                  never: receivers may have results that its state lacks
+ * has a state, and the shard set is new           at once, if it was in sync in the set that it comes from
+ * has no state                                    with nothing, once all that had one are gone for a minute
+ * ```
+ */
+import { EtcdError } from "@quorate/client";
+import { deferred, messageOf, sleep, within } from "@quorate/platform";
+import { passThroughWindow } from "../model/flush.ts";
+import { NotReadyError } from "../model/not-ready-error.ts";
+import type { Receipt, RoutedPart } from "../model/routed-part.ts";
+import { requestMillis, tickMillis } from "../model/times.ts";
+import type { TransferredState } from "../storage/saved-state.ts";
+import { Candidacy, type CandidacyOptions } from "./candidacy.ts";
+import { Follower } from "./follower.ts";
+import { idOf, type InSyncSet, SetKeys, type SetKeysOptions } from "./in-sync.ts";
+import { Leadership, type LeadershipDependencies, type LeadershipOptions } from "./leadership.ts";
+
+export interface ShardSetOptions extends LeadershipOptions, CandidacyOptions, SetKeysOptions {
+  /** The ids that the placement gives this shard set; empty without one. */
+  readonly ids: readonly string[];
+  /** The in-sync set of the shard set that this instance has just left, in case its keys are gone. */
+  readonly formerSet: InSyncSet | undefined;
+}
+
+/** How long an instance without a state waits for the replicas that had one. */
+const lostMillis = 60_000;
+/** The pause before a request looks for the leader again. */
+const resendMillis = 50;
+
+export class ShardSet {
+  readonly keys: SetKeys;
+  readonly candidacy: Candidacy;
+  /** Defined while this replica leads. */
+  leadership: Leadership | undefined;
+  /** When this instance last began a term without the state of the earlier ones, in Unix milliseconds. */
+  lostStateMillis: number | undefined;
+  readonly #options: ShardSetOptions;
+  readonly #dependencies: LeadershipDependencies;
+  readonly #closed = new AbortController();
+  readonly #left = new AbortController();
+  readonly #done: Promise<unknown>;
+  #follower: Follower | undefined;
+  #changed = deferred();
+  /** The monotonic times at which the known term began, and at which a replica with a state was last seen. */
+  #termMillis: number;
+  #heldMillis: number;
+  #hasClaimed = false;
+  /** Why this replica does not begin a term although nobody leads. */
+  #obstacle: string | undefined;
+
+  constructor(options: ShardSetOptions, dependencies: LeadershipDependencies) {
+    const { client, log } = dependencies;
+    [this.#options, this.#dependencies] = [options, dependencies];
+    const keys = (this.keys = new SetKeys(options, client, this.#left.signal));
+    this.candidacy = new Candidacy(options, { ...dependencies, keys, replica: () => log.replica });
+    this.#termMillis = this.#heldMillis = client.runtime.clock.monotonicMillis();
+    keys.onChange = () => {
+      this.leadership?.leader.checkSet();
+      this.#changed.resolve();
+    };
+    this.#done = Promise.all([this.#run(), this.candidacy.run(this.#left.signal)]);
+  }
+
+  get isLeading(): boolean {
+    return this.leadership?.leader.signal.aborted === false;
+  }
+
+  /** Whether this replica is in sync, and leads or gets the leader's entries. */
+  get isReady(): boolean {
+    if (this.leadership !== undefined) return this.leadership.sequencer !== undefined;
+    return this.#isMember && this.isFollowing;
+  }
+
+  get isFollowing(): boolean {
+    return this.#follower?.isFollowing === true;
+  }
+
+  /** Whether this replica waits for others that may never come, because its state is outdated. */
+  get isStranded(): boolean {
+    return this.#obstacle !== undefined && !this.#dependencies.log.isEmpty;
+  }
+
+  /** Why this replica neither leads nor follows, if that is known. */
+  get problem(): string | undefined {
+    return this.leadership === undefined ? (this.#obstacle ?? this.#follower?.problem) : undefined;
+  }
+
+  get #isMember(): boolean {
+    return this.keys.known?.members.includes(this.#dependencies.log.replica) === true;
+  }
+
+  /**
+   * Hands a part to the leader, and waits for the next one if there is none just now.
+   *
+   * @throws NotReadyError if the sender should retry.
+   */
+  async submit(part: () => RoutedPart, waitMillis: number): Promise<Receipt> {
+    const { clock, timers } = this.#dependencies.client.runtime;
+    const endMillis = clock.monotonicMillis() + waitMillis;
+    for (;;) {
+      const next = part();
+      try {
+        return await this.#attempt(next, endMillis - clock.monotonicMillis());
+      } catch (error) {
+        const mayWait =
+          error instanceof NotReadyError && !error.isFinal && next.isForwarded !== true;
+        const hasTime = clock.monotonicMillis() + resendMillis < endMillis;
+        if (!mayWait || !hasTime || !(await sleep(timers, resendMillis, this.#closed.signal)))
+          throw error;
+      }
+    }
+  }
+
+  /** Leaves the shard set. A leader first hands over to a follower, if it can. */
+  async close(): Promise<void> {
+    this.#closed.abort();
+    await this.leadership?.resign().catch(() => undefined);
+    this.leadership?.leader.end();
+    this.#left.abort();
+    await this.#done;
+  }
+
+  async #attempt(part: RoutedPart, leftMillis: number): Promise<Receipt> {
+    const { client, log } = this.#dependencies;
+    const [sequencer, follower] = [this.leadership?.sequencer, this.#follower];
+    if (sequencer !== undefined) {
+      const counts = await sequencer.writePart(part);
+      // The window of a shard set's very first sample is skipped, so any sample is of use until then.
+      const hasBegun = log.state.aggregation.tracker.beganMillis < Infinity;
+      const dropsOriginals = log.state.config?.settings.passesOriginals === false && hasBegun;
+      const receipt = { isLeading: true, isReplicated: true, dropsOriginals } as const;
+      return counts?.skipped.length ? { ...receipt, counts } : receipt;
+    }
+    if (follower === undefined || part.isForwarded === true || this.#obstacle !== undefined) {
+      const problem = this.#obstacle ?? "the shard set has no leader just now";
+      throw new NotReadyError(problem, { isFinal: this.#obstacle !== undefined });
+    }
+    const sent = follower.link.send({ ...part, isForwarded: true });
+    const response = await within(client.runtime.timers, Math.min(leftMillis, requestMillis), sent);
+    if (response === undefined)
+      throw new NotReadyError("the leader does not respond", { isFinal: false });
+    if ("error" in response) throw new NotReadyError(response.error, response);
+    return { ...response, isLeading: false };
+  }
+
+  async #run(): Promise<void> {
+    const { client, log, logger } = this.#dependencies;
+    const { clock, timers } = client.runtime;
+    const { signal } = this.#closed;
+    let term: number | undefined;
+    while (!signal.aborted) {
+      this.#changed = deferred();
+      const { known } = this.keys;
+      if (known?.term !== term) {
+        [term, this.#termMillis] = [known?.term, clock.monotonicMillis()];
+        await this.#follow(known);
+      }
+      const set = await this.#tryClaim().catch((error: unknown) => {
+        const reason = messageOf(error);
+        if (!(error instanceof EtcdError) && reason !== this.#obstacle && !signal.aborted)
+          logger.warn("Cannot get the state", { reason: (this.#obstacle = reason) });
+        return undefined;
+      });
+      if (set === undefined) {
+        await within(timers, tickMillis, this.#changed.promise, signal);
+        continue;
+      }
+      await this.#follow(undefined);
+      while (!log.isIdle) await log.idle();
+      if (!signal.aborted) await this.#lead(set, known?.leader);
+      term = undefined;
+    }
+    await this.#follow(undefined);
+  }
+
+  async #follow(set: InSyncSet | undefined): Promise<void> {
+    const { client, log } = this.#dependencies;
+    const { id, url, shardSet } = this.#options;
+    const former = this.#follower;
+    this.#follower = undefined;
+    await former?.close();
+    if (set === undefined || set.isOffered === true || set.leader === log.replica) return;
+    if (idOf(set.leader) === id && set.url === url) return;
+    this.#follower = new Follower(set, shardSet, {
+      ...this.#dependencies,
+      timers: client.runtime.timers,
+    });
+  }
+
+  async #lead(set: InSyncSet, previous: string | undefined): Promise<void> {
+    const { logger } = this.#dependencies;
+    const { prefix } = this.keys;
+    const leadership = new Leadership(this.#options, { set, previous }, this, this.#dependencies);
+    this.leadership = leadership;
+    leadership.leader.checkSet();
+    logger.info("Leading", { prefix, fencingToken: set.term });
+    await leadership.run();
+    this.leadership = undefined;
+    logger.info("Following", { prefix });
+  }
+
+  /** Begins a term if this replica may. @throws The store's error, or that of a transfer. */
+  async #tryClaim(): Promise<InSyncSet | undefined> {
+    const { client, log } = this.#dependencies;
+    const { known, candidates } = this.keys;
+    if (this.candidacy.own === undefined || log.diskProblem !== undefined) return undefined;
+    const nowMillis = client.runtime.clock.monotonicMillis();
+    const running = new Set(candidates.map(({ replica }) => replica));
+    const others = known?.members.filter((each) => each !== log.replica && running.has(each)) ?? [];
+    if (others.length > 0) [this.#heldMillis, this.#obstacle] = [nowMillis, undefined];
+    if (known === undefined) return await this.#found();
+    if (!this.#isMember || (log.isIdle && this.#isBehind())) {
+      if (others.length > 0 || !log.isIdle) return undefined;
+      const ids = known.members.map(idOf);
+      if (this.#isMember || log.state.shardSet !== this.#options.shardSet)
+        return await this.#beginEmpty(ids.some((id) => id !== this.#options.id));
+      this.#obstacle = `this replica is out of sync, and waits for ${ids.join(" or ")}`;
+      return undefined;
+    }
+    if (known.leader !== log.replica) {
+      const silentMillis = nowMillis - (this.#follower?.heardMillis ?? this.#termMillis);
+      const isAlive = running.has(known.leader) && silentMillis < this.#options.ttlSeconds * 1_000;
+      // A leader that has resigned may have had to write its key again.
+      if (isAlive || (known.isOffered === true && nowMillis - this.#termMillis < requestMillis / 4))
+        return undefined;
+      return await this.#claim(others.filter((each) => each !== known.leader));
+    }
+    const successor = candidates.find(({ replica }) => replica === others[0]);
+    if (known.isOffered === true || this.#hasClaimed || successor?.replica === undefined)
+      return await this.#claim(known.members.filter((each) => each !== log.replica));
+    // This process has taken over from one that led. A power cut may have taken entries that only others have now.
+    const offer = {
+      term: known.term + 1,
+      leader: successor.replica,
+      url: successor.url,
+      isOffered: true,
+    };
+    return void (await this.keys.write({ ...known, ...offer }, this.#closed.signal));
+  }
+
+  /** Begins the first term of a shard set, or the first one after an upgrade or the loss of the store's data. */
+  async #found(): Promise<InSyncSet | undefined> {
+    const { log, peers } = this.#dependencies;
+    const { id, url, shardSet, ids, formerSet } = this.#options;
+    const { signal } = this.#closed;
+    const earlier = this.keys.candidates.find(
+      (each) => each.replica === undefined && (each.id !== id || each.url !== url),
+    );
+    if (earlier !== undefined) {
+      const state = peers.fetch({ url: earlier.url, shardSet }, { kind: "state" }, signal);
+      await log.replace(await begun(state));
+      return this.keys.known === undefined ? await this.#claim([]) : undefined;
+    }
+    const from = log.state.shardSet;
+    const before =
+      from === shardSet ? undefined : ((await this.keys.read(from ?? 0, signal)) ?? formerSet);
+    if (this.keys.known !== undefined) return undefined;
+    const wasInSync = before?.members.includes(log.replica) ?? true;
+    if (from !== undefined && wasInSync && !this.#isBehind()) return await this.#claim([]);
+    const hasHeir = before?.members.some((each) => idOf(each) !== id && ids.includes(idOf(each)));
+    if (hasHeir === true || this.keys.sent.size > 0) return await this.#beginEmpty(true);
+    // An instance that the placement did not list has the last values of its counters, and no totals.
+    return from === undefined ? await this.#claim([]) : await this.#beginEmpty(false);
+  }
+
+  /** @param waits - Whether another instance may still have the state. */
+  async #beginEmpty(waits: boolean): Promise<InSyncSet | undefined> {
+    const { client, log, logger } = this.#dependencies;
+    const { clock } = client.runtime;
+    if (waits && clock.monotonicMillis() - this.#heldMillis < lostMillis) {
+      if (this.#obstacle === undefined) logger.info("Waiting for the state of another replica");
+      this.#obstacle = "this instance waits for the state of another replica";
+      return undefined;
+    }
+    const [{ known }, hadResults] = [this.keys, this.keys.sent.size > 0];
+    // Its key has to show the new name of the log first.
+    if (!log.isEmpty)
+      return void (await this.#follow(undefined), await log.replace(), await this.#follow(known));
+    const set = await this.#claim([]);
+    if (set === undefined || (known === undefined && !hadResults)) return set;
+    this.lostStateMillis = clock.wallMillis();
+    logger.warn("No replica has the state of the shard set", {
+      outcome: "its open windows and unsent samples are lost, and totals restart from 0",
+    });
+    return set;
+  }
+
+  /** Whether receivers have results of a window that this state has not closed, as with an old copy of a disk. */
+  #isBehind(): boolean {
+    const closed = new Map(this.#dependencies.log.state.aggregation.closed);
+    return [...this.keys.sent].some(([id, endMillis]) => {
+      const windowMillis = Number.parseInt(id, 10);
+      return (
+        windowMillis !== passThroughWindow && (closed.get(windowMillis) ?? Infinity) < endMillis
+      );
+    });
+  }
+
+  async #claim(followers: readonly string[]): Promise<InSyncSet | undefined> {
+    const { log, senders } = this.#dependencies;
+    const term = Math.max(
+      (this.keys.known?.term ?? 0) + 1,
+      log.term + 1,
+      Math.floor(senders.clock.wallMillis()),
+    );
+    const members = [log.replica, ...followers.toSorted()];
+    const set = { term, leader: log.replica, url: this.#options.url, members };
+    this.#hasClaimed = true;
+    if (!(await this.keys.write(set, this.#closed.signal))) return undefined;
+    this.#obstacle = undefined;
+    return set;
+  }
+}
+
+/** Waits for the first real part of a transfer, so that an instance gives up its own state only for another one. */
+async function begun(
+  parts: AsyncIterable<TransferredState>,
+): Promise<AsyncIterable<TransferredState>> {
+  const iterator = parts[Symbol.asyncIterator]();
+  let first = await iterator.next();
+  while (first.done !== true && first.value.part === "waiting") first = await iterator.next();
+  return (async function* () {
+    if (first.done === true) return;
+    yield first.value;
+    yield* { [Symbol.asyncIterator]: () => iterator };
+  })();
+}

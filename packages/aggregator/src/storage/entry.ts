@@ -1,0 +1,238 @@
+/** The entries of a shard set's log, and their stored form. See `state-format.ts` for the rules of that form. */
+import type { AggregationOptions } from "../aggregate/aggregation.ts";
+import type { TypeException } from "../aggregate/matching/series-type.ts";
+import type { Flush, FlushWindow } from "../model/flush.ts";
+import {
+  boolean,
+  bytes,
+  type Codec,
+  type Fields,
+  list,
+  number,
+  oneOf,
+  optional,
+  record,
+  text,
+  union,
+} from "../model/record-codec.ts";
+import type { LinesId, RoutedPart } from "../model/routed-part.ts";
+import type { SavedPlaces } from "../model/saved-places.ts";
+
+/** The flags that decide what a state makes of its samples. All replicas use those of their leader. */
+export type Settings = Pick<
+  AggregationOptions,
+  | "passesOriginals"
+  | "latenessMillis"
+  | "storagePolicies"
+  | "seriesTtlMillis"
+  | "settlingMillis"
+  | "maxSeries"
+>;
+
+/** The rules of one namespace, as the store has them. */
+export interface StoredRules {
+  readonly namespace: string;
+  readonly ruleSet: Uint8Array;
+  readonly options: Uint8Array | undefined;
+}
+
+/** Everything but samples that results depend on. */
+export interface Config {
+  readonly settings: Settings;
+  readonly rules: readonly StoredRules[];
+  /** The placement as JSON, if there is one. */
+  readonly placement: string | undefined;
+  /** Undefined for an instance that the placement does not list. */
+  readonly shardSet: number | undefined;
+  /** The names of the receivers. A flush leaves the queue once all of them have it. */
+  readonly receivers: readonly string[];
+}
+
+/** A request, or a router's heartbeat, and what the leader has decided about it. */
+export interface RequestEntry extends Pick<
+  RoutedPart,
+  "windowsMillis" | "held" | "delayMillis" | "expectsDisorder"
+> {
+  readonly kind: "request";
+  readonly isRouted: boolean;
+  readonly source: string;
+  readonly tenant: string;
+  readonly receivedMillis: number;
+  /** The number of samples that were accepted. */
+  readonly samples: number;
+  /** The newest timestamp in the request, and the oldest one that a rule aggregates. */
+  readonly newestMillis: number;
+  readonly oldestMillis: number;
+  /** For a heartbeat: the newest timestamp that the router has seen since its last one. */
+  readonly heardMillis?: number | undefined;
+  /** The timestamp of the shard set's very first sample. */
+  readonly beganMillis: number;
+  /** Present for StatsD, whose samples cannot be repeated. */
+  readonly lines?: (LinesId & { readonly isSingle: boolean }) | undefined;
+  /** The batch, compressed with Snappy; absent if it changes no series. */
+  readonly batch?: Uint8Array | undefined;
+  /** The offsets in the batch of the new series that a budget has turned down. */
+  readonly refused?: readonly number[] | undefined;
+  /** The metrics whose names suggest the wrong type, if the request has changed them. */
+  readonly types?: readonly TypeException[] | undefined;
+  /** The pass-through samples, ready to be sent. */
+  readonly originals?: Flush | undefined;
+}
+
+/** The round of pass-through requests that a receiver gets next. See `pass-through-feed.ts` for rounds. */
+export interface Sending {
+  readonly receiver: string;
+  /** The `endMillis` of the last flush from which the rounds are made. */
+  readonly untilMillis: number;
+  readonly round: number;
+  /** All rounds, if they were sorted. Otherwise they follow from the flushes. */
+  readonly sorted?: readonly Flush[] | undefined;
+}
+
+/**
+ * One change of a shard set's state. Closing windows and forgetting series take long, so they are done in
+ * steps, with requests in between. Each step is an entry, and so has the same place on all replicas:
+ *
+ * ```text
+ * request   close   step   request   step   done, with the results   request
+ * ```
+ */
+export type Entry =
+  | { readonly kind: "config"; readonly config: Config }
+  | RequestEntry
+  | ({ readonly kind: "close" } & FlushWindow)
+  | { readonly kind: "forget"; readonly closedMillis: number }
+  | { readonly kind: "step" }
+  | { readonly kind: "done"; readonly results?: Flush | undefined }
+  /** The series that budgets have admitted or freed. */
+  | ({ readonly kind: "admissions" } & Omit<SavedPlaces, "part">)
+  | ({ readonly kind: "sending" } & Sending)
+  /** A receiver has all flushes of a window length up to `endMillis`. */
+  | ({ readonly kind: "sent"; readonly receiver: string } & FlushWindow);
+
+/** The place of an entry in the log. Two logs with an entry at the same position are equal up to there. */
+export interface Position {
+  /** The term of the leader that made the entry; 0 before the first one. */
+  readonly term: number;
+  readonly index: number;
+}
+
+/** An entry at its position. */
+export interface LogRecord extends Position {
+  readonly entry: Entry;
+}
+
+export const flushCodec: Codec<Flush> = record<Flush>({
+  windowMillis: ["windowMillis", number],
+  endMillis: ["endMillis", number],
+  requests: ["requests", list(bytes)],
+  samples: ["samples", number],
+});
+
+export const typesCodec: Codec<readonly TypeException[]> = list(
+  record<TypeException>({ tenant: ["tenant", text], name: ["name", text] }),
+);
+
+export const placesFields: Fields<Omit<SavedPlaces, "part">> = {
+  pools: ["pools", list(record({ budget: ["budget", text], value: ["value", text] }))],
+  records: ["records", bytes],
+};
+
+export const sendingFields: Fields<Sending> = {
+  receiver: ["receiver", text],
+  untilMillis: ["untilMillis", number],
+  round: ["round", number],
+  sorted: ["sorted", optional<readonly Flush[]>(list(flushCodec))],
+};
+
+export const configCodec: Codec<Config> = record<Config>({
+  settings: [
+    "settings",
+    record<Settings>({
+      passesOriginals: ["passesOriginals", boolean],
+      latenessMillis: ["latenessMillis", number],
+      storagePolicies: ["storagePolicies", optional<readonly string[]>(list(text))],
+      seriesTtlMillis: ["seriesTtlMillis", number],
+      settlingMillis: ["settlingMillis", number],
+      maxSeries: ["maxSeries", number],
+    }),
+  ],
+  rules: [
+    "rules",
+    list(
+      record<StoredRules>({
+        namespace: ["namespace", text],
+        ruleSet: ["ruleSet", bytes],
+        options: ["options", optional(bytes)],
+      }),
+    ),
+  ],
+  placement: ["placement", optional(text)],
+  shardSet: ["shardSet", optional(number)],
+  receivers: ["receivers", list(text)],
+});
+
+const numberList = optional<readonly number[]>(list(number));
+
+const request = record<RequestEntry>({
+  kind: ["kind", oneOf("request")],
+  isRouted: ["isRouted", boolean],
+  source: ["source", text],
+  tenant: ["tenant", text],
+  receivedMillis: ["receivedMillis", number],
+  samples: ["samples", number],
+  newestMillis: ["newestMillis", number],
+  oldestMillis: ["oldestMillis", number],
+  heardMillis: ["heardMillis", optional(number)],
+  beganMillis: ["beganMillis", number],
+  windowsMillis: ["windowsMillis", numberList],
+  held: [
+    "held",
+    optional(record({ source: ["source", text], oldestMillis: ["oldestMillis", number] })),
+  ],
+  delayMillis: ["delayMillis", optional(number)],
+  expectsDisorder: ["expectsDisorder", optional(boolean)],
+  lines: [
+    "lines",
+    optional(
+      record({
+        entrance: ["entrance", text],
+        serial: ["serial", number],
+        isSingle: ["isSingle", boolean],
+      }),
+    ),
+  ],
+  refused: ["refused", numberList],
+  types: ["types", optional(typesCodec)],
+  batch: ["batch", optional(bytes)],
+  originals: ["originals", optional(flushCodec)],
+});
+
+const window: Fields<FlushWindow> = {
+  windowMillis: ["windowMillis", number],
+  endMillis: ["endMillis", number],
+};
+
+export const recordCodec: Codec<LogRecord> = record<LogRecord>({
+  term: ["term", number],
+  index: ["index", number],
+  entry: [
+    "entry",
+    union<"kind", Entry>("kind", {
+      config: record({ kind: ["kind", oneOf("config")], config: ["config", configCodec] }),
+      request,
+      close: record({ kind: ["kind", oneOf("close")], ...window }),
+      forget: record({ kind: ["kind", oneOf("forget")], closedMillis: ["closedMillis", number] }),
+      step: record({ kind: ["kind", oneOf("step")] }),
+      done: record({ kind: ["kind", oneOf("done")], results: ["results", optional(flushCodec)] }),
+      admissions: record({ kind: ["kind", oneOf("admissions")], ...placesFields }),
+      sending: record({ kind: ["kind", oneOf("sending")], ...sendingFields }),
+      sent: record({ kind: ["kind", oneOf("sent")], receiver: ["receiver", text], ...window }),
+    }),
+  ],
+});
+
+/** Whether an entry must be synced before it counts: pass-through samples, and totals that receivers will get. */
+export function needsSync(entry: Entry): boolean {
+  return entry.kind === "done" || (entry.kind === "request" && entry.originals !== undefined);
+}
