@@ -119,7 +119,7 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
   };
   await write();
 
-  // The lease of the leader outlasts the test, so only the router can make the follower lead.
+  // The lease of the leader outlasts the test, so the follower must notice its death by itself.
   const pair = placement.instances.find(({ id }) => id === "d")?.shardSet === 1 ? 2 : 1;
   const leader = (await routes()).find(({ shardSet, isLeading }) => shardSet === pair && isLeading);
   await instances.get(leader?.id ?? "")?.[Symbol.asyncDispose]();

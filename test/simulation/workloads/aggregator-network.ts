@@ -86,7 +86,8 @@ async function connect<Out, In>(
     signal.throwIfAborted();
   }
   const life = host?.life;
-  if (life === undefined) throw new Error("the connection is refused");
+  if (life === undefined)
+    throw Object.assign(new Error("the connection is refused"), { code: "ECONNREFUSED" });
   let isOpen = true;
   const laneOf = (direction: Cut, to: ClientMachine): ((deliver: () => void) => void) => {
     let isIntact = Promise.resolve(true);

@@ -43,8 +43,7 @@ export class InputTally {
     const counts = this.#countsOf(source);
     counts.samples += batch.sampleCount;
     counts.newSeries += newSeries;
-    for (const { reason, count } of batch.skipped)
-      this.skipped.set(reason, (this.skipped.get(reason) ?? 0) + count);
+    this.addSkipped(batch);
     const skipped = [...batch.skipped];
     let [all, histograms] = [batch.sampleCount, batch.histograms.size];
     this.samples += all;
@@ -61,6 +60,18 @@ export class InputTally {
     // A sample counts twice if both a rule and a budget have rejected it.
     histograms = Math.max(0, histograms);
     return { samples: Math.max(0, all - histograms), histograms, exemplars, skipped };
+  }
+
+  /** Counts what could not be parsed of a batch. */
+  addSkipped({ skipped }: SeriesBatch): void {
+    for (const { reason, count } of skipped)
+      this.skipped.set(reason, (this.skipped.get(reason) ?? 0) + count);
+  }
+
+  /** Takes back samples that were counted as accepted, and have turned out to be copies. */
+  addRepeated(samples: number): void {
+    this.samples -= samples;
+    this.rejected.repeated += samples;
   }
 
   /** Counts samples that the leader has accepted. */

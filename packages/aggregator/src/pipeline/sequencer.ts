@@ -132,23 +132,28 @@ export class Sequencer {
     const ingested = gatePassThrough(state.budgets, batch, aggregated, { tenant, isRouted });
     const { newestMillis, oldestMillis, isWithoutEffect } = ingested;
     if (path !== undefined && newestMillis > -Infinity) path[side] = newestMillis;
-    const counts = senders.tally.add(source, batch, ingested, receivedMillis);
+    const { tally } = senders;
+    const samplesBefore = tally.samples;
+    const counts = tally.add(source, batch, ingested, receivedMillis);
     taps?.offer(tenant, batch, types);
     const compressed = isWithoutEffect ? undefined : (packed ?? compressedOf(batch));
     const passing = ingested.passThrough.finish(this.#scratch);
     const nowMillis = senders.clock.wallMillis();
     const afterMillis = this.#afterMillis(newestMillis, nowMillis);
+    const originals =
+      passing && this.#passThrough.write(passing, { tenant, nowMillis, afterMillis, mayBeCopy });
+    const copies = (passing?.sampleCount ?? 0) - (originals?.samples ?? 0);
+    tally.addRepeated(Math.min(copies, tally.samples - samplesBefore));
     this.#append({
       ...entry,
-      samples: counts.samples + counts.histograms,
+      samples: tally.samples - samplesBefore,
       newestMillis,
       oldestMillis,
       beganMillis: state.aggregation.tracker.beganMillis,
       batch: compressed,
       refused: refused.length > 0 && !isWithoutEffect ? refused : undefined,
       types: types.version === typesVersion ? undefined : types.exceptions,
-      originals:
-        passing && this.#passThrough.write(passing, { tenant, nowMillis, afterMillis, mayBeCopy }),
+      originals,
     });
     if (canRepeat || log.diskProblem === undefined) await this.#committed();
     return counts;

@@ -1,5 +1,6 @@
 /** Follows one term of a leader: appends its entries, confirms them, and passes requests on to it. */
 import {
+  codeOf,
   LinkedSignal,
   type Logger,
   messageOf,
@@ -31,6 +32,8 @@ export class Follower {
   readonly link: Link;
   /** The monotonic time of the leader's last message, or else that at which this replica began to follow it. */
   heardMillis: number;
+  /** Whether nothing listens at the leader's address any more, so that there is no need to wait for it. */
+  isGone = false;
   /** Why the last attempt to follow has failed, until one succeeds. */
   problem: string | undefined;
   readonly #leader: Peer;
@@ -90,7 +93,10 @@ export class Follower {
         const problem = `Cannot follow ${redactUrl(this.#leader.url)}: ${messageOf(error)}`;
         if (this.problem === undefined && !signal.aborted)
           logger.warn("Cannot follow the leader", { problem });
+        // A connection that has worked is opened again at once, which shows whether the leader has died.
+        if (this.problem === undefined) pauseMillis = 0;
         [this.problem, this.#matchedMillis] = [problem, -Infinity];
+        this.isGone = codeOf(error) === "ECONNREFUSED";
       } finally {
         log.onProgress = this.#report = undefined;
         renewal.abort();
@@ -123,19 +129,22 @@ export class Follower {
       for (;;) {
         const message = arrived.pop();
         if (message?.kind === "refused") throw new Error(message.reason);
-        if (message !== undefined && message.kind !== "waiting") return message;
-        if (message !== undefined) continue;
+        if (message !== undefined) {
+          [this.heardMillis, this.isGone] = [clock.monotonicMillis(), false];
+          if (message.kind === "waiting") continue;
+          return message;
+        }
         const batch = await wait(incoming.next());
         if (batch.done === true) throw new Error("it has closed the connection");
-        [arrived, this.heardMillis] = [batch.value.toReversed(), clock.monotonicMillis()];
+        arrived = batch.value.toReversed();
       }
     };
     connection.write({ kind: "hello", leaderTerm: this.term, ...reportOf(log) });
     log.onProgress = this.#report = report;
     for (;;) {
-      const message = arrived.at(-1)?.kind === "entry" ? arrived.pop() : await next();
-      if (message?.kind === "state") await log.replace(stateOf(message.encoded, next));
-      else if (message !== undefined) this.#apply(message);
+      const message = await next();
+      if (message.kind === "state") await log.replace(stateOf(message.encoded, next));
+      else this.#apply(message);
       isMatched = true;
       if (arrived.length > 0) continue;
       report();

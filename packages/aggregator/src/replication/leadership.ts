@@ -69,7 +69,8 @@ export class Leadership {
     const { client, senders } = dependencies;
     const { timers, tracer } = client.runtime;
     [this.#options, this.#membership, this.#dependencies] = [options, membership, dependencies];
-    const problem = (): string | undefined => this.#sequencer.problem();
+    const problem = (): string | undefined =>
+      this.#state === "resigning" ? "the leader resigns" : this.#sequencer.problem();
     const term = (this.leader = new Leader(set, previous, {
       ...dependencies,
       timers,
@@ -111,10 +112,11 @@ export class Leadership {
   /**
    * Asks a follower that is in sync to begin the next term, once it has all that is under way here.
    *
+   * @param options - `isLeaving`: this replica will not follow, and so leaves the in-sync set.
    * @returns False if there is none.
    * @throws The store's error; this replica then goes on leading.
    */
-  async resign(): Promise<boolean> {
+  async resign({ isLeaving = false } = {}): Promise<boolean> {
     const { leader } = this;
     const { timers } = this.#dependencies.client.runtime;
     const keys = this.#membership?.keys;
@@ -130,7 +132,8 @@ export class Leadership {
         const [{ stored }, { successor }] = [keys, leader];
         if (stored === undefined || successor === undefined) return false;
         const url = keys.candidates.find(({ replica }) => replica === successor)?.url ?? "";
-        const offer = { ...stored, term: leader.term + 1, leader: successor, url, isOffered: true };
+        const members = stored.members.filter((each) => !isLeaving || each !== stored.leader);
+        const offer = { term: leader.term + 1, leader: successor, url, members, isOffered: true };
         await keys.write(offer, this.#dependencies.client.closed);
       }
     } catch (error) {
@@ -144,12 +147,11 @@ export class Leadership {
   async #work(guard: (task: Promise<void>) => Promise<void>): Promise<void> {
     const { log, senders } = this.#dependencies;
     const [{ state }, { leader, closer }, membership] = [log, this, this.#membership];
-    const isUpgraded = log.term === 0 && !log.isEmpty;
-    const [wasEmpty, former] = [log.isEmpty, state.shardSet];
+    const origin = { isFirst: log.term === 0, shardSet: state.shardSet };
+    const isUpgraded = origin.isFirst && !log.isEmpty;
     this.configure();
     await closer.finish();
-    if (membership !== undefined)
-      await this.#continueFrom(membership.keys, { isUpgraded, wasEmpty, former });
+    if (membership !== undefined) await this.#continueFrom(membership.keys, origin);
     senders.closingTimes.restored(state.closedMillis, state.receivedMillis);
     this.#state = "leading";
     const tasks = [closer.run()];
@@ -175,11 +177,7 @@ export class Leadership {
   /** Takes what receivers have from the store, where this log does not say it. */
   async #continueFrom(
     keys: SetKeys,
-    origin: {
-      readonly isUpgraded: boolean;
-      readonly wasEmpty: boolean;
-      readonly former: number | undefined;
-    },
+    origin: { readonly isFirst: boolean; readonly shardSet: number | undefined },
   ): Promise<void> {
     const { log, receivers, senders } = this.#dependencies;
     const { state, queue } = log;
@@ -187,15 +185,17 @@ export class Leadership {
       if (endMillis > (state.sent.get(progressId(windowMillis, receiver)) ?? 0))
         this.leader.append({ kind: "sent", receiver, windowMillis, endMillis });
     };
-    for (const [id, endMillis] of origin.isUpgraded || origin.wasEmpty ? keys.sent : []) {
+    for (const [id, endMillis] of keys.sent) {
       const windowMillis = Number.parseInt(id, 10);
-      if (!(windowMillis >= 0 && endMillis > 0)) continue;
+      // For pass-through samples the store has a time before which all were sent. The log is exact.
+      if (!(endMillis > 0 && (windowMillis > 0 || (windowMillis === 0 && origin.isFirst))))
+        continue;
       // New totals must not begin in a window that receivers have already.
-      if (origin.wasEmpty && windowMillis > 0) await this.closer.close({ windowMillis, endMillis });
+      if (windowMillis > 0) await this.closer.close({ windowMillis, endMillis });
       advance(id.slice(id.indexOf("/") + 1), windowMillis, endMillis);
     }
     // After the first placement, all shard sets have the pass-through samples, and only one may send them.
-    const isSplit = origin.former === 0 && state.shardSet !== 0;
+    const isSplit = origin.shardSet === 0 && state.shardSet !== 0;
     if (isSplit && !state.ownership.passesThrough(senders.clock.wallMillis()))
       for (const { name } of receivers)
         advance(name, passThroughWindow, queue.lastEndMillis(passThroughWindow));

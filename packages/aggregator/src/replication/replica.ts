@@ -175,11 +175,12 @@ export class Replica {
     if (sequencer === undefined)
       taps?.offer(tenant, batch, this.log.state.aggregation.binder.types);
     const counts = countsOf(batch);
+    this.senders.tally.addSkipped(batch);
     const part = { ...origin, shardSet: this.#place.shardSet, compressed: compressedOf(batch) };
     // No sender waits for StatsD lines, so they can wait for the next leader.
     const waitMillis = requestMillis + (canRepeat ? 0 : this.#options.ttlSeconds * 1_000);
     const receipt = await this.#submit(part, waitMillis);
-    return withoutRejected({ ...counts, skipped: [...counts.skipped] }, [receipt.counts]);
+    return withoutRejected(counts, [receipt.counts]);
   }
 
   /** Ingests what a router or a follower has sent, with the promises of {@link Replica.write}. */
@@ -227,7 +228,7 @@ export class Replica {
     this.#closed.abort();
     await this.#tasks.catch(() => undefined);
     await this.#joined;
-    await this.#leave();
+    await this.#leave(true);
     await this.log?.close();
   }
 
@@ -275,7 +276,8 @@ export class Replica {
       this.#joined = this.#joined.then(async () => {
         const isMoved = this.shardSetNumber !== this.#place.shardSet;
         const former = this.shardSet;
-        if (isMoved) await this.#leave();
+        // A leader cannot write to a shard set that it is no longer in. Its key goes, and a follower takes over.
+        if (isMoved) await this.#leave(false).then(() => log.idle());
         this.#place = { shardSet: this.shardSetNumber, stored: this.watch.placement };
         if (isMoved) this.#join(log, former);
         else this.leadership?.configure();
@@ -283,8 +285,8 @@ export class Replica {
     }
   }
 
-  async #leave(): Promise<void> {
-    await this.shardSet?.close();
+  async #leave(resigns: boolean): Promise<void> {
+    await this.shardSet?.close(resigns);
     this.#alone?.leadership.leader.end();
     await this.#alone?.done;
     this.shardSet = this.#alone = undefined;
@@ -311,7 +313,7 @@ export class Replica {
         undefined,
         dependencies,
       );
-      this.#alone = { leadership, done: log.idle().then(() => leadership.run()) };
+      this.#alone = { leadership, done: leadership.run() };
       return;
     }
     const instances = stored?.placement.instances.filter((each) => each.shardSet === shardSet);
@@ -319,7 +321,7 @@ export class Replica {
       ...this.#options,
       url: this.#url,
       shardSet,
-      ids: instances?.map(({ id }) => id) ?? [],
+      ids: stored?.version === 1 ? (instances ?? []).map(({ id }) => id) : [],
       formerSet: former?.keys.known,
       placementRevision: () => this.#place.stored?.revision ?? 0,
     };

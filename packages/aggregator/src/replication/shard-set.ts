@@ -3,7 +3,7 @@
  *
  * ```text
  * this replica                                    begins a term
- * is in sync                                      when the leader resigns, has lost the store, or is silent
+ * is in sync                                      when the leader resigns, dies, is silent or has lost the store
  * is not in sync                                  never: receivers may have results that its state lacks
  * has a state, and the shard set is new           at once, if it was in sync in the set that it comes from
  * has no state                                    with nothing, once all that had one are gone for a minute
@@ -22,7 +22,7 @@ import { idOf, type InSyncSet, SetKeys, type SetKeysOptions } from "./in-sync.ts
 import { Leadership, type LeadershipDependencies, type LeadershipOptions } from "./leadership.ts";
 
 export interface ShardSetOptions extends LeadershipOptions, CandidacyOptions, SetKeysOptions {
-  /** The ids that the placement gives this shard set; empty without one. */
+  /** The ids in this shard set if the placement has just been created, so that they come from set 0; else none. */
   readonly ids: readonly string[];
   /** The in-sync set of the shard set that this instance has just left, in case its keys are gone. */
   readonly formerSet: InSyncSet | undefined;
@@ -117,10 +117,10 @@ export class ShardSet {
     }
   }
 
-  /** Leaves the shard set. A leader first hands over to a follower, if it can. */
-  async close(): Promise<void> {
+  /** Leaves the shard set. @param resigns - Whether a leader first hands over to a follower. */
+  async close(resigns: boolean): Promise<void> {
     this.#closed.abort();
-    await this.leadership?.resign().catch(() => undefined);
+    if (resigns) await this.leadership?.resign({ isLeaving: true }).catch(() => undefined);
     this.leadership?.leader.end();
     this.#left.abort();
     await this.#done;
@@ -218,16 +218,16 @@ export class ShardSet {
     if (!this.#isMember || (log.isIdle && this.#isBehind())) {
       if (others.length > 0 || !log.isIdle) return undefined;
       const ids = known.members.map(idOf);
-      if (this.#isMember || log.state.shardSet !== this.#options.shardSet)
-        return await this.#beginEmpty(ids.some((id) => id !== this.#options.id));
+      const hasOthers = ids.some((id) => id !== this.#options.id);
+      if (this.#isMember || !hasOthers || log.state.shardSet !== this.#options.shardSet)
+        return await this.#beginEmpty(hasOthers);
       this.#obstacle = `this replica is out of sync, and waits for ${ids.join(" or ")}`;
       return undefined;
     }
     if (known.leader !== log.replica) {
       const silentMillis = nowMillis - (this.#follower?.heardMillis ?? this.#termMillis);
-      const isAlive = running.has(known.leader) && silentMillis < this.#options.ttlSeconds * 1_000;
-      // A leader that has resigned may have had to write its key again.
-      if (isAlive || (known.isOffered === true && nowMillis - this.#termMillis < requestMillis / 4))
+      const isSilent = silentMillis >= this.#options.ttlSeconds * 1_000;
+      if (running.has(known.leader) && !isSilent && this.#follower?.isGone !== true)
         return undefined;
       return await this.#claim(others.filter((each) => each !== known.leader));
     }
