@@ -19,6 +19,8 @@ jobs:
           - npm run bad-day -- --scenario far-apart
           - npm run bad-day -- --scenario lasting
           - npm run bad-day -- --scenario metrics
+          - npm run bad-day -- --scenario one-url
+          - npm run bad-day -- --scenario two-urls
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario metrics
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario routers
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run test:interop -- interop/alerts

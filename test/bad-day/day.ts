@@ -52,7 +52,7 @@ export class Day {
 
   /** Starts the platform, and returns when all of it is ready. */
   async begin(): Promise<void> {
-    const { members, clients, aggregators, routers } = this.hosts;
+    const { members, clients, aggregators, routers, balanced } = this.hosts;
     await this.credentials.create(listOf(this));
     await Promise.all(members.map((host) => this.#install(host, "member")));
     await using root = this.connect();
@@ -66,10 +66,10 @@ export class Day {
       ...clients.map((host) => this.#install(host, "agent")),
       ...aggregators.map((host) => this.#install(host, "aggregator")),
     ]);
-    if (routers.length === 0) return;
-    await this.quoratectl(["aggregator", "placement", "init", ...aggregators.map(instanceOf)]);
+    if (routers.length > 0)
+      await this.quoratectl(["aggregator", "placement", "init", ...aggregators.map(instanceOf)]);
     await Promise.all(routers.map((host) => this.#install(host, "router")));
-    await startBalancer(this);
+    if (balanced.length > 0) await startBalancer(this);
   }
 
   /** Starts a further replica, and returns when it is ready. */

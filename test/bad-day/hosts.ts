@@ -4,8 +4,10 @@ export interface Hosts {
   /** Each has an agent, a service and witnesses. */
   readonly clients: readonly string[];
   readonly aggregators: readonly string[];
-  /** If there are any, the aggregators form shard sets of two, and senders write to a load balancer. */
+  /** If there are any, the aggregators form shard sets of two. */
   readonly routers: readonly string[];
+  /** The hosts behind the load balancer. If there are any, senders write only to that. */
+  readonly balanced: readonly string[];
   readonly all: readonly string[];
 }
 
@@ -23,6 +25,7 @@ export function hostsOf(memberCount: number): Hosts {
     clients,
     aggregators,
     routers: [],
+    balanced: [],
     all: [...members, ...clients, ...aggregators],
   };
 }
@@ -36,7 +39,18 @@ export const spareAggregator = "a3";
 export function metricHosts(): Hosts {
   const { members, aggregators } = hostsOf(1);
   const all = [...members, ...aggregators, spareAggregator, scraper];
-  return { members, clients: [], aggregators, routers: [], all };
+  return { members, clients: [], aggregators, routers: [], balanced: [], all };
+}
+
+/** The host of the Prometheus that receives, on a day on which that is far away. */
+export const storage = "s1";
+
+/** The hosts of a day on which a pair sends to a receiver on another host. */
+export function pairHosts({ isBalanced }: { readonly isBalanced: boolean }): Hosts {
+  const { members, aggregators } = hostsOf(1);
+  const all = [...members, ...aggregators, scraper, storage];
+  const balanced = isBalanced ? aggregators : [];
+  return { members, clients: [], aggregators, routers: [], balanced, all };
 }
 
 /** The hosts of a shard set that is added during the day. */
@@ -50,7 +64,7 @@ export function routedHosts(): Hosts {
     ["r1", "r2"],
   ];
   const all = [...members, ...aggregators, ...spareShardSet, ...routers, scraper];
-  return { members, clients: [], aggregators, routers, all };
+  return { members, clients: [], aggregators, routers, balanced: routers, all };
 }
 
 export function siteOf(host: string): string {

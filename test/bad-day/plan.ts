@@ -1,11 +1,17 @@
 /** What happens on a day. The seed decides everything but the moment of each packet. */
 import { SeededRandom } from "@quorate/platform/sim";
-import { type Hosts, hostsOf, metricHosts, routedHosts } from "./hosts.ts";
+import { type Hosts, hostsOf, metricHosts, pairHosts, routedHosts, storage } from "./hosts.ts";
+import { between } from "./network.ts";
 import { distance } from "./troubles/distance.ts";
 import { explosion } from "./troubles/explosion.ts";
 import { harmless, troubles } from "./troubles/index.ts";
 import { lastingTroubles } from "./troubles/lasting.ts";
-import { changedRules, troublesWithoutSamples, troublesWithSamples } from "./troubles/metrics.ts";
+import {
+  changedRules,
+  troublesOfLeader,
+  troublesWithoutSamples,
+  troublesWithSamples,
+} from "./troubles/metrics.ts";
 import { loseDisk } from "./troubles/replacement.ts";
 import {
   addedShardSet,
@@ -15,10 +21,13 @@ import {
   whileShardsMove,
 } from "./troubles/routing.ts";
 import type { Episode } from "./troubles/trouble.ts";
-import { alerts } from "./witnesses/alerts.ts";
+import { alerts, shopSender } from "./witnesses/alerts.ts";
 import { doctor } from "./witnesses/doctor.ts";
 import { explosion as contained } from "./witnesses/explosion.ts";
+import { freshness } from "./witnesses/freshness.ts";
 import { passThrough } from "./witnesses/pass-through.ts";
+import type { Sender } from "./witnesses/sender.ts";
+import { busySender, totals } from "./witnesses/totals.ts";
 import type { Witness } from "./witnesses/witness.ts";
 
 export interface PlanOptions {
@@ -87,8 +96,12 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
         return { [name]: draw(random.split(name), hosts) };
       });
     });
-    return { hosts, steps, witnesses: { alerts } };
+    return { hosts, steps, witnesses: { alerts, ...deliveriesOf(shopSender) } };
   },
+  /** The leader of a pair is lost in four ways, while Prometheus writes 50,000 series to a load balancer. */
+  "one-url": (random) => leadersLost(random, pairHosts({ isBalanced: true })),
+  /** The same, while Prometheus writes to both replicas. */
+  "two-urls": (random) => leadersLost(random, pairHosts({ isBalanced: false })),
   /** The same alerts behind one URL, while routers fail, shards move and a label explodes. */
   routers: (random) => {
     const hosts = routedHosts();
@@ -109,10 +122,29 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
     return {
       hosts,
       steps,
-      witnesses: { alerts, "pass-through": passThrough, explosion: contained },
+      witnesses: { alerts, ...deliveriesOf(shopSender), explosion: contained },
     };
   },
 };
+
+function leadersLost(random: SeededRandom, hosts: Hosts): Scenario {
+  return {
+    hosts,
+    setting: {
+      says: "a round trip from an aggregator to the receiver takes 20 ms",
+      apply: ({ network }) =>
+        network.shape(between(hosts.aggregators, [storage]), { delayMillis: 10 }),
+    },
+    steps: Object.entries(troublesOfLeader).map(([name, draw]) => {
+      return { [name]: draw(random.split(name), hosts) };
+    }),
+    witnesses: { totals, ...deliveriesOf(busySender) },
+  };
+}
+
+function deliveriesOf(sender: Sender): Record<string, Witness> {
+  return { "pass-through": passThrough(sender), freshness: freshness(sender) };
+}
 
 /** @throws Error for an unknown scenario or trouble, or a seed that is no number */
 export function drawPlan({ seed, scenario, only }: PlanOptions): Plan {

@@ -2,26 +2,39 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import type { Day } from "./day.ts";
-import { addressOf, aggregatorUrlOf, clientUrlOf, operator, peerUrlOf, scraper } from "./hosts.ts";
+import {
+  addressOf,
+  aggregatorUrlOf,
+  clientUrlOf,
+  type Hosts,
+  operator,
+  peerUrlOf,
+  scraper,
+  storage,
+} from "./hosts.ts";
 import { currentRelease } from "./prepare.ts";
 
 /** The shipped quota of 2 GiB would take minutes to fill. */
 export const quotaBytes = 32 * 1024 * 1024;
-/** Where the aggregators send their results. */
-export const receiver = { host: addressOf(operator), port: 9090 };
-const receiverUrl = `http://${receiver.host}:${receiver.port}/api/v1/write`;
 
 export type Role = "member" | "agent" | "aggregator" | "router";
 
+/** Where the aggregators send their results. */
+export function receiverOf({ all }: Hosts) {
+  const [host, port] = [all.includes(storage) ? storage : operator, 9090];
+  return { host, port, url: `http://${addressOf(host)}:${port}/api/v1/write` };
+}
+
 /** The list of hosts for `quoratectl init`. */
 export function listOf(day: Day): object {
-  const { all, members, clients, routers } = day.hosts;
+  const { all, members, clients, routers, balanced } = day.hosts;
   const describe = (host: string): object => {
     const as = (role: Role, settings: object) => {
-      return { address: addressOf(host), roles: [role], settings: { [role]: settings } };
+      // The load balancer is on the operator's host.
+      const names = balanced.includes(host) ? [addressOf(operator)] : [];
+      return { address: addressOf(host), names, roles: [role], settings: { [role]: settings } };
     };
-    // Senders reach the routers through the load balancer on the operator's host.
-    if (routers.includes(host)) return { ...as("router", {}), names: [addressOf(operator)] };
+    if (routers.includes(host)) return as("router", {});
     const data = dataOf(day, host);
     if (members.includes(host))
       return as("member", { "data-dir": data, "backup-dir": `${tmpdir()}/backups/${host}` });
@@ -31,9 +44,11 @@ export function listOf(day: Day): object {
   };
   const explosions = routers.length > 0 ? { explosions: "apply" } : {};
   return {
-    receiver: receiverUrl,
+    receiver: receiverOf(day.hosts).url,
     hosts: Object.fromEntries(
-      all.filter((host) => host !== scraper).map((host) => [host, describe(host)]),
+      all
+        .filter((host) => host !== scraper && host !== storage)
+        .map((host) => [host, describe(host)]),
     ),
     settings: {
       member: { "quota-backend-bytes": quotaBytes },
@@ -101,6 +116,6 @@ function earlierFlags(day: Day, host: string, role: Role, folder: string): strin
   return [
     ...[`--id=${host}`, `--listen-url=${aggregatorUrlOf(host)}`, ...store],
     ...[`--tls-cert-file=${cert}`, `--tls-key-file=${key}`, `--tls-client-ca-file=${ca}`],
-    ...[`--data-dir=${dataOf(day, host)}`, `--remote-write-url=${receiverUrl}`],
+    ...[`--data-dir=${dataOf(day, host)}`, `--remote-write-url=${receiverOf(day.hosts).url}`],
   ];
 }

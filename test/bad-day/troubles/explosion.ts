@@ -5,8 +5,10 @@ import { setTimeout as pause } from "node:timers/promises";
 import { until } from "../../support/deadline.ts";
 import type { Day } from "../day.ts";
 import { operator } from "../hosts.ts";
+import { now } from "../journal.ts";
 import { jobs, judge } from "../witnesses/alerts.ts";
 import { share, totalsSelector } from "../witnesses/explosion.ts";
+import { failOver } from "./metrics.ts";
 import { restart, type Trouble, wait } from "./trouble.ts";
 
 const budgets = [{ name: "jobs", match: '{job!=""}', per: "job", share }];
@@ -16,16 +18,18 @@ const answerMillis = 360_000;
 export const explosion: Trouble = (random) => {
   const [after, seconds] = [random.between(5, 40), random.between(5, 25)];
   return {
-    says: `user_id gets 24,000 values in 45 s, and after ${after} s all leaders are killed for ${seconds} s`,
+    says: `user_id gets 12,000 values in 45 s, and after ${after} s all leaders are killed for ${seconds} s`,
     play: async (day) => {
       const file = `${tmpdir()}/budgets.json`;
       writeFileSync(file, JSON.stringify({ budgets }));
       await day.quoratectl(["rules", "apply", "-f", file, "--propagation-delay=10s"]);
-      // Growth in the first minutes of a job counts as its start, and this trouble may be the first.
-      await wait(90);
-      jobs.explode(8_000, 3);
+      // A job has a usual size two minutes after it appears. That matters only if this trouble is the first.
+      await wait(Math.max(15, 180 - now() / 1_000));
+      jobs.explode(4_000, 3);
       await wait(after);
-      await restart(day, await leadersOf(day), "SIGKILL", () => wait(seconds));
+      const leaders = await leadersOf(day);
+      failOver(day);
+      await restart(day, leaders, "SIGKILL", () => wait(seconds));
       await until(answerMillis, "the totals of an automatic rule", async () => {
         const { size } = await judge().servers.results.samples(totalsSelector);
         return size > 0 || pause(2_000, undefined);

@@ -3,7 +3,8 @@ import { podCount } from "../../support/alerts/fleet.ts";
 import type { Day } from "../day.ts";
 import { aggregatorUrlOf, operator, scraper, spareAggregator } from "../hosts.ts";
 import { between, resetAll } from "../network.ts";
-import { judge } from "../witnesses/alerts.ts";
+import { judge, shopSender } from "../witnesses/alerts.ts";
+import { defaultSeconds, extraSeconds, holdUp } from "../witnesses/freshness.ts";
 import { restart, type Trouble, wait } from "./trouble.ts";
 
 /** Time for the next leader to send a few windows before another trouble begins. */
@@ -14,7 +15,42 @@ const killedLeader: Trouble = (random) => {
   return {
     says: `the leading aggregator is killed for ${seconds} s`,
     play: async (day) => {
-      await restart(day, [await leaderOf(day)], "SIGKILL", () => wait(seconds));
+      const leader = await leaderOf(day);
+      failOver(day);
+      await restart(day, [leader], "SIGKILL", () => wait(seconds));
+      await wait(leadSeconds);
+    },
+  };
+};
+
+/** The leader wakes up with requests under way, after the other replica has taken over. */
+const pausedLeader: Trouble = (random) => {
+  const seconds = random.between(15, 35);
+  return {
+    says: `the leading aggregator is suspended for ${seconds} s`,
+    play: async (day) => {
+      const program = day.programOf(await leaderOf(day));
+      failOver(day);
+      program.signal("SIGSTOP");
+      await wait(seconds);
+      program.signal("SIGCONT");
+      await wait(leadSeconds);
+    },
+  };
+};
+
+const isolatedLeader: Trouble = (random, { all }) => {
+  const seconds = random.between(15, 35);
+  return {
+    says: `the leading aggregator is cut off from all other hosts for ${seconds} s`,
+    play: async (day) => {
+      const leader = await leaderOf(day);
+      failOver(day);
+      {
+        using _cut = day.network.shape(between([leader], [...all, operator]), { loss: 1 });
+        await wait(seconds);
+      }
+      await day.probe(leader, "/readyz");
       await wait(leadSeconds);
     },
   };
@@ -52,11 +88,11 @@ function unreachable(isAll: boolean): Trouble {
     const [count, seconds] = [random.between(2, podCount - 2), random.between(30, 50)];
     return {
       says: `${isAll ? "all" : count} of ${podCount} targets cannot be scraped for ${seconds} s`,
-      play: async () => {
-        using _away = judge().withoutSamples(["live rate"]);
-        judge().fleet.unreachable = isAll ? podCount : count;
+      play: async (day) => {
+        // Silent inputs give no result.
+        if (isAll) holdUp(day, seconds + shopSender.scrapeSeconds, { only: "result" });
+        using _away = judge().hidePods(isAll ? podCount : count);
         await wait(seconds);
-        judge().fleet.unreachable = 0;
       },
     };
   };
@@ -66,20 +102,18 @@ const delayedToOne: Trouble = (random) => {
   const seconds = random.between(30, 50);
   return {
     says: `the sender does not reach the leading aggregator for ${seconds} s`,
-    play: async (day) => {
-      using _away = judge().withoutSamples(["live rate"]);
-      await delay(day, [await leaderOf(day)], seconds);
-    },
+    play: async (day) => delay(day, [await leaderOf(day)], seconds),
   };
 };
 
-/** Alerts are excused as well: no aggregator can know what has not reached it. */
+/** Alerts and live rates are excused: no aggregator can know what has not reached it. */
 const delayedToAll: Trouble = (random, { aggregators }) => {
   const seconds = random.between(30, 60);
   return {
     says: `the sender reaches no aggregator for ${seconds} s`,
     play: async (day) => {
-      using _away = judge().withoutSamples(["live rate", "alert"]);
+      holdUp(day, seconds + defaultSeconds.retry);
+      using _away = judge().withoutSamples();
       await delay(day, [...aggregators, spareAggregator], seconds);
     },
   };
@@ -97,20 +131,32 @@ export const changedRules: Trouble = (random) => {
   };
 };
 
-/** The troubles in which the leader gets all samples on time, so that recorded rates must be right. */
+/** The troubles in which some replica gets all samples on time, so that recorded rates must be right. */
 export const troublesWithSamples: Readonly<Record<string, Trouble>> = {
   "killed-leader": killedLeader,
   "resigning-leader": resigningLeader,
   "added-replica": addedReplica,
   "changed-rules": changedRules,
+  "delayed-to-one": delayedToOne,
 };
 
 export const troublesWithoutSamples: Readonly<Record<string, Trouble>> = {
   "some-unreachable": unreachable(false),
   "all-unreachable": unreachable(true),
-  "delayed-to-one": delayedToOne,
   "delayed-to-all": delayedToAll,
 };
+
+export const troublesOfLeader: Readonly<Record<string, Trouble>> = {
+  "killed-leader": killedLeader,
+  "paused-leader": pausedLeader,
+  "isolated-leader": isolatedLeader,
+  "resigning-leader": resigningLeader,
+};
+
+/** Says that a leader is about to be lost. */
+export function failOver(day: Day): void {
+  holdUp(day, extraSeconds.failover);
+}
 
 async function delay(day: Day, replicas: readonly string[], seconds: number): Promise<void> {
   {
@@ -123,12 +169,10 @@ async function delay(day: Day, replicas: readonly string[], seconds: number): Pr
 }
 
 async function resign(day: Day, ...flags: string[]): Promise<void> {
-  await day.quoratectl([
-    "aggregator",
-    "resign",
-    `--url=${aggregatorUrlOf(await leaderOf(day))}`,
-    ...flags,
-  ]);
+  const url = aggregatorUrlOf(await leaderOf(day));
+  const atMillis = Date.now();
+  await day.quoratectl(["aggregator", "resign", `--url=${url}`, ...flags]);
+  holdUp(day, extraSeconds.resign, { atMillis });
 }
 
 /** The leader of the shard set that `replica` is in. */

@@ -1,10 +1,12 @@
 /** Troubles behind one URL: at the routers, between them and the shard sets, and in the placement. */
 import { PlacementStore } from "@quorate/placement";
+import { checkMillis } from "../balancer.ts";
 import type { Day } from "../day.ts";
 import { instanceOf, operator, spareShardSet } from "../hosts.ts";
 import { between } from "../network.ts";
 import { judge } from "../witnesses/alerts.ts";
-import { leaderOf } from "./metrics.ts";
+import { defaultSeconds, holdUp } from "../witnesses/freshness.ts";
+import { failOver, leaderOf } from "./metrics.ts";
 import { restart, type Trouble, wait } from "./trouble.ts";
 
 /** Time for the new owner of a shard to send a few windows. */
@@ -17,8 +19,10 @@ export const killedRouters: Trouble = (random, { routers, all }) => {
   return {
     says: `${first} is killed for ${killed} s, then the machine of ${second} is off for ${off} s`,
     play: async (day) => {
+      holdUp(day, defaultSeconds.retry);
       await restart(day, [first], "SIGKILL", () => wait(killed));
       await wait(5);
+      holdUp(day, (2 * checkMillis) / 1_000 + defaultSeconds.retry);
       const cut = day.network.shape(between([second], [...all, operator]), { loss: 1 });
       await restart(day, [second], "SIGKILL", () => wait(off).then(cut[Symbol.dispose]));
     },
@@ -33,6 +37,7 @@ export const cutOffLeader: Trouble = (random, { aggregators, routers }) => {
     says: `the leader of ${replica}'s shard set is cut off from ${senders.join(" and ")} for ${seconds} s`,
     play: async (day) => {
       const leader = await leaderOf(day, replica);
+      failOver(day);
       using _cut = day.network.shape(between([leader], senders), { loss: 1 });
       await wait(seconds);
     },
@@ -70,6 +75,8 @@ async function moveShards(day: Day, words: readonly string[]): Promise<void> {
   const times = instances.flatMap(({ shards }) => shards.map((each) => each.cutoverMillis));
   await wait((Math.max(...times) - Date.now()) / 1_000);
   judge().moveShards(Math.max(...times));
+  // The new owner puts them in order.
+  holdUp(day, defaultSeconds.lateness, { only: "pass-through sample" });
   day.journal.announce(operator, "the shards change owners");
   await wait(ownedSeconds);
 }

@@ -12,9 +12,9 @@ import { compressSync, uncompressSync } from "snappy";
 import { decodeSamples, encodeSamples } from "../../support/traffic/write-request.ts";
 import type { Day } from "../day.ts";
 import { silences } from "../history.ts";
-import { aggregatorUrlOf, operator } from "../hosts.ts";
+import { addressOf, aggregatorUrlOf, operator } from "../hosts.ts";
 import { now } from "../journal.ts";
-import { receiver } from "../platform.ts";
+import { receiverOf } from "../platform.ts";
 import type { Witness } from "./witness.ts";
 
 const rules = { rules: [{ match: "connections_open", without: ["pod"], interval: "5s" }] };
@@ -37,7 +37,7 @@ export const aggregation: Witness = {
         day.journal.add({ at: now(), host: operator, source, kind: "result", atMillis, value });
       }
       response.writeHead(204).end();
-    }).listen(receiver);
+    }).listen(receiverOf(day.hosts).port, addressOf(operator));
     for (const host of day.hosts.aggregators) void send(day, host);
   },
   check(history, name) {

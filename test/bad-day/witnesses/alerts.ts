@@ -4,11 +4,9 @@ import { setTimeout as pause } from "node:timers/promises";
 import { Judge } from "../../support/alerts/judge.ts";
 import { prometheusBinaries } from "../../support/prometheus.ts";
 import type { Day } from "../day.ts";
-import { addressOf, aggregatorUrlOf, operator, scraper } from "../hosts.ts";
-import { now } from "../journal.ts";
-import { on } from "../network.ts";
-import { receiver } from "../platform.ts";
+import { addressOf, operator } from "../hosts.ts";
 import { Jobs } from "./jobs.ts";
+import { report, type Sender, setupOf } from "./sender.ts";
 import type { Witness } from "./witness.ts";
 
 /** Long enough for every alert to fire, and to resolve. */
@@ -26,38 +24,30 @@ export function judge(): Judge {
   return started;
 }
 
+export const shopSender: Sender = {
+  servers: () => judge().servers,
+  ...{ scrapeSeconds: 15, windowSeconds: 15, batchSeconds: 5 },
+  results: 'requests_total{instance=""}',
+  untouched: '{__name__=~"up|scrape_.+|orders_started_total|sessions|invoices|billing_run"}',
+};
+
 export const alerts: Witness = {
   async start(day) {
-    const file = (name: string): string => day.credentials.file(name);
-    const tls = {
-      ca_file: file("client-ca.crt"),
-      cert_file: file("witness.crt"),
-      key_file: file("witness.key"),
-    };
+    const { scrapeSeconds, windowSeconds } = shopSender;
     const isRouted = day.hosts.routers.length > 0;
     if (isRouted) await jobs.start();
     started = await Judge.start({
       ...{ binary: prometheusBinaries.at(-1) ?? "", directory: tmpdir() },
-      ...{ scrapeSeconds: 15, rangeSeconds: 60, marginSeconds: 0 },
+      ...{ scrapeSeconds, rangeSeconds: 4 * windowSeconds, marginSeconds: 0 },
       quoratectl: (words) => day.quoratectl(words),
-      replicaUrls: (isRouted ? [operator] : day.hosts.aggregators).map(aggregatorUrlOf),
       otherJobs: isRouted ? Jobs.scrapeConfigs : [],
-      remoteWrite: { tls_config: tls, authorization: { credentials: day.credentials.senderToken } },
       fleetHost: addressOf(operator),
-      raw: { address: `${addressOf(scraper)}:9090`, wrapper: on(scraper, []) },
-      results: { address: `${receiver.host}:${receiver.port}` },
+      ...setupOf(day),
     });
     await started.warmUp();
     void causeIncidents(day);
   },
-  async check({ journal }, source) {
-    const { faults, notes } = await judge().verdict();
-    for (const says of notes)
-      journal.add({ at: now(), host: operator, source, kind: "says", says });
-    console.log(notes.join("\n"));
-    const beginMillis = Date.now() - now();
-    return faults.map(({ atMillis, says }) => ({ at: atMillis - beginMillis, says, evidence: [] }));
-  },
+  check: async ({ journal }, source) => report(journal, source, await judge().verdict()),
 };
 
 async function causeIncidents({ journal }: Day): Promise<never> {

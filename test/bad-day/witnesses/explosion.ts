@@ -1,9 +1,10 @@
 /** A job whose label explodes keeps its known series, gets few more, and then has right totals without the label. */
 import { operator } from "../hosts.ts";
 import { type Finding, now } from "../journal.ts";
-import { jobs, judge } from "./alerts.ts";
+import { jobs, judge, shopSender } from "./alerts.ts";
 import { regions } from "./jobs.ts";
 import { compareSamples } from "./pass-through.ts";
+import { report } from "./sender.ts";
 import type { Witness } from "./witness.ts";
 
 /** The series that the budget grants each job. */
@@ -40,7 +41,7 @@ export const explosion: Witness = {
     // The rule drops the input series from the start of its first window.
     const cutoverMillis =
       Math.min(Date.now(), ...totals.map(([first]) => first?.[0] ?? Infinity)) - 2;
-    const known = await compareSamples('logins_total{user_id=~"[0-9]"}', cutoverMillis);
-    return [...faults, ...known.findings];
+    const known = await compareSamples(shopSender, 'logins_total{user_id=~"[0-9]"}', cutoverMillis);
+    return [...faults, ...report(journal, source, { faults: known.faults, notes: [] })];
   },
 };

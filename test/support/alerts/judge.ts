@@ -9,10 +9,12 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { ChildProgram } from "../child-program.ts";
 import { until } from "../deadline.ts";
-import { Prometheus, type PrometheusOptions } from "../prometheus.ts";
+import { type Matrix, Prometheus, type PrometheusOptions } from "../prometheus.ts";
+import { judgeSamples } from "./deliveries.ts";
 import { Fleet, podCount } from "./fleet.ts";
-import { type Rule, ruleFileOf, rulesOf } from "./rules.ts";
-import { type Check, compare, type Fault } from "./verdicts.ts";
+import { ruleFileOf, rulesOf } from "./rules.ts";
+import { judgeTotals } from "./totals.ts";
+import { compare, type Excuse, type Fault, type Span } from "./verdicts.ts";
 
 export interface JudgeOptions {
   /** The program of both Prometheus servers. */
@@ -22,8 +24,8 @@ export interface JudgeOptions {
   readonly scrapeSeconds: number;
   readonly rangeSeconds: number;
   /**
-   * Seconds that are added to the query offset, for a busy machine. With a margin, rates are not judged where the
-   * raw timestamps show that Prometheus itself scraped late.
+   * Seconds that are added to the query offset, for a busy machine. With a margin, totals may trail their inputs by
+   * as much, and rates are not judged where the raw timestamps show that Prometheus itself scraped late.
    */
   readonly marginSeconds: number;
   /** Runs `quoratectl`, and returns its output. */
@@ -38,23 +40,22 @@ export interface JudgeOptions {
   readonly results: PrometheusOptions;
 }
 
-interface Excuse {
-  readonly checks: readonly Check[];
-  /** Only rules that read this metric are excused. */
-  readonly metric: string;
-  readonly beginMillis: number;
-  readonly endMillis: number;
+interface AggregationRule {
+  readonly match: string;
+  /** A number of seconds, such as `15s`. */
+  readonly interval: string;
 }
 
 interface Advice {
-  readonly rules: readonly object[];
+  readonly rules: readonly AggregationRule[];
+  /** The longest interval of the rules. */
   readonly intervalSeconds: number;
   readonly offsetSeconds: number;
 }
 
 /** The fields of the JSON of `quoratectl rules suggest` that are read here. */
 interface Suggestions {
-  readonly suggestions: readonly { readonly rule: object }[];
+  readonly suggestions: readonly { readonly rule: AggregationRule }[];
   readonly queryOffsetSeconds: number;
   readonly withOffset?: { readonly queryOffsetSeconds: number };
 }
@@ -71,7 +72,9 @@ export class Judge implements AsyncDisposable {
   readonly #results: Prometheus;
   readonly #isOld: boolean;
   readonly #excuses: Excuse[] = [];
-  readonly #restartsMillis: number[] = [];
+  readonly #movesMillis: number[] = [];
+  /** The times in which the changed metric has no rule. */
+  readonly #withoutRule: { readonly beginMillis: number; endMillis: number }[] = [];
   #firstMillis = Infinity;
 
   private constructor(
@@ -91,7 +94,7 @@ export class Judge implements AsyncDisposable {
     const { binary, directory, rangeSeconds } = options;
     const fleet = await Fleet.start(options.fleetHost);
     const advice = await suggest(options, fleet);
-    await apply(options, advice.rules);
+    await applyRules(options, advice.rules);
     const isOld = /version 2\./.test((await ChildProgram.run(binary, ["--version"])).stdout);
     // The path of a rule file decides when its groups are evaluated, so both servers read the same file.
     const rules = rulesOf(rangeSeconds, isOld ? advice.offsetSeconds : 0);
@@ -136,53 +139,64 @@ export class Judge implements AsyncDisposable {
   /** Removes the rule of one metric, so that its input series come back. */
   async changeRules(): Promise<void> {
     const kept = this.#advice.rules.filter((rule) => !JSON.stringify(rule).includes(changedMetric));
-    await this.#cutOver(() => apply(this.#options, kept));
+    const beginMillis = await applyRules(this.#options, kept);
+    this.#withoutRule.push({ beginMillis, endMillis: Infinity });
   }
 
   async rollBack(): Promise<void> {
-    await this.#cutOver(() => {
-      return this.#options.quoratectl(["rules", "rollback", "default", "--propagation-delay=1s"]);
-    });
+    const { quoratectl } = this.#options;
+    await quoratectl(["rules", "rollback", "default", "--propagation-delay=1s"]);
+    const endMillis = lastCutover(
+      await quoratectl(["rules", "history", "default", "--output=json"]),
+    );
+    for (const span of this.#withoutRule) span.endMillis = Math.min(span.endMillis, endMillis);
   }
 
-  /** Says that shards move. The manual states that `rate()` can then be too low for a total whose rule has just begun. */
+  /** Says that the placement has this cut-over. */
   moveShards(atMillis: number): void {
-    this.#restartsMillis.push(atMillis + this.#advice.intervalSeconds * 1_000);
-    this.#excuses.push({
-      checks: ["live rate"],
-      metric: changedMetric,
-      beginMillis: atMillis,
-      endMillis: atMillis,
-    });
+    this.#movesMillis.push(atMillis);
   }
 
-  /** Says that samples do not reach the replicas until the result is disposed of, which excuses some checks. */
-  withoutSamples(checks: readonly Check[]): Disposable {
+  /** Fails the scrapes of some pods until the result is disposed of. Rates may lack their share for one range. */
+  hidePods(count: number): Disposable {
+    const beginMillis = Date.now();
+    this.fleet.unreachable = count;
+    return {
+      [Symbol.dispose]: () => {
+        this.fleet.unreachable = 0;
+        const endMillis = Date.now() + this.#lagMillis + this.#options.rangeSeconds * 1_000;
+        this.#excuses.push({ beginMillis, endMillis, lower: 1 - count / podCount, upper: 1.1 });
+      },
+    };
+  }
+
+  /** Says that the sender reaches no replica until the result is disposed of. Results are then late, but exact. */
+  withoutSamples(): Disposable {
     const beginMillis = Date.now() - this.#lagMillis;
     return {
       [Symbol.dispose]: () => {
-        const endMillis = Date.now() + this.#lagMillis;
-        this.#excuses.push({ checks, metric: "", beginMillis, endMillis });
+        this.#excuses.push({
+          beginMillis,
+          endMillis: Date.now(),
+          lower: 0,
+          upper: 1,
+          isLate: true,
+        });
       },
     };
   }
 
   /** Waits until the rules have been evaluated over the data up to now, and compares both servers. */
   async verdict(): Promise<{ faults: Fault[]; notes: string[] }> {
-    const { scrapeSeconds, rangeSeconds, marginSeconds } = this.#options;
-    const { offsetSeconds } = this.#advice;
+    const { binary, scrapeSeconds, rangeSeconds, marginSeconds } = this.#options;
+    const { offsetSeconds, rules } = this.#advice;
     const lastMillis = Date.now();
     await pause((offsetSeconds + scrapeSeconds) * 1_000);
-    const excuses = [...this.#excuses, ...(marginSeconds > 0 ? await this.#lateScrapes() : [])];
+    const excuses = [...this.#excuses, ...this.#cutOvers()];
+    if (marginSeconds > 0) excuses.push(...(await this.#lateScrapes()));
     // Prometheus 3 stamps an evaluation with the time of its data; with `offset` the stamp is later.
     const shiftMillis = this.#isOld ? offsetSeconds * 1_000 : 0;
-    const isExcused = (check: Check, rule: Rule, atMillis: number): boolean =>
-      excuses.some(({ checks, metric, beginMillis, endMillis }) => {
-        const at = atMillis - shiftMillis;
-        const isWithin = at >= beginMillis && at <= endMillis + rule.memorySeconds * 1_000;
-        return isWithin && checks.includes(check) && rule.expr.includes(metric);
-      });
-    const { faults, notes } = await compare({
+    const ofRules = await compare({
       raw: this.#raw,
       results: this.#results,
       rules: rulesOf(rangeSeconds, shiftMillis / 1_000),
@@ -191,14 +205,27 @@ export class Judge implements AsyncDisposable {
       stepMillis: scrapeSeconds * 1_000,
       delayMillis: (offsetSeconds - marginSeconds) * 1_000,
       lagMillis: this.#lagMillis,
-      restartsMillis: this.#restartsMillis,
-      isExcused,
+      excuses: excuses.map(({ beginMillis, endMillis, ...rest }) => {
+        return {
+          ...rest,
+          beginMillis: beginMillis + shiftMillis,
+          endMillis: endMillis + shiftMillis,
+        };
+      }),
     });
-    const setting = `${this.#options.binary}, query offset ${offsetSeconds} s`;
-    return {
-      faults: faults.map((each) => ({ ...each, atMillis: each.atMillis - shiftMillis })),
-      notes: [`${setting}, rules ${JSON.stringify(this.#advice.rules)}`, ...notes],
-    };
+    const faults = ofRules.faults.map((each) => ({
+      ...each,
+      atMillis: each.atMillis - shiftMillis,
+    }));
+    const notes = [`${binary}, query offset ${offsetSeconds} s, rules ${JSON.stringify(rules)}`];
+    for (const metric of ["requests_total", changedMetric]) {
+      const rule = rules.find(({ match }) => match.includes(metric)) ?? assert.fail(metric);
+      const { totals, inputs } = await this.#judgeCounters(metric, rule, lastMillis);
+      faults.push(...totals.faults, ...inputs.faults);
+      notes.push(`${metric}: ${totals.count} results, ${inputs.count} pass-through samples`);
+    }
+    faults.sort((one, other) => one.atMillis - other.atMillis);
+    return { faults, notes: [...notes, ...ofRules.notes] };
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -210,14 +237,52 @@ export class Judge implements AsyncDisposable {
     return (this.#advice.intervalSeconds + this.#options.scrapeSeconds) * 1_000;
   }
 
-  /** The manual states that a range that spans a cut-over holds both the old and the new series. */
-  async #cutOver(change: () => Promise<unknown>): Promise<void> {
-    const beginMillis = Date.now();
-    await change();
-    // The propagation delay, the wait for a window to begin, and that window.
-    const endMillis = Date.now() + 1_000 + 2 * this.#advice.intervalSeconds * 1_000;
-    const checks = ["alert", "peak", "live rate"] as const;
-    this.#excuses.push({ checks, metric: changedMetric, beginMillis, endMillis });
+  /** The receiver must have the totals of a metric while it has a rule, and otherwise its input series. */
+  async #judgeCounters(metric: string, { interval }: AggregationRule, lastMillis: number) {
+    const selector = (instance: string): string =>
+      `{__name__=~"${metric}(_bucket|_count|_sum)?",instance${instance}}`;
+    const scraped = await this.#raw.samples(selector('!=""'));
+    const withoutRule = metric === changedMetric ? this.#withoutRule : [];
+    const [firstMillis, marginMillis] = [this.#firstMillis, this.#options.marginSeconds * 1_000];
+    const totals = judgeTotals(scraped, await this.#results.samples(selector('=""')), {
+      ...{ firstMillis, lastMillis, marginMillis, withoutRule, movesMillis: this.#movesMillis },
+      windowMillis: Number.parseInt(interval, 10) * 1_000,
+      scrapeMillis: this.#options.scrapeSeconds * 1_000,
+    });
+    // A replica that stalls learns late of a change.
+    const stalls = withoutRule.map((each) => ({
+      ...each,
+      endMillis: each.beginMillis + marginMillis,
+    }));
+    const passed: Matrix = new Map(
+      [...scraped].map(([labels, values]) => {
+        return [labels, new Map([...values].filter(([at]) => isIn(withoutRule, at)))];
+      }),
+    );
+    const inputs = judgeSamples(passed, await this.#results.samples(selector('!=""')), (at) => {
+      return at >= firstMillis && at <= lastMillis && !isIn(stalls, at);
+    });
+    return { totals, inputs };
+  }
+
+  /** What the manual says of `rate()` over a range that spans a cut-over. */
+  #cutOvers(): Excuse[] {
+    const { rangeSeconds, marginSeconds } = this.#options;
+    const windowMillis = this.#advice.intervalSeconds * 1_000;
+    const excuse = (beginMillis: number, lower: number, upper: number): Excuse => {
+      const endMillis = beginMillis + (rangeSeconds + marginSeconds) * 1_000 + windowMillis;
+      return { metric: changedMetric, beginMillis, endMillis, lower, upper };
+    };
+    return this.#withoutRule.flatMap(({ beginMillis, endMillis }) => [
+      // Of the four windows in a range, the old and the new series may each lack or repeat one. A new total may also
+      // begin with an empty window.
+      excuse(beginMillis, 2 / 4, 6 / 4),
+      excuse(endMillis, 1 / 4, 6 / 4),
+      // A total that moves when it is little older than a window restarts with an extra 0.
+      ...this.#movesMillis
+        .filter((at) => at > endMillis && at <= endMillis + 3 * windowMillis)
+        .map((at) => excuse(at, 0.84, 1)),
+    ]);
   }
 
   /** The times at which the machine was too busy for Prometheus to scrape on time. */
@@ -228,8 +293,8 @@ export class Judge implements AsyncDisposable {
       [...values].flatMap(([at, seconds], index, all) => {
         const before = all[index - 1]?.[0] ?? at;
         if (at - before + seconds * 1_000 < 1.5 * scrapeMillis) return [];
-        const endMillis = at + seconds * 1_000 + this.#lagMillis;
-        return { checks: ["peak", "live rate"], metric: "", beginMillis: before, endMillis };
+        const endMillis = at + (seconds + this.#options.rangeSeconds) * 1_000 + this.#lagMillis;
+        return { beginMillis: before, endMillis, lower: 0, upper: Infinity };
       }),
     );
   }
@@ -269,10 +334,35 @@ async function suggest(options: JudgeOptions, fleet: Fleet): Promise<Advice> {
   return { rules: [...suggested, native], intervalSeconds, offsetSeconds };
 }
 
-async function apply({ directory, quoratectl }: JudgeOptions, rules: readonly object[]) {
-  const file = join(directory, "rules.json");
+/** Replaces all rules. @returns The time of the cut-over. */
+export async function applyRules(
+  options: Pick<JudgeOptions, "directory" | "quoratectl">,
+  rules: readonly object[],
+): Promise<number> {
+  const file = join(options.directory, "rules.json");
   await writeFile(file, JSON.stringify({ rules }));
-  await quoratectl(["rules", "apply", "-f", file, "--prune", "--propagation-delay=1s"]);
+  const words = [
+    "rules",
+    "apply",
+    "-f",
+    file,
+    "--prune",
+    "--propagation-delay=1s",
+    "--output=json",
+  ];
+  return lastCutover(await options.quoratectl(words));
+}
+
+/** @param json - What `rules apply` or `rules history` has printed. */
+function lastCutover(json: string): number {
+  const versions = JSON.parse(json) as readonly { readonly cutoverMillis: number }[];
+  return Math.max(...versions.map(({ cutoverMillis }) => cutoverMillis));
+}
+
+function isIn(spans: readonly Span[], atMillis: number): boolean {
+  return spans.some(
+    ({ beginMillis, endMillis }) => atMillis >= beginMillis && atMillis < endMillis,
+  );
 }
 
 function commonConfiguration(options: JudgeOptions, advice: Advice, isOld: boolean): object {

@@ -5,8 +5,8 @@ export interface Rule {
   readonly kind: "alert" | "rate";
   readonly expr: string;
   readonly forSeconds: number;
-  /** How long a sample can affect the rule: its longest range and its `for`. */
-  readonly memorySeconds: number;
+  /** The longest range in the expression. */
+  readonly rangeSeconds: number;
 }
 
 /** @param offsetSeconds - An `offset` for each selector, for a Prometheus without `rule_query_offset`. */
@@ -37,7 +37,7 @@ export function rulesOf(rangeSeconds: number, offsetSeconds = 0): readonly Rule[
   const podIsBusy = `${rate("orders_started_total", "instance")} > 1000`;
   const rule = (kind: Rule["kind"], name: string, expr: string, forSeconds = 0): Rule => {
     const ranges = [...expr.matchAll(/\[(\d+)s\]/g)].map(([, seconds]) => Number(seconds));
-    return { name, kind, expr, forSeconds, memorySeconds: Math.max(0, ...ranges) + forSeconds };
+    return { name, kind, expr, forSeconds, rangeSeconds: Math.max(0, ...ranges) };
   };
   return [
     ...Object.entries(rates).map(([name, expr]) => rule("rate", name, expr)),

@@ -1,0 +1,125 @@
+/**
+ * What totals must be, from the raw counters alone. In each window a total rises by exactly the increase of its
+ * input series, which are those that differ from it only in `instance`. The manual's exceptions are:
+ *
+ * - A total begins at 0, and its first window may lack the increase up to the first sample of each input in it.
+ * - It has no results while its rule is removed. When that returns, it begins anew, at 0 or at its last value.
+ * - It may restart from 0 when shards move.
+ * - An input that has missed scrapes adds at least the share of its increase since the total's last result.
+ */
+import type { Matrix } from "../prometheus.ts";
+import type { Fault, Span } from "./verdicts.ts";
+
+export interface TotalsOptions {
+  readonly windowMillis: number;
+  readonly scrapeMillis: number;
+  /** Totals are judged from their first result, which must not come later than this. */
+  readonly firstMillis: number;
+  readonly lastMillis: number;
+  /** How far a total may trail its inputs on a machine that stalls. With 0, it must be exact. */
+  readonly marginMillis: number;
+  /** The cut-overs of shards. */
+  readonly movesMillis: readonly number[];
+  /** The spans from the cut-over of each removal of the rule to that of its return. */
+  readonly withoutRule: readonly Span[];
+}
+
+type Points = readonly (readonly [atMillis: number, value: number])[];
+
+/** @param inputs - Counters that never reset. @returns The faults, and the number of results compared. */
+export function judgeTotals(inputs: Matrix, totals: Matrix, options: TotalsOptions) {
+  const groups = new Map<string, Points[]>([...totals.keys()].map((labels) => [labels, []]));
+  for (const [labels, values] of inputs) {
+    const own = labels.replace(/,instance="[^"]*"/, "");
+    groups.set(own, [...(groups.get(own) ?? []), [...values]]);
+  }
+  let count = 0;
+  const faults = [...groups].flatMap(([labels, own]): Fault[] => {
+    const results = [...(totals.get(labels) ?? [])].filter(([at]) => at <= options.lastMillis);
+    count += results.length;
+    return [...faultsOf(own, results, options)].map(([atMillis, says]) => {
+      return { atMillis, says: `the total {${labels}} ${says}` };
+    });
+  });
+  if (count === 0) faults.push({ atMillis: options.lastMillis, says: "no total has arrived" });
+  return { faults, count };
+}
+
+function* faultsOf(
+  inputs: readonly Points[],
+  results: Points,
+  options: TotalsOptions,
+): Generator<readonly [atMillis: number, says: string]> {
+  const { windowMillis, marginMillis, movesMillis, withoutRule } = options;
+  const firstMillis = Math.min(options.firstMillis, results[0]?.[0] ?? Infinity);
+  // The last result's value, and its time unless the total begins anew.
+  let before = 0;
+  let resultMillis: number | undefined;
+  // The bounds of the total after each window since it was last known to be right.
+  let [lows, high] = [[0], 0];
+  const firstEnd = Math.ceil(firstMillis / windowMillis) * windowMillis;
+  for (let end = firstEnd; end <= options.lastMillis; end += windowMillis) {
+    const begin = end - windowMillis;
+    const own = results.filter(([at]) => at > begin && at <= end);
+    const removal = withoutRule.find((each) => each.beginMillis <= begin && begin < each.endMillis);
+    if (removal !== undefined) {
+      if (own.length > 0 && begin >= removal.beginMillis + marginMillis)
+        yield [end, "has a result, but no rule"];
+      [resultMillis, lows, high] = [undefined, [before], before];
+      continue;
+    }
+    const rise = riseOf(inputs, { beginMillis: begin, endMillis: end }, resultMillis, options);
+    lows.push((lows.at(-1) ?? 0) + rise.least);
+    high += rise.most;
+    // Just after the window's beginning, a total may say what it starts from.
+    const start = own[0]?.[0] === begin + 1 ? own.shift()?.[1] : undefined;
+    const [result, ...more] = own;
+    if (result === undefined) {
+      if (rise.newestMillis >= begin) yield [end, "has no result for this window"];
+      continue;
+    }
+    const [at, value] = result;
+    const low = Math.max(before, lows.at(-1 - Math.ceil(marginMillis / windowMillis)) ?? 0);
+    const mayRestart = resultMillis === undefined || movesMillis.includes(begin);
+    const isRestart = mayRestart && isWithin(value, rise.least, rise.most);
+    if (more.length > 0) yield [end, `has ${own.length} results for this window`];
+    else if (at + marginMillis <= rise.newestMillis) yield [at, "is stamped before its inputs"];
+    else if (start !== undefined && start !== (isRestart ? 0 : before))
+      yield [begin, `went from ${before} to ${start}`];
+    else if (!isRestart && !isWithin(value, low, high)) {
+      const expected = low === high ? low : `${low} to ${high}`;
+      yield [at, `went from ${before} to ${value}, expected ${expected}`];
+    }
+    [resultMillis, before] = result;
+    if (marginMillis === 0 || isRestart) [lows, high] = [[value], value];
+  }
+}
+
+/** @param resultMillis - The time of the total's last result; undefined in its first window. */
+function riseOf(
+  inputs: readonly Points[],
+  { beginMillis, endMillis }: Span,
+  resultMillis: number | undefined,
+  { scrapeMillis }: TotalsOptions,
+) {
+  const rise = { least: 0, most: 0, newestMillis: -Infinity };
+  for (const points of inputs) {
+    for (const [index, [at, value]] of points.entries()) {
+      if (at < beginMillis || at >= endMillis) continue;
+      const [from, before] = points[index - 1] ?? [at, value];
+      let share = 1;
+      if (resultMillis === undefined) share = from < beginMillis ? 0 : 1;
+      else if (at - from > 1.5 * scrapeMillis)
+        share = Math.min(1, (at - resultMillis) / (at - from));
+      rise.least += share * (value - before);
+      rise.most += value - before;
+      rise.newestMillis = Math.max(rise.newestMillis, at);
+    }
+  }
+  return rise;
+}
+
+/** A sum of fractions depends on its order, in the last bits. */
+function isWithin(value: number, low: number, high: number): boolean {
+  return value >= low * (1 - 1e-12) && value <= high * (1 + 1e-12);
+}
