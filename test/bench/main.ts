@@ -8,6 +8,7 @@ import { promisify } from "node:util";
 
 import { etcdBinary } from "../support/etcd-process.ts";
 import { measureAggregator } from "./aggregator/aggregator-bench.ts";
+import { measureReplicas } from "./aggregator/replicas-bench.ts";
 import { measureConsole } from "./console/console-bench.ts";
 import { measureDiscovery } from "./discovery/discovery-bench.ts";
 import { runBench } from "./bench.ts";
@@ -36,6 +37,7 @@ switch (parsed.kind) {
     process.stdout.write(
       `${"".padEnd(20)}rules       metrics matched against rules, in this process\n` +
         `${"".padEnd(20)}aggregator  metrics aggregated, beside the vmagent that VMAGENT_BINARY names\n` +
+        `${"".padEnd(20)}replicas    one aggregator and a pair, beside release 0.2.0\n` +
         `${"".padEnd(20)}discovery   an agent and its member, beside Consul\n` +
         `${"".padEnd(20)}console     its pages on a large store, in Chromium\n`,
     );
@@ -71,13 +73,21 @@ async function run(options: BenchOptions): Promise<void> {
   if (hasAggregator)
     for await (const line of measureAggregator([options.scale.series, options.scale.series * 10]))
       process.stdout.write(`${line}\n`);
+  const hasReplicas = groups.includes("replicas");
+  if (hasReplicas)
+    for await (const line of measureReplicas(options.scale.series))
+      process.stdout.write(`${line}\n`);
   const hasDiscovery = groups.includes("discovery");
   if (hasDiscovery)
     for await (const line of measureDiscovery(options.versus !== "none"))
       process.stdout.write(`${line}\n`);
   const hasConsole = groups.includes("console");
   if (hasConsole) for await (const line of measureConsole()) process.stdout.write(`${line}\n`);
-  if (chosen.length === 0 && (hasRules || hasAggregator || hasDiscovery || hasConsole)) return;
+  if (
+    chosen.length === 0 &&
+    (hasRules || hasAggregator || hasReplicas || hasDiscovery || hasConsole)
+  )
+    return;
   if (chosen.length === 0) {
     process.stderr.write("Cannot measure: no question has that name and group, see --list\n");
     process.exitCode = 2;

@@ -149,6 +149,7 @@ const groups = [
   "scale",
   "rules",
   "aggregator",
+  "replicas",
   "discovery",
   "console",
 ] as const;

@@ -58,6 +58,7 @@ export type QuestionGroup =
   | "scale"
   | "rules"
   | "aggregator"
+  | "replicas"
   | "discovery"
   | "console";
 

@@ -9,13 +9,15 @@ import { ClusterProcesses } from "./cluster-processes.ts";
 import { until } from "./deadline.ts";
 import { freePorts } from "./free-port.ts";
 
-const main = fileURLToPath(new URL("../../node_modules/.bin/quorate-aggregator", import.meta.url));
+const currentRelease = fileURLToPath(new URL("../../node_modules/.bin", import.meta.url));
 const waitMillis = 300_000;
 
 export interface AggregatorSetup {
   /** The content of a rule file. */
   readonly rules: object;
   readonly flags: readonly string[];
+  /** The directory of the commands of another build. @default this checkout's */
+  readonly release?: string | undefined;
   /** Environment variables besides PATH and HOME. @default none */
   readonly environment?: Readonly<Record<string, string>>;
 }
@@ -89,14 +91,18 @@ export class AggregatorProgram implements AsyncDisposable {
 
   #spawn(id = "a", url = this.url, flags = this.#setup.flags): ChildProgram {
     const { endpoints, directory } = this.#cluster;
-    const { environment = {} } = this.#setup;
+    const { environment = {}, release = currentRelease } = this.#setup;
     const own = [`--id=${id}`, `--endpoints=${endpoints.join()}`, `--listen-url=${url}`];
     if (!flags.includes("--role=router"))
       own.push(`--data-dir=${join(directory, `aggregator-${id}`)}`);
-    return new ChildProgram(process.execPath, [main, ...own, ...flags], {
-      timeoutMillis: waitMillis,
-      environment,
-    });
+    return new ChildProgram(
+      process.execPath,
+      [join(release, "quorate-aggregator"), ...own, ...flags],
+      {
+        timeoutMillis: waitMillis,
+        environment,
+      },
+    );
   }
 }
 

@@ -229,7 +229,7 @@ class Run {
 }
 
 /** Repeats after status 503, as senders do. @throws Error for any other failure */
-async function post(url: string, body: Uint8Array, more: object = {}): Promise<void> {
+export async function post(url: string, body: Uint8Array, more: object = {}): Promise<void> {
   const headers = { "content-type": "application/x-protobuf", ...more };
   const status = await until(waitMillis, `${url} to take a request`, async () => {
     const code = await new Promise<number>((resolve, reject) => {

@@ -17,6 +17,9 @@ import { freePorts } from "../../support/free-port.ts";
 /** The metric that is summed without the labels of its pod, by the minute. */
 export const summed = "http_server_requests_total";
 const podLabels = ["instance", "node", "pod"];
+const rollup = { newName: `${summed}:sum`, excludeBy: podLabels, aggregation: ["Sum"] };
+const targets = [{ pipeline: [{ rollup }], storagePolicies: ["1m:40d"] }];
+const rules = { rollupRules: [{ name: "without pods", filter: `__name__:${summed}`, targets }] };
 const shardSetCount = 4;
 
 /** A program that is measured. */
@@ -48,10 +51,8 @@ export async function startAggregator(originals: "drop" | "send"): Promise<Aggre
   const receiver = await startReceiver();
   // On 127.0.0.1, a free port is reserved by a UDP socket.
   const statsd = { host: "127.0.0.2", port: (await freePorts(1))[0] ?? 0 };
-  const rollup = { newName: `${summed}:sum`, excludeBy: podLabels, aggregation: ["Sum"] };
-  const targets = [{ pipeline: [{ rollup }], storagePolicies: ["1m:40d"] }];
   const program = await AggregatorProgram.start({
-    rules: { rollupRules: [{ name: "without pods", filter: `__name__:${summed}`, targets }] },
+    rules,
     flags: [
       ...[`--remote-write-url=${receiver.url}`, `--originals=${originals}`],
       `--statsd-address=${statsd.host}:${statsd.port}`,
@@ -67,6 +68,39 @@ export async function startAggregator(originals: "drop" | "send"): Promise<Aggre
     startRouter: () => startRouter(program, receiver.url),
     async [Symbol.asyncDispose]() {
       await program[Symbol.asyncDispose]();
+      receiver.close();
+    },
+  };
+}
+
+/** The replicas of one shard set. The first one leads. */
+export interface Replicas extends AsyncDisposable {
+  readonly urls: readonly string[];
+  readonly pids: readonly number[];
+  /** How many samples have reached the leader's rule, or with `send` the receiver. */
+  done(): Promise<number>;
+}
+
+/** @param release - The directory of another build's commands. */
+export async function startReplicas(
+  count: 1 | 2,
+  originals: "drop" | "send",
+  release?: string,
+): Promise<Replicas> {
+  const receiver = await startReceiver();
+  const flags = [`--remote-write-url=${receiver.url}`, `--originals=${originals}`];
+  const leader = await AggregatorProgram.start({ rules, flags, release });
+  const urls = (await freePorts(count - 1)).map((port) => `http://127.0.0.1:${port}`);
+  const followers = await Promise.all(urls.map((url) => leader.startOther("b", url, flags)));
+  return {
+    urls: [leader.url, ...urls],
+    pids: [leader, ...followers].map(({ pid }) => pid),
+    done: async () =>
+      originals === "send"
+        ? receiver.samples()
+        : await sumOf(leader.url, "quorate_aggregator_samples_total"),
+    async [Symbol.asyncDispose]() {
+      for (const program of [...followers, leader]) await program[Symbol.asyncDispose]();
       receiver.close();
     },
   };
