@@ -116,7 +116,7 @@ export class Leadership {
    * @returns False if there is none.
    * @throws The store's error; this replica then goes on leading.
    */
-  async resign({ isLeaving = false } = {}): Promise<boolean> {
+  async resign({ isLeaving = false }: { readonly isLeaving?: boolean } = {}): Promise<boolean> {
     const { leader } = this;
     const { timers } = this.#dependencies.client.runtime;
     const keys = this.#membership?.keys;
