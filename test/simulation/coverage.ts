@@ -23,15 +23,12 @@ const promises: readonly string[] = [
     "R2",
     "R4",
     "R5",
-    "R6",
-    "R7",
-    "R8",
-    "R9",
     "S3",
     "B3",
     "B14",
     "B17",
   ],
+  ...["R6 equal", "R6 bounded", "R7", "R8 equal", "R8 bounded", "R9", "R10", "R11"],
   ...["N1", "N2", "N3", "Q1", "Q2"],
   ...["C1", "C11", "C12", "C33", "C35"],
   ...["D8 acknowledgements", "D8 bounds", "D8 campaigns", "D8 votes"],
@@ -89,6 +86,17 @@ export class Coverage {
   holes(): readonly string[] {
     const all = [...this.counts("faults"), ...this.counts("promises"), ...this.counts("sometimes")];
     return all.filter(([, count]) => count === 0).map(([name]) => name);
+  }
+
+  /** How many results of the aggregator had one right value, and how many only bounds; empty if there were none. */
+  describeResults(): string {
+    const countOf = (name: string): number => this.#counts.promises.get(name) ?? 0;
+    const parts = Object.entries({ gauges: "R6", totals: "R8" }).flatMap(([what, promise]) => {
+      const [equal, bounded] = [countOf(`${promise} equal`), countOf(`${promise} bounded`)];
+      const text = `results of ${what}: ${equal} compared with equality, ${bounded} only with bounds\n`;
+      return equal + bounded > 0 ? text : [];
+    });
+    return parts.join("");
   }
 
   /** Adds what another run has reached. */

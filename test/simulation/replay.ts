@@ -1,5 +1,6 @@
 /** Plays one plan for a person to read, and looks for the smallest one that fails alike (D11). */
 import { writeFileSync } from "node:fs";
+import { Coverage } from "./coverage.ts";
 import { plainPlan, type Plan } from "./plan/plan.ts";
 import { shrink } from "./plan/shrink.ts";
 import { runPlan, type RunFailure } from "./run-plan.ts";
@@ -13,12 +14,14 @@ const shrinkSeconds = 120;
 /** Plays one plan and tells its story. @returns The exit code */
 export async function replay(plan: Plan): Promise<number> {
   console.log(`the plan, where it differs from the plain one:\n${describePlan(plan)}\n`);
-  const { failure, traceHash, virtualMillis } = await runPlan(plan, {
+  const { failure, traceHash, virtualMillis, coverage } = await runPlan(plan, {
     ...{ isDetailed: true, linesMax, onLine: (line) => console.log(line) },
   });
   const end = `seed ${plan.seed}: ${Math.round(virtualMillis)} virtual ms, trace ${traceHash}`;
   if (failure === undefined) {
-    console.log(`${end}, every promise held`);
+    const reached = new Coverage();
+    reached.addAll(coverage);
+    console.log(`${reached.describeResults()}${end}, every promise held`);
     return 0;
   }
   console.log("\nwhat led to the failure; > names what the failure names");

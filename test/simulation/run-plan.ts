@@ -48,8 +48,8 @@ const convergeMillis = 30_000;
 const rejoinMillis = 90_000;
 /** Longest time in which clients end: they wait for leases to expire and for watchers. */
 const clientsMillis = 120_000;
-/** Behind routers, the last window may wait three minutes for the senders that have stopped. */
-const routersMillis = 300_000;
+/** Behind routers, the last windows also wait for senders that may have backed off. */
+const routersMillis = 180_000;
 /** How long clients go on after the healing before they are asked to end. */
 const calmMillis = 3_000;
 /** Longest time of a script. */

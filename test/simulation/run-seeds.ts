@@ -67,7 +67,7 @@ export async function runSeeds(options: SeedOptions): Promise<number> {
     if (worker?.connected === true) worker.disconnect();
   };
   await Promise.all(Array.from({ length: workers }, () => playInOrder()));
-  console.log(describeReached(coverage));
+  console.log(coverage.describeResults() + describeReached(coverage));
   for (const command of failed) console.log(`FAILED: ${command}`);
   console.log(verdict());
   return failed.length > 0 ? 1 : 0;

@@ -1,211 +1,283 @@
 /**
- * Judges replicas of the aggregator: each window is at the receiver once, with the value that
- * follows from the samples and the rules (R6). `aggregator-model.ts` says which that is.
+ * Judges the results at a receiver: each window is there once, with the value that follows from the samples and
+ * the rules (R6). `aggregator-totals-checker.ts` judges the values of totals.
  */
-import { decodeRuleSet, type RuleSet } from "@quorate/rules";
-
-import { decodePlacement } from "../../../packages/placement/src/stored-form.ts";
-import { metricTypes } from "../../support/traffic/pod.ts";
 import type { Sample } from "../../support/traffic/write-request.ts";
 import type { Coverage } from "../coverage.ts";
 import {
   type AggregatorTiming,
+  isOriginal,
   type ReceiverHistory,
-  type SentWindow,
   seriesOf,
+  type Stored,
 } from "../history/aggregator-history.ts";
+import type { Result, Terms } from "../history/aggregator-terms.ts";
 import type { Truth } from "../history/truth.ts";
-import { fromLatin1 } from "../workloads/pacing.ts";
-import { AggregatorModel, type Expected, type ModelRule } from "./aggregator-model.ts";
-import { check } from "./check-failure.ts";
+import {
+  type Point,
+  type Series,
+  spacing,
+  type Standing,
+  standingOf,
+} from "./aggregator-inputs.ts";
+import { type Reading, TotalChecker } from "./aggregator-totals-checker.ts";
+import { check, CheckFailure } from "./check-failure.ts";
 
-/** What the replicas were given, and what one receiver got. */
+/** What the aggregator was given, and what one receiver got. */
 export interface AggregatorHistory {
-  /** The input samples; those of one series are in the order of time. */
-  readonly samples: readonly Sample[];
-  /** Whether the receiver gets the samples, too. */
-  readonly passesOriginals: boolean;
+  /** By {@link seriesOf}. */
+  readonly inputs: ReadonlyMap<string, Series>;
+  readonly results: readonly Result[];
   readonly receiver: ReceiverHistory;
   readonly timing: AggregatorTiming;
-  /** The end of the last window that must have been sent. */
-  readonly lastEndMillis: number;
-  readonly keys: { readonly rules: string; readonly placement: string };
 }
 
-/** What the model says of one window of a result. */
-interface ModelWindow {
-  readonly expected: Expected;
-  readonly isTotal: boolean;
-  /** Whether it is the first one of its rule, in which the results of the rule before end. */
-  readonly isCutover: boolean;
+/** The inputs of one window of a result. */
+interface WindowInputs {
+  readonly startMillis: number;
+  readonly terms: Terms;
+  /** Each series at its start and at its end. */
+  readonly before: readonly Standing[];
+  readonly after: readonly Standing[];
+  /** Its samples and markers, and those of them that it has for sure. */
+  readonly points: readonly Point[];
+  readonly sure: readonly Point[];
+  /** The late values that can count in it, whether they are its own or those of earlier windows. */
+  readonly late: readonly Point[];
 }
-
-type Stored = ReadonlyMap<number, Sample["value"]>;
 
 /** @throws CheckFailure with the promise that is broken. */
-export function checkAggregator(
-  history: AggregatorHistory,
-  truth: Truth,
-  coverage: Coverage,
-): void {
-  const { samples, passesOriginals, receiver, timing, keys } = history;
-  // Whoever sends a sample, however often, sends the same value, and in time.
-  for (const sample of receiver.sent) {
-    // A leader that cannot ask a shard's former owner sends a total's 0, which the one before may have left out.
-    const isStart = sample.value === 0 && sample.atMillis % timing.windowMillis === 1;
-    if (isStart && !("job" in sample.labels)) continue;
-    checkStored(sample, receiver, `${sample.sender} sends`);
+export function checkResults(history: AggregatorHistory, coverage: Coverage): void {
+  const { results, receiver, timing } = history;
+  const names = new Map(results.map((result) => [`${result.name} ${result.service}`, result]));
+  const arrivals = new Map<string, number>();
+  for (const { sender, samples, atMillis: arrivedMillis } of receiver.arrivals) {
+    for (const sample of samples) {
+      const { atMillis, value } = sample;
+      if (isOriginal(sample) || atMillis > timing.lastEndMillis) continue;
+      const name = seriesOf(sample);
+      const firstMillis =
+        (names.get(name)?.windows[0]?.endMillis ?? Infinity) - timing.windowMillis;
+      check(atMillis > firstMillis, "R6", () => `no rule makes "${name}" at ${atMillis}`);
+      // Whoever sends a result, however often, sends the same value, and in time.
+      const found = receiver.stored.get(name)?.get(atMillis);
+      check(Object.is(found, value), "R6", () => {
+        return `${sender} sends ${value} for "${name}" at ${atMillis}, the receiver has ${found ?? "nothing"}`;
+      });
+      if (arrivedMillis >= (names.get(name)?.dividedMillis ?? Infinity) && !arrivals.has(name))
+        arrivals.set(name, atMillis);
+      coverage.sometimes("aggregator: a result ended", value === "stale");
+    }
   }
-  const originals = passesOriginals ? samples : [];
-  for (const sample of originals) checkStored(sample, receiver, "a sender gave");
+  for (const [name, result] of names)
+    checkResult(name, result, arrivals.get(name) ?? Infinity, history, coverage);
+}
 
-  const model = new AggregatorModel(samples, timing);
-  const rules = rulesOf(decodeRuleSet(fromLatin1(truth.final.get(keys.rules)?.value ?? "")));
-  const services = new Set(samples.flatMap(({ labels }) => labels["service"] ?? []));
-  let judged = originals.length;
-  for (const versions of rules.values()) {
-    const names = new Set(versions.map(({ name }) => name));
-    for (const [name, service] of [...names].flatMap((each) =>
-      [...services].map((own) => [each, own] as const),
-    )) {
-      judged += checkResult(`${name} ${service}`, history, coverage, (endMillis) => {
-        const startMillis = endMillis - timing.windowMillis;
-        const [before, rule] = [startMillis - 1, startMillis].map((atMillis) => {
-          const version = versions.findLast(({ cutoverMillis }) => cutoverMillis <= atMillis);
-          return version?.name === name ? version : undefined;
-        });
-        const isCutover = rule?.is !== before?.is;
-        const expected = rule ? model.expected(rule, service, endMillis, isCutover) : "ended";
-        return { expected, isTotal: rule?.is === "Total", isCutover };
+/** What is recorded as sent never goes back, and nobody begins to send it again. @throws CheckFailure */
+export function checkProgress(truth: Truth, receiver: ReceiverHistory, windowMillis: number): void {
+  for (const shardSet of new Set(receiver.windows.map((window) => window.shardSet))) {
+    const records = truth.revisions.flatMap(({ events, atMillis }) =>
+      events
+        .filter(({ key }) => key === `${shardSet}sent/${windowMillis}/${receiver.name}`)
+        .map(({ value }) => ({ atMillis, endMillis: Number(value) })),
+    );
+    let last = 0;
+    for (const { endMillis } of records) {
+      check(endMillis >= last, "R6", () => `${endMillis} is recorded as sent after ${last}`);
+      last = endMillis;
+    }
+    for (const { endMillis, atMillis, sender, shardSet: own } of receiver.windows) {
+      const before = records.findLast((record) => record.atMillis < atMillis)?.endMillis ?? 0;
+      check(own !== shardSet || endMillis > before, "R6", () => {
+        return `${sender} sends the window until ${endMillis}, though ${before} is recorded`;
       });
     }
   }
-  const all = [...receiver.stored.values()].reduce((sum, { size }) => sum + size, 0);
-  check(all === judged, "R6", () => `the receiver has ${all} samples, expected ${judged}`);
-
-  coverage.checked("R6", judged);
-  const isChanged = [...rules.values()].some(({ length }) => length > 1);
-  coverage.sometimes("aggregator: rules changed", isChanged);
-  coverage.sometimes("aggregator: shards moved", haveMoved(truth, keys.placement));
-  const hasEnded = receiver.sent.some(({ labels, value }) => value === "stale" && !labels["job"]);
-  coverage.sometimes("aggregator: a result ended", hasEnded);
-  const shardSets = new Set(receiver.windows.map(({ shardSet }) => shardSet));
-  for (const shardSet of shardSets) {
-    const windows = receiver.windows.filter((window) => window.shardSet === shardSet);
-    checkProgress(truth, `${shardSet}sent/${timing.windowMillis}/${receiver.name}`, windows);
-  }
 }
 
-function checkStored(sample: Sample, { stored }: ReceiverHistory, origin: string): void {
-  const { atMillis, value } = sample;
-  const found = stored.get(seriesOf(sample))?.get(atMillis);
-  check(Object.is(found, value), "R6", () => {
-    return `${origin} ${value} for "${seriesOf(sample)}" at ${atMillis}, the receiver has ${found ?? "nothing"}`;
-  });
-}
-
-/**
- * Reads one result window by window, as PromQL would. The window of the first sample has none.
- *
- * @returns How many of its samples were judged.
- */
+/** @param dividedMillis - The time of its first sample that arrived after {@link Result.dividedMillis}. */
 function checkResult(
-  series: string,
-  { receiver, timing: { windowMillis, beganMillis }, lastEndMillis }: AggregatorHistory,
+  name: string,
+  { metric, service, windows }: Result,
+  dividedMillis: number,
+  { inputs, receiver, timing }: AggregatorHistory,
   coverage: Coverage,
-  expectedAt: (endMillis: number) => ModelWindow,
-): number {
-  const stored: Stored = receiver.stored.get(series) ?? new Map();
-  const lastMillis = Math.max(lastEndMillis, ...stored.keys());
-  const firstMillis = (Math.ceil(beganMillis / windowMillis) + 1) * windowMillis;
-  let [judged, total, totalMillis, isShown] = [0, Number.NaN, Number.NaN, false];
-  for (let end = firstMillis; end <= lastMillis; end += windowMillis) {
-    const { expected, isTotal, isCutover } = expectedAt(end);
-    const atMillis = typeof expected === "string" ? end : expected.atMillis;
-    const expect = (isRight: boolean, found: string, wanted: unknown): void => {
-      check(isRight, "R6", () => `"${series}" has ${found} at ${atMillis}, expected ${wanted}`);
-    };
-    const value = stored.get(atMillis);
-    if (value !== undefined) [judged, isShown] = [judged + 1, value !== "stale"];
-    if (typeof expected === "string") {
-      if (expected === "silent" && !isCutover) expect(value === undefined, `${value}`, expected);
-      else expect(!isShown, `${value ?? "no staleness marker"}`, expected);
-      continue;
-    }
-    // A total that begins or resumes says first where it starts from.
-    const start = isTotal ? stored.get(end - windowMillis + 1) : undefined;
-    if (start !== undefined) {
-      expect(start === 0 || start === total, `started from ${start}`, `0 or ${total}`);
-      [judged, total, totalMillis] = [judged + 1, Number(start), end - windowMillis];
-    }
-    // After a move of shards, a total can restart without a 0, if it falls. It then counts this window alone.
-    const falls = isTotal && Number(value) < total && totalMillis > end - 2 * windowMillis;
-    if (falls) [total, totalMillis] = [0, end - windowMillis];
-    coverage.sometimes("aggregator: a total moved without a 0", falls);
-    const wanted = expected.valueSince(totalMillis);
-    if (!isTotal) expect(Object.is(value, wanted), `${value ?? "nothing"}`, wanted);
-    else {
-      const found = `grown from ${total} to ${value ?? "nothing"}`;
-      expect(Number(value) - total === wanted, found, wanted);
-      [total, totalMillis] = [Number(value), atMillis];
-    }
-  }
-  return judged;
-}
-
-/** The first placement only divides what everybody did. */
-function haveMoved(truth: Truth, placementKey: string): boolean {
-  const { value } = truth.final.get(placementKey) ?? {};
-  if (value === undefined) return false;
-  const { instances } = decodePlacement(value);
-  return instances.some(({ shards }) => shards.some(({ cutoverMillis }) => cutoverMillis > 0));
-}
-
-/**
- * What is recorded as sent never goes back, and nobody begins to send it again.
- *
- * @throws CheckFailure
- */
-export function checkProgress(
-  truth: Truth,
-  progressKey: string,
-  windows: readonly SentWindow[],
 ): void {
-  const records = truth.revisions.flatMap(({ events, atMillis }) =>
-    events
-      .filter(({ key }) => key === progressKey)
-      .map(({ value }) => ({ atMillis, endMillis: Number(value) })),
+  const own = [...inputs.values()].filter(
+    ([first]) => first?.labels["__name__"] === metric && first.labels["service"] === service,
   );
-  let last = 0;
-  for (const { endMillis } of records) {
-    check(endMillis >= last, "R6", () => `${endMillis} is recorded as sent after ${last}`);
-    last = endMillis;
-  }
-  for (const { endMillis, atMillis, sender } of windows) {
-    const before = records.findLast((record) => record.atMillis < atMillis)?.endMillis ?? 0;
-    check(endMillis > before, "R6", () => {
-      return `${sender} sends the window until ${endMillis}, though ${before} is recorded`;
-    });
+  const stored: Stored = receiver.stored.get(name) ?? new Map();
+  const total = new TotalChecker(name, own, timing, coverage);
+  let isShown = false;
+  for (const terms of windows) {
+    const window = inputsOf(own, terms, terms.endMillis - timing.windowMillis);
+    const samples = [...stored].filter(([at]) => window.startMillis < at && at <= terms.endMillis);
+    const readings = samples.flatMap(([at, value]): Reading[] =>
+      value === "stale" ? [] : [[at, value]],
+    );
+    if (samples.length > 0) isShown = readings.length === samples.length;
+    try {
+      checkWindow(name, window, { samples, readings, isShown }, coverage);
+      if (terms.rule?.is === "Total")
+        total.judge(terms, readings, terms.endMillis >= dividedMillis);
+    } catch (error) {
+      if (error instanceof CheckFailure) error.stack += `\n${describe(own, stored, terms)}`;
+      throw error;
+    }
   }
 }
 
-/** The versions of each metric's rule, oldest first. A rule is named after its metric. */
-export function rulesOf({ rollupRules }: RuleSet): ReadonlyMap<string, readonly ModelRule[]> {
-  return new Map(
-    rollupRules.map(({ snapshots }) => {
-      const metric = snapshots[0]?.name ?? "";
-      const isCounter = Reflect.get(metricTypes, metric) === "counter";
-      const versions = snapshots.map(({ cutoverNanos, targets }): ModelRule => {
-        const rollup = targets[0]?.pipeline.find((step) => step.type === "rollup");
-        const is = rollup?.aggregations[0] === "Max" ? "Max" : isCounter ? "Total" : "Sum";
-        return {
-          metric,
-          name: rollup?.newName ?? "",
-          is,
-          cutoverMillis: Number(cutoverNanos / 1_000_000n),
-        };
-      });
-      return [metric, versions];
-    }),
+/** Checks whether a window has a result or a marker, at which time, and the value of a gauge. */
+function checkWindow(
+  name: string,
+  window: WindowInputs,
+  found: {
+    readonly samples: readonly (readonly [number, Sample["value"]])[];
+    readonly readings: readonly Reading[];
+    /** Whether PromQL shows the result afterwards. */
+    readonly isShown: boolean;
+  },
+  coverage: Coverage,
+): void {
+  const { samples, readings, isShown } = found;
+  const { endMillis, rule, isCutover } = window.terms;
+  const expect = (isRight: boolean, wanted: string): void =>
+    check(isRight, "R6", () => {
+      const text = samples.map(([at, value]) => `${value} at ${at}`).join(", ");
+      return `"${name}" has ${text || "nothing"} in the window until ${endMillis}, expected ${wanted}`;
+    });
+  // A total that begins or resumes says first where it starts from.
+  const values = readings.filter(([at]) => rule?.is !== "Total" || at > window.startMillis + 1);
+  const isDue = isResultDue(window);
+  expect(isDue !== true || values.length > 0, "a result");
+  expect(readings.length === 0 || (isDue !== false && values.length > 0), "no result");
+  const mayEnd = isCutover || rule === undefined || !window.after.some(isLive);
+  const isRightMarker = (at: number): boolean => mayEnd && at === endMillis;
+  expect(
+    samples.every(([at, value]) => value !== "stale" || isRightMarker(at)),
+    "no staleness marker",
   );
+  const hasEnded = rule === undefined || (window.after.every(isStale) && values.length === 0);
+  expect(!hasEnded || !isShown, "a staleness marker");
+  const times = rule?.is === "Total" ? timesOf(window) : [endMillis];
+  const isSingle = values.length <= 1 || window.late.length > 0;
+  expect(
+    isSingle && values.every(([at]) => times.includes(at)),
+    `one result at ${times.join(" or ")}`,
+  );
+  if (rule?.is === "Total" || values[0] === undefined) return;
+  const possible = rule?.is === "Max" ? maximaOf(window) : sumsOf(window);
+  expect(possible.has(values[0][1]), [...possible].slice(0, 8).join(" or "));
+  coverage.checked(possible.size === 1 ? "R6 equal" : "R6 bounded");
+}
+
+/** A result and its inputs around a window, with times relative to its end. */
+function describe(inputs: readonly Series[], stored: Stored, terms: Terms): string {
+  const { endMillis } = terms;
+  const isNear = (millis: number): boolean => endMillis - 8_000 <= millis && millis <= endMillis;
+  const results = [...stored].flatMap(([at, value]) =>
+    isNear(at) ? `${value}@${at - endMillis}` : [],
+  );
+  const lines = inputs.flatMap((series) => {
+    const shown = series.filter(({ atMillis }, index) => {
+      const isLast =
+        atMillis < endMillis && (series[index + 1]?.atMillis ?? Infinity) >= endMillis - 8_000;
+      return isNear(atMillis) || isLast;
+    });
+    const texts = shown.map(({ value, atMillis, ackedMillis, isLate }) => {
+      const late = isLate ? `(late: ${Math.round(ackedMillis - endMillis)})` : "";
+      return `${value}@${atMillis - endMillis}${late}`;
+    });
+    return shown[0] === undefined ? [] : `${seriesOf(shown[0])}: ${texts.join(" ")}`;
+  });
+  return [`terms: ${JSON.stringify(terms)}`, `results: ${results.join(" ")}`, ...lines].join("\n");
+}
+
+function inputsOf(inputs: readonly Series[], terms: Terms, startMillis: number): WindowInputs {
+  const earlier = inputs.flat().filter(({ atMillis }) => atMillis < terms.endMillis);
+  const points = earlier.filter(({ atMillis }) => atMillis >= startMillis);
+  return {
+    ...{ startMillis, terms, points },
+    before: inputs.map((series) => standingOf(series, terms, startMillis)),
+    after: inputs.map((series) => standingOf(series, terms)),
+    sure: points.filter(({ isLate, atMillis }) => !isLate && atMillis >= terms.knownMillis),
+    late: earlier.filter(
+      ({ isLate, ackedMillis, value }) => isLate && ackedMillis >= startMillis && value !== "stale",
+    ),
+  };
+}
+
+/** Whether a window has a result; undefined if the inputs leave that open. */
+function isResultDue(window: WindowInputs): boolean | undefined {
+  const { startMillis, terms, before, after, points, sure, late } = window;
+  const is = terms.rule?.is;
+  if (is === undefined) return false;
+  const counts = ({ value }: Point): boolean =>
+    is === "Max" ? value !== "stale" : is === "Total" && Number.isFinite(value);
+  if (sure.some(counts)) return true;
+  const mayCount = points.some(counts) || (is === "Total" && late.length > 0);
+  if (is === "Max" || after.every(isStale)) return mayCount ? undefined : false;
+  const live = after.filter(isLive);
+  const isHeard = ({ last, isOverdue }: Standing): boolean =>
+    isOverdue === false || (last !== undefined && last.atMillis >= startMillis && !last.isLate);
+  const hasOneEnded = before.some((each, index) => isLive(each) && isStale(after[index] ?? each));
+  if (live.some(isHeard) || (live.length > 0 && hasOneEnded && late.length === 0)) return true;
+  // If all inputs have missed their scrapes, a result would claim that nothing has happened.
+  const isSilent = [...before, ...after].every(({ values }) => values.length === 1);
+  const areOverdue = after.every((each) => isStale(each) || each.isOverdue === true);
+  const isQuiet = points.length === 0 && late.length === 0 && !terms.isCutover;
+  return isSilent && areOverdue && isQuiet ? false : undefined;
+}
+
+/** The times that a total's result can have: the end, or just after the last sample if the samples break off. */
+function timesOf({
+  startMillis,
+  terms,
+  after,
+  points,
+  sure,
+  late,
+}: WindowInputs): readonly number[] {
+  const timeAfter = (millis: number): number => Math.max(startMillis + 2, millis + 1);
+  const times = points.filter(({ value }) => Number.isFinite(value)).map((each) => each.atMillis);
+  if (late.length > 0 || sure.length < points.length)
+    return [terms.endMillis, ...[startMillis, ...times].map(timeAfter)];
+  const newestMillis = Math.max(...times);
+  const missing = after.filter((each) => !isStale(each) && each.isOverdue !== false);
+  if (times.length === 0 || missing.length === 0) return [terms.endMillis];
+  const breaksOff = missing.some(
+    (each) =>
+      isLive(each) &&
+      each.isOverdue === true &&
+      each.last !== undefined &&
+      each.last.atMillis + spacing.min * each.last.scrapeMillis > newestMillis + 1,
+  );
+  return [timeAfter(newestMillis), ...(breaksOff ? [] : [terms.endMillis])];
+}
+
+/** Every `sum()` that the series can have at the end of a window. */
+function sumsOf({ after }: WindowInputs): ReadonlySet<number> {
+  let sums = new Set([0]);
+  for (const { values } of after)
+    sums = new Set(
+      [...sums].flatMap((sum) => values.map((each) => sum + (each === "stale" ? 0 : each))),
+    );
+  return sums;
+}
+
+/** Every maximum that the samples of a window can have. NaN loses to any number. */
+function maximaOf({ points, sure }: WindowInputs): ReadonlySet<number> {
+  const numbersOf = (all: readonly Sample[]) =>
+    all.flatMap(({ value }) => (value === "stale" ? [] : value));
+  const known = numbersOf(sure).filter((value) => !Number.isNaN(value));
+  const isPossible = (value: number) => known.length === 0 || value >= Math.max(...known);
+  return new Set(numbersOf(points).filter(isPossible));
+}
+
+function isLive({ values }: Standing): boolean {
+  return !values.includes("stale");
+}
+
+function isStale({ values }: Standing): boolean {
+  return values.every((value) => value === "stale");
 }

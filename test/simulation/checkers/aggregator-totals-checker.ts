@@ -1,159 +1,117 @@
 /**
- * Judges the totals at a receiver when replicas have missed samples. Their exact values then depend on who
- * led when, but they never fall (R7), and never count more than was there (R8).
+ * Judges the values of one total, window by window. It falls only where it restarts for a cause (R7), and over
+ * any range of windows it grows by what its inputs have (R8).
  */
-import { metricTypes } from "../../support/traffic/pod.ts";
-import type { Sample } from "../../support/traffic/write-request.ts";
 import type { Coverage } from "../coverage.ts";
-import type { Truth } from "../history/truth.ts";
-import { type AggregatorHistory, checkProgress } from "./aggregator-checker.ts";
-import { AggregatorModel, type Point } from "./aggregator-model.ts";
+import type { AggregatorTiming } from "../history/aggregator-history.ts";
+import type { Terms } from "../history/aggregator-terms.ts";
+import { type Bounds, type Increase, increasesOf } from "./aggregator-increases.ts";
+import type { Series } from "./aggregator-inputs.ts";
 import { check } from "./check-failure.ts";
 
-export interface LossyHistory extends AggregatorHistory {
-  /** The samples that some replica has missed. */
-  readonly lost: ReadonlySet<Sample>;
-  /** Begins the keys of the only shard set. */
-  readonly shardSet: string;
+/** A sample of a total. */
+export type Reading = readonly [atMillis: number, value: number];
+
+/** An increase whose first window has come, with its bounds. */
+interface Due extends Omit<Increase, "bounds"> {
+  readonly bounds: Bounds;
 }
 
-/** A sample of a total, with what PromQL's `increase()` has counted up to it. */
-interface Reading {
-  /** The total holds the input samples before this time. */
-  readonly atMillis: number;
-  readonly counted: number;
-}
+export class TotalChecker {
+  readonly #name: string;
+  readonly #inputs: readonly Series[];
+  readonly #timing: AggregatorTiming;
+  readonly #coverage: Coverage;
+  #last: Reading | undefined;
+  /** Whether there has been a cause to restart since the last result. */
+  #hasCause = false;
+  /** Whether a first placement may still make it restart, once. */
+  #mayDivide = true;
+  /** The increases that are not due yet, those that are, and the windows since the last cut-over, newest first. */
+  #coming: readonly Increase[] | undefined;
+  #due: Due[] = [];
+  #windows: { readonly endMillis: number; readonly increase: number }[] = [];
 
-/** A time in which replicas have missed a counter's samples, and the most that one may count for it at once. */
-interface Stretch {
-  readonly fromMillis: number;
-  readonly toMillis: number;
-  readonly growth: number;
-}
-
-/** The windows among which the results of one leader end, and those of the next begin. */
-interface Handover {
-  readonly fromMillis: number;
-  readonly toMillis: number;
-}
-
-/** @throws CheckFailure with the promise that is broken. */
-export function checkTotals(history: LossyHistory, truth: Truth, coverage: Coverage): void {
-  const { samples, lost, receiver, timing, shardSet, lastEndMillis } = history;
-  const { windowMillis } = timing;
-  const model = new AggregatorModel(samples, timing);
-  const handovers = handoversOf(truth, `${shardSet}announced/${windowMillis}`);
-  for (const [series, stored] of receiver.stored) {
-    const [metric = "", service = ""] = series.split(":all ");
-    if (Reflect.get(metricTypes, metric) !== "counter") continue;
-    const readings = readTotal(series, stored, windowMillis, coverage);
-    const counters = model.counters(metric, service);
-    const stretches = counters.flatMap((counter) => stretchesOf(counter, lost));
-    checkIncreases(series, readings, { points: counters.flat(), stretches, handovers });
-    coverage.checked("R7", readings.length);
-    coverage.checked("R8", readings.length);
+  constructor(
+    name: string,
+    inputs: readonly Series[],
+    timing: AggregatorTiming,
+    coverage: Coverage,
+  ) {
+    this.#name = name;
+    this.#inputs = inputs;
+    this.#timing = timing;
+    this.#coverage = coverage;
   }
-  const progressKey = `${shardSet}sent/${windowMillis}/${receiver.name}`;
-  checkProgress(truth, progressKey, receiver.windows);
-  const sentMillis = Number(truth.final.get(progressKey)?.value ?? 0);
-  check(sentMillis >= lastEndMillis, "R7", () => {
-    return `${receiver.name} has the windows until ${sentMillis}, expected ${lastEndMillis}`;
-  });
-}
 
-/** Reads a total as PromQL does, which takes each fall for a restart from 0. It must be one (R7). */
-function readTotal(
-  series: string,
-  stored: ReadonlyMap<number, Sample["value"]>,
-  windowMillis: number,
-  coverage: Coverage,
-): readonly Reading[] {
-  const readings: Reading[] = [];
-  let [last, counted] = [Number.NaN, 0];
-  for (const [atMillis, value] of stored) {
-    if (value === "stale") continue;
-    const isStart = atMillis % windowMillis === 1;
-    const falls = value < last;
-    check(!falls || (isStart && value === 0), "R7", () => {
-      return `"${series}" falls from ${last} to ${value} at ${atMillis}`;
-    });
-    coverage.sometimes("aggregator: a total restarted after lost samples", falls);
-    if (value > last) counted += value - last;
-    readings.push({ atMillis: isStart ? atMillis - 1 : atMillis, counted });
-    last = value;
+  /**
+   * Judges the next window.
+   *
+   * @param readings - Its samples, with the one that tells where a total starts from, 1 ms after its start.
+   * @param isDivided - Whether they arrived after a first placement had given the total to another shard set.
+   */
+  judge(terms: Terms, readings: readonly Reading[], isDivided: boolean): void {
+    const { endMillis, isCutover } = terms;
+    const startMillis = endMillis - this.#timing.windowMillis;
+    if (isCutover || this.#coming === undefined) {
+      this.#coming = this.#inputs.flatMap((series) => increasesOf(series, terms, this.#timing));
+      [this.#hasCause, this.#due, this.#windows] = [true, [], []];
+    }
+    const mayRestart = this.#hasCause || (isDivided && this.#mayDivide);
+    const lastMillis = this.#last?.[0] ?? startMillis;
+    const since: Bounds = [lastMillis, mayRestart ? startMillis : lastMillis];
+    for (const each of this.#coming) {
+      if (each.firstMillis <= endMillis && each.lastMillis >= endMillis)
+        this.#due.push({ ...each, bounds: each.bounds(since) });
+    }
+    this.#coming = this.#coming.filter(({ firstMillis }) => firstMillis > endMillis);
+    this.#windows.unshift({ endMillis, increase: this.#read(readings, startMillis, mayRestart) });
+    this.#checkRanges(endMillis, readings.length > 0);
   }
-  return readings;
-}
 
-/** The stretches from one value that all replicas got to the next such value, with others in between. */
-function stretchesOf(counter: readonly Point[], lost: ReadonlySet<Sample>): readonly Stretch[] {
-  const common = [...counter.entries()].filter(([, { sample }]) => !lost.has(sample));
-  // Whether a counter is new is judged by the first two values that a replica gets.
-  const ends = [...common.slice(1).map(([index]) => index + 1), counter.length];
-  return ends.flatMap((end, place) => {
-    const begin = ends[place - 1] ?? 0;
-    const points = counter.slice(begin, end);
-    if (!points.some(({ sample }) => lost.has(sample))) return [];
-    const growth = growthOf(points);
-    const first = Number(points[0]?.value);
-    return {
-      fromMillis: counter[begin - 1]?.atMillis ?? -Infinity,
-      toMillis: points.at(-1)?.atMillis ?? 0,
-      growth: begin === 0 && first <= 3 * growth ? first + growth : growth,
-    };
-  });
-}
-
-/**
- * Compares the increase between any two samples of a total with that of its inputs (R8). A stretch may count
- * on top if it began before the range, and again for each leader that may have counted a part of it before.
- */
-function checkIncreases(
-  series: string,
-  readings: readonly Reading[],
-  inputs: {
-    readonly points: readonly Point[];
-    readonly stretches: readonly Stretch[];
-    readonly handovers: readonly Handover[];
-  },
-): void {
-  const stretches = inputs.stretches.map((stretch) => {
-    const { fromMillis, toMillis } = stretch;
-    const shownMillis = readings.find(({ atMillis }) => atMillis > toMillis)?.atMillis ?? Infinity;
-    const { length } = inputs.handovers.filter(
-      (each) => fromMillis < each.toMillis && each.fromMillis < shownMillis,
-    );
-    return { ...stretch, handovers: length };
-  });
-  for (const [index, from] of readings.entries()) {
-    for (const to of readings.slice(index + 1)) {
-      const increase = to.counted - from.counted;
-      const truly = growthOf(
-        inputs.points.filter(({ atMillis }) => from.atMillis <= atMillis && atMillis < to.atMillis),
+  /** @returns The increase that PromQL sees, which takes each fall for a restart from 0. */
+  #read(readings: readonly Reading[], startMillis: number, mayRestart: boolean): number {
+    let increase = 0;
+    for (const [index, reading] of readings.entries()) {
+      const [[atMillis, value], before] = [reading, this.#last?.[1]];
+      const isStart = atMillis === startMillis + 1;
+      const expect = (isRight: boolean, wanted: string): void =>
+        check(isRight, "R7", () => {
+          return `"${this.#name}" goes from ${before ?? "nothing"} to ${value} at ${atMillis}, expected ${wanted}`;
+        });
+      expect(before !== undefined || (isStart && value === 0), "a 0 first");
+      const falls = value < (before ?? 0);
+      expect(
+        !falls || (mayRestart && index === 0),
+        "no fall without a move or a change of its rule",
       );
-      let tolerance = 0;
-      for (const { fromMillis, toMillis, growth, handovers } of stretches) {
-        if (toMillis >= from.atMillis && fromMillis < to.atMillis)
-          tolerance += growth * (handovers + Number(fromMillis < from.atMillis));
+      expect(!isStart || value === 0 || value === before, "a start from 0 or from its last value");
+      this.#coverage.sometimes("aggregator: a total moved without a 0", falls && !isStart);
+      if (falls && !this.#hasCause) this.#mayDivide = false;
+      increase += falls ? value : value - (before ?? 0);
+      [this.#last, this.#hasCause] = [reading, false];
+      this.#coverage.checked("R7");
+    }
+    return increase;
+  }
+
+  /** Checks each range that ends now, so that a late sample may count in one of several windows, but only once. */
+  #checkRanges(endMillis: number, hasResult: boolean): void {
+    let increase = 0;
+    for (const window of this.#windows) {
+      const fromMillis = window.endMillis;
+      let [lower, upper] = [0, 0];
+      for (const { firstMillis, lastMillis, bounds } of this.#due) {
+        if (firstMillis >= fromMillis && lastMillis <= endMillis) lower += bounds[0];
+        if (lastMillis >= fromMillis) upper += bounds[1];
       }
-      check(increase <= truly + tolerance, "R8", () => {
-        return `"${series}" grows by ${increase} from ${from.atMillis} to ${to.atMillis}, expected at most ${truly} + ${tolerance}`;
+      increase += window.increase;
+      check(lower <= increase && increase <= upper, "R8", () => {
+        const wanted = lower === upper ? lower : `${lower} to ${upper}`;
+        return `"${this.#name}" grows by ${increase} from ${fromMillis - this.#timing.windowMillis} to ${endMillis}, expected ${wanted}`;
       });
+      if (hasResult && fromMillis === endMillis)
+        this.#coverage.checked(lower === upper ? "R8 equal" : "R8 bounded");
     }
   }
-}
-
-function growthOf(points: readonly Point[]): number {
-  return points.reduce((sum, { growth }) => sum + growth, 0);
-}
-
-/** Each announcement begins with its leader's fencing token and the end of its window. */
-function handoversOf(truth: Truth, announcedKey: string): readonly Handover[] {
-  const announcements = truth.revisions
-    .flatMap(({ events }) => events.filter(({ key }) => key === announcedKey))
-    .map(({ value }) => value.split(" ", 2).map(Number));
-  return announcements.flatMap(([token, toMillis = 0], index) => {
-    const [before = token, fromMillis = 0] = announcements[index - 1] ?? [];
-    return before === token ? [] : [{ fromMillis, toMillis }];
-  });
 }

@@ -1,43 +1,86 @@
-/** What a receiver got from replicas of the aggregator. */
+/** What senders gave to the aggregator, and what receivers got from it. Times are those of the wall clock. */
 import type { Sample } from "../../support/traffic/write-request.ts";
 
-/** A sample that a replica has sent. */
-export interface SentSample extends Sample {
+/** A sample that a sender has put into a request, and what has become of it. */
+export interface Input extends Sample {
+  /** The interval of its target. A scrape may be late by a tenth of it. */
+  readonly scrapeMillis: number;
+  /** Infinity if it was never acknowledged. */
+  ackedMillis: number;
+  /** Whether a newer sample was sent without it while it was not acknowledged. */
+  isOvertaken: boolean;
+  /** Whether the sender has left it out for one of several replicas. */
+  isLeftOut: boolean;
+}
+
+/** A time in which a sender sent nothing. */
+export interface Stall {
+  readonly fromMillis: number;
+  readonly untilMillis: number;
+}
+
+export interface SenderHistory {
+  readonly inputs: readonly Input[];
+  /** When its requests were acknowledged, in order. */
+  readonly acksMillis: readonly number[];
+  readonly stalls: readonly Stall[];
+}
+
+/** A request that has arrived at a receiver, whatever has become of its samples. */
+export interface Arrival {
   readonly sender: string;
+  readonly atMillis: number;
+  readonly samples: readonly Sample[];
 }
 
 /** A window that a replica has begun to send. */
 export interface SentWindow {
   readonly endMillis: number;
+  /** In virtual time, like the revisions of the store. */
   readonly atMillis: number;
   /** Begins the keys of the sender's shard set. */
   readonly shardSet: string;
   readonly sender: string;
 }
 
-/** What has become of the results at one receiver. */
+/** The values of one series at a receiver, by time. */
+export type Stored = ReadonlyMap<number, Sample["value"]>;
+
 export interface ReceiverHistory {
   readonly name: string;
-  /** Everything that has arrived, stored or not. */
-  readonly sent: readonly SentSample[];
+  readonly arrivals: readonly Arrival[];
   /** The windows that were sent, in the order of time. */
   readonly windows: readonly SentWindow[];
-  /** Values by time, by {@link seriesOf}. */
-  readonly stored: ReadonlyMap<string, ReadonlyMap<number, Sample["value"]>>;
+  /** By {@link seriesOf}. */
+  readonly stored: ReadonlyMap<string, Stored>;
 }
 
 /** What results depend on beside samples and rules, in milliseconds. */
 export interface AggregatorTiming {
   readonly windowMillis: number;
+  readonly latenessMillis: number;
   readonly settlingMillis: number;
   /** The time of the very first sample. */
   readonly beganMillis: number;
+  /** The end of the last window that is judged. */
+  readonly lastEndMillis: number;
 }
+
+const names = new WeakMap<Sample["labels"], string>();
 
 /** The values of its labels in the order of their names, such as `memory_bytes:all cart`. */
 export function seriesOf({ labels }: Pick<Sample, "labels">): string {
-  return Object.keys(labels)
+  let name = names.get(labels);
+  if (name !== undefined) return name;
+  name = Object.keys(labels)
     .sort()
-    .map((name) => labels[name])
+    .map((each) => labels[each])
     .join(" ");
+  names.set(labels, name);
+  return name;
+}
+
+/** Whether it is a sample of a sender. Results have no label `job`. */
+export function isOriginal({ labels }: Pick<Sample, "labels">): boolean {
+  return "job" in labels;
 }

@@ -178,12 +178,14 @@ const themes: Readonly<Record<Focus, Theme>> = {
     ...aggregation,
     workloads: ["routers"],
     members: [1, 1, 1, 3],
-    faultyMillis: [25_000, 50_000],
+    faultyMillis: [20_000, 40_000],
     // A store that admits 20 requests at a time can never serve 33 instances.
     change: ({ machine, timing }) => {
       const { proposalsMax, readsMax, uncommittedBytesMax } = defaultMemberLimits;
       const limits = { ...timing.limits, proposalsMax, readsMax, uncommittedBytesMax };
-      return { machine: { ...machine, quotaBytes: 0 }, timing: { ...timing, limits } };
+      // Probes and damage test only the store, and would cost more than the routers do.
+      const plain = { probeMillis: 0, isDamagePlayed: false };
+      return { ...plain, machine: { ...machine, quotaBytes: 0 }, timing: { ...timing, limits } };
     },
   },
   // Each takes its time, so there are fewer of them and they have longer.

@@ -18,7 +18,14 @@ import { layoutAt } from "../../../packages/placement/src/layout.ts";
 import type { ClientMachine } from "../world/client-machine.ts";
 import type { AggregatorReplica } from "./aggregator-replica.ts";
 import { scrapedMetrics } from "./aggregator-sender.ts";
-import { namespace, prefix, ruleKeys, windowMillis } from "./aggregator-settings.ts";
+import {
+  budgetShare,
+  explodingJob,
+  namespace,
+  prefix,
+  ruleKeys,
+  windowMillis,
+} from "./aggregator-settings.ts";
 import { isTrouble, pause } from "./pacing.ts";
 import type { Surroundings } from "./workload.ts";
 
@@ -30,14 +37,31 @@ export interface RuleChoices {
   readonly suffix: string;
 }
 
+/** What all versions have in common. */
+export interface FixedChoices {
+  readonly hasBudget: boolean;
+  /** The counters whose rules have `gaps: keep-total`. */
+  readonly keptTotals: readonly string[];
+}
+
 export class AggregatorOperator {
+  readonly fixed: FixedChoices;
   readonly #surroundings: Surroundings;
   readonly #machine: ClientMachine;
   readonly #rules: RuleStore;
   readonly #placements: PlacementStore;
 
-  /** @param leadMillis - The time between a change and its cut-over. */
-  constructor(surroundings: Surroundings, machine: ClientMachine, leadMillis: number) {
+  /** @param options - `leadMillis` is the time between a change and its cut-over. */
+  constructor(
+    surroundings: Surroundings,
+    machine: ClientMachine,
+    { leadMillis, hasBudget }: { readonly leadMillis: number; readonly hasBudget: boolean },
+  ) {
+    const random = surroundings.random.split("gaps");
+    this.fixed = {
+      hasBudget,
+      keptTotals: scrapedMetrics.slice(0, 2).filter(() => random.chance(0.5)),
+    };
     this.#surroundings = surroundings;
     this.#machine = machine;
     this.#rules = new RuleStore(machine.client, {
@@ -48,7 +72,7 @@ export class AggregatorOperator {
   }
 
   async makeRules(): Promise<void> {
-    const [document = {}] = parseRules(rulesWith({ type: "Sum", suffix: "all" }));
+    const [document = {}] = parseRules(rulesWith({ type: "Sum", suffix: "all" }, this.fixed));
     const edit = (present: Parameters<typeof planChanges>[0]) => planChanges(present, document);
     await this.#insist(async () => {
       const { namespaces } = await this.#rules.namespaces();
@@ -66,7 +90,7 @@ export class AggregatorOperator {
     while (!signal.aborted) {
       await pause(this.#machine.timers, random.between(1_000, 10_000), signal);
       const choices = choose(random);
-      const [document = {}] = parseRules(rulesWith(choices));
+      const [document = {}] = parseRules(rulesWith(choices, this.fixed));
       try {
         await this.#rules.change(namespace, (present) => planChanges(present, document), {
           author: "operator",
@@ -97,16 +121,8 @@ export class AggregatorOperator {
     });
   }
 
-  /**
-   * Divides the replicas into shard sets unless they are, and has sets and single replicas go and come back.
-   *
-   * @param isSetLeaving - Whether whole sets go. The two that pass samples on could wait for each other
-   *   for minutes if that changes twice in an outage.
-   */
-  async changePlacement(
-    replicas: readonly AggregatorReplica[],
-    isSetLeaving: boolean,
-  ): Promise<void> {
+  /** Divides the replicas into shard sets unless they are, and has sets and single replicas go and come back. */
+  async changePlacement(replicas: readonly AggregatorReplica[]): Promise<void> {
     const { signal, world } = this.#surroundings;
     const random = this.#surroundings.random.split("placement");
     const store = this.#placements;
@@ -116,9 +132,7 @@ export class AggregatorOperator {
       const [set = []] = sets;
       if (others.length >= present.replicas)
         return addInstances(present, others.slice(0, present.replicas), options);
-      if (isSetLeaving && (others.length === 0 || random.chance(0.5)))
-        return removeInstances(present, set, options);
-      if (others.length === 0) return present;
+      if (others.length === 0 || random.chance(0.5)) return removeInstances(present, set, options);
       return replaceInstances(present, [random.pick(set)], others, options);
     };
     while (!signal.aborted) {
@@ -165,14 +179,20 @@ function toInstance({ name, url }: AggregatorReplica): NewInstance {
 }
 
 /** Rules that make sums of all pods of a service. */
-function rulesWith({ type, suffix }: RuleChoices): string {
+function rulesWith({ type, suffix }: RuleChoices, { hasBudget, keptTotals }: FixedChoices): string {
   const rules = scrapedMetrics.map((name) => {
     const aggregation = [name === "cache_hit_ratio" ? type : "Sum"];
     const pipeline = [
       { rollup: { newName: `${name}:${suffix}`, groupBy: ["service"], aggregation } },
     ];
     const targets = [{ pipeline, storagePolicies: [`${windowMillis / 1_000}s:2d`] }];
-    return { name, filter: `__name__:${name} service:*`, targets };
+    const gaps = keptTotals.includes(name) ? "keep-total" : undefined;
+    return { name, filter: `__name__:${name} service:*`, targets, gaps };
   });
-  return JSON.stringify({ rollupRules: rules });
+  const budgets = [
+    { name: "tight", match: `{job="${explodingJob}"}`, share: budgetShare },
+    // Pods and results stay within this one, and so must lose nothing.
+    { name: "roomy", match: `{service!=""}`, share: 5_000 },
+  ];
+  return JSON.stringify({ rollupRules: rules, ...(hasBudget && { budgets }) });
 }

@@ -1,12 +1,12 @@
 /** A receiver of results that behaves like Prometheus, and the way to it. */
 import type { Flush } from "@quorate/aggregator";
-import type { SeededRandom } from "@quorate/platform/sim";
+import { type SeededRandom, SimClock } from "@quorate/platform/sim";
 
 import { decodeQueued, plainBody } from "../../../packages/aggregator/src/model/queued-request.ts";
 import { decodeSamples, type Sample } from "../../support/traffic/write-request.ts";
 import {
-  type ReceiverHistory,
-  type SentSample,
+  type Arrival,
+  isOriginal,
   type SentWindow,
   seriesOf,
 } from "../history/aggregator-history.ts";
@@ -27,7 +27,7 @@ export class AggregatorReceiver {
   /** Values by time, by {@link seriesOf}. */
   readonly stored: Map<string, Map<number, Sample["value"]>> = new Map();
   /** Everything that has arrived, stored or not. */
-  readonly sent: SentSample[] = [];
+  readonly arrivals: Arrival[] = [];
   /** Whatever has become of them. */
   readonly windows: SentWindow[] = [];
   /** Whether it answers nobody. */
@@ -43,15 +43,6 @@ export class AggregatorReceiver {
     this.name = name;
     this.#world = world;
     this.#random = random;
-  }
-
-  /** The history without the samples that are newer than `lastMillis`. */
-  until(lastMillis: number): ReceiverHistory {
-    const stored = [...this.stored].map(([series, values]) => {
-      return [series, new Map([...values].filter(([atMillis]) => atMillis <= lastMillis))] as const;
-    });
-    const sent = this.sent.filter(({ atMillis }) => atMillis <= lastMillis);
-    return { name: this.name, windows: this.windows, sent, stored: new Map(stored) };
   }
 
   /** Sends a flush until all of it has been answered. @throws The reason of the signal */
@@ -95,14 +86,16 @@ export class AggregatorReceiver {
   }
 
   #take(request: Uint8Array, sender: string): void {
-    for (const sample of decodeSamples(plainBody(decodeQueued(request)))) {
-      const { labels, atMillis, value } = sample;
+    const samples = decodeSamples(plainBody(decodeQueued(request)));
+    const clock = new SimClock(this.#world.scheduler);
+    this.arrivals.push({ sender, samples, atMillis: clock.wallMillis() });
+    for (const sample of samples) {
+      const { atMillis, value } = sample;
       const series = seriesOf(sample);
-      this.sent.push({ ...sample, sender });
       const stored = this.stored.get(series) ?? new Map<number, Sample["value"]>();
       const isInOrder = atMillis > (this.#last.get(series) ?? -Infinity);
       if (isInOrder) this.#last.set(series, atMillis);
-      else if (!this.#allowsDisorder || !("job" in labels) || stored.has(atMillis)) continue;
+      else if (!this.#allowsDisorder || !isOriginal(sample) || stored.has(atMillis)) continue;
       this.stored.set(series, stored.set(atMillis, value));
     }
   }

@@ -1,12 +1,14 @@
-/** A Prometheus that scrapes pods, and delivers to each target until that has taken everything. */
-import type { Input } from "@quorate/aggregator";
+/** A Prometheus that scrapes pods, delivers to each target until that has taken everything, and keeps a history. */
+import type { Input as Request } from "@quorate/aggregator";
 import { type SeededRandom, SimClock } from "@quorate/platform/sim";
 
 import { Outbox } from "../../support/traffic/outbox.ts";
 import { metricTypes } from "../../support/traffic/pod.ts";
-import { Scraper, type ScraperOptions } from "../../support/traffic/scraper.ts";
+import { type ScrapedSample, Scraper } from "../../support/traffic/scraper.ts";
 import { encodeMetadata, encodeSamples, type Sample } from "../../support/traffic/write-request.ts";
+import type { Input, Stall } from "../history/aggregator-history.ts";
 import { Losses } from "./aggregator-losses.ts";
+import { explodingJob } from "./aggregator-settings.ts";
 import { pause } from "./pacing.ts";
 import type { Surroundings } from "./workload.ts";
 
@@ -18,40 +20,63 @@ export const scrapedMetrics = [
   "queue_items_count",
 ] as const;
 
-/** What a sender writes to: a replica, or the load balancer in front of routers. */
+/** What a sender writes to: a replica, or a load balancer. */
 export interface SenderTarget {
   readonly name: string;
-  take(input: Omit<Input, "receivedMillis">, answer: (isTaken: boolean) => void): void;
+  take(input: Omit<Request, "receivedMillis">, answer: (isTaken: boolean) => void): void;
 }
 
-/** What all senders have in common. */
 export interface SenderOptions {
   readonly targets: readonly SenderTarget[];
-  readonly beganMillis: number;
-  /** The longest that a sample is kept, so that others may overtake it. */
-  readonly delayMillis: number;
-  /** Gets the samples that are lost on the way to any replica; undefined if none are to be lost. */
-  readonly lost: Set<Sample> | undefined;
-  /** Replaces settings of the scraper. @default none */
-  readonly scraper?: Partial<ScraperOptions>;
+  /** The most pods of each service. */
+  readonly services: Readonly<Record<string, number>>;
+  /** The longest that a sample is kept, so that others may overtake it. @default 0 */
+  readonly delayMillis?: number;
+  /** Whether samples are lost on the way to single targets. @default false */
+  readonly isLossy?: boolean;
+  /** Whether the targets are of several shard sets, so that only all of them acknowledge a sample. @default false */
+  readonly needsAll?: boolean;
   /** The interval at which the types of metrics are sent in a request of their own. @default only once, with a sample */
   readonly metadataMillis?: number;
   /** The number of series in the first request. Each shard set must get one, to begin when the others do. @default 1 */
   readonly greetingSeries?: number;
-  /** Selects the scraped samples that are sent. @default all */
-  readonly keeps?: (sample: Sample) => boolean;
   /** How long a request may take. @default 5000 */
   readonly timeoutMillis?: number;
 }
 
+/** What is on its way to one target. */
+interface Queue {
+  readonly target: SenderTarget;
+  readonly random: SeededRandom;
+  readonly losses: Losses | undefined;
+  outbox: Outbox;
+  /** The samples that it has not acknowledged, also those that are lost on the way to it. */
+  readonly missing: Set<Sample>;
+}
+
+/** A sample that is not acknowledged. */
+interface Pending {
+  readonly input: Input;
+  /** The queues that still deliver it. */
+  readonly queues: Set<Queue>;
+  isSent: boolean;
+}
+
 const tickMillis = 400;
+/** The exploding job gets so many new series in each tick, up to a number, and each has a sample in so many ticks. */
+const explosion = { newSeries: 2, seriesMax: 160, ticks: 20 };
 
 export class AggregatorSender {
+  readonly inputs: Input[] = [];
+  readonly acksMillis: number[] = [];
+  readonly stalls: Stall[] = [];
   readonly #name: string;
   readonly #options: SenderOptions;
   readonly #surroundings: Surroundings;
   readonly #random: SeededRandom;
   readonly #clock: SimClock;
+  readonly #queues: readonly Queue[];
+  readonly #pending = new Map<Sample, Pending>();
   #isStopped = false;
 
   constructor(name: string, options: SenderOptions, surroundings: Surroundings) {
@@ -60,46 +85,66 @@ export class AggregatorSender {
     this.#surroundings = surroundings;
     this.#random = surroundings.random.split(name);
     this.#clock = new SimClock(surroundings.world.scheduler);
+    this.#queues = options.targets.map((target) => {
+      const random = this.#random.split(target.name);
+      const losses = options.isLossy === true ? new Losses(random.split("losses")) : undefined;
+      const outbox = new Outbox(random, options.delayMillis ?? 0);
+      return { target, random, losses, outbox, missing: new Set() };
+    });
   }
 
-  /** Scrapes until the run is to end. @param samples - Gets everything that is sent */
-  async run(samples: Sample[]): Promise<void> {
-    const { signal, world } = this.#surroundings;
-    const { targets, beganMillis, delayMillis, lost } = this.#options;
+  /** The time of the oldest sample that it still has to deliver; Infinity if there is none. */
+  get oldestMillis(): number {
+    const pending = [...this.#pending.values()].filter(({ queues }) => queues.size > 0);
+    return pending.reduce((oldest, { input }) => Math.min(oldest, input.atMillis), Infinity);
+  }
+
+  /** Scrapes and delivers until it is stopped. @param explodes - Whether a job makes ever more series. */
+  async run(beganMillis: number, explodes: boolean): Promise<void> {
+    const { world } = this.#surroundings;
     const [cluster, random] = [this.#name, this.#random];
     const scraper = new Scraper(
       {
         ...{ cluster, beginMillis: beganMillis, metrics: scrapedMetrics },
         ...{ scrapeMillis: [500, 1_000, 1_700, 3_000], lifeScrapes: random.pick([10, 40]) },
-        services: { cart: 2, [`mail-${cluster}`]: 1 },
+        services: this.#options.services,
         relabelMillis: beganMillis + random.nextInt(80_000),
-        ...this.#options.scraper,
       },
       random.split("scraper"),
     );
     // Whichever sender a replica hears first, it begins at the same time.
-    const first = Array.from({ length: this.#options.greetingSeries ?? 1 }, (_, place) => {
-      return {
-        labels: { __name__: "up", job: `${cluster}-${place}` },
-        atMillis: beganMillis,
-        value: 1,
-      };
-    });
-    samples.push(...first);
-    const greeting = Buffer.concat([encodeMetadata(metricTypes), encodeSamples(first)]);
-    const outboxes = targets.map((target) => {
-      const outbox = new Outbox(random.split(`outbox ${target.name}`), delayMillis);
-      this.#deliver(target, greeting, outbox).catch((error: unknown) => world.fail(error));
-      return { outbox, losses: lost && new Losses(random.split(`losses ${target.name}`), lost) };
-    });
-    while (!signal.aborted) {
-      await pause(world.outsideTimers, tickMillis, signal);
-      const scraped = scraper
-        .scrapeUntil(this.#clock.wallMillis())
-        .filter(this.#options.keeps ?? (() => true));
-      samples.push(...scraped);
-      for (const { outbox, losses } of outboxes)
-        outbox.push(scraped.filter((sample) => losses?.passes(sample) ?? true));
+    const greeting = Array.from({ length: this.#options.greetingSeries ?? 1 }, (_, place) =>
+      sampleOf({ __name__: "up", job: `${cluster}-${place}` }, beganMillis),
+    );
+    this.#note(greeting);
+    for (const queue of this.#queues) {
+      for (const sample of greeting) this.#pending.get(sample)?.queues.add(queue);
+      this.#deliver(queue, greeting).catch((error: unknown) => world.fail(error));
+    }
+    for (let tick = 0; !this.#isStopped; tick += 1) {
+      await pause(world.outsideTimers, tickMillis);
+      const nowMillis = Math.floor(this.#clock.wallMillis());
+      const more = explodes ? explosionAt(tick, nowMillis) : [];
+      this.#enqueue([...scraper.scrapeUntil(nowMillis), ...more]);
+    }
+  }
+
+  /** Sends nothing for a time, as when its network is down. It goes on scraping. */
+  stall(millis: number): void {
+    const fromMillis = this.#clock.wallMillis();
+    this.stalls.push({ fromMillis, untilMillis: fromMillis + millis });
+    this.#surroundings.world.trace(`${this.#name} stalls for ${millis} ms`);
+  }
+
+  /** Gives up the samples that wait, as after a crash. */
+  dropQueues(): void {
+    this.#surroundings.world.trace(`${this.#name} loses its queues`);
+    for (const queue of this.#queues)
+      queue.outbox = new Outbox(queue.random, this.#options.delayMillis ?? 0);
+    for (const pending of this.#pending.values()) {
+      // A request that is under way may still be acknowledged, also after newer ones.
+      if (pending.input.scrapeMillis < Infinity) pending.queues.clear();
+      pending.input.isLeftOut = true;
     }
   }
 
@@ -107,36 +152,131 @@ export class AggregatorSender {
     this.#isStopped = true;
   }
 
-  async #deliver(to: SenderTarget, greeting: Uint8Array, outbox: Outbox): Promise<void> {
-    const { outsideTimers } = this.#surroundings.world;
-    const random = this.#random.split(to.name);
-    const wait = (): Promise<void> => pause(outsideTimers, random.between(10, 300));
-    const { metadataMillis } = this.#options;
-    for (const bytes of metadataMillis ? [encodeMetadata(metricTypes), greeting] : [greeting])
-      while (!this.#isStopped && !(await this.#post(to, bytes, random))) await wait();
+  #note(samples: readonly ScrapedSample[]): void {
+    for (const sample of samples) {
+      const input = { ...sample, ackedMillis: Infinity, isOvertaken: false, isLeftOut: false };
+      this.#pending.set(sample, { input, queues: new Set(), isSent: false });
+      for (const { missing } of this.#queues) missing.add(sample);
+    }
+  }
+
+  #enqueue(samples: readonly ScrapedSample[]): void {
+    this.#note(samples);
+    for (const queue of this.#queues) {
+      const passing = samples.filter((sample) => {
+        const [pending, passes] = [this.#pending.get(sample), queue.losses?.passes(sample) ?? true];
+        if (passes) pending?.queues.add(queue);
+        else if (pending !== undefined) pending.input.isLeftOut = true;
+        return passes;
+      });
+      queue.outbox.push(passing);
+    }
+  }
+
+  async #deliver(queue: Queue, greeting: readonly Sample[]): Promise<void> {
+    const { random } = queue;
+    const { metadataMillis, delayMillis = 0 } = this.#options;
+    const types = encodeMetadata(metricTypes);
+    const wait = () => pause(this.#surroundings.world.outsideTimers, random.between(10, 300));
+    for (const samples of metadataMillis ? [[], greeting] : [greeting])
+      while (!this.#isStopped && !(await this.#post(queue, samples, types))) await wait();
     for (let typesDueMillis = 0; !this.#isStopped;) {
-      if (metadataMillis !== undefined && this.#clock.wallMillis() >= typesDueMillis) {
-        // Prometheus sends them beside the samples.
-        void this.#post(to, encodeMetadata(metricTypes), random);
-        typesDueMillis = this.#clock.wallMillis() + metadataMillis;
+      const nowMillis = this.#clock.wallMillis();
+      if (this.stalls.some(({ untilMillis }) => nowMillis < untilMillis)) {
+        await wait();
+        continue;
       }
-      const dueMillis = this.#clock.wallMillis() - random.nextFloat() * this.#options.delayMillis;
+      if (metadataMillis !== undefined && nowMillis >= typesDueMillis) {
+        // Prometheus sends them beside the samples.
+        void this.#post(queue, [], types);
+        typesDueMillis = nowMillis + metadataMillis;
+      }
+      const { outbox } = queue;
+      const dueMillis = nowMillis - random.nextFloat() * delayMillis;
       // After an outage, a request holds more.
       const request = outbox.oldestMillis < dueMillis ? outbox.next(random.between(1, 8)) : [];
-      const isTaken =
-        request.length > 0 && (await this.#post(to, encodeSamples(request.flat()), random));
-      if (isTaken) outbox.confirm(request);
+      if (request.length > 0 && (await this.#post(queue, request.flat()))) outbox.confirm(request);
       else await wait();
     }
   }
 
-  #post(to: SenderTarget, bytes: Uint8Array, random: SeededRandom): Promise<boolean> {
+  /** Sends a request, and notes what becomes of its samples. @returns Whether it was acknowledged in time. */
+  async #post(queue: Queue, samples: readonly Sample[], types?: Uint8Array): Promise<boolean> {
     const { outsideTimers } = this.#surroundings.world;
-    return new Promise((resolve) => {
-      outsideTimers.setTimer(this.#options.timeoutMillis ?? 5_000, () => resolve(false));
-      outsideTimers.setTimer(random.nextInt(20), () => {
-        to.take({ format: "prometheus-1", source: this.#name, bytes }, resolve);
+    this.#noteSent(queue, samples);
+    const bytes = Buffer.concat([...(types ? [types] : []), encodeSamples(samples)]);
+    const isTaken = await new Promise<boolean>((resolve) => {
+      const timer = outsideTimers.setTimer(this.#options.timeoutMillis ?? 5_000, () =>
+        resolve(false),
+      );
+      outsideTimers.setTimer(queue.random.nextInt(20), () => {
+        queue.target.take({ format: "prometheus-1", source: this.#name, bytes }, (answer) => {
+          timer.cancel();
+          resolve(answer);
+        });
       });
     });
+    if (!isTaken || samples.length === 0) return isTaken;
+    const nowMillis = this.#clock.wallMillis();
+    this.acksMillis.push(nowMillis);
+    for (const sample of samples) {
+      queue.missing.delete(sample);
+      const pending = this.#pending.get(sample);
+      const isMissing = this.#queues.some(({ missing }) => missing.has(sample));
+      if (pending === undefined || (this.#options.needsAll === true && isMissing)) continue;
+      pending.input.ackedMillis = nowMillis;
+      this.#pending.delete(sample);
+    }
+    return true;
   }
+
+  #noteSent({ missing }: Queue, samples: readonly Sample[]): void {
+    const [own, newestMillis] = [new Set(samples), samples.at(-1)?.atMillis ?? -Infinity];
+    for (const sample of missing) {
+      const pending = this.#pending.get(sample);
+      if (pending === undefined) missing.delete(sample);
+      else if (!own.has(sample)) pending.input.isOvertaken ||= sample.atMillis < newestMillis;
+      else if (!pending.isSent) {
+        pending.isSent = true;
+        this.inputs.push(pending.input);
+      }
+    }
+  }
+}
+
+/** A load balancer. It keeps a sender at one backend until a request fails there, or takes turns. */
+export function balancerOf(
+  backends: readonly (SenderTarget & { readonly isReady: boolean })[],
+  random: SeededRandom,
+): SenderTarget {
+  const switchChance = random.pick([0, 0.1, 1]);
+  let turn = random.nextInt(backends.length);
+  return {
+    name: "balancer",
+    take: (input, answer) => {
+      if (random.chance(switchChance)) turn += 1;
+      const ready = backends.filter(({ isReady }) => isReady);
+      const backend = ready[turn % ready.length];
+      if (backend === undefined) return answer(false);
+      backend.take(input, (isTaken) => {
+        if (!isTaken) turn += 1;
+        answer(isTaken);
+      });
+    },
+  };
+}
+
+function explosionAt(tick: number, atMillis: number): readonly ScrapedSample[] {
+  const { newSeries, seriesMax, ticks } = explosion;
+  return Array.from({ length: Math.min(seriesMax, (tick + 1) * newSeries) }, (_, user) => user)
+    .filter((user) => Math.floor(user / newSeries) % ticks === tick % ticks)
+    .map((user) => {
+      const labels = { __name__: "sessions", job: explodingJob, user: `${user}` };
+      return { ...sampleOf(labels, atMillis), scrapeMillis: ticks * tickMillis };
+    });
+}
+
+/** A sample of a series that is not scraped again. */
+function sampleOf(labels: Sample["labels"], atMillis: number): ScrapedSample {
+  return { labels, atMillis, value: 1, isReset: false, scrapeMillis: Infinity };
 }

@@ -7,6 +7,9 @@ export const prefix = "aggregator/";
 export const namespace = "default";
 export const windowMillis = 2_000;
 export const ttlSeconds = 2;
+/** The job whose series exceed their budget, and the share of that. */
+export const explodingJob = "exploding";
+export const budgetShare = 10;
 /** The keys of the rules and of the placement, for the checkers. */
 export const storedKeys = {
   rules: `${ruleKeys.ruleSetPrefix}${namespace}`,

@@ -15,8 +15,6 @@ export interface Victims {
   readonly receivers: readonly AggregatorReceiver[];
   /** Further faults, each of which lasts at most `longestMillis`. @default none */
   readonly moreActs?: (longestMillis: number) => readonly Act[];
-  /** The next fault waits until this is true. @default it does not wait */
-  readonly hasRecovered?: () => boolean;
 }
 
 /** Causes one fault after the other, until the run is to end. */
@@ -26,13 +24,12 @@ export async function disturb(
   random: SeededRandom,
 ): Promise<void> {
   const { signal, world } = surroundings;
-  const { replicas, moreActs, hasRecovered = () => true } = victims;
+  const { replicas, moreActs } = victims;
   const longest = random.pick([500, 3_000, 3 * ttlSeconds * 1_000, 15_000]);
   const acts = [...actsOf(surroundings, victims, random, longest), ...(moreActs?.(longest) ?? [])];
   const gapMillis = random.pick([300, 1_000, 4_000]);
   while (!signal.aborted) {
     await pause(world.outsideTimers, random.nextInt(2 * gapMillis), signal);
-    if (!hasRecovered()) continue;
     const victim = replicas.find(({ isLeading }) => isLeading && random.chance(0.5));
     const target = victim ?? random.pick(replicas);
     await random.pick(acts)(target);

@@ -14,6 +14,8 @@ import type { Labels, Sample } from "./write-request.ts";
 export interface ScrapedSample extends Sample {
   /** A counter that is lower than in its last sample. */
   readonly isReset: boolean;
+  /** The interval of its pod. */
+  readonly scrapeMillis: number;
 }
 
 export interface ScraperOptions {
@@ -32,8 +34,6 @@ export interface ScraperOptions {
    * series.
    */
   readonly relabelMillis?: number;
-  /** The share of pods that vanish without staleness markers. @default 0.2 */
-  readonly vanishingShare?: number;
 }
 
 /** The place of a pod. */
@@ -89,7 +89,7 @@ export class Scraper {
 
   #scrape(target: Target): readonly ScrapedSample[] {
     const random = this.#random;
-    const { metrics, lifeScrapes, relabelMillis = Infinity, vanishingShare = 0.2 } = this.#options;
+    const { metrics, lifeScrapes, relabelMillis = Infinity } = this.#options;
     const { pod, dueMillis, scrapeMillis, shown } = target;
     const atMillis = dueMillis + (random.chance(0.3) ? 2 * random.nextInt(scrapeMillis / 20) : 0);
     const isGone = random.chance(1 / lifeScrapes);
@@ -105,11 +105,11 @@ export class Scraper {
     if (isGone) {
       const pauseMillis = random.nextInt(lifeScrapes / 2) * Math.min(...this.#options.scrapeMillis);
       Object.assign(target, this.#newTarget(target.service, target.dueMillis + pauseMillis, false));
-      if (random.chance(vanishingShare)) return [];
+      if (random.chance(0.2)) return [];
     }
     const external = atMillis < relabelMillis ? {} : { region: "eu" };
     return [...readings, ...markers].map(({ labels, ...rest }) => {
-      return { ...rest, atMillis, labels: { ...labels, ...pod.labels, ...external } };
+      return { ...rest, atMillis, scrapeMillis, labels: { ...labels, ...pod.labels, ...external } };
     });
   }
 }

@@ -1,0 +1,178 @@
+/** Gives the checkers of metrics made-up receivers: right ones, which must pass, and wrong ones. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+
+import type { Sample } from "../../support/traffic/write-request.ts";
+import { Coverage } from "../coverage.ts";
+import { type Input, type ReceiverHistory, seriesOf } from "../history/aggregator-history.ts";
+import { resultsOf, type RuleVersion } from "../history/aggregator-terms.ts";
+import { checkResults } from "./aggregator-checker.ts";
+import { inputSeriesOf } from "./aggregator-inputs.ts";
+import { type Budget, checkOriginals } from "./aggregator-originals-checker.ts";
+
+const timing = {
+  ...{ windowMillis: 2_000, latenessMillis: 1_000, settlingMillis: 300_000 },
+  ...{ beganMillis: 100, lastEndMillis: 30_000 },
+};
+const [middleMillis, seconds] = [16_000, Array.from({ length: 30 }, (_, second) => second)];
+const ends = seconds.slice(2, 16).map((window) => window * timing.windowMillis);
+const labels = { __name__: "m:all", service: "cart" };
+
+/** One pod has a sample in the middle of each second, which grows by 10. */
+function inputsOf(pod: string, more: (atMillis: number) => Partial<Input> = () => ({})): Input[] {
+  return seconds.map((second) => {
+    const atMillis = 1_000 * second + 500;
+    return {
+      ...{
+        labels: { __name__: "m", job: "pods", pod, service: "cart" },
+        atMillis,
+        value: 1_000 + 10 * second,
+      },
+      ...{ scrapeMillis: 1_000, ackedMillis: atMillis + 100, isOvertaken: false, isLeftOut: false },
+      ...more(atMillis),
+    };
+  });
+}
+
+/** The second sender stalls for 4 s, and so misses a window. */
+const stall = { fromMillis: 4_000, untilMillis: 8_000 };
+const stalled = inputsOf("b", (at) => (4_000 < at && at < 8_000 ? { ackedMillis: 8_100 } : {}));
+const sendersWith = (isStalling: boolean) => [
+  { inputs: inputsOf("a"), acksMillis: [], stalls: [] },
+  {
+    inputs: isStalling ? stalled : inputsOf("b"),
+    acksMillis: [],
+    stalls: isStalling ? [stall] : [],
+  },
+];
+
+function receiverOf(requests: readonly (readonly Sample[])[]): ReceiverHistory {
+  const stored = new Map<string, Map<number, Sample["value"]>>();
+  for (const sample of requests.flat()) {
+    const values = stored.get(seriesOf(sample)) ?? new Map<number, Sample["value"]>();
+    stored.set(seriesOf(sample), values);
+    if (sample.atMillis > Math.max(...values.keys())) values.set(sample.atMillis, sample.value);
+  }
+  const arrivals = requests.map((samples) => ({ sender: "a1", atMillis: 40_000, samples }));
+  return { name: "r1", windows: [], stored, arrivals };
+}
+
+function judge(
+  is: RuleVersion["is"],
+  samples: readonly Sample[],
+  { isStalling = false, cutovers = [0] } = {},
+): Coverage {
+  const value = cutovers.map((cutoverMillis) => ({
+    metric: "m",
+    name: "m:all",
+    is,
+    keepsTotal: false,
+    cutoverMillis,
+  }));
+  const results = resultsOf(
+    { rules: [{ atMillis: 0, value }], placements: [] },
+    ["cart"],
+    timing,
+    false,
+  );
+  const [inputs, coverage] = [inputSeriesOf(sendersWith(isStalling), timing), new Coverage()];
+  checkResults({ inputs, results, timing, receiver: receiverOf([samples]) }, coverage);
+  return coverage;
+}
+
+const resultOf = (valueAt: (endMillis: number) => number): Sample[] =>
+  ends.map((atMillis) => ({ labels, atMillis, value: valueAt(atMillis) }));
+const right = {
+  Total: [{ labels, atMillis: 2_001, value: 0 }, ...resultOf((end) => (end - 2_000) / 50)],
+  Sum: resultOf((end) => 2 * (990 + end / 100)),
+  Max: resultOf((end) => 990 + end / 100),
+};
+
+type Bug = (samples: readonly Sample[]) => readonly Sample[];
+const changed =
+  (change: (value: number, atMillis: number) => Sample["value"]): Bug =>
+  (samples) =>
+    samples.map((each) => ({ ...each, value: change(Number(each.value), each.atMillis) }));
+const bugs: Readonly<Record<string, Bug>> = {
+  "is doubled": changed((value) => 2 * value),
+  "stays 0": changed(() => 0),
+  falls: changed((value, at) => (at < middleMillis ? value : value - 240)),
+  "stands still": changed((value, at) => (at < middleMillis ? value : 240)),
+  "is marked stale": changed((value, at) => (at === middleMillis ? "stale" : value)),
+  "is too high by 1": changed((value, at) => (at < middleMillis ? value : value + 1)),
+  "has one window 20 times too high": changed((value, at) =>
+    at === middleMillis ? 20 * value : value,
+  ),
+  "jumps by 20 windows": changed((value, at) => (at < middleMillis ? value : value + 760)),
+  "lacks one window": (samples) => samples.filter(({ atMillis }) => atMillis !== middleMillis),
+  "stops early": (samples) => samples.slice(0, -1),
+  "repeats one window with another value": (samples) => [
+    ...samples,
+    { labels, atMillis: middleMillis, value: 7 },
+  ],
+  "has a series that no rule makes": (samples) => [
+    ...samples,
+    { labels: { __name__: "other" }, atMillis: middleMillis, value: 7 },
+  ],
+};
+
+for (const is of ["Total", "Sum", "Max"] as const) {
+  test(`checkResults compares each window of a right ${is} with equality`, () => {
+    assert.match(judge(is, right[is]).describeResults(), /: 14 compared with equality, 0 only/);
+    judge(is, [...right[is], ...right[is]], { isStalling: true });
+  });
+  for (const [name, bug] of Object.entries(bugs)) {
+    test(`checkResults rejects a ${is} that ${name}, also if a sender was late`, () => {
+      for (const isStalling of [false, true])
+        assert.throws(() => judge(is, bug(right[is]), { isStalling }), { name: "CheckFailure" });
+    });
+  }
+}
+
+test("checkResults lets late samples count once or not at all, and no others", () => {
+  const shifted = (less: number, more: number) =>
+    changed((value, at) => value - (at >= 6_000 ? less : 0) + (at >= 10_000 ? more : 0))(
+      right.Total,
+    );
+  judge("Total", shifted(20, 0), { isStalling: true });
+  judge("Total", shifted(20, 20), { isStalling: true });
+  assert.throws(() => judge("Total", shifted(20, 0)), { promise: "R8" });
+  assert.throws(() => judge("Total", shifted(21, 0), { isStalling: true }), { promise: "R8" });
+  assert.throws(() => judge("Total", shifted(0, 20), { isStalling: true }), { promise: "R8" });
+});
+
+test("checkResults lets a total restart at a cut-over, and nowhere else", () => {
+  const fallen = changed((value, at) => (at < middleMillis ? value : value - 240))(right.Total);
+  const withZero = fallen.toSpliced(7, 0, { labels, atMillis: 14_001, value: 0 });
+  for (const samples of [fallen, withZero]) {
+    judge("Total", samples, { cutovers: [0, 14_000] });
+    assert.throws(() => judge("Total", samples, { cutovers: [0, 10_000] }), { promise: "R7" });
+  }
+});
+
+function judgeOriginals(requests: readonly (readonly Sample[])[], budget?: Budget): void {
+  const inputs = inputSeriesOf(sendersWith(false), timing);
+  const history = { inputs, timing, receiver: receiverOf(requests), passesOriginals: true, budget };
+  checkOriginals(history, new Coverage());
+}
+
+test("checkOriginals rejects samples that are missing, invented, out of order or held up by old ones", () => {
+  const [a, b] = [inputsOf("a"), inputsOf("b")];
+  const [old, fresh] = [b.slice(0, 10), b.slice(10)];
+  judgeOriginals([a, old, old, fresh]);
+  const wrong = [
+    [a, b.toSpliced(5, 1)],
+    [a, b, inputsOf("c")],
+    [a, changed((value) => 2 * value)(b)],
+    [a, fresh, old],
+    [a, old, ...old.map((sample) => [sample]), fresh],
+  ];
+  for (const requests of wrong) assert.throws(() => judgeOriginals(requests), { promise: "R10" });
+});
+
+test("checkOriginals rejects a budget that admits too many series, too few, or one with a hole", () => {
+  const [a, b, budget] = [inputsOf("a"), inputsOf("b"), { job: "pods", share: 1, shardSets: 1 }];
+  judgeOriginals([b], budget);
+  for (const requests of [[a, b], [], [a.toSpliced(5, 1)]])
+    assert.throws(() => judgeOriginals(requests, budget), { promise: "R11" });
+});

@@ -1,0 +1,133 @@
+/** What runs with and without routers have in common: the senders and their faults, the end, and the verdict. */
+import { type SeededRandom, SimClock } from "@quorate/platform/sim";
+
+import { checkProgress, checkResults } from "../checkers/aggregator-checker.ts";
+import { inputSeriesOf } from "../checkers/aggregator-inputs.ts";
+import { checkOriginals } from "../checkers/aggregator-originals-checker.ts";
+import { checkShares } from "../checkers/aggregator-shares-checker.ts";
+import { check, CheckFailure } from "../checkers/check-failure.ts";
+import { Coverage } from "../coverage.ts";
+import { changesOf, resultsOf } from "../history/aggregator-terms.ts";
+import type { Truth } from "../history/truth.ts";
+import type { FixedChoices } from "./aggregator-operator.ts";
+import type { ReplicaOptions } from "./aggregator-replica.ts";
+import type { AggregatorSender } from "./aggregator-sender.ts";
+import { budgetShare, explodingJob, windowMillis } from "./aggregator-settings.ts";
+import { pause } from "./pacing.ts";
+import type { Surroundings } from "./workload.ts";
+
+/** A run whose replicas and routers have started. */
+export interface AggregatorRun extends ReplicaOptions, FixedChoices {
+  readonly senders: readonly AggregatorSender[];
+  readonly routers: readonly { kill(): void }[];
+  /** The faults and the operator's changes, which go on until the run is to end. */
+  readonly events: readonly Promise<void>[];
+  /** The time allowed for the last results after that. */
+  readonly waitMillis: number;
+}
+
+/** The time allowed after clients are served again: for a new leader, and to send what has piled up. */
+export const catchUpMillis = 30_000;
+
+/** Runs the senders, which go on until the receivers have everything or the time is up. @returns The judge */
+export async function runSenders(
+  surroundings: Surroundings,
+  run: AggregatorRun,
+): Promise<(truth: Truth) => void> {
+  const { world, random } = surroundings;
+  const { senders, replicas, routers, hasBudget, aggregator } = run;
+  const clock = new SimClock(world.scheduler);
+  const beganMillis = Math.floor(clock.wallMillis());
+  for (const [place, sender] of senders.entries())
+    sender.run(beganMillis, hasBudget && place === 0).catch((error: unknown) => world.fail(error));
+  await Promise.all([
+    ...run.events,
+    disturbSenders(surroundings, senders, random.split("senders")),
+  ]);
+
+  const lastEndMillis = (Math.floor(clock.wallMillis() / windowMillis) + 2) * windowMillis;
+  const span = {
+    beganMillis,
+    lastEndMillis,
+    epochMillis: clock.wallMillis() - world.scheduler.nowMillis,
+  };
+  const keptNow = () => new Map(replicas.map(({ name, seriesCount }) => [name, seriesCount]));
+  const holds = (): boolean => {
+    try {
+      judge(run, span, keptNow(), world.truth, new Coverage());
+      return true;
+    } catch (error) {
+      if (error instanceof CheckFailure) return false;
+      throw error;
+    }
+  };
+  const endMillis = clock.wallMillis() + run.waitMillis;
+  await pause(world.outsideTimers, 2 * windowMillis + aggregator.latenessMillis);
+  for (let millis = 1_000; clock.wallMillis() < endMillis; millis *= 1.5) {
+    await pause(world.outsideTimers, Math.min(millis, endMillis - clock.wallMillis() + 1));
+    if (replicas.every(({ isReady }) => isReady) && holds()) break;
+  }
+  const kept = keptNow();
+  for (const each of [...replicas, ...routers]) each.kill();
+  for (const sender of senders) sender.stop();
+  return (truth) => judge(run, span, kept, truth, world.coverage);
+}
+
+/** In half of the runs, senders stall now and then, and some lose what they have not delivered. */
+async function disturbSenders(
+  { signal, world }: Surroundings,
+  senders: readonly AggregatorSender[],
+  random: SeededRandom,
+): Promise<void> {
+  if (random.chance(0.5)) return;
+  for (;;) {
+    await pause(world.outsideTimers, random.between(5_000, 40_000), signal);
+    if (signal.aborted) return;
+    const [sender, millis] = [random.pick(senders), random.nextInt(random.pick([3_000, 15_000]))];
+    sender.stall(millis);
+    await pause(world.outsideTimers, millis);
+    if (random.chance(0.4)) sender.dropQueues();
+  }
+}
+
+/** @throws CheckFailure with the promise that is broken. */
+function judge(
+  { senders, receivers, routers, aggregator, hasBudget, keptTotals }: AggregatorRun,
+  span: { beganMillis: number; lastEndMillis: number; epochMillis: number },
+  kept: ReadonlyMap<string, number>,
+  truth: Truth,
+  coverage: Coverage,
+): void {
+  const { latenessMillis, settlingMillis, passesOriginals } = aggregator;
+  const timing = { ...span, windowMillis, latenessMillis, settlingMillis };
+  const oldestMillis = Math.min(...senders.map((sender) => sender.oldestMillis));
+  check(
+    oldestMillis >= span.lastEndMillis,
+    "R6",
+    () => `a sample of ${oldestMillis} is never acknowledged`,
+  );
+  const inputs = inputSeriesOf(senders, timing);
+  const changes = changesOf(truth, span.epochMillis, keptTotals);
+  const services = new Set(
+    [...inputs.values()].flatMap(([first]) => first?.labels["service"] ?? []),
+  );
+  const results = resultsOf(changes, [...services], timing, routers.length > 0);
+  const instances = changes.placements.flatMap(({ value }) => value.instances);
+  const shardSets = new Set(instances.map(({ shardSet }) => shardSet)).size;
+  const budget = hasBudget ? { job: explodingJob, share: budgetShare, shardSets } : undefined;
+  for (const receiver of receivers) {
+    checkResults({ inputs, results, receiver, timing }, coverage);
+    checkOriginals({ inputs, receiver, timing, passesOriginals, budget }, coverage);
+    checkProgress(truth, receiver, windowMillis);
+  }
+  if (routers.length > 0 && shardSets > 0) checkShares(inputs, kept, changes, coverage);
+  const hasMoved = instances.some(({ shards }) => shards.some((each) => each.cutoverMillis > 0));
+  const points = [...inputs.values()].flat();
+  coverage.sometimes("aggregator: shards moved", hasMoved);
+  coverage.sometimes("aggregator: rules changed", changes.rules.length > 2);
+  coverage.sometimes(
+    "aggregator: a sample was late",
+    points.some((each) => each.isLate && each.ackedMillis < Infinity),
+  );
+  coverage.sometimes("routers: 32 shard sets", shardSets >= 32);
+}
