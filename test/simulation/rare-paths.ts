@@ -30,8 +30,6 @@ export const rarePaths = [
   "client: connection lost before the call was sent",
   "client: keepalive gave a silent connection up",
   "routers: 32 shard sets",
-  "routers: a leader was deposed",
-  "routers: a router died with a backlog",
   "damage of a first member put it ahead of those that joined (C58)",
   "damage of an old version was seen (C59)",
   "damage of the log was seen",

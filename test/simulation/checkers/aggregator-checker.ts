@@ -25,7 +25,7 @@ import { check, CheckFailure } from "./check-failure.ts";
 
 /** What the aggregator was given, and what one receiver got. */
 export interface AggregatorHistory {
-  /** By {@link seriesOf}. */
+  /** The series, by {@link seriesOf}. */
   readonly inputs: ReadonlyMap<string, Series>;
   readonly results: readonly Result[];
   readonly receiver: ReceiverHistory;
@@ -39,7 +39,7 @@ interface WindowInputs {
   /** Each series at its start and at its end. */
   readonly before: readonly Standing[];
   readonly after: readonly Standing[];
-  /** Its samples and markers, and those of them that it has for sure. */
+  /** The samples and markers of the window, and those that it has for sure. */
   readonly points: readonly Point[];
   readonly sure: readonly Point[];
   /** The late values that can count in it, whether they are its own or those of earlier windows. */

@@ -36,7 +36,7 @@ export interface Arrival {
 /** A window that a replica has begun to send. */
 export interface SentWindow {
   readonly endMillis: number;
-  /** In virtual time, like the revisions of the store. */
+  /** The virtual time, like that of the revisions of the store. */
   readonly atMillis: number;
   /** Begins the keys of the sender's shard set. */
   readonly shardSet: string;
@@ -51,7 +51,7 @@ export interface ReceiverHistory {
   readonly arrivals: readonly Arrival[];
   /** The windows that were sent, in the order of time. */
   readonly windows: readonly SentWindow[];
-  /** By {@link seriesOf}. */
+  /** The series, by {@link seriesOf}. */
   readonly stored: ReadonlyMap<string, Stored>;
 }
 

@@ -27,7 +27,7 @@ export interface RuleVersion {
 /** The terms of one window of a result. */
 export interface Terms {
   readonly endMillis: number;
-  /** Undefined if no rule makes the result. */
+  /** The rule in force; undefined if none makes the result. */
   readonly rule: RuleVersion | undefined;
   /** Whether the rule or the owner of the shard is another one than in the window before. */
   readonly isCutover: boolean;
