@@ -26,6 +26,11 @@ export interface SenderTarget {
   take(input: Omit<Request, "receivedMillis">, answer: (isTaken: boolean) => void): void;
 }
 
+/** A router or a replica behind a load balancer. */
+export interface Backend extends SenderTarget {
+  readonly isReady: boolean;
+}
+
 export interface SenderOptions {
   readonly targets: readonly SenderTarget[];
   /** The most pods of each service. */
@@ -245,10 +250,7 @@ export class AggregatorSender {
 }
 
 /** A load balancer. It keeps a sender at one backend until a request fails there, or takes turns. */
-export function balancerOf(
-  backends: readonly (SenderTarget & { readonly isReady: boolean })[],
-  random: SeededRandom,
-): SenderTarget {
+export function balancerOf(backends: readonly Backend[], random: SeededRandom): SenderTarget {
   const switchChance = random.pick([0, 0.1, 1]);
   let turn = random.nextInt(backends.length);
   return {

@@ -3,10 +3,12 @@ import { AggregatorOperator } from "./aggregator-operator.ts";
 import { AggregatorReceiver } from "./aggregator-receiver.ts";
 import { AggregatorReplica } from "./aggregator-replica.ts";
 import { catchUpMillis, runSenders } from "./aggregator-run.ts";
-import { AggregatorSender } from "./aggregator-sender.ts";
+import { AggregatorSender, type Backend, balancerOf } from "./aggregator-sender.ts";
 import { disturb } from "./aggregator-troubles.ts";
 import { servedMillis } from "./pacing.ts";
-import type { Workload } from "./workload.ts";
+import type { Surroundings, Workload } from "./workload.ts";
+
+const healthCheckMillis = 1_000;
 
 export const aggregatorWorkload: Workload = async (surroundings) => {
   const { world, random, connect } = surroundings;
@@ -37,6 +39,12 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
   for (const replica of replicas) replica.start();
   const senders = ["p1", "p2"].map((name) => {
     const services = { cart: 2, [`mail-${name}`]: 1 };
+    // Any replica takes a request. One that hangs holds it for a moment, for which the lateness must leave room.
+    if (!hasPlacement && latenessMillis > 1_000 && random.split(`url ${name}`).chance(0.6)) {
+      const backends = replicas.map((replica) => backendOf(replica, surroundings));
+      const targets = [balancerOf(backends, random.split(`balancer ${name}`))];
+      return new AggregatorSender(name, { targets, services }, surroundings);
+    }
     const own = { targets: replicas, services, delayMillis, isLossy, needsAll: hasPlacement };
     return new AggregatorSender(name, own, surroundings);
   });
@@ -53,3 +61,27 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
   const run = { ...options, ...operator.fixed, senders, routers: [], events, waitMillis };
   return await runSenders(surroundings, run);
 };
+
+/** A replica behind a load balancer, which fails the requests of one that does not pass its health check. */
+function backendOf(replica: AggregatorReplica, { world }: Surroundings): Backend {
+  const isHealthy = (): boolean => replica.machine?.timers.isPaused === false;
+  return {
+    name: replica.name,
+    get isReady() {
+      return isHealthy();
+    },
+    take: (input, answer) => {
+      let isOpen = true;
+      const finish = (isTaken: boolean): void => {
+        if (isOpen) answer(isTaken);
+        isOpen = false;
+      };
+      const check = (): void => {
+        if (!isHealthy()) finish(false);
+        if (isOpen) world.outsideTimers.setTimer(healthCheckMillis, check);
+      };
+      world.outsideTimers.setTimer(healthCheckMillis, check);
+      replica.take(input, finish);
+    },
+  };
+}
