@@ -9,7 +9,7 @@ import fc from "fast-check";
 import { compressSync, uncompressSync } from "snappy";
 import { readRecords } from "../../packages/aggregator/src/storage/record-file.ts";
 import {
-  decodeEntry,
+  decodeRecord,
   decodeState,
   encodeState,
   StateFormatError,
@@ -113,8 +113,8 @@ test("from a directory or a replica of 6e51696a, the results are those that it w
 });
 
 test("a later version is refused; zeros after the journal are no damage", async () => {
-  const later = compressSync(serialize({ version: 4, part: "head" }));
-  assert.throws(() => decodeState(later), /has version 4, expected 1 to 3/);
+  const later = compressSync(serialize({ version: 5, part: "head" }));
+  assert.throws(() => decodeState(later), /has version 5, expected 1 to 4/);
   const folder = unpackFixture("bcf8506.tgz");
   appendFileSync(pathOf("journal", folder), Buffer.alloc(4_096));
   assert.equal(asFarAs(await resume(folder, killedAt.bcf8506), "directory"), expected("directory"));
@@ -123,7 +123,7 @@ test("a later version is refused; zeros after the journal are no damage", async 
 const damages = fc.array(fuzzDamage, { minLength: 1, maxLength: 3 });
 /** Damage goes below the compression as well, where it reaches the fields. */
 const readers = [
-  ...entries.map((bytes) => ({ bytes, read: decodeEntry })),
+  ...entries.map((bytes) => ({ bytes, read: decodeRecord })),
   ...parts.map((bytes) => ({
     bytes: uncompress(bytes),
     read: (damaged: Buffer) => encodeState(decodeState(compressSync(damaged))),

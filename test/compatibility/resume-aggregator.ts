@@ -1,23 +1,14 @@
 /** Runs an aggregator on from a fixture, in virtual time. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "@quorate/client";
-import { noopLogger as logger, type FileSystem } from "@quorate/platform";
-import {
-  SeededRandom,
-  SimClock,
-  SimFileSystem,
-  SimScheduler,
-  SimTimers,
-} from "@quorate/platform/sim";
+import type { FileSystem } from "@quorate/platform";
+import { SimFileSystem } from "@quorate/platform/sim";
 import type { TransferredState } from "../../packages/aggregator/src/storage/saved-state.ts";
-import { Pipeline } from "../../packages/aggregator/src/pipeline/pipeline.ts";
-import { readInput } from "../../packages/samples/src/read-input.ts";
+import { readBatch, readInput } from "@quorate/samples";
 import { decodeLabels, encodeLabels } from "../../packages/samples/src/labels.ts";
-import { FlushQueue } from "../../packages/aggregator/src/storage/flush-queue.ts";
 import { decodeQueued, plainBody } from "../../packages/aggregator/src/model/queued-request.ts";
 import { RemoteWriteFlushBuilder } from "../../packages/aggregator/src/storage/remote-write-flush-builder.ts";
-import { Ownership } from "../../packages/aggregator/src/model/ownership.ts";
+import { createBed } from "../../packages/aggregator/test/pipeline-bed.ts";
 import { rulesOf } from "../../packages/aggregator/test/aggregate/rules-of.ts";
 
 /** When the processes that wrote the fixtures were killed, by their commits. */
@@ -34,48 +25,21 @@ export async function resume(
   killedMillis: number,
   state?: AsyncIterable<TransferredState>,
 ): Promise<string> {
-  const scheduler = new SimScheduler();
-  const clock = new SimClock(scheduler, { wallMillis: killedMillis });
-  const runtime = { clock, timers: new SimTimers(scheduler), random: new SeededRandom(1n) };
-  await using client = connect({ endpoints: "127.0.0.1:1", runtime });
   const files = new SimFileSystem();
   if (state === undefined) await copy(join(fixture, "aggregator"), files, "/data");
-  const queue = await FlushQueue.open({ directory: "/data/results" }, { files, clock, logger });
   const rules = rulesOf(readFileSync(join(fixture, "rules.yaml"), "utf8"));
-  const aggregator = new Pipeline(
-    {
-      ...{ dataDirectory: "/data", latenessMillis: 1_000, maxSeries: 100 },
-      ...{ seriesTtlMillis: 3_600_000, settlingMillis: 1_000, passesOriginals: false },
-    },
-    {
-      ...{
-        client,
-        files,
-        queue,
-        logger,
-        ownership: new Ownership("a"),
-        hasCurrentRules: () => true,
-      },
-      rules: () => new Map([["default", rules]]),
-    },
-  );
-  await settle(scheduler, aggregator.start());
-  await settle(
-    scheduler,
-    aggregator.join(0, () => Promise.resolve(state)),
-  );
-  const input = {
-    format: "prometheus-1",
-    source: "127.0.0.1",
-    receivedMillis: killedMillis,
-  } as const;
-  await settle(scheduler, aggregator.write({ ...input, bytes: nextSamples(killedMillis) }));
+  const { scheduler, settle, open, lead } = createBed({ rules, wallMillis: killedMillis });
+  const log = await open(files);
+  if (state !== undefined) await settle(log.replace(state));
+  const leader = await lead(log);
+  const input = { format: "prometheus-1", source: "", receivedMillis: killedMillis } as const;
+  await settle(leader.write(readBatch({ ...input, bytes: nextSamples(killedMillis) })));
   for (let seconds = 0; seconds < 120; seconds++) await scheduler.advanceAndDrain(1_000);
   const lines: string[] = [];
   let series = "";
   const add = (millis: number, value: unknown): void =>
     void lines.push(`${series} ${millis} ${JSON.stringify(value)}`);
-  for await (const { requests } of queue.all()) {
+  for await (const { requests } of log.queue.all()) {
     for (const bytes of requests) {
       readInput(
         { ...input, bytes: plainBody(decodeQueued(bytes)) },
@@ -91,14 +55,8 @@ export async function resume(
       );
     }
   }
-  await settle(scheduler, aggregator.close());
+  leader.end();
   return `${lines.sort().join("\n")}\n`;
-}
-
-/** Lets time pass until the work is done. */
-async function settle(scheduler: SimScheduler, work: Promise<unknown>): Promise<void> {
-  const done = work.then(() => true);
-  while (!(await Promise.race([done, scheduler.advanceAndDrain(1).then(() => false)])));
 }
 
 function nextSamples(killedMillis: number): Uint8Array {

@@ -38,23 +38,51 @@ function createTimes(wrongBy = 0) {
 const sound = { a: () => 0 };
 
 test("after an interruption, windows wait until senders have caught up", () => {
-  const { clock, run } = createTimes();
+  const { clock, run, times } = createTimes();
   assert.deepEqual(run(20, sound), [10, 10]);
   clock.now += 300;
   // Windows stay open for over a minute, because some senders back off that long between retries.
   assert.deepEqual(run(65, sound), [Infinity, Infinity]);
   assert.deepEqual(run(100, { ...sound, b: (second) => -300 + 2 * second }), [112, 112]);
+  assert.equal(times.reason, "b catches up");
   assert.deepEqual(run(1, { ...sound, b: () => 0 }), [10, 10]);
 });
 
-test("windows wait for a router's backlog, for ten minutes at most", () => {
+test("windows wait for a request that a router holds, until its reports end", () => {
   const { run, times } = createTimes();
   run(20, sound);
-  times.awaitBacklog(true);
-  assert.deepEqual(run(100, sound), [11, 110]);
-  assert.deepEqual(run(600, sound), [111, 600]);
-  times.awaitBacklog(false);
+  assert.equal(times.reason, undefined);
+  for (let second = 1; second <= 5; second++) {
+    times.delay(second * 1_000);
+    assert.deepEqual(run(1, sound), [11 + second, 11 + second]);
+  }
+  assert.equal(times.reason, "a router waits for another shard set");
+  assert.deepEqual([run(1, sound), times.reason], [[10, 10], undefined]);
+});
+
+test("after a follower falls silent, its senders get one lateness to retry, which no repeat extends", () => {
+  const { run, times } = createTimes();
+  run(20, sound);
+  for (let second = 0; second < 9; second++) {
+    times.interrupt();
+    assert.deepEqual(run(1, sound), [Infinity, Infinity]);
+  }
+  assert.equal(times.reason, "senders get time to retry after an interruption");
   assert.deepEqual(run(1, sound), [10, 10]);
+});
+
+test("a follower that comes to lead waits only as long as its leader would have", () => {
+  for (const [ageMillis, lag] of [
+    [20_000, 10],
+    [2_000, Infinity],
+  ] as const) {
+    const { clock, run, times } = createTimes();
+    clock.now += 300;
+    times.follow({ ageMillis, lengthMillis: 10_000 });
+    assert.deepEqual(times.waking, { ageMillis, lengthMillis: 10_000 });
+    assert.deepEqual(run(7, sound), [lag, lag]);
+    assert.deepEqual(run(1, sound), [10, 10]);
+  }
 });
 
 test("new samples from the same address do not end the wait for a request that a router has refused", () => {
@@ -62,6 +90,7 @@ test("new samples from the same address do not end the wait for a request that a
   run(20, sound);
   times.hold("a", (start + 20) * 1_000);
   assert.deepEqual(run(6, sound), [11, 16]);
+  assert.equal(times.reason, "a router has asked a to retry");
   assert.deepEqual(run(1, sound), [10, 10]);
 });
 

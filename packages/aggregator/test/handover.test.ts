@@ -7,19 +7,11 @@ import {
   PlacementStore,
   removeInstances,
 } from "@quorate/placement";
-import { noopLogger, sleep } from "@quorate/platform";
-import { SimFileSystem } from "@quorate/platform/sim";
-import { Matcher, RuleStore } from "@quorate/rule-store";
-import { parseRules, planChanges, prometheusMetric } from "@quorate/rules";
-import { decodeLabels, readInput } from "@quorate/samples";
-import { SimulatedStore } from "../../rule-store/test/simulated-store.ts";
+import { sleep } from "@quorate/platform";
 import { observe } from "../../samples/test/observe.ts";
-import type { Flush } from "../src/model/flush.ts";
-import { decodeQueued, plainBody } from "../src/model/queued-request.ts";
-import { commandLine } from "../src/options.ts";
-import type { FetchLastFlush } from "../src/replica/handover.ts";
-import { Replica } from "../src/replica/replica.ts";
-import { batchOf, type Given } from "./aggregate/harness.ts";
+import type { Peers } from "../src/replication/peers.ts";
+import type { Given } from "./aggregate/harness.ts";
+import { type Instance, Replicas } from "./replicas.ts";
 
 const windowMillis = 10_000;
 const rules = `
@@ -32,63 +24,23 @@ rules:
 const shops = Array.from({ length: 8 }, (_, shop) => shop);
 
 test("a total that moves begins with a 0 only where its reset would not show, or the former owner is silent", async () => {
-  const world = new SimulatedStore();
-  const client = world.connect();
+  const world = new Replicas();
+  const { client, received } = world;
   const { clock } = client.runtime;
-  const [store, change] = [new RuleStore(client), { author: "test", cutoverNanos: 1n }];
-  await world.settle(store.createNamespace("default", change));
-  await world.settle(
-    store.change("default", (present) => planChanges(present, parseRules(rules)[0] ?? {}), change),
-  );
+  await world.setRules(rules);
   const placements = new PlacementStore(client, { leadMillis: 25_000 });
   const instanceOf = (id: string) => ({ id, url: `http://${id}:1`, isolationGroup: id });
   await world.settle(placements.create([instanceOf("a")], { replicas: 1 }));
 
-  /** The values or counts of each output series, by time. */
-  const received = new Map<string, Map<number, number>>();
-  const send = ({ requests }: Flush) => {
-    let samples = new Map<number, number>();
-    for (const bytes of requests.map((each) => plainBody(decodeQueued(each)))) {
-      readInput(
-        { format: "prometheus-1", source: "", receivedMillis: 0, bytes },
-        {
-          series: (key) => {
-            const { id } = prometheusMetric(decodeLabels(key));
-            received.set(id, (samples = received.get(id) ?? new Map()));
-          },
-          sample: (at, value) => samples.set(at, value),
-          histogram: (at, { count }) => samples.set(at, count),
-        },
-      );
-    }
-    return Promise.resolve();
-  };
   let isSilent = false;
-  const fetchLastFlush: FetchLastFlush = async function* ({ url }, request, signal) {
+  const instances = new Map<string, Instance>();
+  const fetch: Peers["fetch"] = async function* ({ url }, query, signal) {
     if (isSilent) await sleep(client.runtime.timers, 3_600_000, signal);
     signal.throwIfAborted();
-    const { lastFlushes } = replicas.get(url)?.pipeline ?? assert.fail(url);
-    yield* lastFlushes.serve(request.windowMillis, request.afterMillis);
+    yield* (instances.get(url) ?? assert.fail(url)).replica.serve(query);
   };
-  const matcher = new Matcher(client, {
-    onChange: () => replicas.forEach((each) => each.onRules()),
-  });
-  const alone = () => assert.fail("There is no other replica");
-  const replicas = new Map<string, Replica>();
-  for (const { id, url } of ["a", "b"].map(instanceOf)) {
-    const parsed = commandLine.parse(
-      [`--id=${id}`, "--remote-write-url=none", "--lateness=2s"],
-      {},
-    );
-    assert.ok(parsed.kind === "run");
-    const replica = new Replica(parsed.options, {
-      ...{ client, matcher, logger: noopLogger, files: new SimFileSystem() },
-      ...{ fetchState: alone, fetchTotals: alone, askToResign: alone, fetchLastFlush },
-      receivers: [{ name: "r", send }],
-    });
-    replicas.set(url, replica);
-    await world.settle(replica.start(url));
-  }
+  for (const { id, url } of ["a", "b"].map(instanceOf))
+    instances.set(url, await world.start(id, { peers: { fetch } }));
 
   let [scrapes, rare, moveMillis] = [0, 0, Infinity];
   /** Scrapes once in the middle of each window. The rare counter rises only in the first window after a move. */
@@ -110,13 +62,7 @@ test("a total that moves begins with a 0 only where its reset would not show, or
         }),
         [`native{pod="1",shop="${shop}"}`, receivedMillis / 1_000, native],
       ]);
-      const input = {
-        format: "prometheus-1",
-        source: "s",
-        receivedMillis,
-        bytes: batchOf(samples).bytes,
-      } as const;
-      await world.settle(Promise.all([...replicas.values()].map((each) => each.write(input))));
+      await world.settle(Promise.all([...instances.values()].map((each) => each.write(samples))));
     }
   };
   /** Moves shards. @returns Each different course of a metric's totals, from the cut-over to one window later. */
@@ -154,6 +100,5 @@ test("a total that moves begins with a 0 only where its reset would not show, or
   const others = ["idle_total 0 0", "idle_total 0 0 0", "rare_total 2 3", "rare_total 1 0 1"];
   assert.deepEqual(await move(add), new Set([...rising("29 30", "12 0 1"), ...others]));
 
-  await world.settle(Promise.all([...replicas.values()].map((each) => each.close())));
-  matcher.close();
+  await world.settle(Promise.all([...instances.values()].map(({ replica }) => replica.close())));
 });

@@ -31,8 +31,9 @@ const histograms = ["", ":sum", "_by_job"].flatMap((ending) =>
 );
 
 function ownershipOf(id: string, placement: Placement): Ownership {
-  const ownership = new Ownership(id);
-  ownership.update(decodePlacement(encodePlacement(placement)));
+  const ownership = new Ownership();
+  const shardSet = placement.instances.find((each) => each.id === id)?.shardSet;
+  ownership.update(decodePlacement(encodePlacement(placement)), shardSet);
   return ownership;
 }
 

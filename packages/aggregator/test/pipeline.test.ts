@@ -1,38 +1,43 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { type Span, trace, type Tracer } from "@opentelemetry/api";
-import { connect } from "@quorate/client";
-import { noopLogger, type LogField } from "@quorate/platform";
-import {
-  SeededRandom,
-  SimClock,
-  SimFileSystem,
-  SimScheduler,
-  SimTimers,
-} from "@quorate/platform/sim";
-import { Pipeline } from "../src/pipeline/pipeline.ts";
-import { encodeLabels } from "../../samples/src/labels.ts";
-import { FlushQueue } from "../src/storage/flush-queue.ts";
-import { RemoteWriteFlushBuilder } from "../src/storage/remote-write-flush-builder.ts";
+import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
 import type { Instance } from "../../placement/src/placement.ts";
-import { Ownership } from "../src/model/ownership.ts";
+import { passThroughWindow } from "../src/model/flush.ts";
+import type { Log } from "../src/pipeline/log.ts";
+import { decodeState } from "../src/storage/state-format.ts";
+import { batchOf } from "./aggregate/harness.ts";
 import { rulesOf } from "./aggregate/rules-of.ts";
+import { createBed } from "./pipeline-bed.ts";
+import { key, rowsOf } from "./remote-write/harness.ts";
 
-const compiled = rulesOf(`
-rollupRules:
-  - name: load
-    filter: "name:load pod:*"
-    targets:
-      - pipeline: [{ rollup: { newName: load_of_all, tags: [], aggregation: [Sum] } }]
-        storagePolicies: [10s:2d]
-`);
+const rules = rulesOf("rules: [{ match: load, without: [pod], interval: 10s }]");
 
-/** A test bed that creates pipelines on a simulated clock, and records their spans and errors. */
-function createSetting(passesOriginals: boolean, files = new SimFileSystem()) {
-  const scheduler = new SimScheduler();
-  const clock = new SimClock(scheduler, { wallMillis: 1_000_000 });
-  const timers = new SimTimers(scheduler);
-  const random = new SeededRandom(1n);
+/** A leader with a new log. `write` gives it one sample, and waits until that is acknowledged. */
+async function begin(
+  options: Partial<Parameters<typeof createBed>[0]> = {},
+  files = new SimFileSystem(),
+) {
+  const bed = createBed({ rules, wallMillis: 1_000_000, ...options });
+  const log = await bed.open(files);
+  const leader = await bed.lead(log);
+  const write = (series: string, atMillis = bed.clock.wallMillis()) =>
+    bed.settle(leader.write(batchOf([[series, atMillis / 1_000, 1]])));
+  const errors = () => bed.logger.records.filter(({ level }) => level === "error");
+  /** The log that a new process finds on the disk as it is now. */
+  const recover = (damage: (disk: SimFileSystem) => unknown = () => undefined) => {
+    const disk = files.clone(new SeededRandom(1n));
+    return Promise.resolve(damage(disk)).then(() => bed.open(disk));
+  };
+  return { ...bed, ...leader, log, write, errors, recover };
+}
+
+const pod = (name: number): string => `load{pod="${name}"}`;
+const standOf = ({ replica, index, state }: Log) => [replica, index, state.aggregation.seriesCount];
+const pathOf = (files: SimFileSystem, kind: string): string =>
+  `/data/${files.names("/data").findLast((name) => name.startsWith(kind))}`;
+
+test("a new replica receives the results that are still queued", async () => {
   const spans = new Set<string>();
   const startSpan = (name: string): Span => {
     spans.add(name);
@@ -41,150 +46,113 @@ function createSetting(passesOriginals: boolean, files = new SimFileSystem()) {
   const startActiveSpan = (name: string, _options: unknown, run: (span: Span) => unknown) =>
     run(startSpan(name));
   const tracer = { startSpan, startActiveSpan } as Tracer;
-  const client = connect({ endpoints: "a:1", tracer, runtime: { clock, timers, random } });
-  const errors: LogField[] = [];
-  const logger = {
-    ...noopLogger,
-    error: (_: string, { reason = "" }: Record<string, LogField> = {}) => void errors.push(reason),
-  };
-  const create = async (dataDirectory?: string) => {
-    const queue = await FlushQueue.open({}, { files, clock, logger: noopLogger });
-    const options = {
-      ...{ dataDirectory, latenessMillis: 1_000, maxSeries: 10 },
-      ...{ seriesTtlMillis: 3_600_000, settlingMillis: 1, passesOriginals },
-    };
-    const rules = () => new Map([["default", compiled]]);
-    const hasCurrentRules = (): boolean => true;
-    const dependencies = { client, rules, files, queue, hasCurrentRules, logger };
-    const ownership = new Ownership("a");
-    const pipeline = new Pipeline(options, { ...dependencies, ownership });
-    await Promise.all([pipeline.start(), scheduler.advanceAndDrain(0)]);
-    return { pipeline, queue, ownership };
-  };
-  const write = (pipeline: Pipeline, value: number, atMillis = clock.wallMillis()) => {
-    const builder = new RemoteWriteFlushBuilder({ windowMillis: 0, endMillis: 0 });
-    const labels = { __name__: "load", pod: "a" };
-    const key = encodeLabels(Object.entries(labels).map(([name, text]) => ({ name, value: text })));
-    builder.add(key, atMillis, value);
-    const [bytes = new Uint8Array()] = builder.finish().requests;
-    const receivedMillis = clock.wallMillis();
-    return pipeline.write({ format: "prometheus-1", source: "p", receivedMillis, bytes });
-  };
-  return { scheduler, client, files, errors, spans, create, write };
-}
-
-test("a new replica receives the results that are still queued", async () => {
-  const { scheduler, client, spans, create, write } = createSetting(false);
-  await using _ = client;
-  const leader = await create();
-  await leader.pipeline.join(0, () => Promise.resolve(undefined));
-  for (let seconds = 0; seconds < 25; seconds += 5) {
-    await write(leader.pipeline, seconds);
+  const { scheduler, settle, open, log, senders, write } = await begin({ tracer });
+  for (let count = 0; count < 5; count++) {
+    await write(pod(1));
     await scheduler.advanceAndDrain(5_000);
   }
-  const waiting = await leader.queue.next();
+  const waiting = await log.queue.next();
   assert.equal(waiting?.endMillis, 1_010_000);
-  assert.deepEqual(leader.pipeline.tally.sources, new Map([["p", { samples: 5, newSeries: 1 }]]));
+  assert.deepEqual(senders.tally.sources, new Map([["p", { samples: 5, newSeries: 1 }]]));
   assert.deepEqual(spans, new Set(["close windows"]));
-  const replica = await create();
-  const joined = replica.pipeline.join(0, () => Promise.resolve(leader.pipeline.state()));
-  // Before it transfers its state, the leader waits for samples that the replica may have acknowledged.
-  await scheduler.advanceAndDrain(5_000);
-  await joined;
-  assert.deepEqual(await replica.queue.next(), waiting);
-});
-
-test("a set discards pass-through samples that the first placement assigns to another set", async () => {
-  const { scheduler, client, create, write } = createSetting(true);
-  await using _ = client;
-  const { pipeline, queue, ownership } = await create();
-  const nobody = (): Promise<undefined> => Promise.resolve(undefined);
-  await pipeline.join(0, nobody);
-  const written = write(pipeline, 1);
-  const instance = (id: string, shardSet: number): Instance => {
-    const shards = [{ id: shardSet, state: "available", cutoverMillis: 0 }] as const;
-    return { id, url: "", isolationGroup: id, weight: 1, shardSet, shards };
-  };
-  ownership.update({
-    ...{ shardCount: 3, replicas: 1, windowMillis: 10_000, lastShardSet: 2 },
-    instances: [instance("b", 1), instance("a", 2)],
-  });
-  const joined = pipeline.join(2, nobody);
-  await scheduler.advanceAndDrain(1_000);
-  await Promise.all([written, joined]);
-  assert.equal((await queue.next())?.samples ?? 0, 0);
+  const replica = await open(new SimFileSystem());
+  async function* parts() {
+    for await (const encoded of (await log.copy(() => undefined)) ?? []) yield decodeState(encoded);
+  }
+  await settle(replica.replace(parts()));
+  const copied = await replica.queue.next();
+  assert.deepEqual([copied?.endMillis, copied?.samples], [waiting.endMillis, waiting.samples]);
+  assert.deepEqual(copied?.requests.map(Buffer.from), waiting.requests.map(Buffer.from));
 });
 
 test("pass-through samples from after a move of shards are queued for after it, whatever the clock says", async () => {
-  const { scheduler, client, create, write } = createSetting(true);
-  await using _ = client;
-  const { pipeline, queue, ownership } = await create();
-  await pipeline.join(0, () => Promise.resolve(undefined));
   const cutoverMillis = 1_000_500;
   const instance = (id: string, shardSet: number, shard: Instance["shards"][number]): Instance => {
-    return { id, url: "", isolationGroup: id, weight: 1, shardSet, shards: [shard] };
+    return { id, url: `http://${id}:1`, isolationGroup: id, weight: 1, shardSet, shards: [shard] };
   };
-  ownership.update({
+  const placement = {
     ...{ shardCount: 1, replicas: 1, windowMillis: 500, lastShardSet: 2 },
     instances: [
       instance("b", 1, { id: 0, state: "leaving", cutoverMillis: 0, cutoffMillis: cutoverMillis }),
       instance("a", 2, { id: 0, state: "initializing", cutoverMillis, source: "b" }),
     ],
-  });
-  await Promise.all([write(pipeline, 1, cutoverMillis), scheduler.advanceAndDrain(100)]);
-  assert.equal((await queue.next())?.endMillis, cutoverMillis + 1);
+  };
+  const { log, write } = await begin({ passesOriginals: true, placement, shardSet: 2 });
+  await write("up", cutoverMillis);
+  assert.equal(Math.ceil(log.queue.lastEndMillis(passThroughWindow)), cutoverMillis + 1);
 });
 
-test("no window is closed while a full disk makes senders keep their samples", async () => {
+test("acknowledged pass-through samples survive a power cut, and their retry is not queued again", async () => {
+  const { settle, lead, recover, write } = await begin({ passesOriginals: true });
+  await write("up", 999_000);
+  const log = await recover((disk) => disk.crash("drop-all"));
+  await settle((await lead(log)).write(batchOf([["up", 999, 1]])));
+  assert.equal(log.queue.samples, 1);
+  assert.deepEqual(rowsOf((await log.queue.next())?.requests ?? []), [[key("up"), 999_000, 1]]);
+});
+
+test("a full disk holds back samples and windows, until a checkpoint has mended the journal", async () => {
   const files = new SimFileSystem({ capacityBytes: 2 ** 21 });
-  const { scheduler, client, create, write } = createSetting(false, files);
-  await using _ = client;
-  const { pipeline } = await create("/data");
-  const joined = pipeline.join(0, () => Promise.resolve(undefined));
-  await Promise.all([joined, scheduler.advanceAndDrain(1)]);
-  await write(pipeline, 1);
+  const { scheduler, log, write, recover } = await begin({}, files);
+  await write(pod(0));
   await scheduler.advanceAndDrain(2_000);
-  const { closed } = pipeline.aggregation;
+  const { closed } = log.state.aggregation;
   const filler = await files.open("/filler", "create");
   filler.writeSync([new Uint8Array(await files.freeBytes("/"))], 0);
+  let acknowledged = 1;
   await assert.rejects(async () => {
-    for (let value = 2; value < 100; value++) await write(pipeline, value);
-  }, /no space/i);
-  await scheduler.advanceAndDrain(30_000);
-  await assert.rejects(write(pipeline, 2), /waits for its disk/);
-  assert.deepEqual(pipeline.aggregation.closed, closed);
+    for (; acknowledged < 100; acknowledged++) await write(pod(acknowledged));
+  }, /waits for its disk/);
+  for (let seconds = 0; seconds < 30; seconds++) {
+    log.maintain();
+    await scheduler.advanceAndDrain(1_000);
+  }
+  await assert.rejects(write(pod(0)), /waits for its disk.*no space/i);
+  assert.deepEqual(log.state.aggregation.closed, closed);
+  const crashed = await recover((disk) => disk.setCapacity(Infinity));
+  assert.deepEqual(standOf(crashed), [log.replica, log.written, acknowledged]);
+
   await filler.truncate(0);
+  log.maintain();
   await scheduler.advanceAndDrain(1_000);
-  await write(pipeline, 2);
+  await write(pod(acknowledged + 1));
+  assert.deepEqual(standOf(await recover()), [log.replica, log.index, acknowledged + 2]);
 });
 
-test("a flipped bit in a checkpoint or journal is logged, and the state is fetched from a replica", async () => {
-  for (const [name, offset] of [
-    ["none", 0],
+test("recovery ends before a torn record, and applies nothing that follows the gap", async () => {
+  const files = new SimFileSystem();
+  const { settle, open, log, write, errors, recover } = await begin({}, files);
+  await write(pod(1));
+  const before = standOf(log);
+  await write(pod(2));
+  const journal = pathOf(files, "journal");
+  const tear = async (disk: SimFileSystem) =>
+    await (await disk.open(journal, "write")).truncate(disk.contents(journal).length - 3);
+  assert.deepEqual(standOf(await recover(tear)), before);
+
+  // The next process writes another file, as the mending of a journal does before its checkpoint is complete.
+  const disk = files.clone(new SeededRandom(1n));
+  const next = await open(disk);
+  next.append(next.term, { kind: "sent", receiver: "r", windowMillis: 10_000, endMillis: 1 });
+  disk.killProcess();
+  await settle(tear(disk));
+  const recovered = await open(disk);
+  assert.deepEqual([standOf(recovered), recovered.state.sent.size, errors()], [before, 0, []]);
+});
+
+test("a flipped bit in a checkpoint or journal is logged, and the log begins empty under another name", async () => {
+  for (const [kind, offset] of [
     ["journal", 20],
     ["journal", 2],
     ["state", 20],
   ] as const) {
-    const { scheduler, client, files, errors, create, write } = createSetting(false);
-    await using _ = client;
-    const first = (await create("/data")).pipeline;
-    await Promise.all([
-      first.join(0, () => Promise.resolve(undefined)),
-      scheduler.advanceAndDrain(1),
-    ]);
-    for (const value of [1, 2])
-      await Promise.all([write(first, value), scheduler.advanceAndDrain(1)]);
-    files.killProcess();
-    for (const file of (await files.list("/data")).filter((each) => each.startsWith(name))) {
-      const [handle, byte] = [await files.open(`/data/${file}`, "write"), new Uint8Array(1)];
-      handle.readSync(byte, offset);
-      handle.writeSync([byte.map((bits) => bits ^ 1)], offset);
-    }
-    const { pipeline } = await create("/data");
-    let isAsked = false;
-    const others = async () => void (isAsked = true);
-    await Promise.all([pipeline.join(0, others), scheduler.advanceAndDrain(1)]);
-    const expected = name === "none" ? [1, false, 0] : [0, true, 1];
-    assert.deepEqual([pipeline.aggregation.seriesCount, isAsked, errors.length], expected);
+    const { log, write, errors, recover } = await begin();
+    for (const name of [1, 2]) await write(pod(name));
+    assert.deepEqual([standOf(await recover()), errors()], [standOf(log), []]);
+    const { isEmpty, replica, state } = await recover((disk) =>
+      disk.flipBit(pathOf(disk, kind), offset),
+    );
+    assert.deepEqual([isEmpty, state.aggregation.seriesCount, errors().length], [true, 0, 1]);
+    assert.notEqual(replica, log.replica);
   }
 });

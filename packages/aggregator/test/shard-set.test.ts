@@ -1,143 +1,185 @@
+/** Who may begin a term, and what the replicas of a shard set count. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SimFileSystem } from "@quorate/platform/sim";
-import { RecordingLogger } from "@quorate/platform/testing";
-import { SimulatedStore } from "../../rule-store/test/simulated-store.ts";
-import { FlushQueue } from "../src/storage/flush-queue.ts";
-import { Reconciler, type ReconcilerDependencies } from "../src/replica/reconciler.ts";
-import { ShardSet, type ShardSetDependencies } from "../src/replica/shard-set.ts";
+import { PlacementStore } from "@quorate/placement";
+import { SeededRandom } from "@quorate/platform/sim";
+import { type Instance, Replicas } from "./replicas.ts";
 
-test("a lasting failure of the election is logged once a minute", async (t) => {
-  const world = new SimulatedStore();
-  const client = world.connect();
-  const logger = new RecordingLogger();
-  const { clock } = client.runtime;
-  const queue = await FlushQueue.open({}, { files: new SimFileSystem(), clock, logger });
-  const shardSet = new ShardSet(
-    { prefix: "a/", id: "a1", self: "a1", ttlSeconds: 10, latenessMillis: 1_000 },
-    {
-      client,
-      clock,
-      queue,
-      logger,
-      receivers: [],
-      reconciler: new Reconciler("a/", "", { client } as ReconcilerDependencies),
-      windows: () => [],
-      formerOwners: () => [],
-      passThroughProgress: () => assert.fail("Only a leader forwards pass-through samples"),
-    },
-  );
-  t.mock.method(shardSet.election, "campaign", () => Promise.reject(new Error("refused")));
-  shardSet.start();
-  await world.scheduler.advanceAndDrain(90_000);
-  assert.equal(logger.records.filter(({ fields }) => fields["reason"] === "refused").length, 2);
-  await world.settle(shardSet.close());
-});
-
-test("a newcomer waits for a leader to copy from, even if its set has sent nothing yet", async () => {
-  const world = new SimulatedStore();
-  const client = world.connect();
-  const shardSet = new ShardSet(
-    { prefix: "a/", id: "a2", self: '{"id":"a2"}', ttlSeconds: 10, latenessMillis: 1_000 },
-    { client, logger: new RecordingLogger() } as unknown as ShardSetDependencies,
-  );
-  assert.equal(await world.settle(shardSet.predecessor(false, false)), undefined);
-  const found = shardSet.predecessor(false, true);
-  await world.scheduler.advanceAndDrain(5_000);
-  const { id: lease } = await world.settle(client.lease.grant(10));
-  await world.settle(client.put(`a/leader/${lease.toString(16)}`, '{"id":"a1"}', { lease }));
-  assert.equal(await world.settle(found), '{"id":"a1"}');
-});
-
-test("a replica that lacks samples lets another one lead, and warns if it must lead itself", async () => {
-  const world = new SimulatedStore();
-  const start = async (id: string, incompleteMillis: number) => {
-    const client = world.connect();
-    const logger = new RecordingLogger();
-    const { clock } = client.runtime;
-    const queue = await FlushQueue.open({}, { files: new SimFileSystem(), clock, logger });
-    const totals = { closedMillis: () => undefined };
-    const shardSet = new ShardSet(
-      { prefix: "a/", id, self: id, ttlSeconds: 10, latenessMillis: 1_000 },
-      {
-        ...{ client, clock, queue, logger, receivers: [], formerOwners: () => [] },
-        reconciler: new Reconciler("a/", "", {
-          client,
-          totals,
-        } as unknown as ReconcilerDependencies),
-        windows: () => [[60_000, 0]],
-        incompleteMillis: () => incompleteMillis,
-        passThroughProgress: () => assert.fail("There is no receiver"),
-      },
-    );
-    shardSet.start();
-    await world.scheduler.advanceAndDrain(2_000);
-    const warnings = () => logger.records.filter(({ level }) => level === "warn").length;
-    return { shardSet, warnings };
+/** The leader `a` and its follower `b`, which have sent some windows of a total. */
+async function createPair(launch: Parameters<Replicas["launch"]>[1] = {}) {
+  const world = new Replicas();
+  await world.setRules("rules: [{ match: [x_total, hits], without: [pod], interval: 10s }]");
+  const [a, b] = [await world.start("a", launch), await world.start("b", launch)];
+  /** Writes a counter that rises by 1 every five seconds, for a while. */
+  const feed = async (instance: Instance, seconds: number) => {
+    for (; seconds > 0; seconds -= 5) {
+      const now = Math.floor(instance.clock.wallMillis() / 1_000);
+      await world.settle(instance.write([['x_total{pod="1"}', now, Math.floor(now / 5)]]));
+      await world.wait(5);
+    }
   };
-  const [whole, lacking] = [await start("a1", -Infinity), await start("a2", 5_000)];
-  await world.settle(whole.shardSet.resign());
-  await world.scheduler.advanceAndDrain(3_000);
-  assert.deepEqual([whole.shardSet.isLeading, lacking.warnings()], [true, 0]);
-  await world.settle(whole.shardSet.close());
-  await world.scheduler.advanceAndDrain(3_000);
-  assert.deepEqual([lacking.shardSet.isLeading, lacking.warnings()], [true, 1]);
-  await world.settle(lacking.shardSet.close());
+  await feed(b, 30);
+  return { world, a, b, feed };
+}
+
+const leads = (...all: readonly Instance[]) =>
+  all.map(({ replica }) => replica.shardSet?.isLeading === true);
+const hasLost = ({ replica }: Instance) => replica.shardSet?.lostStateMillis !== undefined;
+const problemOf = ({ replica }: Instance) => replica.shardSet?.problem ?? "";
+const ttlSeconds = 12;
+
+test("a follower that is in sync takes over from a dead leader, and the total goes on", async () => {
+  const { world, a, b, feed } = await createPair();
+  assert.deepEqual(leads(a, b), [true, false]);
+  a.kill();
+  await world.wait(ttlSeconds);
+  assert.deepEqual([leads(b), hasLost(b)], [[true], false]);
+  await feed(b, 60);
+  const totals = [...(world.received.get("x_total")?.values() ?? [])];
+  assert.deepEqual(
+    totals,
+    totals.toSorted((one, other) => one - other),
+  );
+  assert.ok((totals.at(-1) ?? 0) >= 16, String(totals));
+});
+
+test("a replica that is out of sync never leads, and waits for the one that was in sync", async () => {
+  const { world, a, b, feed } = await createPair();
+  const outdated = b.kill();
+  await world.wait(5);
+  await feed(a, 5);
+  const current = a.kill();
+  const stranded = await world.start("b", { files: outdated });
+  await world.wait(120);
+  assert.deepEqual([leads(stranded), stranded.replica.isReady], [[false], false]);
+  await assert.rejects(world.settle(stranded.write([])), /out of sync, and waits for a/);
+  const back = await world.start("a", { files: current });
+  await world.wait(3);
+  assert.deepEqual(leads(back, stranded), [true, false]);
+  assert.deepEqual([stranded.replica.isReady, problemOf(stranded)], [true, ""]);
+});
+
+test("an empty replica waits a minute for those that had the state, and then says that it is lost", async () => {
+  const { world, a, b } = await createPair();
+  for (const each of [a, b]) each.kill();
+  await world.wait(ttlSeconds);
+  const c = world.launch("c");
+  await world.wait(55);
+  assert.deepEqual(leads(c), [false]);
+  assert.match(problemOf(c), /waits for the state of another replica/);
+  await world.wait(7);
+  assert.deepEqual([leads(c), hasLost(c)], [[true], true]);
+});
+
+test("the only member begins anew at once if its disk is wiped, or older than what it has sent", async () => {
+  for (const hasImage of [false, true]) {
+    const { world, a, b, feed } = await createPair();
+    await world.settle(b.replica.close());
+    const image = a.files.clone(new SeededRandom(1n));
+    await world.wait(5);
+    await feed(a, 30);
+    const sent = structuredClone(world.received);
+    a.kill();
+    await world.wait(ttlSeconds);
+    const next = world.launch("a", hasImage ? { files: image } : {});
+    await world.wait(2);
+    assert.deepEqual([leads(next), hasLost(next)], [[true], true]);
+    await feed(next, 30);
+    for (const [at, value] of sent.get("x_total") ?? assert.fail("no results"))
+      assert.equal(world.received.get("x_total")?.get(at), value);
+  }
+});
+
+test("a leader that restarts offers the term to its follower, which may have more entries", async () => {
+  const { world, a, b } = await createPair();
+  const next = world.launch("a", { files: a.kill() });
+  await world.wait(3);
+  assert.deepEqual([leads(next, b), next.replica.isReady], [[false, true], true]);
+});
+
+test("after the first placement, a newcomer waits for the heir of the state, which sends only its own share", async () => {
+  const { world, a, b } = await createPair({ send: (_, signal) => aborted(signal) });
+  const now = a.clock.wallMillis() / 1_000;
+  await world.settle(a.write([["up", now, 1]]));
+  const disk = b.kill();
+  const instances = ["a", "x", "b", "c"].map((id, at) => {
+    return { id, url: `http://${id}:1`, isolationGroup: String(at % 2) };
+  });
+  await world.settle(new PlacementStore(world.client).create(instances, { replicas: 2 }));
+  const c = world.launch("c");
+  await world.wait(20);
+  assert.notEqual(c.replica.shardSetNumber, a.replica.shardSetNumber);
+  assert.deepEqual(leads(a, c), [true, false]);
+  const heir = await world.start("b", { files: disk, send: (_, signal) => aborted(signal) });
+  await world.wait(3);
+  assert.deepEqual([leads(heir, c), hasLost(heir)], [[true, false], false]);
+  assert.equal(c.replica.log?.state.aggregation.seriesCount, 1);
+  const passing = [a, heir].filter(({ replica }) => replica.log?.queue.has(0, 0));
+  assert.equal(passing.length, 1, "shard sets that keep the earlier pass-through samples");
+});
+
+test("StatsD lines count once, whether they are written to both replicas or to the follower alone", async () => {
+  for (const [writesToBoth, event] of [
+    [true, "none"],
+    [true, "resign"],
+    [true, "kill"],
+    [false, "none"],
+    [false, "resign"],
+    [false, "kill"],
+  ] as const) {
+    const { world, a, b } = await createPair();
+    const writes: Promise<unknown>[] = [];
+    let targets = writesToBoth ? [a, b] : [b];
+    await world.settle(b.writeLines("hits:0|c"));
+    await world.wait(70);
+    for (let count = 0; count < 40; count++) {
+      if (count === 20 && event === "resign") writes.push(resign(a));
+      if (count === 20 && event === "kill") [targets] = [[b], a.kill()];
+      writes.push(...targets.map((each) => each.writeLines("hits:1|c")));
+      await world.wait(0.5);
+    }
+    await world.settle(Promise.all(writes));
+    await world.wait(60);
+    const total = Math.max(...(world.received.get("hits")?.values() ?? []));
+    const name = `${writesToBoth ? "both" : "follower"}, ${event}`;
+    assert.deepEqual([total, leads(b)], [40, [event !== "none"]], name);
+  }
+});
+
+test("a lasting failure of the election is logged once", async (t) => {
+  const world = new Replicas();
+  const { logger, replica, client } = world.launch("a");
+  t.mock.method(client, "put", () => Promise.reject(new Error("refused")));
+  await world.wait(90);
+  assert.equal(logger.records.filter(({ fields }) => fields["reason"] === "refused").length, 1);
+  await world.settle(replica.close());
 });
 
 test("another instance with the same id is reported, but a key left by a crash is not", async () => {
-  const world = new SimulatedStore();
-  const start = async (id: string, url: string) => {
-    const client = world.connect();
-    const logger = new RecordingLogger();
-    const { clock } = client.runtime;
-    const queue = await FlushQueue.open({}, { files: new SimFileSystem(), clock, logger });
-    const shardSet = new ShardSet(
-      {
-        prefix: "a/",
-        id,
-        self: JSON.stringify({ id, url }),
-        ttlSeconds: 10,
-        latenessMillis: 1_000,
-      },
-      {
-        ...{
-          client,
-          clock,
-          queue,
-          logger,
-          receivers: [],
-          reconciler: new Reconciler("a/", "", { client } as ReconcilerDependencies),
-          windows: () => [],
-          formerOwners: () => [],
-        },
-        passThroughProgress: () => assert.fail("There is no receiver"),
-      },
+  const world = new Replicas();
+  (await world.start("a1", { url: "http://old" })).kill();
+  const all = [world.launch("a1", { url: "http://first" }), world.launch("a2")];
+  const errors = () =>
+    all.map(({ logger }) =>
+      logger.records.filter(({ level }) => level === "error").map(({ fields }) => fields["url"]),
     );
-    shardSet.start();
-    const errors = () =>
-      logger.records.filter(({ level }) => level === "error").map(({ fields }) => fields["url"]);
-    return { shardSet, errors };
-  };
-  const crashed = world.connect();
-  const { id: lease } = await world.settle(crashed.lease.grant(10));
-  await world.settle(crashed.put("a/leader/1", '{"id":"a1","url":"http://old"}', { lease }));
-  const all = [await start("a1", "http://first"), await start("a2", "http://other")];
-  await world.scheduler.advanceAndDrain(30_000);
-  assert.deepEqual(
-    all.map(({ errors }) => errors()),
-    [[], []],
-  );
-  all.push(await start("a1", "http://second"));
-  await world.scheduler.advanceAndDrain(30_000);
+  await world.wait(30);
+  assert.deepEqual(errors(), [[], []]);
+  all.push(world.launch("a1", { url: "http://second" }));
+  await world.wait(30);
   const expected = [["http://second"], [], ["http://first"]];
+  assert.deepEqual(errors(), expected);
   assert.deepEqual(
-    all.map(({ errors }) => errors()),
+    all.map(({ replica }) => replica.shardSet?.candidacy.sameIdAt),
     expected,
   );
-  assert.deepEqual(
-    all.map(({ shardSet }) => shardSet.duplicateIds.urls),
-    expected,
-  );
-  await world.settle(Promise.all(all.map(({ shardSet }) => shardSet.close())));
 });
+
+async function resign({ replica }: Instance): Promise<void> {
+  assert.equal(await replica.leadership?.resign(), true);
+}
+
+/** The response of a receiver that never responds. */
+function aborted(signal: AbortSignal): Promise<never> {
+  return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+}

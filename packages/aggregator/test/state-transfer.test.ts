@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseTotalsQuery } from "../src/storage/state-transfer.ts";
+import { parseWindowQuery } from "../src/storage/state-transfer.ts";
 
-test("parseTotalsQuery rejects a malformed time with 400, and names it", () => {
-  const parse = (query: string) => parseTotalsQuery(new URLSearchParams(query));
+test("parseWindowQuery rejects a malformed time with 400, and names it", () => {
+  const parse = (query: string) => parseWindowQuery(new URLSearchParams(query));
   assert.deepEqual(parse("window=1000&after=0"), { windowMillis: 1_000, afterMillis: 0 });
   for (const [query, message] of [
     ["window=1m&after=0", /"window" is "1m", expected a whole number of milliseconds/],

@@ -123,12 +123,6 @@ suite("sums of counters", () => {
     assert.deepEqual(it.close(60), at({ 0.001: 0, 60: 4 }));
   });
 
-  test("report an overtaken sample that is too far back to be inserted", () => {
-    const it = new Harness(rollup());
-    it.add(Array.from({ length: 300 }, (_, at) => [countA, 10 + at, at] as const));
-    assert.deepEqual(it.add([[countA, 10.5, 0]], { isOvertaken: true }), { outOfOrder: 1 });
-  });
-
   test("do not fall in a second rollup when one of its inputs goes stale", () => {
     const after = ", { rollup: { newName: in_all, tags: [], aggregation: [Sum] } }";
     const it = new Harness(rollup({ after }));

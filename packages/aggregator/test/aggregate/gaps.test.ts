@@ -78,49 +78,12 @@ test("a backlog of a single scrape makes no spike either", () => {
   assert.deepEqual(it.close(80), totals({ 80: 132 }));
 });
 
-test("a replica that has adopted a total does not count its own backlog again", () => {
-  for (const arrivesFirst of [true, false]) {
-    const [leader, follower] = [begun("a"), begun("a")];
-    const backlog: Given[] = [
-      ['x_total{pod="job"}', 42, 0],
-      ['x_total{pod="job"}', 51, 16],
-    ];
-    leader.add(backlog);
-    for (const it of [leader, follower]) it.add(scrapes("a", 45, 75));
-    assert.deepEqual(
-      [leader.close(60), follower.close(60)],
-      [totals({ 60: 66 }), totals({ 60: 50 })],
-    );
-    const [own, leaders] = [follower, leader].flatMap((it) => [
-      ...(it.aggregation.outputs.groups[0]?.levels[0] ?? []),
-    ]);
-    assert.ok(own && leaders);
-    if (arrivesFirst) follower.add(backlog);
-    own.adopt(leaders.totals());
-    follower.restart();
-    follower.add(backlog);
-    assert.deepEqual(follower.close(80), totals({ 80: 86 }));
-  }
-});
-
 test("the time in which no rule aggregated a series never counts, even if its samples were missed", () => {
   const changing = rulesOf(rules, rulesOf("rules: []", rulesOf(rules), 40), 100);
   const [whole, lacking] = [new Harness(changing), new Harness(changing)];
   whole.add(scrapes("a", 5, 135));
   lacking.add([...scrapes("a", 5, 35), ...scrapes("a", 105, 135)]);
   assert.deepEqual(lacking.close(140), whole.close(140));
-});
-
-test("a router's backlog that fills a gap may hold a counter reset", () => {
-  const it = begun("a");
-  const sample = (at: number, value: number): Given => ['x_total{pod="a"}', at, value];
-  assert.deepEqual(
-    it.add([sample(75, 2_000), sample(45, 1_045), sample(55, 5), sample(65, 15)], {
-      isOvertaken: true,
-    }),
-    {},
-  );
-  assert.deepEqual(it.close(80), totals({ 60: 45, 80: 2_040 }));
 });
 
 test("a sender that is always late loses nothing", () => {
@@ -137,14 +100,6 @@ test("a sum of silent gauges has no results until it is stale", () => {
   const it = new Harness(rules);
   it.add(scrapes("a", 5, 35, "g"));
   assert.deepEqual(it.close(400), { "g @20": 1_015, "g @40": 1_035, "g @340": "stale" });
-});
-
-test("a new leader can repeat the staleness markers that its predecessor may have lacked", () => {
-  const it = new Harness(rules);
-  it.add([...scrapes("a", 5, 15, "g"), ['g{pod="a"}', 25, "stale"]]);
-  assert.deepEqual(it.close(60), { "g @20": 1_015, "g @40": "stale" });
-  for (const output of it.aggregation.outputs.groups[0]?.levels[0] ?? []) output.repeatMarkers(0);
-  assert.deepEqual(it.close(100), { "g @80": "stale" });
 });
 
 test("a window is complete when each scraped series has delivered its last sample of it", () => {

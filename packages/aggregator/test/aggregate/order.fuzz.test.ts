@@ -45,17 +45,15 @@ const series = fc.record({
 fuzz(
   "results do not depend on sample order, repeated samples or restarts",
   {
-    inputs: fc.tuple(fc.array(series, { maxLength: 5 }), fc.nat(60), fc.nat(4), fc.boolean()),
+    inputs: fc.tuple(fc.array(series, { maxLength: 5 }), fc.nat(60), fc.nat(4)),
     runs: 300,
   },
-  ([all, restartAt, choice, isOvertaken]) => {
+  ([all, restartAt, choice]) => {
     const samples = all.flatMap(({ name, steps }, pod) => {
       let [seconds, total] = [0, 0];
       return steps.map(({ value, ...each }) => {
         const isCounter = name === "hits_total" && typeof value === "number" && value < Infinity;
         const notes = name === "deltas" ? ({ kind: "delta" } as const) : undefined;
-        // An out-of-order sample that implies a counter reset is accepted only from a router's backlog.
-        if (isOvertaken && each.place % 4 === 0) total = 0;
         const given: Given = [
           `${name}{pod="${pod}"}`,
           (seconds += each.seconds),
@@ -79,7 +77,7 @@ fuzz(
     for (const [index, { given }] of arriving.entries()) {
       // A sample that arrives while the snapshot is read is not in it. Add it again, as the journal
       // would.
-      const add = () => shuffled.add([given], { isOvertaken });
+      const add = () => shuffled.add([given]);
       if (index === restartAt) shuffled.restart(add);
       assert.deepEqual(add(), index < samples.length ? {} : { repeated: 1 });
     }

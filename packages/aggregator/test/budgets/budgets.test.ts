@@ -1,17 +1,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Placement } from "@quorate/placement";
-import { noopLogger } from "@quorate/platform";
-import { SimFileSystem } from "@quorate/platform/sim";
 import { prometheusMetric } from "@quorate/rules";
 import { decodeLabels, hashedLayoutOf, readInput, seriesLayout } from "@quorate/samples";
 import { Ingester } from "../../src/aggregate/ingester.ts";
 import { Budgets } from "../../src/budgets/budgets.ts";
 import { gatePassThrough, gateResults } from "../../src/budgets/gates.ts";
 import { InputGuard } from "../../src/budgets/input-guard.ts";
-import { placesFor, placesQuery } from "../../src/budgets/places-query.ts";
 import { spreadOfLabels } from "../../src/model/ownership.ts";
-import { PlacesFile } from "../../src/storage/places-file.ts";
 import { batchOf, Harness, type Value } from "../aggregate/harness.ts";
 import { rulesOf } from "../aggregate/rules-of.ts";
 
@@ -30,7 +26,7 @@ function instance(
   const ownership = { placement, shardSet };
   const current = () => new Map([["default", harness.rules]]);
   const budgets = new Budgets({ maxSeries, clock, ownership, rules: current });
-  const guard = new InputGuard(budgets, maxSeries);
+  const guard = new InputGuard(budgets);
   const admitsInput = guard.admits.bind(guard);
   const harness: Harness = new Harness(rules, { passesOriginals: true, maxSeries, admitsInput });
   const ingester = new Ingester(harness.aggregation);
@@ -229,22 +225,16 @@ test("shard sets together grant a whole share, however the hashes fall, and litt
   assert.ok(exploded >= 2_000 && exploded <= 2_500, String(exploded));
 });
 
-test("a replica that has admitted other series adopts the leader's, also from its file", async () => {
+test("a replica admits the leader's series, from its changes or from a checkpoint", () => {
   const [leader, follower, restarted] = [instance(perJob), instance(perJob), instance(perJob)];
+  const { ledger } = leader.budgets;
+  ledger.changed = [];
   const all = users("a", 3_000);
   const admitted = leader.write(all);
-  assert.notDeepEqual(follower.write(all.toReversed()).reverse(), admitted);
-  const { ledger } = follower.budgets;
-  const ask = () => placesFor(leader.budgets.ledger, placesQuery([...ledger.pools.values()]));
-  const always = (): boolean => true;
-  ledger.adopt(ask(), always, always);
-  assert.deepEqual(follower.write(all), admitted);
-  assert.deepEqual(ask()[0]?.pools, []);
-
-  const files = new SimFileSystem();
-  await files.makeDirectory("/data");
-  const dependencies = { files, clock: follower.clock, logger: noopLogger };
-  await new PlacesFile("/data", ledger, dependencies).save();
-  await new PlacesFile("/data", restarted.budgets.ledger, dependencies).load();
-  assert.deepEqual(restarted.write(all.toReversed()).reverse(), admitted);
+  follower.budgets.ledger.applyChanges(ledger.takeChanges() ?? assert.fail("no changes"));
+  restarted.budgets.ledger.adopt(ledger.save([...ledger.pools.values()]), () => true);
+  for (const { write } of [follower, restarted])
+    assert.deepEqual(write(all.toReversed()).reverse(), admitted);
+  leader.write(all);
+  assert.equal(ledger.takeChanges(), undefined);
 });

@@ -1,20 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { noopLogger } from "@quorate/platform";
-import {
-  SeededRandom,
-  SimClock,
-  SimFileSystem,
-  SimScheduler,
-  SimTimers,
-} from "@quorate/platform/sim";
-import { rereadBatch } from "@quorate/samples";
+import { SimClock, SimFileSystem, SimScheduler } from "@quorate/platform/sim";
+import { rereadBatch, type SeriesBatch } from "@quorate/samples";
 import fc from "fast-check";
 import { compressSync } from "snappy";
 import { filterFlush } from "../../src/storage/filter-flush.ts";
 import { type Flush, passThroughWindow } from "../../src/model/flush.ts";
 import { FlushQueue } from "../../src/storage/flush-queue.ts";
 import { PassThroughWriter } from "../../src/remote-write/pass-through/pass-through-writer.ts";
+import { SeriesOrder } from "../../src/remote-write/pass-through/series-order.ts";
 import { PassThroughFeed } from "../../src/remote-write/pass-through/pass-through-feed.ts";
 import { decodeQueued, plainBody } from "../../src/model/queued-request.ts";
 import { flushOf, key, rowsOf } from "./harness.ts";
@@ -22,16 +17,12 @@ import { decodeRequest, encodeRequest, type Series } from "./messages.ts";
 
 const latenessMillis = 5_000;
 
-async function createSetting(files = new SimFileSystem(), isDisorderExpected = false) {
+async function createSetting(isDisorderExpected = false) {
+  const files = new SimFileSystem();
   const scheduler = new SimScheduler();
   const clock = new SimClock(scheduler, { wallMillis: 1_800_000_000_000 });
   const queue = await FlushQueue.open({ directory: "/q" }, { files, clock, logger: noopLogger });
-  const writer = new PassThroughWriter({
-    queue,
-    clock,
-    timers: new SimTimers(scheduler),
-    latenessMillis,
-  });
+  const writer = new PassThroughWriter(new SeriesOrder(), latenessMillis);
   const feed = new PassThroughFeed({ latenessMillis }, 0, {
     queue,
     clock,
@@ -42,13 +33,18 @@ async function createSetting(files = new SimFileSystem(), isDisorderExpected = f
   /** Advances time while reading the feed, as a leader does. */
   const pass = async (millis: number): Promise<void> => {
     for (let left = millis; left > 0; left -= 250) {
-      for (let next; (next = await feed.next()) !== undefined;) rounds.push(...next);
+      for (let next; (next = await feed.next()) !== undefined;) rounds.push(...next.rounds);
       await scheduler.advanceAndDrain(250);
     }
   };
-  const add = (timeseries: readonly Series[], tenant = ""): Promise<void> =>
-    writer.add(tenant, rereadBatch(encodeRequest({ timeseries })));
-  return { scheduler, queue, writer, feed, rounds, pass, add };
+  const write = (tenant: string, batch: SeriesBatch): void => {
+    const [nowMillis, afterMillis] = [clock.wallMillis(), queue.lastEndMillis(passThroughWindow)];
+    const flush = writer.write(batch, { tenant, nowMillis, afterMillis, mayBeCopy: false });
+    if (flush !== undefined) queue.hold(flush);
+  };
+  const add = (timeseries: readonly Series[], tenant = ""): void =>
+    write(tenant, rereadBatch(encodeRequest({ timeseries })));
+  return { scheduler, queue, write, rounds, pass, add };
 }
 
 const sample = (name: string, timestamp: number): Series => ({
@@ -100,8 +96,8 @@ test("pass-through samples arrive complete and in order, however a sender reorde
   ] as const;
   await fc.assert(
     fc.asyncProperty(...drawn, async (requests, isOrderly, isBacklog) => {
-      const setting = await createSetting(undefined, !isOrderly);
-      const { scheduler, writer, rounds, pass } = setting;
+      const setting = await createSetting(!isOrderly);
+      const { scheduler, write, rounds, pass } = setting;
       let count = 0;
       const parts = requests.map(({ tenant, names, hasMetadata, isCompressed }, at) => {
         const timeseries = names.map((name) => seriesOf(name, count++));
@@ -116,7 +112,7 @@ test("pass-through samples arrive complete and in order, however a sender reorde
         for (const [at, part] of parts.entries()) {
           const delays = isOrderly ? [0] : (requests[at]?.delays ?? []);
           for (const delay of delays)
-            if ((at >> 1) + delay === step) void writer.add(part.tenant, part.batch);
+            if ((at >> 1) + delay === step) write(part.tenant, part.batch);
         }
         await (isBacklog ? scheduler.advanceAndDrain(250) : pass(250));
       }
@@ -151,14 +147,14 @@ test("pass-through samples are held for the lateness only for a while after a la
   const { rounds, pass, add } = await createSetting();
   const times = () =>
     rounds.splice(0).flatMap(({ requests }) => rowsOf(requests).map(([, time]) => time));
-  void add([sample("a", 2)]);
+  add([sample("a", 2)]);
   await pass(1_000);
   assert.deepEqual(times(), [2]);
   // The sample of `a` is out of order. It must be sent apart, or the receiver would reject `b` with it.
-  void add([sample("a", 1)]);
-  void add([sample("b", 4)]);
+  add([sample("a", 1)]);
+  add([sample("b", 4)]);
   await pass(4_000);
-  void add([sample("b", 3)]);
+  add([sample("b", 3)]);
   await pass(2_000);
   assert.deepEqual(
     rounds.map(({ samples }) => samples),
@@ -166,7 +162,7 @@ test("pass-through samples are held for the lateness only for a while after a la
   );
   assert.deepEqual(times(), [1, 3, 4]);
   await pass(600_000);
-  void add([sample("a", 5)]);
+  add([sample("a", 5)]);
   await pass(1_000);
   assert.deepEqual(times(), [5]);
 });
@@ -175,7 +171,7 @@ test("requests without common series share a round, and a backlog of small round
   const { scheduler, rounds, pass, add } = await createSetting();
   for (const time of [1, 2]) {
     for (let part = 0; part < 12; part += 1) {
-      void add(Array.from({ length: 1_000 }, (_, i) => sample(`s${part}_${i}`, time)));
+      add(Array.from({ length: 1_000 }, (_, i) => sample(`s${part}_${i}`, time)));
     }
   }
   await pass(1_000);
@@ -184,7 +180,7 @@ test("requests without common series share a round, and a backlog of small round
     [2, 2],
   );
   for (let time = 0; time < 100; time += 1) {
-    void add([sample("a", time)]);
+    add([sample("a", time)]);
     await scheduler.advanceAndDrain(1_000);
   }
   await pass(1_000);
@@ -194,39 +190,42 @@ test("requests without common series share a round, and a backlog of small round
   );
 });
 
-test("pass-through samples are acknowledged only when they are on disk", async () => {
-  const files = new SimFileSystem({ capacityBytes: 40_000 });
-  const { scheduler, writer, add } = await createSetting(files);
-  const added = add([sample("a", 1)], "shop");
-  await scheduler.advanceAndDrain(100);
-  await added;
-  const large = sample(Buffer.from(new SeededRandom(1n).nextBytes(50_000)).toString("hex"), 1);
-  const rejected = assert.rejects(add([large]), /could not be written/);
-  await scheduler.advanceAndDrain(100);
-  await Promise.all([rejected, writer.settled()]);
-  files.killProcess();
-
-  // Restart, with the clock set back too. Then add a flush without an envelope, as earlier releases
-  // wrote.
-  const again = await createSetting(files);
-  const endMillis = again.writer.lastEndMillis + 1;
-  await again.queue.push({
+test("a flush of an earlier release, which has no envelope, keeps its place among the others", async () => {
+  const { queue, rounds, pass, add } = await createSetting();
+  add([sample("a", 1)]);
+  const endMillis = queue.lastEndMillis(passThroughWindow) + 1;
+  await queue.push({
     ...flushOf(2, new Map([["a", 7]])),
     windowMillis: passThroughWindow,
     endMillis,
   });
-  void again.add([sample("a", 3)]);
-  await again.pass(1_000);
+  add([sample("a", 3)]);
+  await pass(1_000);
   assert.deepEqual(
-    again.rounds.map(({ requests }) => rowsOf(requests)),
+    rounds.map(({ requests }) => rowsOf(requests)),
     [[[key("a"), 1, 0]], [[key("a"), 2, 7]], [[key("a"), 3, 0]]],
+  );
+});
+
+test("old samples go in a request of their own, and copies go nowhere", async () => {
+  const { rounds, pass, add } = await createSetting();
+  add([sample("a", 2), sample("b", 2)]);
+  await pass(10_000);
+  add([sample("a", 1), sample("b", 2), sample("c", 1)]);
+  await pass(1_000);
+  assert.deepEqual(
+    rounds[1]?.requests.map((each) => [decodeQueued(each).isOld === true, ...rowsOf([each])]),
+    [
+      [false, [key("c"), 1, 0]],
+      [true, [key("a"), 1, 0]],
+    ],
   );
 });
 
 test("filterFlush keeps the destinations of the remaining series", async () => {
   const { scheduler, queue, add } = await createSetting();
-  void add([sample("a", 1), sample("b", 1)], "shop");
-  void add([sample("a", 1)]);
+  add([sample("a", 1), sample("b", 1)], "shop");
+  add([sample("a", 1)]);
   await scheduler.advanceAndDrain(100);
   const flush = (await queue.next()) ?? assert.fail("no flush");
   assert.equal(

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, beforeEach, describe, test } from "node:test";
 import { RemoteWriteFlushBuilder } from "../../src/storage/remote-write-flush-builder.ts";
+import { decodeQueued, encodeQueued } from "../../src/model/queued-request.ts";
 import { RemoteWriter } from "../../src/remote-write/remote-writer.ts";
 import { until, within } from "../../../../test/support/deadline.ts";
 import { observe } from "../../../samples/test/observe.ts";
@@ -22,6 +23,41 @@ describe("RemoteWriter", () => {
     url = await receiver.start();
   });
   afterEach(() => receiver.stop());
+
+  test("repeats a request that was under way without a search, whether it was stored or not", async () => {
+    const builder = new RemoteWriteFlushBuilder({ windowMillis: 0, endMillis: end });
+    for (const [name, value] of values(300))
+      for (const step of [0, 1, 2]) builder.add(key(name), end + step, value);
+    const flush = builder.finish();
+    const writer = new RemoteWriter({ url }, dependencies());
+    // A receiver without remote write 2.0 is asked for it once. The second repeat does without that request.
+    for (const [requests, accepted] of [
+      [1, 900],
+      [4, 300],
+      [3, 300],
+    ] as const) {
+      receiver.requests = 0;
+      const result = await writer.send(flush, never, { wasUnderWay: true });
+      assert.deepEqual(
+        [receiver.requests, result.accepted, result.repeated],
+        [requests, accepted, 900 - accepted],
+      );
+    }
+    writer.close();
+  });
+
+  test("does not search among old samples", async () => {
+    const writer = new RemoteWriter({ url }, dependencies());
+    await writer.send(flushOf(end, values(1000)), never);
+    const flush = flushOf(end - minute, values(1000));
+    const requests = flush.requests.map((each) =>
+      encodeQueued({ ...decodeQueued(each), isOld: true }),
+    );
+    receiver.requests = 0;
+    const { refused } = await writer.send({ ...flush, requests }, never);
+    assert.deepEqual([refused["out-of-order"], receiver.requests], [1000, 2]);
+    writer.close();
+  });
 
   test("delivers the other series when some are rejected, and counts rejections by cause", async () => {
     const writer = new RemoteWriter({ url }, dependencies());

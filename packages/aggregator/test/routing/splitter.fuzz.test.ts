@@ -39,9 +39,9 @@ fuzz(
     const placement = addInstances(first, [instanceOf("c")], { nowMillis: 125_000 });
     const splitter = new Splitter(new Map([["default", rules]]), placement);
     const [routed = [], direct = []] = [0, 1].map(() =>
-      placement.instances.map(({ id }) => {
-        const ownership = new Ownership(id);
-        ownership.update(placement);
+      placement.instances.map(({ shardSet }) => {
+        const ownership = new Ownership();
+        ownership.update(placement, shardSet);
         return new Harness(rules, { ownership, passesOriginals: true });
       }),
     );

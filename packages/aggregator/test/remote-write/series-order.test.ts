@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import fc from "fast-check";
+import { SeriesOrder, verdicts } from "../../src/remote-write/pass-through/series-order.ts";
+import { batchOf } from "../aggregate/harness.ts";
+
+const heldMillis = 15_000;
+const names = Object.keys(verdicts);
+
+/** The verdict on one sample of a series. Times are in seconds. */
+function judge(order: SeriesOrder, at: number, now: number, value = 1, tenant = "") {
+  const found = order.add(tenant, batchOf([["up", at, value]]), now * 1_000, heldMillis);
+  return names[found.verdicts?.[0] ?? verdicts.send];
+}
+
+test("SeriesOrder drops copies, sends what is a little late, and sets old samples apart", () => {
+  const order = new SeriesOrder();
+  for (const at of [0, 15, 45, 60, 75]) assert.equal(judge(order, at, at), "send");
+  const copy = new SeriesOrder();
+  for (const part of order.save()) if (part.part === "order") copy.restore(part);
+  for (const each of [order, copy]) {
+    assert.deepEqual(
+      [75, 60, 45, 30, 0].map((at) => judge(each, at, 76)),
+      ["repeated", "repeated", "repeated", "send", "old"],
+    );
+    assert.equal(judge(each, 75, 76, 2), "old", "another value at the same time");
+    assert.equal(judge(each, 30, 100), "old", "the newer samples have been sent");
+    assert.equal(judge(each, 75, 76, 1, "shop"), "send", "another tenant");
+  }
+});
+
+test("SeriesOrder calls no sample repeated that it has not seen, if scrapes arrive a little out of order", () => {
+  const scrape = fc.record({
+    jitterMillis: fc.integer({ min: 0, max: 20 }),
+    /** By how many scrapes its request is overtaken. */
+    delay: fc.constantFrom(0, 0, 0, 0, 1.5, 2.5),
+    copyDelay: fc.constantFrom(undefined, 0.1, 3),
+    hasFailed: fc.constantFrom(false, false, false, false, false, true),
+  });
+  fc.assert(
+    fc.property(fc.array(scrape, { maxLength: 30, size: "max" }), (scrapes) => {
+      const arrivals = scrapes.flatMap(({ jitterMillis, delay, copyDelay, hasFailed }, index) => {
+        const at = 1_000 + 5 * index + jitterMillis / 1_000;
+        const delays = hasFailed ? [] : copyDelay === undefined ? [delay] : [delay, copyDelay];
+        return delays.map((each) => ({ at, now: at + 5 * each }));
+      });
+      const [order, seen] = [new SeriesOrder(), new Set<number>()];
+      for (const { at, now } of arrivals.sort((one, other) => one.now - other.now)) {
+        const verdict = judge(order, at, now);
+        if (!seen.has(at)) assert.equal(verdict, "send", `the sample of ${at}`);
+        seen.add(at);
+      }
+    }),
+    { numRuns: 300 },
+  );
+});
