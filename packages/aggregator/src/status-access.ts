@@ -1,6 +1,6 @@
 /**
  * Who may read which parts of `/status`. Anyone may read its numbers and states. Texts that may quote
- * tenants, labels, rules or a receiver's response need the permission that the instance's state needs.
+ * tenants, senders, labels, rules or a receiver's response need the permission that the instance's state needs.
  */
 import type { IncomingMessage } from "node:http";
 import type { Access } from "@quorate/http";

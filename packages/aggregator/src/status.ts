@@ -83,6 +83,13 @@ export class Status {
         bytes: queue?.sizeBytes,
         ageSeconds: (queue?.ageMillis ?? 0) / 1_000,
       },
+      comparison: {
+        flushes: 0,
+        differingFlushes: 0,
+        differingInARow: 0,
+        adoptedTotals: 0,
+        restartedTotals: 0,
+      },
       leftOut: [...(aggregation?.leftOutMillis ?? [])]
         .sort(([, one], [, other]) => other - one)
         .slice(0, maxLeftOutMetrics)

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { redactStatus } from "@quorate/placement/internal";
 import type { LayoutWatch } from "../src/remote-write/layout-watch.ts";
 import { Status } from "../src/status.ts";
 import { type Instance, Replicas } from "./replicas.ts";
@@ -24,6 +25,18 @@ test("the status says who is in sync, and why a replica is not", async () => {
   const problem = "this replica is out of sync, and waits for a";
   const stranded = await world.start("b", { files });
   assert.deepEqual(shown(stranded), ["waiting for the leader", "a", undefined, problem]);
+});
+
+test("the status says why windows wait, and only users see the sender's address in that", async () => {
+  const world = new Replicas();
+  const instance = await world.start("a");
+  await world.wait(5);
+  const { clock, replica } = instance;
+  replica.senders.closingTimes.hold("10.0.0.7", clock.wallMillis());
+  await world.wait(1);
+  const status = reportOf(instance);
+  assert.equal(status.windowsWaitFor, "a router has asked 10.0.0.7 to retry");
+  assert.doesNotMatch(JSON.stringify(redactStatus(status, "hidden")), /10\.0\.0\.7/);
 });
 
 test("an instance that goes on with old rules says so", async (t) => {

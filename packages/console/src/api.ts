@@ -353,7 +353,7 @@ export interface AggregatorView extends Partial<AggregatorStatus> {
   readonly error?: string;
 }
 
-/** A router with the sums of its backlogs, and its problems. */
+/** A router with its state and its problems. */
 export type RouterView = RouterSummary;
 
 /** Users and roles. Root sees all of them; other users see only their own. */

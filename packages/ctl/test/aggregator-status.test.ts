@@ -87,14 +87,14 @@ test("status lists all instances, and resign hands the leadership to another rep
   assert.deepEqual([alone.code, alone.stderr], [0, ""]);
   assert.match(
     alone.stdout,
-    /^ID +SHARD SET +STATE +WINDOWS SENT UNTIL +LAG +SERIES +QUEUE +LAST ERROR OF A RECEIVER\n/,
+    /^ID +SHARD SET +STATE +IN SYNC +WINDOWS SENT UNTIL +LAG +SERIES +QUEUE +LAST ERROR OF A RECEIVER\n/,
   );
   const again = await aggregator("resign", "--url", a1.url);
-  assert.match(again.stderr, /^"a1" leads shard set 0 again: no other replica runs/);
+  assert.match(again.stderr, /^"a1" still leads shard set 0: no other replica is in sync/);
   assert.equal(again.code, 1);
 
   const a2 = await start("a2");
-  await untilShown(/^a1 +0 +leader.*\na2 +0 +follower/m);
+  await untilShown(/^a1 +0 +leader +a1,a2 .*\na2 +0 +follower +a1,a2 /m);
   const resigned = await aggregator("resign", "--url", a1.url);
   assert.deepEqual([resigned.code, resigned.stderr], [0, '"a2" leads shard set 0 now.\n']);
   const twice = await aggregator("resign", "--url", a1.url);
@@ -108,7 +108,7 @@ test("status lists all instances, and resign hands the leadership to another rep
   await using _a1 = a1.program;
   const router = await run({ id: "r1", role: "router" });
   t.after(() => router.program[Symbol.asyncDispose]());
-  await untilShown(/^a1 .*\n\nROUTER +STATE +SAMPLES +BACKLOG +DROPPED SAMPLES\nr1 +routing +0 /m);
+  await untilShown(/^a1 .*\n\nROUTER +STATE +SAMPLES\nr1 +routing +0$/m);
   const byUrl = await aggregator("status", "--url", router.url, "-o", "json");
   assert.deepEqual(
     JSON.parse(byUrl.stdout).map(({ role }: Record<string, unknown>) => role),
@@ -151,14 +151,14 @@ test("errors say which instance is meant, and what would be right", async () => 
   }
 });
 
-test("status warns of a follower whose results keep differing", async (t) => {
-  const comparison = { differingInARow: 2 };
-  const said = { id: "a2", state: "follower", leader: {}, queue: {}, receivers: [], comparison };
+test("status says why windows wait", async (t) => {
+  const windowsWaitFor = "10.0.0.7 catches up";
+  const said = { id: "a2", state: "leader", leader: {}, queue: {}, receivers: [], windowsWaitFor };
   const listener = new HttpListener((_request, response) => response.end(JSON.stringify(said)));
   t.after(() => listener.close());
   const { port } = await listener.listen("127.0.0.1", 0);
   const { code, stderr } = await aggregator("status", `--url=http://127.0.0.1:${port}`);
-  assert.match(stderr, /^Warning of "a2": its last 2 flushes differed from the leader's/);
+  assert.equal(stderr, 'The windows of "a2" wait: 10.0.0.7 catches up\n');
   assert.equal(code, 0);
 });
 

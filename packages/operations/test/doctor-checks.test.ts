@@ -121,7 +121,7 @@ const routed = (...routers: readonly Partial<RouterReport>[]) => {
   return { aggregators: { ...aggregators, routers: all } } as Partial<Facts>;
 };
 const route = (fields: Partial<RouteStatus>) => {
-  const counts = { backlogBytes: 0, sentSamples: 9, droppedSamples: 4 };
+  const counts = { backlogBytes: 0, sentSamples: 9, droppedSamples: 0 };
   return routed({
     routes: [{ id: "y", url: "http://y", shardSet: 1, isLeading: false, ...counts, ...fields }],
   });
@@ -138,13 +138,6 @@ const rejecting = (ageMillis: number) =>
       },
     ],
   });
-const comparing = (fields: Partial<NonNullable<AggregatorStatus["comparison"]>>) => {
-  const counts = { flushes: 9, differingFlushes: 5, adoptedTotals: 0, restartedTotals: 2 };
-  return aggregator({
-    state: "follower",
-    comparison: { ...counts, differingInARow: 0, ...fields },
-  });
-};
 const leavingOut = (ageMillis: number) =>
   aggregator({ leftOut: [{ metric: "x_total", increase: 60, lastMillis: now - ageMillis }] });
 const refusing = (cause: string, ageMillis: number) =>
@@ -249,7 +242,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["a compacted deletion", { deletions: [{ revision: 9, keys: 200, atMillis: now, isInHistory: false }] }, "mass-deletion", /restore a backup/],
   ["a placed aggregator missing", aggregator({}, ["x", "y"]), "aggregator-down", /y.* is in the placement/],
   ["aggregators without a leader", aggregator({ state: "follower", leader: null }), "aggregator-no-leader"],
-  ["late results", aggregator({ windows: [{ window: "1m", sentUntil: null, lagSeconds: 121 }] }), "aggregator-lagging"],
+  ["late results", aggregator({ windows: [{ window: "1m", sentUntil: null, lagSeconds: 121 }], windowsWaitFor: "p catches up" }), "aggregator-lagging", /late: p catches up/],
   ["results within two windows", aggregator({ windows: [{ window: "1h", sentUntil: null, lagSeconds: 121 }] }), ""],
   ["a failing receiver", aggregator({ receivers: [{ url: "http://p", isFailing: true }] }), "receiver-failing"],
   ["rejected results", rejecting(minute), "results-rejected", /3 of 10/],
@@ -263,12 +256,11 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["an aggregator without the leader's state", aggregator({ state: "starting", startProblem: "no CA" }), "aggregator-cannot-start", /no CA/],
   ["an aggregator without permissions", aggregator({ state: "starting", storeProblem: "denied" }), "aggregator-cannot-start", /denied/],
   ["old rules", aggregator({ oldRulesSeconds: 720 }), "aggregator-old-rules", /for 12m/],
-  ["differing replicas", comparing({ differingInARow: 3, lastDifferedMillis: now }), "replicas-differ"],
-  ["two differing flushes", comparing({ differingInARow: 2, lastDifferedMillis: now }), ""],
-  ["replicas that differed yesterday", comparing({ differingInARow: 3, lastDifferedMillis: now - day }), ""],
-  ["totals out of reach", comparing({ problem: "no route" }), "replica-cannot-fetch-totals", /no route/],
-  ["restarted totals", comparing({ lastRestartedMillis: now - minute }), "totals-restarted", /2 totals/],
-  ["totals restarted yesterday", comparing({ lastRestartedMillis: now - day }), ""],
+  ["a replica that is cut off", aggregator({ state: "waiting for the leader", startProblem: "no route" }), "replica-out-of-sync", /no route/],
+  ["a replica that catches up", aggregator({ state: "catching up" }), "replica-out-of-sync"],
+  ["a change of leader", aggregator({ state: "waiting for the leader" }), ""],
+  ["a lost state", aggregator({ lostStateMillis: now - minute }), "totals-restarted"],
+  ["a state lost yesterday", aggregator({ lostStateMillis: now - day }), ""],
   ["increases left out", leavingOut(minute), "increases-left-out", /60 of x_total/],
   ["increases left out yesterday", leavingOut(day), ""],
   ["one of two routers down", routed({ error: "refused" }, {}), "router-down", /"warning".*quoratectl del a\/routers\/r0/],
@@ -277,8 +269,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["a shard set that a router misses", routed({ warnings: ["set 2 is down"] }), "router-refusing", /set 2/],
   ["a router with old rules", routed({ oldRulesSeconds: 720 }), "router-old-rules", /for 12m/],
   ["a replica that a router misses", route({ problem: "no CA" }), "router-cannot-deliver", /http:..y: no CA/],
-  ["a dropped backlog", route({ lastDroppedMillis: now - minute }), "router-dropped-backlog", /4 samples/],
-  ["a backlog dropped yesterday", route({ lastDroppedMillis: now - day }), "", /1 router/],
+  ["a router that reaches its replica", route({}), "", /1 router/],
   ["a crashed aggregator that never led", { aggregators: { ...found, instances: [crashed], isUsed: false } }, "aggregator-down", /quoratectl del a\/instances\/y/],
   ["a worker that runs nowhere", { aggregators: { ...found, missing: [{ shardSet: 40_002, ids: [] }] } }, "aggregator-no-leader", /worker 2 of --workers 4/],
   ["an aggregator's certificate", aggregator({ program: { ...program, certificates: [{ flag: "cert", expiresAtMillis: now + day }] } }), "certificate-expiring", /aggregator .*x.*: --cert/],

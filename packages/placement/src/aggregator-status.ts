@@ -55,6 +55,13 @@ export interface AggregatorStatus {
     readonly bytes?: number | undefined;
     readonly ageSeconds?: number;
   };
+  /** @deprecated All counts are 0: replicas share one log, and cannot differ. */
+  readonly comparison?: Readonly<
+    Record<
+      "flushes" | "differingFlushes" | "differingInARow" | "adoptedTotals" | "restartedTotals",
+      number
+    >
+  >;
   /** The ten metrics from which increases were left out most recently. */
   readonly leftOut?: readonly LeftOutStatus[];
   /** The labels that explode anywhere in the cluster. */

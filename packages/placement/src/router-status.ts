@@ -23,14 +23,14 @@ export interface RouteStatus {
   /** The instance's URL, without user and password. */
   readonly url: string;
   readonly shardSet: number;
-  /** Why the instance is down, or was down until it began to catch up. */
+  /** Why the instance has not confirmed the last part. */
   readonly problem?: string | undefined;
   readonly isLeading: boolean;
-  /** The compressed samples that wait for it in the router's memory. */
+  /** @deprecated Always 0: a router keeps no samples. */
   readonly backlogBytes: number;
   readonly sentSamples: number;
-  /** Number of samples that it will never get, because it was down. */
+  /** @deprecated Always 0: followers get their samples from the leader. */
   readonly droppedSamples: number;
-  /** When the last of them was dropped, in Unix milliseconds. */
+  /** @deprecated Always absent. */
   readonly lastDroppedMillis?: number | undefined;
 }

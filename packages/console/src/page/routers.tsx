@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import type { RouterView } from "../api.ts";
-import { bytesText, numberText } from "./format.ts";
+import { numberText } from "./format.ts";
 import { useLive } from "./live.ts";
 import { Badge, Card, Table } from "./parts.tsx";
 
@@ -10,11 +10,7 @@ export function Routers(): VNode | null {
   if (routers.length === 0) return null;
   return (
     <Card>
-      <Table
-        label="Routers"
-        stacks
-        columns={["Router", "State", ">Samples", ">Backlog", ">Dropped samples", "Problems"]}
-      >
+      <Table label="Routers" stacks columns={["Router", "State", ">Samples", "Problems"]}>
         {routers.map((router) => (
           <RouterRow key={router.id} router={router} />
         ))}
@@ -24,7 +20,7 @@ export function Routers(): VNode | null {
 }
 
 function RouterRow({ router }: { router: RouterView }): VNode {
-  const { id, url, state, samples, backlogBytes, droppedSamples, problems } = router;
+  const { id, url, state, samples, problems } = router;
   return (
     <tr>
       <td>
@@ -35,8 +31,6 @@ function RouterRow({ router }: { router: RouterView }): VNode {
         <Badge tone={state === "routing" ? "good" : "bad"}>{state}</Badge>
       </td>
       <td class="number">{numberText(samples)}</td>
-      <td class="number">{bytesText(backlogBytes)}</td>
-      <td class="number">{numberText(droppedSamples)}</td>
       <td class="wide">
         {problems.map((problem) => (
           <div>{problem}</div>

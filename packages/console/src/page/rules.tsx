@@ -216,6 +216,7 @@ function Aggregators(): VNode {
                 "Aggregator",
                 "State",
                 ">Shard set",
+                "In sync",
                 "Lag",
                 ">Series",
                 ">Queued samples",
@@ -244,6 +245,9 @@ function AggregatorRow({ instance }: { instance: AggregatorView }): VNode {
     queue,
     windows = [],
     receivers = [],
+    inSync,
+    startProblem,
+    windowsWaitFor,
   } = instance;
   return (
     <tr>
@@ -255,14 +259,17 @@ function AggregatorRow({ instance }: { instance: AggregatorView }): VNode {
         <Badge tone={error === undefined ? (state === "leader" ? "good" : "plain") : "bad"}>
           {state}
         </Badge>
+        {startProblem && <div class="quiet">{startProblem}</div>}
       </td>
       <td class="number">{shardSet ?? "–"}</td>
+      <td>{inSync?.join(", ") ?? "–"}</td>
       <td>
         {windows.map(({ window, lagSeconds }) => (
           <div>
             {Math.round(lagSeconds)} s <span class="quiet">for {window}</span>
           </div>
         ))}
+        {windowsWaitFor && <div class="quiet">Windows wait: {windowsWaitFor}</div>}
       </td>
       <td class="number">{numberText(series)}</td>
       <td class="number">{numberText(queue?.samples)}</td>

@@ -59,7 +59,7 @@ export const aggregatorCommands: Group<Context> = {
       examples: [["aggregator resign --url http://10.0.0.7:7206", "before stopping that instance"]],
       flags: {
         url: text({ placeholder: "URL", help: "URL of the instance" }),
-        force: toggle({ help: "resign even if the next replica is behind or lacks samples" }),
+        force: toggle({ help: "deprecated: only a replica that is in sync can take over" }),
         prefix,
       },
       load: async () => (await import("./resign.ts")).resign,

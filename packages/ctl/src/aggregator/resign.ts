@@ -17,7 +17,7 @@ export interface ResignFlags {
 
 const pauseMillis = 100;
 
-/** Makes an instance resign as leader, and waits until another replica has been elected. */
+/** Makes an instance resign as leader, and waits until another replica leads. */
 export async function resign(context: Context, { url, prefix, force }: ResignFlags): Promise<void> {
   if (url === undefined) {
     throw new CommandLineError(["--url is missing: expected that of an instance"]);
@@ -40,10 +40,7 @@ export async function resign(context: Context, { url, prefix, force }: ResignFla
     throw new Failure("error", `"${id}" refuses to resign (${status}): expected ${needed}`);
   }
   if (status === 409)
-    throw new Failure(
-      "error",
-      `"${id}" does not resign. ${String(parseFields(body)["error"])}, or add --force`,
-    );
+    throw new Failure("error", `"${id}" does not resign. ${String(parseFields(body)["error"])}`);
   if (status !== 200) {
     throw new Failure("serverError", `"${id}" cannot resign: it answers ${status}: ${body}`);
   }
@@ -51,8 +48,8 @@ export async function resign(context: Context, { url, prefix, force }: ResignFla
   while (performance.now() < end) {
     const { leader: next } = await readInstanceStatus(url, options);
     if (next?.id === id) {
-      const problem = "no other replica runs; start one first";
-      throw new Failure("error", `"${id}" leads shard set ${shardSet} again: ${problem}`);
+      const problem = "no other replica is in sync; start one first";
+      throw new Failure("error", `"${id}" still leads shard set ${shardSet}: ${problem}`);
     }
     if (next !== null) {
       output.note(`"${next.id}" leads shard set ${shardSet} now.`);

@@ -9,7 +9,7 @@ import {
   type RouterSummary,
   summarizeRouter,
 } from "@quorate/operations/aggregators";
-import { formatInstant, sizeText } from "@quorate/operations/text";
+import { formatInstant } from "@quorate/operations/text";
 import type { ReceiverStatus } from "@quorate/placement/internal";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
@@ -63,6 +63,9 @@ export async function status(context: Context, { url: urls, prefix }: StatusFlag
   for (const { status: reported } of instances)
     for (const warning of reported?.warnings ?? [])
       output.note(`Warning of ${JSON.stringify(reported?.id)}: ${warning}`);
+  for (const { id, windowsWaitFor } of instances.flatMap((each) => each.status ?? []))
+    if (windowsWaitFor !== undefined)
+      output.note(`The windows of ${JSON.stringify(id)} wait: ${windowsWaitFor}`);
   const explosions = instances
     .map((each) => each.status?.explosions ?? [])
     .find((all) => all.length > 0);
@@ -75,13 +78,14 @@ function describe(rows: readonly InstanceReport[]): string {
     const { status: reported } = row;
     const place = String(reported?.shardSet ?? row.shardSet ?? "-");
     if (reported === undefined)
-      return [row.id ?? row.url, place, "no answer", "-", "-", "-", "-", "-"];
+      return [row.id ?? row.url, place, "no answer", "-", "-", "-", "-", "-", "-"];
     const windows = reported.windows ?? [];
     const lines = (values: readonly string[]): string => values.join("\n") || "-";
     return [
       reported.id,
       place,
       reported.state,
+      reported.inSync?.join(",") ?? "-",
       lines(windows.map(({ window, sentUntil }) => `${window}: ${timeOf(sentUntil)}`)),
       lines(windows.map(({ lagSeconds }) => `${Math.round(lagSeconds)}s`)),
       String(reported.series ?? "-"),
@@ -89,19 +93,13 @@ function describe(rows: readonly InstanceReport[]): string {
       lines(reported.receivers.flatMap(errorOf)),
     ];
   });
-  const heading = ["id", "shard set", "state", "windows sent until", "lag", "series", "queue"];
-  return formatTable([...heading, "last error of a receiver"], cells);
+  const heading = ["id", "shard set", "state", "in sync", "windows sent until", "lag", "series"];
+  return formatTable([...heading, "queue", "last error of a receiver"], cells);
 }
 
 function describeRouters(routers: readonly RouterSummary[]): string {
-  const cells = routers.map(({ id, state, samples, backlogBytes, droppedSamples }) => [
-    id,
-    state,
-    String(samples ?? "-"),
-    backlogBytes === undefined ? "-" : sizeText(backlogBytes),
-    String(droppedSamples ?? "-"),
-  ]);
-  return formatTable(["router", "state", "samples", "backlog", "dropped samples"], cells);
+  const cells = routers.map(({ id, state, samples }) => [id, state, String(samples ?? "-")]);
+  return formatTable(["router", "state", "samples"], cells);
 }
 
 function timeOf(text: string | null): string {

@@ -11,7 +11,7 @@ import {
 export interface Overview {
   /** The instances, sorted by shard set, with each set's leader first. */
   readonly instances: readonly InstanceReport[];
-  /** One sentence for each shard set without a leader, and each instance that is down or unplaced. */
+  /** One sentence for each shard set without a leader, and each instance that is down, unplaced or cut off. */
   readonly problems: readonly string[];
 }
 
@@ -57,10 +57,10 @@ function rankOf({ status, shardSet }: InstanceReport): number {
 
 function problemsOf(status: AggregatorStatus): readonly string[] {
   const { id, shardSet, state, leader, oldRulesSeconds, startProblem } = status;
-  if (startProblem !== undefined) return [`"${id}" cannot get the leader's state: ${startProblem}`];
+  if (startProblem !== undefined) return [`"${id}" neither leads nor follows: ${startProblem}`];
   if (oldRulesSeconds !== undefined)
     return [`"${id}" uses old rules: it has not heard from the store for ${oldRulesSeconds}s`];
   if (shardSet === null) return [`"${id}" makes no metrics: the placement does not have its id`];
-  if (state !== "follower" || leader !== null) return [];
+  if (leader !== null || (state !== "follower" && state !== "waiting for the leader")) return [];
   return [`"${id}" knows no leader of shard set ${shardSet}: try again, and look at the store`];
 }

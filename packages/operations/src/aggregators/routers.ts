@@ -74,28 +74,24 @@ export function readRouterReports(
   );
 }
 
-/** A router in one row, as `quoratectl aggregator status` and the console show it. Counts are absent if it is down. */
+/** A router in one row, as `quoratectl aggregator status` and the console show it. The count is absent if it is down. */
 export interface RouterSummary {
   readonly id: string;
   readonly url: string;
   /** `refusing` if it asks senders to retry all samples, or those of some shard set. */
   readonly state: "routing" | "refusing" | "no answer";
   readonly samples?: number | undefined;
-  readonly backlogBytes?: number | undefined;
-  readonly droppedSamples?: number | undefined;
   readonly problems: readonly string[];
 }
 
 export function summarizeRouter(report: RouterReport): RouterSummary {
-  const { id, url, error, problem, warnings = [], samples, routes } = report;
+  const { id, url, error, problem, warnings = [], samples } = report;
   const isRefusing = problem !== undefined || warnings.length > 0;
   return {
     id,
     url,
     samples,
     state: error === undefined ? (isRefusing ? "refusing" : "routing") : "no answer",
-    backlogBytes: routes?.reduce((sum, route) => sum + route.backlogBytes, 0),
-    droppedSamples: routes?.reduce((sum, route) => sum + route.droppedSamples, 0),
     problems: problemsOf(report),
   };
 }

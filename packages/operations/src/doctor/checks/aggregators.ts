@@ -187,10 +187,11 @@ function checkReceivers(
   ];
 }
 
-function lagOf({ id, windows = [] }: AggregatorStatus): readonly string[] {
+function lagOf({ id, windows = [], windowsWaitFor }: AggregatorStatus): readonly string[] {
+  const reason = windowsWaitFor === undefined ? "" : `: ${windowsWaitFor}`;
   return windows.flatMap(({ window, lagSeconds }) =>
     lagSeconds > Math.max(minLagSeconds, (2 * (parseDuration(window) ?? 0)) / 1_000)
-      ? `${JSON.stringify(id)}: windows of ${window} are ${roughDuration(lagSeconds * 1_000)} late`
+      ? `${JSON.stringify(id)}: windows of ${window} are ${roughDuration(lagSeconds * 1_000)} late${reason}`
       : [],
   );
 }

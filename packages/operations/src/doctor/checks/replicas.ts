@@ -31,11 +31,8 @@ const checks: readonly Check[] = [
     code: "aggregator-old-rules",
     severity: "warning",
     summary:
-      "Aggregators go on with old rules. They miss changes of rules and shards, and send nothing meanwhile.",
-    steps: [
-      step("Restore their connection to the store, or their user's permissions."),
-      step("If rules or shards have changed meanwhile, let another replica lead afterwards."),
-    ],
+      "Aggregators go on with old rules. They miss changes of rules and shards, and no follower can take over.",
+    steps: [step("Restore their connection to the store, or their user's permissions.")],
     casesOf: ({ oldRulesSeconds }) =>
       oldRulesSeconds === undefined
         ? []
@@ -51,8 +48,10 @@ const checks: readonly Check[] = [
         "If all replicas that were in sync are lost for good, empty the data directory of this one.",
       ),
     ],
-    casesOf: ({ state, startProblem }) =>
-      state === "waiting for the leader" ? [startProblem ?? []].flat() : [],
+    casesOf: ({ state, startProblem }) => {
+      if (state === "catching up") return ["it catches up with the leader"];
+      return state === "waiting for the leader" ? [startProblem ?? []].flat() : [];
+    },
   },
   {
     code: "totals-restarted",

@@ -1,16 +1,15 @@
-/** Checks that routers run, accept samples, and deliver them to all replicas. */
+/** Checks that routers run, accept samples, and reach all replicas. */
 import { routerPrefix } from "@quorate/placement/internal";
 import { type RouterReport, summarizeRouter } from "../../aggregators/routers.ts";
-import { counted, shellWord } from "../../text/index.ts";
+import { shellWord } from "../../text/index.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, step } from "../finding.ts";
-import { roughDuration, timeOf } from "../wording.ts";
-import { recentMillis } from "./replicas.ts";
+import { roughDuration } from "../wording.ts";
 
 const showStatus = "quoratectl aggregator status";
 
 /** Findings about routers. A cluster without any has none. */
-export function checkRouters({ aggregators, nowMillis }: Facts): readonly Finding[] {
+export function checkRouters({ aggregators }: Facts): readonly Finding[] {
   if ("error" in aggregators) return [];
   const { routers = [], prefix } = aggregators;
   const each = (casesOf: (router: RouterReport) => readonly string[]): readonly string[] =>
@@ -57,27 +56,13 @@ export function checkRouters({ aggregators, nowMillis }: Facts): readonly Findin
     ...findingIfAny(each(unreachedOf), {
       code: "router-cannot-deliver",
       severity: "warning",
-      summary: "Routers cannot deliver to some aggregators, which cannot take over meanwhile.",
+      summary: "Routers cannot deliver to some aggregators, and depend on the other replicas.",
       steps: [
         step(
           "Start those aggregators. Routers must reach them at their URLs in the placement, with certificates from a CA in --cacert.",
         ),
       ],
     }),
-    ...findingIfAny(
-      each((router) => droppedOf(router, nowMillis - recentMillis)),
-      {
-        code: "router-dropped-backlog",
-        severity: "warning",
-        summary:
-          "Routers have dropped samples for aggregators that were down. Their leaders have the samples.",
-        steps: [
-          step(
-            "Do not let those aggregators lead for five minutes: their gauges may be wrong until then.",
-          ),
-        ],
-      },
-    ),
     ...findingIfAny(
       each(({ oldRulesSeconds: seconds }) =>
         seconds === undefined
@@ -98,13 +83,5 @@ export function checkRouters({ aggregators, nowMillis }: Facts): readonly Findin
 function unreachedOf({ routes = [] }: RouterReport): readonly string[] {
   return routes.flatMap(({ id, url, problem }) =>
     problem === undefined ? [] : `to ${JSON.stringify(id)} at ${url}: ${problem}`,
-  );
-}
-
-function droppedOf({ routes = [] }: RouterReport, sinceMillis: number): readonly string[] {
-  return routes.flatMap(({ id, droppedSamples, lastDroppedMillis = 0 }) =>
-    lastDroppedMillis < sinceMillis
-      ? []
-      : `${counted(droppedSamples, "sample")} for ${JSON.stringify(id)}, the last at ${timeOf(lastDroppedMillis)}`,
   );
 }
