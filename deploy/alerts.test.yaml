@@ -120,18 +120,12 @@ tests:
         values: "0+5000x120"
       - series: 'quorate_aggregator_budget_exceeded{instance="a1", budget="jobs", pool="web", metric="visits", label="user"}'
         values: "1x120"
-      - series: 'quorate_aggregator_compared_flushes_total{instance="a2"}'
-        values: "0+4x120"
-      - series: 'quorate_aggregator_differing_flushes_total{instance="a2"}'
-        values: "0+4x120"
-      - series: 'quorate_aggregator_compared_flushes_total{instance="b2"}'
-        values: "0+4x120"
-      - series: 'quorate_aggregator_differing_flushes_total{instance="b2"}'
-        values: "0+1x120"
-      - series: 'quorate_aggregator_totals_fetch_is_failing{instance="a2"}'
-        values: "1x120"
-      - series: 'quorate_aggregator_restarted_totals_total{instance="a1"}'
-        values: "0x100 7x20"
+      - { series: 'quorate_aggregator_is_in_sync{instance="a2"}', values: "0x120" }
+      - { series: 'quorate_aggregator_is_in_sync{instance="b2"}', values: "1x110 0x10" }
+      - series: 'quorate_aggregator_lost_state_timestamp_seconds{instance="a1"}'
+        values: "0x100 1500x20"
+      - series: 'quorate_aggregator_lost_state_timestamp_seconds{instance="b1"}'
+        values: "0x10 150x110"
       - series: 'quorate_aggregator_left_out_increase_total{instance="a1", metric="often"}'
         values: "0+1x120"
       - series: 'quorate_aggregator_left_out_increase_total{instance="a1", metric="once"}'
@@ -171,10 +165,7 @@ tests:
           - labels: '{alertname="QuorateBudgetExceeded", budget="jobs", pool="web", metric="visits", label="user"}'
             value: 1
           - { labels: '{alertname="QuorateAggregatorNoSamples", instance="a2"}', value: 1 }
-          - labels: '{alertname="QuorateAggregatorReplicasDiffer", instance="a2"}'
-            value: 1
-          - labels: '{alertname="QuorateAggregatorCannotFetchTotals", instance="a2"}'
-            value: 1
+          - { labels: '{alertname="QuorateAggregatorOutOfSync", instance="a2"}', value: 1 }
           - labels: '{alertname="QuorateAggregatorTotalsRestarted", instance="a1"}'
             value: 1
           - labels: '{alertname="QuorateAggregatorIncreasesLeftOut", instance="a1", metric="often"}'
@@ -198,6 +189,9 @@ tests:
           values: "0+100x20 stale _x3 0+100x96",
         }
       - { series: 'quorate_aggregator_samples_total{instance="a2"}', values: "0+100x120" }
+      - { series: 'quorate_aggregator_is_in_sync{instance="a1"}', values: "1x20 stale _x3 0 1x95" }
+      - series: 'quorate_aggregator_lost_state_timestamp_seconds{instance="a2"}'
+        values: "0x120"
     promql_expr_test:
       - { expr: 'max_over_time(ALERTS{alertstate="firing"}[30m])', eval_time: 30m, exp_samples: [] }
 
@@ -333,8 +327,6 @@ tests:
         values: "1x6"
       - series: 'quorate_router_replica_is_up{instance="half", shard_set="1", replica="b"}'
         values: "0x6"
-      - series: 'quorate_router_dropped_samples_total{instance="half", shard_set="1", replica="b"}'
-        values: "0 0 0 0 0 7 9"
       - series: 'quorate_router_replica_is_up{instance="cut", shard_set="1", replica="a"}'
         values: "1 1 1 1 0 0 0"
       - series: 'quorate_aggregator_exploding_series{metric="a", label="id", state="proposed"}'
@@ -348,6 +340,5 @@ tests:
           - { labels: '{alertname="QuorateRouterDown", instance="down"}', value: 1 }
           - { labels: '{alertname="QuorateRouterNotReady", instance="refusing"}', value: 1 }
           - { labels: '{alertname="QuorateRouterReplicaDown", instance="half"}', value: 1 }
-          - { labels: '{alertname="QuorateRouterDropsBacklog", instance="half"}', value: 1 }
           - { labels: '{alertname="QuorateRouterShardSetDown", instance="cut"}', value: 1 }
           - { labels: '{alertname="QuorateLabelExploding"}', value: 1 }

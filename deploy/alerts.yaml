@@ -84,14 +84,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Aggregator {{ $labels.instance }} does not answer"
-          description: Another replica sends the results. Start this one before that fails, too.
+          description: Another replica that is in sync sends the results. Start this one before that fails, too.
       - alert: QuorateAggregatorNoLeader
         expr: sum by (job, shard_set) (quorate_aggregator_is_leader) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "Nobody leads shard set {{ $labels.shard_set }}"
-          description: Results are kept, but not sent. Instances need the store to elect a leader.
+          description: Senders are asked to retry. Only a replica that is in sync can take over, and it needs the store for that.
       - alert: QuorateAggregatorSeveralLeaders
         expr: sum by (job, shard_set) (quorate_aggregator_is_leader) > 1
         for: 2m
@@ -107,7 +107,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Results of {{ $labels.window }} windows are {{ $value | humanizeDuration }} late"
-          description: A receiver takes none, or a sender delivers old samples, for which windows wait.
+          description: A receiver takes none, or windows wait for a sender. quoratectl aggregator status says which.
       - alert: QuorateAggregatorReceiverFailing
         expr: >-
           quorate_aggregator_receiver_is_failing == 1
@@ -147,29 +147,20 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} takes no samples"
-          description: Its results will lack them if it leads. Prometheus must write to all instances.
-      - alert: QuorateAggregatorReplicasDiffer
-        expr: >-
-          rate(quorate_aggregator_differing_flushes_total[5m])
-          > 0.5 * rate(quorate_aggregator_compared_flushes_total[5m])
-        for: 10m
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $labels.instance }} computes other results than its leader"
-          description: One of them misses samples. Let every sender write to every replica, and give all the same flags.
-      - alert: QuorateAggregatorCannotFetchTotals
-        expr: quorate_aggregator_totals_fetch_is_failing == 1
+          description: No sender writes to its shard set, or it gets no entries from its leader.
+      - alert: QuorateAggregatorOutOfSync
+        expr: quorate_aggregator_is_in_sync == 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} cannot fetch the totals of its leader"
-          description: Its totals restart from 0 if it takes over. Check the leader's --advertise-url, and this replica's --cacert.
+          summary: "{{ $labels.instance }} is not in sync with its leader"
+          description: It cannot take over. Replicas must reach each other at their --advertise-url. Its /status says why.
       - alert: QuorateAggregatorTotalsRestarted
-        expr: increase(quorate_aggregator_restarted_totals_total[15m]) > 0
+        expr: time() - (quorate_aggregator_lost_state_timestamp_seconds > 0) < 900
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has restarted totals from 0 as a new leader"
-          description: rate() and increase() treat that as a counter reset. If it recurs, check that replicas get the same samples and reach each other.
+          summary: "{{ $labels.instance }} has begun to lead without the state of its shard set"
+          description: No replica had it. Open windows and unsent samples are lost, and totals restart from 0, which rate() treats as a counter reset.
       - alert: QuorateAggregatorIncreasesLeftOut
         expr: >-
           rate(quorate_aggregator_left_out_increase_total[5m]) > 0
@@ -234,13 +225,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot deliver to {{ $labels.replica }}"
-          description: That replica cannot take over, and its backlog is dropped after ten minutes. The router's /status says why.
-      - alert: QuorateRouterDropsBacklog
-        expr: increase(quorate_router_dropped_samples_total[10m]) > 0
-        labels: { severity: warning }
-        annotations:
-          summary: "{{ $labels.instance }} has dropped samples for {{ $labels.replica }}"
-          description: The leader of its shard set has them. Do not let that replica lead until five minutes after it has caught up.
+          description: The router depends on the other replicas of that shard set. The router's /status says why.
 
   # Every agent reports the whole catalog, so alerts on services take one value for all agents.
   - name: quorate-agent

@@ -4,7 +4,7 @@ global:
 
 rule_files: [alerts.yaml]
 
-# Each aggregator gets all samples, so that any of them can lead.
+# There is no load balancer here, so each replica gets all samples. They count once.
 remote_write:
   - url: http://a1:7206/api/v1/write
   - url: http://a2:7206/api/v1/write
