@@ -7,7 +7,7 @@ originals: send
 
 {{- if .Values.receiver -}}
 {{- $name := printf "%s-aggregator" .Release.Name -}}
-{{- /* The pause lets senders deliver what a replica has missed, before the other one stops. */ -}}
+{{- /* The pause lets senders and routers come back to a replica, before the other one stops. */ -}}
 {{ include "quorate.statefulSet" (dict
   "root" .
   "name" $name
