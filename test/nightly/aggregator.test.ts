@@ -267,7 +267,8 @@ class Sending {
   }
 
   async #run(): Promise<void> {
-    while (!this.#isOver) {
+    // The last scrape is the first of a window, so that no later window is whole and closes early.
+    while (!this.#isOver || this.#nextSeconds % windowSeconds !== 1) {
       await pause(Math.max(0, this.#nextSeconds * 1_000 - Date.now()));
       const body = await requestAt(this.#traffic, this.#nextSeconds);
       for (const replica of this.#traffic.replicas) send(replica, body);

@@ -181,5 +181,7 @@ async function resign({ replica }: Instance): Promise<void> {
 
 /** The response of a receiver that never responds. */
 function aborted(signal: AbortSignal): Promise<never> {
-  return new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
+  return new Promise((_, reject) =>
+    signal.addEventListener("abort", () => reject(new Error("aborted"))),
+  );
 }

@@ -21,7 +21,7 @@ export interface AggregatorStatus {
   readonly inSync?: readonly string[] | undefined;
   /** When the instance began to lead without its shard set's state, in Unix milliseconds. */
   readonly lostStateMillis?: number | undefined;
-  /** On the leader: why windows wait beyond the lateness. */
+  /** Why windows wait beyond the lateness. Only the leader has it. */
   readonly windowsWaitFor?: string | undefined;
   /** Why the instance cannot use the store, and therefore accepts no samples. */
   readonly storeProblem?: string | undefined;

@@ -32,7 +32,7 @@ test("SeriesOrder drops copies, sends what is a little late, and sets old sample
 test("SeriesOrder calls no sample repeated that it has not seen, if scrapes arrive a little out of order", () => {
   const scrape = fc.record({
     jitterMillis: fc.integer({ min: 0, max: 20 }),
-    /** By how many scrapes its request is overtaken. */
+    /** The time by which its request is late, in scrape intervals. */
     delay: fc.constantFrom(0, 0, 0, 0, 1.5, 2.5),
     copyDelay: fc.constantFrom(undefined, 0.1, 3),
     hasFailed: fc.constantFrom(false, false, false, false, false, true),
