@@ -19,6 +19,21 @@
  * ```text
  * responses.json       what the agent that wrote them returned, by the paths below /v1/
  * ```
+ *
+ * `b6510989.tgz` is from killed processes too:
+ *
+ * ```text
+ * member/, rules.yaml  rules and budgets, the keys of two aggregators, a catalog with its history,
+ *                      tokens, policies, roles, and a key that a session holds
+ * aggregator/          a follower's checkpoint and journal in format 3, with open windows and an adopted
+ *                      total; admitted series; results and pass-through samples that were not sent
+ * received.json        what the receiver had accepted before it failed
+ * agent/               an agent's data directory
+ * responses.json       what that agent returned
+ * secrets.json         the secrets of three tokens
+ * history.json         what `quoratectl services show web --history` printed
+ * cluster/             what `quoratectl init cluster.yaml` wrote
+ * ```
  */
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
