@@ -1,0 +1,248 @@
+/**
+ * Aggregators and routers of b6510989 are upgraded one process at a time, while a sender writes. No
+ * acknowledged sample is lost. Totals may restart from 0 once.
+ */
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { describe, test } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
+import { connect } from "@quorate/client";
+import { RuleStore } from "@quorate/rule-store";
+import { parseRules, planChanges } from "@quorate/rules";
+import {
+  longWindowMillis,
+  Receiver,
+  rules,
+  scrapeAt,
+  scrapeMillis,
+  steps,
+  timeOf,
+  windowMillis,
+  write,
+} from "../compatibility/scrapes.ts";
+import { ChildProgram } from "../support/child-program.ts";
+import { ClusterProcesses } from "../support/cluster-processes.ts";
+import { until } from "../support/deadline.ts";
+import { buildRelease } from "../support/earlier-release.ts";
+import { freePorts } from "../support/free-port.ts";
+
+const earlier = await buildRelease("b6510989");
+const thisRelease = join(import.meta.dirname, "../../node_modules/.bin");
+const waitMillis = 90_000;
+/** How long each mix of the two releases runs. */
+const stepMillis = 2 * windowMillis;
+
+/** An aggregator or a router, which keeps its flags from one release to the next. */
+class Instance {
+  readonly id: string;
+  readonly url: string;
+  readonly #flags: readonly string[];
+  readonly #programs: ChildProgram[] = [];
+
+  constructor(id: string, port: number, flags: readonly string[]) {
+    this.id = id;
+    this.url = `http://127.0.0.1:${port}`;
+    this.#flags = [`--id=${id}`, `--listen-url=${this.url}`, ...flags];
+  }
+
+  async start(programs: string): Promise<void> {
+    const words = [`${programs}/quorate-aggregator`, ...this.#flags];
+    this.#programs.push(new ChildProgram(process.execPath, words, { timeoutMillis: waitMillis }));
+    await until(waitMillis, `${this.id} to be ready`, async () => {
+      await pause(50);
+      return await this.#get("/readyz");
+    });
+  }
+
+  async upgrade(): Promise<void> {
+    const [program] = this.#programs;
+    program?.signal("SIGTERM");
+    assert.equal((await program?.end())?.code, 0, `the exit code of ${this.id}`);
+    await this.start(thisRelease);
+  }
+
+  async isLeader(): Promise<boolean> {
+    return JSON.parse((await this.#get("/status")) ?? "{}").state === "leader";
+  }
+
+  /** @returns The ends of its logs. */
+  async kill(): Promise<string> {
+    let logs = "";
+    for (const [at, program] of this.#programs.entries()) {
+      program.signal("SIGKILL");
+      const lines = (await program.end()).stderr.split("\n").slice(-25);
+      logs += `\n${this.id} ${at === 0 ? "before" : "after"} its upgrade:\n${lines.join("\n")}`;
+    }
+    return logs;
+  }
+
+  async #get(path: string): Promise<string | undefined> {
+    const signal = AbortSignal.timeout(waitMillis);
+    const response = await fetch(this.url + path, { signal }).catch(() => undefined);
+    const text = await response?.text();
+    return response?.ok ? text : undefined;
+  }
+}
+
+/** One queue of Prometheus: it sends in order, and retries unless the status is 2xx or 4xx. */
+class Sender implements AsyncDisposable {
+  readonly #urls: readonly string[];
+  readonly #rejections: string[] = [];
+  readonly #task: Promise<void>;
+  #nextMillis: number;
+  #lastResponse = "none";
+  #isOver = false;
+
+  /** @param urls - Take turns, as behind a load balancer. */
+  constructor(urls: readonly string[], firstMillis: number) {
+    this.#urls = urls;
+    this.#nextMillis = firstMillis;
+    this.#task = this.#run();
+  }
+
+  /** Says what was not acknowledged of the scrapes before `endMillis`. */
+  problems(endMillis: number): readonly string[] {
+    if (this.#nextMillis >= endMillis) return this.#rejections;
+    const since = `since ${timeOf(this.#nextMillis)}; the last response was ${this.#lastResponse}`;
+    return [...this.#rejections, `${this.#urls.join()} has acknowledged nothing ${since}`];
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isOver = true;
+    await this.#task;
+  }
+
+  async #run(): Promise<void> {
+    for (let turn = 0; !this.#isOver; turn++) {
+      await pause(Math.max(0, this.#nextMillis - Date.now()));
+      const due = steps(this.#nextMillis, Math.max(this.#nextMillis, Date.now()), scrapeMillis);
+      const times = due.slice(0, 32);
+      for (let failures = 0; !this.#isOver; turn++) {
+        const url = this.#urls[turn % this.#urls.length] ?? "";
+        const { status, text } = await write(url, times.flatMap(scrapeAt));
+        this.#lastResponse = `${status} ${text.trim()}`;
+        if (status > 0 && status < 500 && status !== 429) {
+          const scrapes = `the scrapes from ${timeOf(this.#nextMillis)}`;
+          if (status >= 300) this.#rejections.push(`${url} rejected ${scrapes}: ${text.trim()}`);
+          this.#nextMillis += times.length * scrapeMillis;
+          break;
+        }
+        await pause(Math.min(5_000, 30 * 2 ** failures++));
+      }
+    }
+  }
+}
+
+type Part = "routers" | "followers" | "leaders";
+
+/** Starts a pair, or two routers and two shard sets if `order` has routers, and upgrades them. */
+async function upgrade(order: readonly Part[]): Promise<void> {
+  await using cluster = await ClusterProcesses.start(1);
+  await using receiver = new Receiver();
+  const store = `--endpoints=${cluster.endpoints.join()}`;
+  const output = `--remote-write-url=${await receiver.listen()}`;
+  const flags = [store, output, "--originals=send", "--lateness=8s"];
+  const isRouted = order.includes("routers");
+  const ids = isRouted ? ["a1", "a2", "a3", "a4", "r1", "r2"] : ["a1", "a2"];
+  const ports = await freePorts(ids.length);
+  const all = ids.map((id, at) => {
+    const own = [...flags, `--data-dir=${cluster.directory}/${id}`];
+    return new Instance(id, ports[at] ?? 0, id.startsWith("r") ? [store, "--role=router"] : own);
+  });
+  const [replicas, routers] = [all.slice(0, 4), all.slice(4)];
+  await addRules(cluster.endpoints);
+  if (isRouted) {
+    const places = replicas.map(({ id, url }) => `${id}=${url},group=${id}`);
+    const words = [`${earlier}/quoratectl`, store, "aggregator", "placement", "init", ...places];
+    const { code, stderr } = await ChildProgram.run(process.execPath, words);
+    assert.equal(code, 0, stderr);
+  }
+
+  const events: string[] = [];
+  const problems: string[] = [];
+  try {
+    await Promise.all(all.map((each) => each.start(earlier)));
+    const queues = isRouted ? [routers] : replicas.map((each) => [each]);
+    const roll = async (): Promise<void> => {
+      const leaders = await leadersOf(replicas);
+      const followers = replicas.filter((each) => !leaders.includes(each));
+      for (const instance of order.flatMap((part) => ({ routers, followers, leaders })[part])) {
+        events.push(`${timeOf(Date.now())} SIGTERM to ${instance.id}`);
+        await instance.upgrade();
+        events.push(`${timeOf(Date.now())} ${instance.id} is ready`);
+        await pause(stepMillis);
+      }
+    };
+    await underLoad(queues, receiver, roll, problems);
+  } catch (error) {
+    problems.unshift(String(error));
+  }
+  const logs = await Promise.all(all.map((each) => each.kill()));
+  const rejected = [`The receiver rejected ${receiver.rejected.length} requests`];
+  const report = [problems, events, [...rejected, ...receiver.rejected.slice(0, 5)], logs];
+  if (problems.length > 0) assert.fail(report.map((lines) => lines.join("\n")).join("\n\n"));
+}
+
+/** Adds the rules as if they had always been in force. */
+async function addRules(endpoints: readonly string[]): Promise<void> {
+  await using client = connect({ endpoints });
+  const store = new RuleStore(client);
+  const options = { author: "test", cutoverNanos: 1n };
+  const [document = {}] = parseRules(JSON.stringify({ rules }));
+  await store.createNamespace("default", options);
+  await store.change("default", (present) => planChanges(present, document), options);
+}
+
+function leadersOf(replicas: readonly Instance[]): Promise<readonly Instance[]> {
+  return until(waitMillis, "a leader of each shard set", async () => {
+    const leads = await Promise.all(replicas.map((each) => each.isLeader()));
+    const leaders = replicas.filter((_, at) => leads[at]);
+    return leaders.length === replicas.length / 2 ? leaders : undefined;
+  });
+}
+
+/** Runs `roll` once results arrive, and adds to `problems` what was lost. */
+async function underLoad(
+  queues: readonly (readonly Instance[])[],
+  receiver: Receiver,
+  roll: () => Promise<void>,
+  problems: string[],
+): Promise<void> {
+  const nextEnd = (millis: number): number => Math.ceil(Date.now() / millis) * millis;
+  const firstMillis = nextEnd(windowMillis);
+  const senders = queues.map(
+    (queue) =>
+      new Sender(
+        queue.map(({ url }) => url),
+        firstMillis,
+      ),
+  );
+  const unacknowledged = (end: number) => senders.flatMap((sender) => sender.problems(end));
+  const reach = (end: number): Promise<boolean> =>
+    until(waitMillis, `the results until ${timeOf(end)}`, async () => {
+      await pause(100);
+      return (receiver.hasReached(end) && unacknowledged(end).length === 0) || undefined;
+    });
+  // Aggregation begins with the first whole window after the first sample.
+  const beginMillis = firstMillis + windowMillis;
+  let endMillis = beginMillis + windowMillis;
+  try {
+    await reach(endMillis);
+    await roll();
+    endMillis = nextEnd(longWindowMillis);
+    await reach(endMillis);
+  } finally {
+    problems.push(...unacknowledged(endMillis));
+    problems.push(...receiver.problems({ firstMillis, beginMillis, endMillis, mayRestart: true }));
+    await Promise.all(senders.map((sender) => sender[Symbol.asyncDispose]()));
+  }
+}
+
+describe("an upgrade from b6510989 loses nothing", { concurrency: 2 }, () => {
+  test("of a pair, the follower first", () => upgrade(["followers", "leaders"]));
+  test("of a pair, the leader first", () => upgrade(["leaders", "followers"]));
+  test("of routers, then leaders, then followers", () =>
+    upgrade(["routers", "leaders", "followers"]));
+  test("of followers, then leaders, then routers", () =>
+    upgrade(["followers", "leaders", "routers"]));
+});
