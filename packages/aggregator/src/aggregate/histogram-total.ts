@@ -68,12 +68,6 @@ export function addToTotal(total: NativeHistogram, increase: NativeHistogram): N
   return { ...sumOfActive([total, increase]), kind: "counter", hasReset: false };
 }
 
-/** The numbers by which replicas compare the bucket layouts of their totals. */
-export function layoutOf(histogram: NativeHistogram | undefined): readonly number[] {
-  if (histogram === undefined) return [];
-  return histogram.customValues ?? [histogram.schema, histogram.zeroThreshold];
-}
-
 function isCustom({ customValues }: NativeHistogram): boolean {
   return customValues !== undefined;
 }

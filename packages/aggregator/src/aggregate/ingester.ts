@@ -28,7 +28,7 @@ export interface Arrival {
   readonly receivedMillis: number;
   /** Whether the sender may send the batch again. False for StatsD, whose samples have no timestamps. */
   readonly canRepeat: boolean;
-  /** See {@link Sample.mayBeCopy}. It only changes the cause under which a sample is left out. */
+  /** The value of {@link Sample.mayBeCopy}, which only changes the cause under which a sample is left out. */
   readonly mayBeCopy?: boolean | undefined;
 }
 

@@ -59,7 +59,7 @@ export interface RoutedPart {
   readonly isForwarded?: boolean | undefined;
   /** Whether the shard set gets this part only once. If not, its other replicas may get the same samples. */
   readonly isSingle?: boolean | undefined;
-  /** For StatsD: the batch's identity, and how long ago it arrived. */
+  /** The identity of a batch of StatsD, and how long ago it arrived. */
   readonly lines?: (LinesId & { readonly ageMillis: number }) | undefined;
 }
 
@@ -67,7 +67,7 @@ export interface RoutedPart {
 export interface Receipt {
   /** Whether the instance that confirms is the leader itself. */
   readonly isLeading: boolean;
-  /** Absent in the receipts of release 0.2.0, which say only that one replica has the part. */
+  /** Whether all replicas that are in sync have the part. Release 0.2.0 confirms only for one. */
   readonly isReplicated?: true;
   /** Whether the shard set runs without pass-through, and has no use for such samples. */
   readonly dropsOriginals?: boolean;
@@ -78,7 +78,7 @@ export interface Receipt {
 /** An instance's response to a part that it could not confirm. */
 export interface Refusal {
   readonly error: string;
-  /** See `NotReadyError.isFinal`. */
+  /** The value of `NotReadyError.isFinal`. */
   readonly isFinal?: boolean | undefined;
 }
 

@@ -44,7 +44,7 @@ type Result = readonly [SeriesKey, number, number | NativeHistogram | undefined,
 
 /** Closing windows or forgetting series, from its first entry until `done`. */
 interface Operation {
-  /** Undefined after the last step. */
+  /** The steps that remain; undefined after the last. */
   steps: Iterator<undefined> | undefined;
   /** The window that is being closed, and the end of the one before. */
   window?: FlushWindow & { readonly beforeMillis: number };
@@ -62,7 +62,7 @@ export class StateMachine {
   readonly queue: FlushQueue;
   /** The results of the last window of each length. */
   readonly latest: Map<number, Flush> = new Map();
-  /** These fields are described in {@link SavedLog}. */
+  /** The receivers' progress. {@link SavedLog} describes this field and those after it. */
   readonly sent: Map<string, number> = new Map();
   readonly sending: Map<string, Sending> = new Map();
   readonly serials: Map<string, number> = new Map();

@@ -45,9 +45,9 @@ export interface RemoteWriterStatus extends SendResult, ReceiverHealth {
 
 /** What a previous leader may have sent of a flush. */
 export interface SendOptions {
-  /** It may have sent any of the samples. Rejections as duplicates or as out of order are then no loss. */
+  /** An earlier leader may have sent any of the samples. Rejections as duplicates or as out of order are then no loss. */
   readonly isRepeated?: boolean;
-  /** It may have sent these very requests, and nothing newer. This implies `isRepeated`. */
+  /** An earlier leader may have sent these very requests, and nothing newer. This implies `isRepeated`. */
   readonly wasUnderWay?: boolean;
 }
 

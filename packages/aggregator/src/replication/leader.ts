@@ -35,7 +35,7 @@ export interface LeaderDependencies {
   readonly log: Log;
   readonly logger: Logger;
   readonly timers: Timers;
-  /** Undefined for an instance that is in no shard set, and so has no followers. */
+  /** The shard set's keys; undefined for an instance that is in no shard set, and so has no followers. */
   readonly keys: SetKeys | undefined;
   /** How long windows wait for senders; undefined while senders are asked to retry. */
   waking(): Waking | undefined;
@@ -52,7 +52,7 @@ interface Progress {
   synced: number;
   /** The entries after this index are kept for it. */
   keptIndex: number;
-  /** While `joining`: the end of the log when commits began to wait for it. */
+  /** The end of the log when commits began to wait for a follower that is `joining`. */
   goalIndex: number;
   /** The end of the log when it was last found to keep pace, and the ticks since then. */
   dueIndex: number;
@@ -60,7 +60,7 @@ interface Progress {
   /** The ticks since its last message. */
   silentTicks: number;
   isHeartbeatDue: boolean;
-  /** Undefined while it is not connected. */
+  /** The follower's connection, if it has one. */
   connection: AbortController | undefined;
   /** Resolved when there is something to send. */
   woken: Deferred<void> | undefined;

@@ -20,7 +20,7 @@ export interface Connection<Out, In> {
 /** Where a follower's log ends. */
 export interface Report extends Position {
   readonly replica: string;
-  /** See `Log.written` and `Log.synced`. */
+  /** The follower's `Log.written` and `Log.synced`. */
   readonly written: number;
   readonly synced: number;
 }

@@ -68,9 +68,9 @@ const warmWork = 50_000;
 export class Replica {
   readonly senders: Senders;
   readonly watch: StoreWatch;
-  /** Undefined until the rules and the placement have been read. */
+  /** The log; undefined until the rules and the placement have been read. */
   log: Log | undefined;
-  /** Undefined while starting, and if the placement does not list this instance. */
+  /** The shard set; undefined while starting, and if the placement does not list this instance. */
   shardSet: ShardSet | undefined;
   readonly #options: ReplicaOptions;
   readonly #dependencies: ReplicaDependencies;

@@ -153,7 +153,7 @@ export class Router {
         );
         if (this.#isNeeded(split)) return confirmed;
         confirmed.catch(() => undefined);
-        return undefined;
+        return Promise.resolve(undefined);
       });
       const outcomes = await Promise.all(sent);
       this.tally.samples += counts.samples + counts.histograms;

@@ -42,7 +42,7 @@ export interface Config {
   readonly rules: readonly StoredRules[];
   /** The placement as JSON, if there is one. */
   readonly placement: string | undefined;
-  /** Undefined for an instance that the placement does not list. */
+  /** The leader's shard set; undefined for an instance that the placement does not list. */
   readonly shardSet: number | undefined;
   /** The names of the receivers. A flush leaves the queue once all of them have it. */
   readonly receivers: readonly string[];
@@ -63,11 +63,11 @@ export interface RequestEntry extends Pick<
   /** The newest timestamp in the request, and the oldest one that a rule aggregates. */
   readonly newestMillis: number;
   readonly oldestMillis: number;
-  /** For a heartbeat: the newest timestamp that the router has seen since its last one. */
+  /** The newest timestamp that a router has seen since its last heartbeat. */
   readonly heardMillis?: number | undefined;
   /** The timestamp of the shard set's very first sample. */
   readonly beganMillis: number;
-  /** Present for StatsD, whose samples cannot be repeated. */
+  /** The identity of a batch of StatsD, whose samples cannot be repeated. */
   readonly lines?: (LinesId & { readonly isSingle: boolean }) | undefined;
   /** The batch, compressed with Snappy; absent if it changes no series. */
   readonly batch?: Uint8Array | undefined;

@@ -21,7 +21,7 @@ export type SavedState =
       readonly shardSet?: number | undefined;
       /** When the instance last ingested samples. */
       readonly receivedMillis?: number | undefined;
-      /** Absent in formats 1 to 3. */
+      /** The state of the log; absent in formats 1 to 3. */
       readonly log?: SavedLog | undefined;
     }
   | { readonly part: "outputs"; readonly level: number; readonly outputs: readonly SavedOutput[] }

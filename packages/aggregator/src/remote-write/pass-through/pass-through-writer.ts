@@ -7,7 +7,7 @@ import { type SeriesOrder, verdicts } from "./series-order.ts";
 
 /** The circumstances in which pass-through samples arrived. */
 export interface PassThroughArrival {
-  /** Empty for no tenant. */
+  /** The tenant; empty for none. */
   readonly tenant: string;
   readonly nowMillis: number;
   /** The flush must end after this time, even if the clock is not there yet. */

@@ -29,7 +29,7 @@ import type { TransferredState } from "../../storage/saved-state.ts";
 /** What is to be done with a sample. */
 export const verdicts = {
   send: 0,
-  /** It has been sent already, or is queued. */
+  /** The sample has been sent already, or is queued. */
   repeated: 1,
   /** Newer samples of its series have been sent by now, so most receivers will reject it. */
   old: 2,
