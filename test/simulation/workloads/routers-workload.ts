@@ -46,8 +46,8 @@ export const routersWorkload: Workload = async (surroundings) => {
     replicas.push(new AggregatorReplica(`a${place}`, options, surroundings));
   const routers = ["x1", "x2"].map((name) => new AggregatorRouter(name, replicas, surroundings));
   await operator.makeRules();
-  if (layout === unplaced) await operator.register(replicas);
-  else await operator.place(replicas.slice(0, layout.placed), layout.setSize);
+  await operator.register(replicas);
+  if (layout !== unplaced) await operator.place(replicas.slice(0, layout.placed), layout.setSize);
   for (const each of [...replicas, ...routers]) each.start();
 
   const services = Object.fromEntries(
