@@ -43,6 +43,14 @@ test("a follower that is in sync takes over from a dead leader, and the total go
   assert.ok((totals.at(-1) ?? 0) >= 16, String(totals));
 });
 
+test("a follower that has only just copied the state keeps the term that it is offered", async () => {
+  const world = new Replicas();
+  const [a, b] = [await world.start("a"), await world.start("b")];
+  await world.settle(resign(a));
+  await world.wait(3);
+  assert.deepEqual(leads(a, b), [false, true]);
+});
+
 test("a replica that is out of sync never leads, and waits for the one that was in sync", async () => {
   const { world, a, b, feed } = await createPair();
   const outdated = b.kill();

@@ -128,10 +128,15 @@ export class Leadership {
       await within(timers, drainMillis, paused?.idle ?? Promise.resolve(), leader.signal);
       const hasDisk = this.#dependencies.log.diskProblem === undefined;
       if (hasDisk) await within(timers, requestMillis, leader.committed("synced"));
-      for (let tries = 0; tries < 3 && !leader.signal.aborted; tries++) {
+      for (let ticks = 0; ticks < requestMillis / tickMillis && !leader.signal.aborted; ticks++) {
         const [{ stored }, { successor }] = [keys, leader];
         if (stored === undefined || successor === undefined) return false;
-        const url = keys.candidates.find(({ replica }) => replica === successor)?.url ?? "";
+        // A successor whose key does not name its log yet would count as dead, and lose the term again.
+        const url = keys.candidates.find(({ replica }) => replica === successor)?.url;
+        if (url === undefined) {
+          await sleep(timers, tickMillis, leader.signal);
+          continue;
+        }
         const members = stored.members.filter((each) => !isLeaving || each !== stored.leader);
         const offer = { term: leader.term + 1, leader: successor, url, members, isOffered: true };
         await keys.write(offer, this.#dependencies.client.closed);
