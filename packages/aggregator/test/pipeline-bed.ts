@@ -6,6 +6,7 @@ import { SeededRandom, SimClock, SimScheduler, SimTimers } from "@quorate/platfo
 import { RecordingLogger } from "@quorate/platform/testing";
 import type { CompiledRules } from "@quorate/rules";
 import type { SeriesBatch } from "@quorate/samples";
+import type { Use } from "../src/model/routed-part.ts";
 import { configOf } from "../src/pipeline/config.ts";
 import { Log } from "../src/pipeline/log.ts";
 import { Senders } from "../src/pipeline/senders.ts";
@@ -67,7 +68,9 @@ export function createBed({ rules, wallMillis, placement, tracer, ...given }: Be
     /** Ingests at once, and resolves when the batch is committed. */
     const write = async (batch: SeriesBatch) =>
       await leadership.sequencer?.write(batch, { samples, isDirect: true });
-    return { senders, write, end: () => leadership.leader.end() };
+    const writePart = async (batch: SeriesBatch, use: Use) =>
+      await leadership.sequencer?.write(batch, { samples: { ...samples, use } });
+    return { senders, write, writePart, end: () => leadership.leader.end() };
   };
   return { scheduler, clock, logger, settle, open, lead };
 }

@@ -37,6 +37,14 @@ const standOf = ({ replica, index, state }: Log) => [replica, index, state.aggre
 const pathOf = (files: SimFileSystem, kind: string): string =>
   `/data/${files.names("/data").findLast((name) => name.startsWith(kind))}`;
 
+test("a type that a pass-through part has taught survives a restart", async () => {
+  const { log, settle, writePart, recover } = await begin();
+  const metadata = Uint8Array.of(0x08, 1, 0x12, 8, ...Buffer.from("requests"));
+  await settle(writePart(batchOf([], metadata), "originals"));
+  for (const { state } of [log, await recover()])
+    assert.equal(state.aggregation.binder.types.typeOf("", "requests"), "counter");
+});
+
 test("a new replica receives the results that are still queued", async () => {
   const spans = new Set<string>();
   const startSpan = (name: string): Span => {

@@ -159,16 +159,6 @@ test("a changed rule takes effect at its cut-over, even for series without a sam
   });
 });
 
-test("a type is not learned from a pass-through part, which a restart would not replay", () => {
-  const it = new Harness(rollup());
-  const metadata = Uint8Array.of(0x08, 1, 0x12, 8, ...Buffer.from("requests"));
-  const arrival = { tenant: "", receivedMillis: 0, canRepeat: true };
-  it.ingest(batchOf([], metadata), arrival, { use: "originals" });
-  assert.equal(it.aggregation.binder.types.typeOf("", "requests"), "gauge");
-  it.ingest(batchOf([], metadata), arrival, { use: "results" });
-  assert.equal(it.aggregation.binder.types.typeOf("", "requests"), "counter");
-});
-
 test("a shard that comes back behind routers does not sum series that ended while it was away", () => {
   const owns = (_: string, startMillis: number) => startMillis < 60_000 || startMillis >= 180_000;
   const routedSince = (endMillis: number) => (endMillis > 180_000 ? 180_000 : 0);
