@@ -13,7 +13,7 @@ import {
 import { RuleStore } from "@quorate/rule-store";
 import { type Clock, sleep } from "@quorate/platform";
 
-import { fitToCandidates } from "./candidates.ts";
+import { checkHeirs, fitToCandidates } from "./candidates.ts";
 import {
   createPlacement,
   defaultLeadMillis,
@@ -352,7 +352,8 @@ export class PlacementStore {
     placement: Placement | undefined,
     options: CallOptions,
   ): Promise<WriteResult> {
-    if (base === undefined && placement !== undefined) await this.#copyProgress(placement, options);
+    const isFirst = base === undefined && placement !== undefined;
+    const guards = isFirst ? [await this.#inherit(placement, options)] : [];
     const value = placement && encodePlacement(placement);
     const next = (base?.version ?? 0) + 1;
     const transaction = this.client
@@ -360,6 +361,7 @@ export class PlacementStore {
       .if(
         compare.version(this.#key, "==", base?.version ?? 0),
         compare.modRevision(this.#key, "==", base?.modRevision ?? 0),
+        ...guards,
       )
       .then(
         value === undefined ? op.delete(this.#key) : op.put(this.#key, value),
@@ -395,13 +397,18 @@ export class PlacementStore {
    * Copies the records of sent windows from shard set 0, which all instances formed before
    * the first placement, to each new set. The new sets continue from there, and it shows a new instance
    * that others have state.
+   *
+   * @returns The condition that the same replicas are still in sync.
    */
-  async #copyProgress({ instances }: Placement, options: CallOptions): Promise<void> {
+  async #inherit(
+    placement: Placement,
+    options: CallOptions,
+  ): Promise<ReturnType<typeof compare.modRevision>> {
     const from = shardSetPrefix(this.prefix, 0);
-    const kvs = (await this.client.range({ prefix: from }, options)).kvs.filter((kv) =>
-      kv.keyText().startsWith(from + sentPart),
-    );
-    for (const shardSet of new Set(instances.map((instance) => instance.shardSet))) {
+    const { kvs: all } = await this.client.range({ prefix: from }, options);
+    checkHeirs(placement, all);
+    const kvs = all.filter((kv) => kv.keyText().startsWith(from + sentPart));
+    for (const shardSet of new Set(placement.instances.map((instance) => instance.shardSet))) {
       const to = shardSetPrefix(this.prefix, shardSet);
       const copies = kvs.map((kv) => op.put(`${to}${kv.keyText().slice(from.length)}`, kv.value));
       await this.client
@@ -410,6 +417,8 @@ export class PlacementStore {
         .then(...copies)
         .commit(options);
     }
+    const key = `${from}in-sync`;
+    return compare.modRevision(key, "==", all.find((kv) => kv.keyText() === key)?.modRevision ?? 0);
   }
 
   /** The key prefixes of the shard sets that a change removes. */

@@ -45,6 +45,22 @@ test("concurrent changes all take effect", async () => {
   await assert.rejects(world.settle(store.create([a])), { code: "placement-exists" });
 });
 
+test("a first placement is refused while a running shard set has no replica that is in sync", async () => {
+  const world = new SimulatedStore();
+  const store = new PlacementStore(world.connect());
+  const put = (key: string, value: string) =>
+    world.settle(store.client.put(`${store.prefix}shard-sets/0/${key}`, value));
+  for (const { id, url } of [a, b]) await put(`leader/${id}`, encodeCandidate(id, url, `${id}/1`));
+  await put("sent/60000/r", "1800000000000");
+  await put("in-sync", '{"members":["a/1"]}');
+  await assert.rejects(
+    world.settle(store.create([a, b, c], options)),
+    /: "b" is not in sync[^;]*$/,
+  );
+  await put("in-sync", '{"members":["a/1","b/1"]}');
+  assert.equal((await world.settle(store.create([a, b, c], options))).version, 1);
+});
+
 test("histograms are kept whole only when no instance of an earlier release may be running", async () => {
   const world = new SimulatedStore();
   const store = new PlacementStore(world.connect());
