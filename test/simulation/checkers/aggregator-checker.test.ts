@@ -176,3 +176,13 @@ test("checkOriginals rejects a budget that admits too many series, too few, or o
   for (const requests of [[a, b], [], [a.toSpliced(5, 1)]])
     assert.throws(() => judgeOriginals(requests, budget), { promise: "R11" });
 });
+
+test("checkOriginals lets a series lose its place only at a move that closely follows its admission", () => {
+  const judgeMove = (cutoverMillis: number, lostMillis: number) => {
+    const budget = { job: "pods", share: 1, shardSets: 2, cutoversMillis: [cutoverMillis] };
+    judgeOriginals([inputsOf("a").filter(({ atMillis }) => atMillis < lostMillis)], budget);
+  };
+  judgeMove(6_000, 6_000);
+  assert.throws(() => judgeMove(6_000, 4_000), { promise: "R11" });
+  assert.throws(() => judgeMove(14_000, 14_000), { promise: "R11" });
+});

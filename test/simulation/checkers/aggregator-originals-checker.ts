@@ -11,6 +11,8 @@ export interface Budget {
   readonly share: number;
   /** How many shard sets there have been. */
   readonly shardSets: number;
+  /** The times at which shards have moved. @default none */
+  readonly cutoversMillis?: readonly number[];
 }
 
 export interface OriginalsHistory extends Omit<AggregatorHistory, "results"> {
@@ -20,6 +22,8 @@ export interface OriginalsHistory extends Omit<AggregatorHistory, "results"> {
 
 /** The most requests that a leader can have had under way, and that the next one may therefore repeat. */
 const underWayMax = 4;
+/** The interval at which the next owner of a shard copies the admitted series. */
+const copyMillis = 10_000;
 
 /** @throws CheckFailure with the promise that is broken. */
 export function checkOriginals(history: OriginalsHistory, coverage: Coverage): void {
@@ -44,8 +48,15 @@ export function checkOriginals(history: OriginalsHistory, coverage: Coverage): v
     if (budget !== undefined && !isLimited)
       fromMillis =
         owed.find((each) => each.value !== "stale" && !each.isLate)?.atMillis ?? Infinity;
+    const admittedMillis = series.find((each) => each.atMillis === fromMillis)?.ackedMillis ?? 0;
+    const isUncopied = (millis: number) =>
+      fromMillis < millis && millis < admittedMillis + copyMillis;
+    const untilMillis = Math.min(
+      ...((isLimited && budget.cutoversMillis) || []).filter(isUncopied),
+    );
     for (const { atMillis, value, isLate, isLeftOut } of owed) {
       if (atMillis < fromMillis && (isLimited || value === "stale")) continue;
+      if (atMillis >= untilMillis && !times.has(atMillis)) continue;
       // A receiver rejects a sample that comes after a newer one.
       const isStored = receiver.stored.get(name)?.has(atMillis) === true;
       check(

@@ -114,14 +114,19 @@ function judge(
   const results = resultsOf(changes, [...services], timing, routers.length > 0);
   const instances = changes.placements.flatMap(({ value }) => value.instances);
   const shardSets = new Set(instances.map(({ shardSet }) => shardSet)).size;
-  const budget = hasBudget ? { job: explodingJob, share: budgetShare, shardSets } : undefined;
+  const cutoversMillis = instances.flatMap(({ shards }) =>
+    shards.map((each) => each.cutoverMillis),
+  );
+  const budget = hasBudget
+    ? { job: explodingJob, share: budgetShare, shardSets, cutoversMillis }
+    : undefined;
   for (const receiver of receivers) {
     checkResults({ inputs, results, receiver, timing }, coverage);
     checkOriginals({ inputs, receiver, timing, passesOriginals, budget }, coverage);
     checkProgress(truth, receiver, windowMillis);
   }
   if (routers.length > 0 && shardSets > 0) checkShares(inputs, kept, changes, coverage);
-  const hasMoved = instances.some(({ shards }) => shards.some((each) => each.cutoverMillis > 0));
+  const hasMoved = cutoversMillis.some((millis) => millis > 0);
   const points = [...inputs.values()].flat();
   coverage.sometimes("aggregator: shards moved", hasMoved);
   coverage.sometimes("aggregator: rules changed", changes.rules.length > 2);
