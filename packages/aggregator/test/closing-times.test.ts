@@ -48,15 +48,17 @@ test("after an interruption, windows wait until senders have caught up", () => {
   assert.deepEqual(run(1, { ...sound, b: () => 0 }), [10, 10]);
 });
 
-test("windows wait for a request that a router holds, until its reports end", () => {
+const held = { source: "a", oldestMillis: (start + 20) * 1_000 };
+
+test("windows wait for a request that a router holds, and for its retry if the router dies", () => {
   const { run, times } = createTimes();
   run(20, sound);
   assert.equal(times.reason, undefined);
   for (let second = 1; second <= 5; second++) {
-    times.delay(second * 1_000);
-    assert.deepEqual(run(1, sound), [11 + second, 11 + second]);
+    times.hold({ ...held, isWaiting: true });
+    assert.deepEqual(run(1, sound), [10 + second, 10 + second]);
   }
-  assert.equal(times.reason, "a router waits for another shard set");
+  assert.deepEqual(run(5, sound), [16, 20]);
   assert.deepEqual([run(1, sound), times.reason], [[10, 10], undefined]);
 });
 
@@ -88,9 +90,9 @@ test("a follower that comes to lead waits only as long as its leader would have"
 test("new samples from the same address do not end the wait for a request that a router has refused", () => {
   const { run, times } = createTimes();
   run(20, sound);
-  times.hold("a", (start + 20) * 1_000);
+  times.hold(held);
   assert.deepEqual(run(6, sound), [11, 16]);
-  assert.equal(times.reason, "a router has asked a to retry");
+  assert.equal(times.reason, "a router has not confirmed samples of a");
   assert.deepEqual(run(1, sound), [10, 10]);
 });
 
@@ -98,7 +100,7 @@ test("after long refusals, windows wait as long again for senders that back off"
   const { run, times } = createTimes();
   run(20, sound);
   for (let second = 0; second < 40; second++) {
-    times.hold("a", (start + 20) * 1_000);
+    times.hold(held);
     run(1, sound);
   }
   assert.equal(run(40, sound).at(-1), 90);

@@ -5,6 +5,7 @@ import { SeededRandom, SimFileSystem } from "@quorate/platform/sim";
 import type { Instance } from "../../placement/src/placement.ts";
 import { passThroughWindow } from "../src/model/flush.ts";
 import type { Log } from "../src/pipeline/log.ts";
+import { GatedQueue } from "../src/replication/gated-queue.ts";
 import { decodeState } from "../src/storage/state-format.ts";
 import { batchOf } from "./aggregate/harness.ts";
 import { rulesOf } from "./aggregate/rules-of.ts";
@@ -73,7 +74,7 @@ test("a new replica receives the results that are still queued", async () => {
   assert.deepEqual(copied?.requests.map(Buffer.from), waiting.requests.map(Buffer.from));
 });
 
-test("pass-through samples from after a move of shards are queued for after it, whatever the clock says", async () => {
+test("pass-through samples from after a move of shards wait for the former owner, whatever the clock says", async () => {
   const cutoverMillis = 1_000_500;
   const instance = (id: string, shardSet: number, shard: Instance["shards"][number]): Instance => {
     return { id, url: `http://${id}:1`, isolationGroup: id, weight: 1, shardSet, shards: [shard] };
@@ -87,7 +88,10 @@ test("pass-through samples from after a move of shards are queued for after it, 
   };
   const { log, write } = await begin({ passesOriginals: true, placement, shardSet: 2 });
   await write("up", cutoverMillis);
-  assert.equal(Math.ceil(log.queue.lastEndMillis(passThroughWindow)), cutoverMillis + 1);
+  const passedAt = async (gateMillis: number) =>
+    (await new GatedQueue(log.state, "r", () => gateMillis).next(passThroughWindow))?.requests
+      .length;
+  assert.deepEqual([await passedAt(cutoverMillis), await passedAt(Infinity)], [0, 1]);
 });
 
 test("acknowledged pass-through samples survive a power cut, and their retry is not queued again", async () => {

@@ -32,10 +32,10 @@ test("the status says why windows wait, and only users see the sender's address 
   const instance = await world.start("a");
   await world.wait(5);
   const { clock, replica } = instance;
-  replica.senders.closingTimes.hold("10.0.0.7", clock.wallMillis());
+  replica.senders.closingTimes.hold({ source: "10.0.0.7", oldestMillis: clock.wallMillis() });
   await world.wait(1);
   const status = reportOf(instance);
-  assert.equal(status.windowsWaitFor, "a router has asked 10.0.0.7 to retry");
+  assert.equal(status.windowsWaitFor, "a router has not confirmed samples of 10.0.0.7");
   assert.doesNotMatch(JSON.stringify(redactStatus(status, "hidden")), /10\.0\.0\.7/);
 });
 

@@ -166,7 +166,9 @@ export class Budgets {
         this.ledger.remove(at);
         at = -1;
       }
-      if (at < 0 && !(candidate.hasValue && this.#hasRoom(match, candidate.isOutput)))
+      // A result that comes with only a marker had its place with the former owner of its shard.
+      const needsPlace = candidate.hasValue || candidate.isOutput;
+      if (at < 0 && !(needsPlace && this.#hasRoom(match, candidate.isOutput)))
         return match.isEnforced ? match.pool : undefined;
       at = this.#assign(candidate, match.pool, at, state & endedFlag);
     }

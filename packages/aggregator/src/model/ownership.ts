@@ -75,9 +75,10 @@ export class Ownership {
     return this.#cutoffsMillis;
   }
 
-  /** The shard sets that forwarded pass-through samples before this instance's set took that over. */
+  /** The shard sets that forwarded pass-through samples before this one, with or without routers. */
   get formerPassThroughOwners(): readonly FormerOwner[] {
-    return this.#periods.flatMap(({ former }) => former ?? []);
+    const direct = this.#periods.flatMap(({ former }) => former ?? []);
+    return this.isRouted ? [...direct, ...this.#formerOwners] : direct;
   }
 
   /** Adopts a new placement, if there is one, and the number of the own shard set in it. */
@@ -140,6 +141,22 @@ export class Ownership {
    */
   passesThrough(atMillis: number): boolean {
     return this.#periods.some((each) => each.fromMillis <= atMillis && atMillis < each.untilMillis);
+  }
+
+  /**
+   * The cut-over at which a pass-through sample's series came to this shard set; 0 if there was none.
+   *
+   * @param spread - The series' {@link spreadOfLabels}; undefined unless a router has split the request.
+   */
+  movedMillis(spread: number | undefined, atMillis: number): number {
+    if (spread === undefined)
+      return (
+        this.#periods.findLast((each) => each.fromMillis <= atMillis)?.former?.cutoverMillis ?? 0
+      );
+    let millis = 0;
+    for (const { cutoverMillis } of this.#shards?.get(spread % this.#shardCount) ?? [])
+      if (cutoverMillis <= atMillis) millis = Math.max(millis, cutoverMillis);
+    return millis;
   }
 
   #shardOf(key: SeriesKey, startMillis: number): number {

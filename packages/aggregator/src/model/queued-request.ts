@@ -32,6 +32,8 @@ export interface Envelope {
   readonly isOld?: boolean;
   /** Whether such old samples have probably come through another replica before. */
   readonly mayBeCopy?: boolean;
+  /** When the series of this pass-through request moved here from another shard set, if they did lately. */
+  readonly movedMillis?: number | undefined;
   /** What remote write 2.0 would add. If absent, a compressed body has none, and a plain one must be read. */
   readonly extras?: Extras;
 }

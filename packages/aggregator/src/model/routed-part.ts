@@ -36,6 +36,14 @@ export interface LinesId {
   readonly serial: number;
 }
 
+/** A request that a router has not confirmed, with the oldest timestamp in it. */
+export interface Held {
+  readonly source: string;
+  readonly oldestMillis: number;
+  /** Whether the router still waits for a shard set. If not, it has asked the sender to retry. */
+  readonly isWaiting?: boolean | undefined;
+}
+
 /** One message to a shard set's leader, from a router or another replica. One without samples is a heartbeat. */
 export interface RoutedPart {
   /** The shard set that the part is meant for; 0 without a placement. */
@@ -47,10 +55,7 @@ export interface RoutedPart {
   readonly windowsMillis?: readonly number[] | undefined;
   /** The newest timestamp in the requests since the last heartbeat, for whichever shard set. */
   readonly newestMillis?: number | undefined;
-  /** A sender that was asked to retry, and the oldest timestamp that it still holds. */
-  readonly held?: { readonly source: string; readonly oldestMillis: number } | undefined;
-  /** How long the router has held its oldest request, if that is unusually long. */
-  readonly delayMillis?: number | undefined;
+  readonly held?: Held | undefined;
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
   readonly expectsDisorder?: boolean | undefined;
   /** Whether a sender wrote to the replica itself, and not to a router. */

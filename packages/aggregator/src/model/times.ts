@@ -14,6 +14,10 @@ export const silenceMillis = 5_000;
 export const tickMillis = 250;
 /** The pause before a failed call to the store is tried again. */
 export const retryMillis = 1_000;
+/** A shard set whose replicas have all been down for this long is not waited for any more. */
+export const lostMillis = 60_000;
+/** How long after a move of shards the new owner waits for the former owner's last samples. */
+export const formerOwnerMillis = 300_000;
 /** The longest wait for a sender's backlog, for the store, or for a router that has gone. */
 export const patienceMillis = 600_000;
 /** A long request to a peer is replaced at this age, because a server ends a request after five minutes. */

@@ -1,4 +1,5 @@
 import type { Clock } from "@quorate/platform";
+import type { Held } from "../model/routed-part.ts";
 import { patienceMillis, silenceMillis } from "../model/times.ts";
 import { Rhythm } from "./rhythm.ts";
 
@@ -55,8 +56,7 @@ export class ClosingTimes {
   #firstMillis = Infinity;
   /** The monotonic time of the last message, if a router sent it. */
   #routedMillis = -Infinity;
-  /** The times since which routers hold requests, each with the monotonic time of its report. */
-  #delayed: readonly { readonly sinceMillis: number; readonly reportedMillis: number }[] = [];
+  #holds: readonly Hold[] = [];
 
   /** @param clock - A clock whose wall time never jumps, such as `SteadyClock`. */
   constructor(latenessMillis: number, clock: Clock) {
@@ -90,12 +90,6 @@ export class ClosingTimes {
     this.#rhythm.note(now, newestMillis);
     const lagMillis = this.#clock.wallMillis() - newestMillis;
     const known = this.#behind.get(source);
-    // Other queues of a sender, and other senders behind one load balancer, say nothing of a request that is held.
-    if (known !== undefined && isHeld(known, now)) {
-      known.seenMillis = now;
-      if (lagMillis > this.#latenessMillis) known.gainedMillis = now;
-      return;
-    }
     if (lagMillis <= this.#latenessMillis) {
       this.#behind.delete(source);
       return;
@@ -119,15 +113,6 @@ export class ClosingTimes {
     const now = this.#clock.monotonicMillis();
     if (origin === "router" && this.#areRoutersSilent(now)) this.#wake(now, this.#routedMillis);
     this.#routedMillis = origin === "router" ? now : -Infinity;
-  }
-
-  /** Reports that a router has held a request for so long. Its sender holds back all later ones meanwhile. */
-  delay(millis: number): void {
-    const report = {
-      sinceMillis: this.nowMillis - millis,
-      reportedMillis: this.#clock.monotonicMillis(),
-    };
-    this.#delayed = [...this.#currentDelays(), report];
   }
 
   /** Reports that some senders have been unable to deliver, and need time to retry. */
@@ -154,19 +139,23 @@ export class ClosingTimes {
     this.#rhythm.note(this.#clock.monotonicMillis(), newestMillis);
   }
 
-  /** Reports that a router has asked the sender `source` to retry samples, of which the oldest has this time. */
-  hold(source: string, oldestMillis: number): void {
+  /** Reports a request that a router has not confirmed. Its sender holds back all later ones meanwhile. */
+  hold({ source, oldestMillis, isWaiting }: Held): void {
     const now = this.#clock.monotonicMillis();
-    const { sinceMillis = now, newestMillis = oldestMillis } = this.#behind.get(source) ?? {};
-    if (this.#behind.size >= maxSenders && !this.#behind.has(source)) return;
-    this.#behind.set(source, {
-      sinceMillis,
-      seenMillis: now,
-      gainedMillis: now,
-      heldMillis: now,
-      lagMillis: Infinity,
-      newestMillis: Math.min(newestMillis, oldestMillis),
-    });
+    const holds = this.#holdsAt(now);
+    const { sinceMillis = now } = holds.find((each) => each.source === source) ?? {};
+    // A sender's pause is about as long as the refusals were.
+    const pauseMillis =
+      isWaiting === true ? 0 : Math.min(1.1 * (now - sinceMillis), maxRetryMillis);
+    const untilMillis = now + Math.max(holdMillis, pauseMillis);
+    const others = holds.filter(
+      (each) =>
+        each.source !== source ||
+        each.oldestMillis < oldestMillis ||
+        each.untilMillis > untilMillis,
+    );
+    if (others.length < maxHolds)
+      this.#holds = [...others, { source, oldestMillis, sinceMillis, untilMillis }];
   }
 
   /**
@@ -186,13 +175,16 @@ export class ClosingTimes {
     if (this.#isWaking(now)) limit(-Infinity, "senders get time to retry after an interruption");
     if (this.#areRoutersSilent(now)) limit(-Infinity, "all routers are silent");
     limit(this.#rhythm.limitMillis(now), "all senders are silent");
-    for (const { sinceMillis } of this.#currentDelays())
-      limit(sinceMillis - this.#latenessMillis, "a router waits for another shard set");
+    for (const { source, oldestMillis, sinceMillis } of this.#holdsAt(now))
+      if (now - sinceMillis < patienceMillis)
+        limit(
+          oldestMillis - this.#latenessMillis,
+          `a router has not confirmed samples of ${source}`,
+        );
     for (const [source, sender] of closableMillis === -Infinity ? [] : this.#behind) {
       const { sinceMillis, seenMillis, gainedMillis, newestMillis } = sender;
       const untilMillis = newestMillis - this.#latenessMillis;
-      if (isHeld(sender, now)) limit(untilMillis, `a router has asked ${source} to retry`);
-      else if (now - seenMillis > goneMillis) this.#behind.delete(source);
+      if (now - seenMillis > goneMillis) this.#behind.delete(source);
       else if (now - gainedMillis < goneMillis && now - sinceMillis < patienceMillis)
         limit(untilMillis, `${source} catches up`);
     }
@@ -217,12 +209,11 @@ export class ClosingTimes {
    */
   earlyMillis(): number {
     const now = this.#clock.monotonicMillis();
-    if (this.#areRoutersSilent(now) || this.#currentDelays().length > 0) return -Infinity;
+    if (this.#areRoutersSilent(now)) return -Infinity;
     // After an interruption, a complete window shows that its senders are back, and need not wait for others.
-    if ((this.#isWaking(now) && this.#observedMillis > this.#awakeMillis) || this.#hasHeld(now)) {
-      const behind = [...this.#behind.values()].flatMap((each) =>
-        isHeld(each, now) ? [] : each.newestMillis,
-      );
+    const isBack = this.#isWaking(now) && this.#observedMillis > this.#awakeMillis;
+    if (isBack || this.#holdsAt(now).length > 0) {
+      const behind = [...this.#behind.values()].map((each) => each.newestMillis);
       return (
         behind.reduce((one, other) => Math.min(one, other), this.nowMillis) - this.#latenessMillis
       );
@@ -234,13 +225,8 @@ export class ClosingTimes {
     return this.nowMillis - 1.2 * Math.max(presentMillis, previousMillis) - marginMillis;
   }
 
-  #currentDelays(): readonly { readonly sinceMillis: number; readonly reportedMillis: number }[] {
-    const now = this.#clock.monotonicMillis();
-    return this.#delayed.filter(({ reportedMillis }) => now - reportedMillis < reportMillis);
-  }
-
-  #hasHeld(now: number): boolean {
-    return [...this.#behind.values()].some((sender) => isHeld(sender, now));
+  #holdsAt(now: number): readonly Hold[] {
+    return this.#holds.filter(({ untilMillis }) => now <= untilMillis);
   }
 
   #isInterrupted(now: number): boolean {
@@ -288,17 +274,12 @@ interface Sender {
   gainedMillis: number;
   lagMillis: number;
   newestMillis: number;
-  /** The monotonic time at which a router last asked it to retry. */
-  readonly heldMillis?: number;
 }
 
-/** Whether a sender that a router has refused may not have retried yet. Its pause is as long as the refusals were. */
-function isHeld({ sinceMillis, heldMillis }: Sender, now: number): boolean {
-  if (heldMillis === undefined || now - sinceMillis >= patienceMillis) return false;
-  return (
-    now - heldMillis <=
-    Math.max(holdMillis, Math.min(1.1 * (heldMillis - sinceMillis), maxRetryMillis))
-  );
+/** A {@link Held} request, with the monotonic times of its sender's first one, and by which that has retried. */
+interface Hold extends Held {
+  readonly sinceMillis: number;
+  readonly untilMillis: number;
 }
 
 /** Senders retry within this time after a short interruption. */
@@ -312,8 +293,7 @@ const maxRetryMillis = 70_000;
 const goneMillis = 30_000;
 /** Prometheus retries a request within five seconds. */
 const holdMillis = 6_000;
-/** A router reports a request that it holds each second. The report counts for this long. */
-const reportMillis = 2_000;
+const maxHolds = 1_000;
 /**
  * The share by which this instance's clock may run faster than the senders' without closing windows
  * early.

@@ -14,17 +14,11 @@ export class Senders {
   readonly closingTimes: ClosingTimes;
   /** The monotonic time of the last StatsD lines that other replicas may have got too. */
   linesMillis: number = -Infinity;
-  #routedMillis = -Infinity;
   #disorderMillis = -Infinity;
 
   constructor(latenessMillis: number, clock: SteadyClock) {
     this.clock = clock;
     this.closingTimes = new ClosingTimes(latenessMillis, clock);
-  }
-
-  /** Whether a router has sent lately. */
-  get areRouted(): boolean {
-    return this.clock.monotonicMillis() - this.#routedMillis < patienceMillis;
   }
 
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
@@ -36,13 +30,11 @@ export class Senders {
     const { clock, closingTimes } = this;
     const { isRouted, source, samples, newestMillis, oldestMillis, heardMillis, held } = request;
     const nowMillis = clock.monotonicMillis();
-    if (isRouted) this.#routedMillis = nowMillis;
     if (request.expectsDisorder === true) this.#disorderMillis = nowMillis;
     if (request.lines?.isSingle === false) this.linesMillis = nowMillis;
     closingTimes.heardFrom(isRouted ? "router" : "sender");
     if (heardMillis !== undefined) closingTimes.heardOf(heardMillis);
-    if (held !== undefined) closingTimes.hold(held.source, held.oldestMillis);
-    if (request.delayMillis !== undefined) closingTimes.delay(request.delayMillis);
+    if (held !== undefined) closingTimes.hold(held);
     if (newestMillis > -Infinity) {
       if (request.lines === undefined) clock.observe(newestMillis, samples);
       closingTimes.received(source, newestMillis);

@@ -7,9 +7,12 @@ import { InputGuard } from "../budgets/input-guard.ts";
 import { passThroughWindow } from "../model/flush.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import { compressedOf, type RoutedPart, type RoutedSamples } from "../model/routed-part.ts";
-import { requestMillis } from "../model/times.ts";
+import { patienceMillis, requestMillis } from "../model/times.ts";
 import type { PassThroughDelays } from "../remote-write/pass-through/pass-through-feed.ts";
-import { PassThroughWriter } from "../remote-write/pass-through/pass-through-writer.ts";
+import {
+  type PassThroughArrival,
+  PassThroughWriter,
+} from "../remote-write/pass-through/pass-through-writer.ts";
 import type { RequestEntry } from "../storage/entry.ts";
 import { uncompress } from "../storage/state-format.ts";
 import type { Log } from "./log.ts";
@@ -119,6 +122,7 @@ export class Sequencer {
     const { types } = state.aggregation.binder;
     const [entry, typesVersion] = [this.#entryOf(origin), types.version];
     const { receivedMillis, isRouted } = entry;
+    state.ownership.isRouted ||= isRouted;
     const path = origin.isSingle === true ? undefined : this.#pathOf(source);
     const side = origin.isForwarded === true ? 1 : 0;
     const mayBeCopy = (path?.[1 - side] ?? 0) > receivedMillis - 2 * this.#latenessMillis;
@@ -139,9 +143,15 @@ export class Sequencer {
     const compressed = isWithoutEffect ? undefined : (packed ?? compressedOf(batch));
     const passing = ingested.passThrough.finish(this.#scratch);
     const nowMillis = senders.clock.wallMillis();
-    const afterMillis = this.#afterMillis(newestMillis, nowMillis);
-    const originals =
-      passing && this.#passThrough.write(passing, { tenant, nowMillis, afterMillis, mayBeCopy });
+    const afterMillis = log.queue.lastEndMillis(passThroughWindow);
+    const arrival = {
+      tenant,
+      nowMillis,
+      afterMillis,
+      mayBeCopy,
+      movedMillis: this.#movesOf(origin),
+    };
+    const originals = passing && this.#passThrough.write(passing, arrival);
     const copies = (passing?.sampleCount ?? 0) - (originals?.samples ?? 0);
     tally.addRepeated(Math.min(copies, tally.samples - samplesBefore));
     this.#append({
@@ -179,7 +189,6 @@ export class Sequencer {
       beganMillis: log.state.aggregation.tracker.beganMillis,
       windowsMillis: origin.windowsMillis,
       held: origin.held,
-      delayMillis: origin.delayMillis,
       expectsDisorder: origin.expectsDisorder,
       lines: lines && { entrance: lines.entrance, serial: lines.serial, isSingle },
     };
@@ -229,21 +238,13 @@ export class Sequencer {
     return path;
   }
 
-  /**
-   * The time after which the next pass-through flush must end. That is the end of the last one, or a move of
-   * shards to this set that samples have reached before the clock: only later flushes wait for the former owner.
-   */
-  #afterMillis(newestMillis: number, nowMillis: number): number {
-    const { queue, state } = this.#dependencies.log;
-    const lastMillis = queue.lastEndMillis(passThroughWindow);
-    if (newestMillis < Math.floor(nowMillis)) return lastMillis;
-    const { formerOwners, formerPassThroughOwners } = state.ownership;
-    // A sender whose clock is far ahead must not hold back the samples of all others.
-    const reachedMillis = Math.min(newestMillis, nowMillis + this.#latenessMillis);
-    const cutovers = [...formerOwners, ...formerPassThroughOwners].map(
-      (each) => each.cutoverMillis,
-    );
-    return Math.max(lastMillis, ...cutovers.filter((millis) => millis <= reachedMillis));
+  #movesOf({ samples: { use } }: Origin): PassThroughArrival["movedMillis"] {
+    const { log, senders } = this.#dependencies;
+    const { ownership } = log.state;
+    const sinceMillis = senders.clock.wallMillis() - patienceMillis;
+    return ownership.formerPassThroughOwners.some((each) => each.cutoverMillis > sinceMillis)
+      ? (spread, atMillis) => ownership.movedMillis(use === "all" ? undefined : spread, atMillis)
+      : undefined;
   }
 }
 

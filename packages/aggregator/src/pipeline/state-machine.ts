@@ -30,7 +30,7 @@ import { decodeQueued } from "../model/queued-request.ts";
 import type { Share } from "../model/routed-part.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
 import { SeriesOrder } from "../remote-write/pass-through/series-order.ts";
-import type { Config, Entry, RequestEntry, Sending, Settings } from "../storage/entry.ts";
+import type { Config, Entry, RequestEntry, Sending, Sent, Settings } from "../storage/entry.ts";
 import type { FlushQueue } from "../storage/flush-queue.ts";
 import { Restorer } from "../storage/restorer.ts";
 import type { SavedLog, TransferredState } from "../storage/saved-state.ts";
@@ -64,6 +64,7 @@ export class StateMachine {
   readonly latest: Map<number, Flush> = new Map();
   /** The receivers' progress. {@link SavedLog} describes this field and those after it. */
   readonly sent: Map<string, number> = new Map();
+  ahead: readonly Sent[] = [];
   readonly sending: Map<string, Sending> = new Map();
   readonly serials: Map<string, number> = new Map();
   entrance: string | undefined;
@@ -176,12 +177,8 @@ export class StateMachine {
         const sorted = known?.untilMillis === entry.untilMillis ? known.sorted : undefined;
         return void this.sending.set(entry.receiver, { ...entry, sorted: entry.sorted ?? sorted });
       }
-      case "sent": {
-        const { receiver, windowMillis, endMillis } = entry;
-        this.sent.set(progressId(windowMillis, receiver), endMillis);
-        if (windowMillis === passThroughWindow) this.sending.delete(receiver);
-        return this.#dropSent(windowMillis);
-      }
+      case "sent":
+        return this.#noteSent(entry);
       default:
         assertNever(entry);
     }
@@ -245,6 +242,7 @@ export class StateMachine {
       isRouted: this.ownership.isRouted,
       inheritedMillis,
       sent: new Map(this.sent),
+      ahead: this.ahead,
       sending: [...this.sending.values()],
       serials: new Map(this.serials),
       entrance,
@@ -292,7 +290,7 @@ export class StateMachine {
     this.budgets.ledger.adopt(places, () => true);
     if (log === undefined) return undefined;
     [this.ownership.isRouted, this.inheritedMillis] = [log.isRouted, log.inheritedMillis];
-    this.entrance = log.entrance;
+    [this.entrance, this.ahead] = [log.entrance, log.ahead];
     for (const [entrance, serial] of log.serials) this.serials.set(entrance, serial);
     for (const sending of log.sending) this.sending.set(sending.receiver, sending);
     for (const [id, endMillis] of log.sent) this.sent.set(id, endMillis);
@@ -367,6 +365,21 @@ export class StateMachine {
     this.latest.set(results.windowMillis, results);
     this.lastFlushes.offer(results);
     this.queue.hold(results);
+  }
+
+  #noteSent(sent: Sent): void {
+    const { receiver, windowMillis, endMillis, gateMillis = Infinity } = sent;
+    if (windowMillis === passThroughWindow) {
+      this.sending.delete(receiver);
+      const isCovered = (each: Sent): boolean =>
+        each.receiver === receiver &&
+        each.endMillis <= endMillis &&
+        (each.gateMillis ?? 0) <= gateMillis;
+      this.ahead = this.ahead.filter((each) => !isCovered(each));
+    }
+    if (gateMillis < Infinity) this.ahead = [...this.ahead, sent];
+    else this.sent.set(progressId(windowMillis, receiver), endMillis);
+    this.#dropSent(windowMillis);
   }
 
   #dropSent(windowMillis: number): void {

@@ -21,18 +21,20 @@ import {
   type PassThroughProgress,
   progressId,
 } from "../model/flush.ts";
-import { tickMillis } from "../model/times.ts";
+import type { FormerOwner } from "../model/ownership.ts";
+import { formerOwnerMillis, tickMillis } from "../model/times.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { Senders } from "../pipeline/senders.ts";
 import type { Term } from "../pipeline/term.ts";
 import {
   type PassThroughDelays,
   PassThroughFeed,
-  type Rounds,
   roundsBetween,
 } from "../remote-write/pass-through/pass-through-feed.ts";
 import type { SendOptions } from "../remote-write/remote-writer.ts";
+import type { Sending, Sent } from "../storage/entry.ts";
 import { filterFlush } from "../storage/filter-flush.ts";
+import { GatedQueue } from "./gated-queue.ts";
 import type { Handover } from "./handover.ts";
 import type { SetKeys } from "./in-sync.ts";
 import { readProgress, writeProgress } from "./progress.ts";
@@ -67,14 +69,11 @@ export interface DeliveryDependencies {
   passThroughProgress(): PassThroughProgress;
 }
 
-/** How long after a move of shards the new owner waits for the former owner's last windows. */
-const formerOwnerMillis = 300_000;
-
 export class Delivery {
   readonly #options: DeliveryOptions;
   readonly #dependencies: DeliveryDependencies;
-  /** Moves of shards for which the wait for the former owner is over. */
-  readonly #awaited = new Set<string>();
+  /** How far former owners have sent, by their shard set and `progressId`. */
+  readonly #formerProgress = new Map<string, number>();
   /** The flushes that are on their way, until the log says that they have arrived. */
   readonly #underWay = new Set<Promise<unknown>>();
   #isPaused = false;
@@ -88,6 +87,7 @@ export class Delivery {
   async run(): Promise<void> {
     const { client, log, term, receivers } = this.#dependencies;
     const tasks = [this.#publish(), ...receivers.map((each) => this.#sendPassThrough(each))];
+    tasks.push(this.#watchFormerOwners());
     const lengths = new Set<number>();
     do {
       for (const [windowMillis] of log.state.finished) {
@@ -130,10 +130,10 @@ export class Delivery {
       const finishedMillis = new Map(state.finished).get(windowMillis) ?? 0;
       if (queued === undefined || queued.endMillis > finishedMillis) return false;
       const { endMillis } = queued;
-      await this.#awaitFormerOwners(id, queued);
+      if (endMillis > this.#gateMillis(windowMillis, id)) return false;
       const flush = await handover.fit(this.#ownPart(queued), id, term.signal);
       await term.committed("synced");
-      await this.#send(receiver, flush, { wasUnderWay: endMillis <= leftMillis }, endMillis);
+      await this.#send(receiver, flush, { wasUnderWay: endMillis <= leftMillis }, { endMillis });
       leftMillis = 0;
       return true;
     });
@@ -147,57 +147,74 @@ export class Delivery {
   }
 
   #sendPassThrough(receiver: ResultReceiver): Promise<void> {
-    const { client, log, term, senders } = this.#dependencies;
-    const { state, queue } = log;
-    const { name } = receiver;
+    const { client, log, senders } = this.#dependencies;
+    const [{ state }, { name }] = [log, receiver];
     const id = progressId(passThroughWindow, name);
-    let left = state.sending.get(name);
-    const feed = new PassThroughFeed(this.#options, left?.untilMillis ?? state.sent.get(id) ?? 0, {
-      queue,
-      clock: senders.clock,
-      expectsDisorder: () => senders.expectDisorder,
-      nextTurn: () => nextTurn(client.runtime.timers),
-    });
-    let next: Rounds | undefined;
+    const gateMillis = (): number => this.#gateMillis(passThroughWindow, id);
+    let queue = new GatedQueue(state, name, gateMillis);
+    let feed: PassThroughFeed | undefined;
     return this.#repeat(async () => {
+      const [left, sentMillis] = [state.sending.get(name), state.sent.get(id) ?? 0];
       if (left !== undefined) {
-        const { untilMillis, sorted } = left;
-        const rounds = sorted ?? (await roundsBetween(queue, state.sent.get(id) ?? 0, untilMillis));
-        next = { untilMillis, rounds, isSorted: false };
+        const then = new GatedQueue(state, name, () => left.gateMillis ?? Infinity);
+        const rounds = left.sorted ?? (await roundsBetween(then, sentMillis, left.untilMillis));
+        return await this.#sendRounds(receiver, { ...left, sorted: undefined }, rounds, true);
       }
-      next ??= await feed.next();
-      if (next === undefined) return false;
-      const { untilMillis, rounds, isSorted } = next;
-      await this.#awaitFormerOwners(id, {
-        windowMillis: passThroughWindow,
-        endMillis: untilMillis,
+      if (queue.withheld !== undefined && queue.withheld.gateMillis !== gateMillis())
+        [queue, feed] = [new GatedQueue(state, name, gateMillis), undefined];
+      feed ??= new PassThroughFeed(this.#options, sentMillis, {
+        queue,
+        clock: senders.clock,
+        expectsDisorder: () => senders.expectDisorder,
+        nextTurn: () => nextTurn(client.runtime.timers),
       });
-      for (let round = left?.round ?? 0; round < Math.max(1, rounds.length); round++) {
-        await this.#whilePaused();
-        const sorted = isSorted && round === 0 ? rounds : undefined;
-        term.append({ kind: "sending", receiver: name, untilMillis, round, sorted });
-        await term.committed("written");
-        const isRepeated = untilMillis <= this.#options.repeatedUntilMillis;
-        const options = left?.round === round ? { wasUnderWay: true } : { isRepeated };
-        const flush = rounds[round] ?? { ...noSamples, endMillis: untilMillis };
-        await this.#send(
-          receiver,
-          flush,
-          options,
-          round >= rounds.length - 1 ? untilMillis : undefined,
-        );
-      }
-      left = next = undefined;
-      return true;
+      const next = await feed.next();
+      if (next === undefined) return false;
+      const [{ untilMillis, rounds, isSorted }, { withheld }] = [next, queue];
+      const sending = {
+        receiver: name,
+        untilMillis,
+        round: 0,
+        sorted: isSorted ? rounds : undefined,
+        gateMillis: withheld && withheld.endMillis <= untilMillis ? withheld.gateMillis : undefined,
+      };
+      return await this.#sendRounds(receiver, sending, rounds, false);
     });
   }
 
-  /** @param endMillis - Up to where the receiver has everything afterwards, if that changes. */
+  /** @param wasUnderWay - Whether the previous leader has begun the round of `first`. */
+  async #sendRounds(
+    receiver: ResultReceiver,
+    first: Sending,
+    rounds: readonly Flush[],
+    wasUnderWay: boolean,
+  ): Promise<true> {
+    const { term } = this.#dependencies;
+    const { untilMillis: endMillis, gateMillis } = first;
+    const isRepeated = endMillis <= this.#options.repeatedUntilMillis;
+    const last = Math.max(first.round, rounds.length - 1);
+    for (let { round, sorted } = first; round <= last; round++, sorted = undefined) {
+      await this.#whilePaused();
+      term.append({ ...first, kind: "sending", round, sorted });
+      await term.committed("written");
+      const options = wasUnderWay && round === first.round ? { wasUnderWay } : { isRepeated };
+      const flush = rounds[round] ?? { ...noSamples, endMillis };
+      await this.#send(
+        receiver,
+        flush,
+        options,
+        round === last ? { endMillis, gateMillis } : undefined,
+      );
+    }
+    return true;
+  }
+
+  /** @param progress - What the receiver has afterwards, if that changes. */
   async #send(
     receiver: ResultReceiver,
     flush: Flush,
     options: SendOptions,
-    endMillis: number | undefined,
+    progress: Pick<Sent, "endMillis" | "gateMillis"> | undefined,
   ): Promise<void> {
     const { client, term } = this.#dependencies;
     const { windowMillis, samples } = flush;
@@ -210,8 +227,8 @@ export class Delivery {
     };
     const sent = inSpan(client.runtime.tracer, "send window", attributes, async () => {
       await receiver.send(flush, term.signal, options);
-      if (endMillis !== undefined)
-        term.append({ kind: "sent", receiver: receiver.name, windowMillis, endMillis });
+      if (progress !== undefined)
+        term.append({ kind: "sent", receiver: receiver.name, windowMillis, ...progress });
     });
     this.#underWay.add(sent);
     await sent.finally(() => this.#underWay.delete(sent));
@@ -224,29 +241,44 @@ export class Delivery {
   }
 
   /**
-   * Waits until shard sets that gave shards to this one have sent their last windows, for five minutes
-   * at most. A receiver rejects samples that are older than the newest one of their series.
+   * The shard sets that gave shards to this one, and have yet to send their last samples. A receiver would
+   * reject those after newer ones.
    */
-  async #awaitFormerOwners(
-    id: string,
-    flush: Pick<Flush, "windowMillis" | "endMillis">,
-  ): Promise<void> {
-    const { client, log, term, senders } = this.#dependencies;
+  #unfinished(windowMillis: number, id: string): readonly FormerOwner[] {
+    const { log, senders } = this.#dependencies;
     const { formerOwners, formerPassThroughOwners } = log.state.ownership;
-    // Routers spread pass-through samples by shard, so those move with the shards as results do.
-    const passing = [...formerPassThroughOwners, ...(senders.areRouted ? formerOwners : [])];
-    for (const former of flush.windowMillis === passThroughWindow ? passing : formerOwners) {
-      const { shardSet, cutoverMillis } = former;
-      const change = `${shardSet} ${cutoverMillis} ${id}`;
-      if (flush.endMillis <= cutoverMillis || this.#awaited.has(change)) continue;
-      const prefix = shardSetPrefix(this.#options.prefix, shardSet);
-      while (senders.clock.wallMillis() - cutoverMillis < formerOwnerMillis) {
-        if ((await readProgress(client, prefix, id, term.signal)) >= cutoverMillis) break;
-        await sleep(client.runtime.timers, tickMillis, term.signal);
-        term.signal.throwIfAborted();
+    return (windowMillis === passThroughWindow ? formerPassThroughOwners : formerOwners).filter(
+      ({ shardSet, cutoverMillis }) =>
+        (this.#formerProgress.get(`${shardSet} ${id}`) ?? 0) < cutoverMillis &&
+        senders.clock.wallMillis() - cutoverMillis < formerOwnerMillis,
+    );
+  }
+
+  #gateMillis(windowMillis: number, id: string): number {
+    return Math.min(...this.#unfinished(windowMillis, id).map((each) => each.cutoverMillis));
+  }
+
+  #watchFormerOwners(): Promise<void> {
+    const { client, log, term, senders, receivers } = this.#dependencies;
+    return this.#repeat(async () => {
+      const lengths = log.state.finished.map(([windowMillis]) => windowMillis);
+      if (log.state.config?.settings.passesOriginals === true) lengths.push(passThroughWindow);
+      for (const windowMillis of lengths) {
+        for (const id of receivers.map(({ name }) => progressId(windowMillis, name))) {
+          const formers = this.#unfinished(windowMillis, id);
+          for (const { shardSet, cutoverMillis } of formers.toSorted(
+            (a, b) => a.cutoverMillis - b.cutoverMillis,
+          )) {
+            if (cutoverMillis > senders.clock.wallMillis()) break;
+            const prefix = shardSetPrefix(this.#options.prefix, shardSet);
+            const sentMillis = await readProgress(client, prefix, id, term.signal);
+            this.#formerProgress.set(`${shardSet} ${id}`, sentMillis);
+            if (sentMillis < cutoverMillis) break;
+          }
+        }
       }
-      this.#awaited.add(change);
-    }
+      return false;
+    });
   }
 
   /** Copies the receivers' progress to the store, for other shard sets. Nothing here waits for that. */
@@ -264,9 +296,15 @@ export class Delivery {
           reached.set(id, Math.min(finishedMillis, nextMillis - windowMillis));
         }
         const id = progressId(passThroughWindow, name);
-        if (queue.nextEndMillis(passThroughWindow, state.sent.get(id) ?? 0) <= goal.lastEndMillis)
-          continue;
-        reached.set(id, goal.untilMillis);
+        const all = { receiver: name, endMillis: state.sent.get(id) ?? 0, gateMillis: Infinity };
+        const gates = [all, ...state.ahead].flatMap(({ receiver, endMillis, gateMillis = 0 }) =>
+          receiver === name &&
+          queue.nextEndMillis(passThroughWindow, endMillis) > goal.lastEndMillis
+            ? gateMillis
+            : [],
+        );
+        if (gates.length === 0) continue;
+        reached.set(id, Math.min(goal.untilMillis, Math.max(...gates)));
         goals.set(name, passThroughProgress());
       }
       const { sent } = keys;

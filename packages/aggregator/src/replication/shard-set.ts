@@ -14,7 +14,7 @@ import { deferred, messageOf, sleep, within } from "@quorate/platform";
 import { passThroughWindow } from "../model/flush.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import type { Receipt, RoutedPart } from "../model/routed-part.ts";
-import { requestMillis, tickMillis } from "../model/times.ts";
+import { lostMillis, requestMillis, tickMillis } from "../model/times.ts";
 import type { TransferredState } from "../storage/saved-state.ts";
 import { Candidacy, type CandidacyOptions } from "./candidacy.ts";
 import { Follower } from "./follower.ts";
@@ -28,8 +28,6 @@ export interface ShardSetOptions extends LeadershipOptions, CandidacyOptions, Se
   readonly formerSet: InSyncSet | undefined;
 }
 
-/** How long an instance without a state waits for the replicas that had one. */
-const lostMillis = 60_000;
 /** The pause before a request looks for the leader again. */
 const resendMillis = 50;
 

@@ -64,6 +64,8 @@ export class Route {
 
 export class ReplicaSet {
   routes: readonly Route[] = [];
+  /** Since when the router has found all replicas down, if it does. */
+  downMillis: number | undefined;
   readonly #shardSet: number;
 
   constructor(shardSet: number) {

@@ -21,8 +21,14 @@ import {
 } from "@quorate/samples";
 import { MetricTypes } from "../aggregate/matching/series-type.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
-import { compressedOf, countsOf, type RoutedPart, withoutRejected } from "../model/routed-part.ts";
-import { retryMillis, tickMillis } from "../model/times.ts";
+import {
+  compressedOf,
+  countsOf,
+  type Held,
+  type RoutedPart,
+  withoutRejected,
+} from "../model/routed-part.ts";
+import { lostMillis, retryMillis, tickMillis } from "../model/times.ts";
 import type { Counter, Taps } from "../pipeline/sequencer.ts";
 import { SteadyClock } from "../pipeline/steady-clock.ts";
 import { earlierRelease } from "../replication/http-peers.ts";
@@ -46,8 +52,6 @@ export interface RouterDependencies extends Pick<Peers, "connect"> {
 const heartbeatTicks = 1_000 / tickMillis;
 /** A request that waits for a shard set for this long is reported to all others. */
 const slowMillis = 500;
-/** After an outage of the store, instances accept samples again within this time. */
-const recoveryMillis = 10_000;
 const noBytes = new Uint8Array();
 
 export class Router {
@@ -61,13 +65,11 @@ export class Router {
   readonly #scratch = new Scratch();
   readonly #types = new MetricTypes();
   readonly #sets = new Map<number, ReplicaSet>();
-  /** The URLs of the instances that have registered in the store, by id. */
-  #present: ReadonlyMap<string, string> = new Map();
-  /** The requests that wait for shard sets, oldest first, each with the monotonic time of its arrival. */
-  readonly #waiting = new Set<{ readonly sinceMillis: number }>();
+  /** The URLs of the instances that have registered in the store, by id; undefined until they are read. */
+  #present: ReadonlyMap<string, string> | undefined;
+  /** The requests that wait for shard sets, each with the monotonic time of its arrival. */
+  readonly #waiting = new Set<Held & { readonly sinceMillis: number }>();
   #gone: readonly number[] = [];
-  /** The last monotonic time at which this router waited for the store. */
-  #cutOffMillis = -Infinity;
   #splitter: Splitter | undefined;
   /** The newest timestamp in the requests that were confirmed since the last heartbeat. */
   #newestMillis: number | undefined;
@@ -137,13 +139,13 @@ export class Router {
     if (canRepeat && batch.sampleCount > 0) this.#clock.observe(newestMillis, batch.sampleCount);
     const counts = countsOf(batch);
     const isPlain = batch.compressed !== undefined;
-    const waiting = { sinceMillis: this.#clock.monotonicMillis() };
+    const waiting = { source, oldestMillis, sinceMillis: this.#clock.monotonicMillis() };
     // Senders write to the workers of every machine.
     const isSingle = this.#options.fixedPlacement === undefined;
     try {
       const splits = this.#split(batch, canRepeat, receivedMillis);
       this.#dependencies.taps?.offer(tenant, batch, this.#types);
-      if (canRepeat) this.#waiting.add(waiting);
+      if (canRepeat && oldestMillis < Infinity) this.#waiting.add(waiting);
       const sent = splits.map((split) => {
         const { shardSet, isEarly: _, compressed, samples: count, ...share } = split;
         const samples = { ...share, tenant, source, canRepeat, isPlain };
@@ -202,8 +204,11 @@ export class Router {
 
   /** Whether a request must wait for a part. A shard set that is about to get shards need not have been started yet. */
   #isNeeded({ shardSet, isEarly }: Split): boolean {
-    const { routes } = this.#setOf(shardSet);
-    return isEarly !== true || routes.some(({ link }) => this.#present.has(link.target.id));
+    return isEarly !== true || this.#isRegistered(this.#setOf(shardSet));
+  }
+
+  #isRegistered({ routes }: ReplicaSet): boolean {
+    return routes.some(({ link }) => this.#present?.has(link.target.id) !== false);
   }
 
   #splitterOf(placement: Placement): Splitter {
@@ -214,22 +219,20 @@ export class Router {
     return this.#splitter;
   }
 
-  /** Notes the shard sets that have given all their shards away and are down. Late samples must not wait for them. */
+  /** Notes the shard sets that have given all their shards away, and are stopped or lost. Late samples must not wait for them. */
   #findGone(): void {
     const nowMillis = this.#clock.wallMillis();
-    const monotonicMillis = this.#clock.monotonicMillis();
-    if (this.watch.problem !== undefined) this.#cutOffMillis = monotonicMillis;
-    // Instances accept nothing without the store either, and may find it again later than this router.
-    const isSure = monotonicMillis - this.#cutOffMillis > recoveryMillis;
-    const instances = isSure ? this.watch.placement?.placement.instances : undefined;
-    const staying = instances?.filter(({ shards }) =>
+    const staying = this.watch.placement?.placement.instances.filter(({ shards }) =>
       shards.some(({ cutoffMillis = Infinity }) => cutoffMillis > nowMillis),
     );
-    const gone = [...this.#sets].flatMap(([number, { problem }]) =>
-      problem !== undefined && staying?.every(({ shardSet }) => shardSet !== number) === true
-        ? number
-        : [],
-    );
+    const gone = [...this.#sets].flatMap(([number, set]) => {
+      // A shard set may be down only because the store is.
+      if (set.problem === undefined || this.watch.isSilent) set.downMillis = undefined;
+      else set.downMillis ??= nowMillis;
+      const waitMillis = this.#isRegistered(set) ? lostMillis : 0;
+      const hasLeft = staying?.every(({ shardSet }) => shardSet !== number) === true;
+      return hasLeft && nowMillis - (set.downMillis ?? Infinity) >= waitMillis ? number : [];
+    });
     if (gone.join() !== this.#gone.join()) [this.#gone, this.#splitter] = [gone, undefined];
   }
 
@@ -263,7 +266,7 @@ export class Router {
     const { logger, connect } = this.#dependencies;
     const targets: readonly Target[] =
       this.watch.placement?.placement.instances ??
-      [...this.#present].map(([id, url]) => ({ id, url, shardSet: 0 }));
+      [...(this.#present ?? [])].map(([id, url]) => ({ id, url, shardSet: 0 }));
     const nameOf = ({ id, url, shardSet }: Target): string => `${shardSet} ${id} ${url}`;
     const former = new Map(this.#routes().map((route) => [nameOf(route.link.target), route]));
     for (const set of this.#sets.values()) set.routes = [];
@@ -314,13 +317,17 @@ export class Router {
       const newestMillis =
         this.#newestMillis && Math.min(this.#newestMillis, this.#clock.wallMillis());
       this.#newestMillis = undefined;
-      const [oldest] = this.#waiting;
-      const waitedMillis = this.#clock.monotonicMillis() - (oldest?.sinceMillis ?? Infinity);
-      const delayMillis = waitedMillis > slowMillis ? waitedMillis : undefined;
+      const [oldest] = [...this.#waiting]
+        .filter(({ sinceMillis }) => this.#clock.monotonicMillis() - sinceMillis > slowMillis)
+        .sort((one, other) => one.oldestMillis - other.oldestMillis);
       this.#notifyAll({
         windowsMillis,
         newestMillis,
-        delayMillis,
+        held: oldest && {
+          source: oldest.source,
+          oldestMillis: oldest.oldestMillis,
+          isWaiting: true,
+        },
         expectsDisorder: expectsDisorder?.(),
       });
     }

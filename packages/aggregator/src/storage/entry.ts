@@ -15,7 +15,7 @@ import {
   text,
   union,
 } from "../model/record-codec.ts";
-import type { LinesId, RoutedPart } from "../model/routed-part.ts";
+import type { Held, LinesId, RoutedPart } from "../model/routed-part.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
 
 /** The flags that decide what a state makes of its samples. All replicas use those of their leader. */
@@ -51,7 +51,7 @@ export interface Config {
 /** A request, or a router's heartbeat, and what the leader has decided about it. */
 export interface RequestEntry extends Pick<
   RoutedPart,
-  "windowsMillis" | "held" | "delayMillis" | "expectsDisorder"
+  "windowsMillis" | "held" | "expectsDisorder"
 > {
   readonly kind: "request";
   readonly isRouted: boolean;
@@ -87,6 +87,15 @@ export interface Sending {
   readonly round: number;
   /** All rounds, if they were sorted. Otherwise they follow from the flushes. */
   readonly sorted?: readonly Flush[] | undefined;
+  /** The value of {@link Sent.gateMillis} once all rounds have arrived. */
+  readonly gateMillis?: number | undefined;
+}
+
+/** A receiver has all flushes of a window length up to `endMillis`. */
+export interface Sent extends FlushWindow {
+  readonly receiver: string;
+  /** If present, it still lacks the pass-through series that have moved here at this cut-over or later. */
+  readonly gateMillis?: number | undefined;
 }
 
 /**
@@ -107,8 +116,7 @@ export type Entry =
   /** The series that budgets have admitted or freed. */
   | ({ readonly kind: "admissions" } & Omit<SavedPlaces, "part">)
   | ({ readonly kind: "sending" } & Sending)
-  /** A receiver has all flushes of a window length up to `endMillis`. */
-  | ({ readonly kind: "sent"; readonly receiver: string } & FlushWindow);
+  | ({ readonly kind: "sent" } & Sent);
 
 /** The place of an entry in the log. Two logs with an entry at the same position are equal up to there. */
 export interface Position {
@@ -143,6 +151,7 @@ export const sendingFields: Fields<Sending> = {
   untilMillis: ["untilMillis", number],
   round: ["round", number],
   sorted: ["sorted", optional<readonly Flush[]>(list(flushCodec))],
+  gateMillis: ["gateMillis", optional(number)],
 };
 
 export const configCodec: Codec<Config> = record<Config>({
@@ -188,9 +197,14 @@ const request = record<RequestEntry>({
   windowsMillis: ["windowsMillis", numberList],
   held: [
     "held",
-    optional(record({ source: ["source", text], oldestMillis: ["oldestMillis", number] })),
+    optional(
+      record<Held>({
+        source: ["source", text],
+        oldestMillis: ["oldestMillis", number],
+        isWaiting: ["isWaiting", optional(boolean)],
+      }),
+    ),
   ],
-  delayMillis: ["delayMillis", optional(number)],
   expectsDisorder: ["expectsDisorder", optional(boolean)],
   lines: [
     "lines",
@@ -213,6 +227,12 @@ const window: Fields<FlushWindow> = {
   endMillis: ["endMillis", number],
 };
 
+export const sentFields: Fields<Sent> = {
+  receiver: ["receiver", text],
+  ...window,
+  gateMillis: ["gateMillis", optional(number)],
+};
+
 export const recordCodec: Codec<LogRecord> = record<LogRecord>({
   term: ["term", number],
   index: ["index", number],
@@ -227,7 +247,7 @@ export const recordCodec: Codec<LogRecord> = record<LogRecord>({
       done: record({ kind: ["kind", oneOf("done")], results: ["results", optional(flushCodec)] }),
       admissions: record({ kind: ["kind", oneOf("admissions")], ...placesFields }),
       sending: record({ kind: ["kind", oneOf("sending")], ...sendingFields }),
-      sent: record({ kind: ["kind", oneOf("sent")], receiver: ["receiver", text], ...window }),
+      sent: record({ kind: ["kind", oneOf("sent")], ...sentFields }),
     }),
   ],
 });

@@ -4,7 +4,7 @@ import type { Flush } from "../model/flush.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
 import type { BindingDefinition } from "../aggregate/matching/binding.ts";
 import type { TypeException } from "../aggregate/matching/series-type.ts";
-import type { Config, Position, Sending } from "./entry.ts";
+import type { Config, Position, Sending, Sent } from "./entry.ts";
 import type { OldPart } from "./format-1.ts";
 
 /**
@@ -54,6 +54,8 @@ export interface SavedLog extends Position {
   readonly inheritedMillis: number;
   /** The end of the last flush that each receiver has, by `progressId`. */
   readonly sent: ReadonlyMap<string, number>;
+  /** The progress beyond `sent` that leaves out series which have moved; see `gated-queue.ts`. */
+  readonly ahead: readonly Sent[];
   readonly sending: readonly Sending[];
   /** The last batch of StatsD lines from each replica, and the replica whose copies of lines count. */
   readonly serials: ReadonlyMap<string, number>;

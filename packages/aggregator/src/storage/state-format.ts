@@ -27,6 +27,8 @@ import {
   recordCodec,
   type Sending,
   sendingFields,
+  type Sent,
+  sentFields,
   typesCodec,
 } from "./entry.ts";
 import { oldPartCodec } from "./format-1.ts";
@@ -249,6 +251,7 @@ const log = record<SavedLog>({
   isRouted: ["isRouted", boolean],
   inheritedMillis: ["inheritedMillis", number],
   sent: ["sent", map<string, number>(text, number)],
+  ahead: ["ahead", list(record<Sent>(sentFields))],
   sending: ["sending", list(record<Sending>(sendingFields))],
   serials: ["serials", map<string, number>(text, number)],
   entrance: ["entrance", optional(text)],

@@ -38,7 +38,7 @@ export interface PassThroughDelays {
 }
 
 export interface PassThroughFeedDependencies {
-  readonly queue: FlushQueue;
+  readonly queue: Pick<FlushQueue, "next">;
   readonly clock: Clock;
   /** Whether some sender is known to send requests out of order, as vmagent does. */
   readonly expectsDisorder?: (() => boolean) | undefined;
@@ -88,7 +88,7 @@ const joinedBytesMax = 4 * 1024 * 1024;
  */
 export class PassThroughFeed {
   readonly #delays: PassThroughDelays;
-  readonly #queue: FlushQueue;
+  readonly #queue: Pick<FlushQueue, "next">;
   readonly #clock: Clock;
   readonly #nextTurn: () => Promise<void>;
   readonly #expectsDisorder: (() => boolean) | undefined;
@@ -215,7 +215,7 @@ export class PassThroughFeed {
 
 /** The rounds that the queued flushes after `afterMillis` and up to `untilMillis` make without sorting. */
 export async function roundsBetween(
-  queue: FlushQueue,
+  queue: Pick<FlushQueue, "next">,
   afterMillis: number,
   untilMillis: number,
 ): Promise<readonly Flush[]> {

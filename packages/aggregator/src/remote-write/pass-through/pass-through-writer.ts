@@ -1,6 +1,7 @@
-import { BatchSelection, type SeriesBatch, seriesLayout } from "@quorate/samples";
+import { BatchSelection, hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
 import { defaultDestination } from "../../model/destination.ts";
 import { type Flush, passThroughWindow } from "../../model/flush.ts";
+import { spreadOfLabels } from "../../model/ownership.ts";
 import { compressedBody, encodeQueued, type Envelope } from "../../model/queued-request.ts";
 import { type Extras, findExtras } from "../../model/write-request.ts";
 import { type SeriesOrder, verdicts } from "./series-order.ts";
@@ -14,6 +15,8 @@ export interface PassThroughArrival {
   readonly afterMillis: number;
   /** Whether the sender is known to write to another replica too. */
   readonly mayBeCopy: boolean;
+  /** Gives a sample's `Ownership.movedMillis`; absent unless series have moved here lately. */
+  readonly movedMillis?: ((spread: number, atMillis: number) => number) | undefined;
 }
 
 /** The least time between the ends of two flushes. A double holds it exactly beside a Unix time. */
@@ -40,9 +43,6 @@ export class PassThroughWriter {
     if (batch.bytes.length === 0) return undefined;
     const { tenant, nowMillis, afterMillis, mayBeCopy } = arrival;
     const endMillis = Math.max(afterMillis + stepMillis, Math.floor(nowMillis));
-    const found = this.#order.add(tenant, batch, nowMillis, this.#heldMillis);
-    // The number of a round is derived from the time, so that it differs from those of earlier leaders.
-    if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));
     const requests: Uint8Array[] = [];
     let samples = 0;
     const add = (part: SeriesBatch | undefined, envelope: Partial<Envelope>): void => {
@@ -54,22 +54,53 @@ export class PassThroughWriter {
       requests.push(encodeQueued({ destination, ...common, ...envelope, extras, body }));
       samples += part.sampleCount;
     };
-    const { isLate, verdicts: all } = found;
-    add(all === undefined ? batch : select(batch, all, verdicts.send), { isLate });
-    if (all?.includes(verdicts.old) === true)
-      add(select(batch, all, verdicts.old), { isOld: true, mayBeCopy });
+    for (const [movedMillis, part] of byMove(batch, arrival)) {
+      if (part === undefined) continue;
+      const found = this.#order.add(tenant, part, nowMillis, this.#heldMillis);
+      // The number of a round is derived from the time, so that it differs from those of earlier leaders.
+      if (found.beginsRound) this.#round = Math.max(this.#round + 1, Math.ceil(endMillis * 1_000));
+      const { isLate, verdicts: all } = found;
+      add(all === undefined ? part : select(part, all, verdicts.send, true), {
+        isLate,
+        movedMillis,
+      });
+      if (all?.includes(verdicts.old) === true)
+        add(select(part, all, verdicts.old, false), { isOld: true, mayBeCopy, movedMillis });
+    }
     if (requests.length === 0) return undefined;
     return { windowMillis: passThroughWindow, endMillis, requests, samples };
   }
 }
 
-/** The samples with one verdict. Metadata, and exemplars that come alone, go with those to send. */
-function select(batch: SeriesBatch, all: Uint8Array, verdict: number): SeriesBatch | undefined {
-  const selection = new BatchSelection(batch, verdict === verdicts.send);
+/** Splits a batch by the cut-over at which its series moved here, oldest first. */
+function byMove(
+  batch: SeriesBatch,
+  { movedMillis }: PassThroughArrival,
+): readonly (readonly [movedMillis: number | undefined, SeriesBatch | undefined])[] {
+  if (movedMillis === undefined) return [[undefined, batch]];
+  const [layout, all] = [hashedLayoutOf(batch), new Float64Array(batch.sampleCount)];
+  for (let place = 0, at = 0; at < all.length; place += seriesLayout.stride) {
+    const spread = spreadOfLabels(layout, place + seriesLayout.hash);
+    for (const end = layout[place + seriesLayout.samplesEnd] ?? 0; at < end; at++)
+      all[at] = movedMillis(spread, batch.numbers[2 * at] ?? 0);
+  }
+  const moves = [...new Set(all)].sort((one, other) => one - other);
+  if (moves.length < 2) return [[moves[0], batch]];
+  return moves.map((millis, at) => [millis, select(batch, all, millis, at === 0)]);
+}
+
+/** The samples for which `all` has one value. @param hasRest - Whether metadata and lone exemplars go with them. */
+function select(
+  batch: SeriesBatch,
+  all: ArrayLike<number>,
+  value: number,
+  hasRest: boolean,
+): SeriesBatch | undefined {
+  const selection = new BatchSelection(batch, hasRest);
   for (let series = 0, at = 0; series < batch.seriesCount; series++) {
     const end = batch.layout[series * seriesLayout.stride + seriesLayout.samplesEnd] ?? 0;
-    if (at === end && verdict === verdicts.send) selection.keepSeries(series);
-    for (; at < end; at++) if (all[at] === verdict) selection.keepSample(series, at);
+    if (at === end && hasRest) selection.keepSeries(series);
+    for (; at < end; at++) if (all[at] === value) selection.keepSample(series, at);
   }
   return selection.finish();
 }
