@@ -43,11 +43,7 @@ export function checkOriginals(history: OriginalsHistory, coverage: Coverage): v
         admitted + Math.min(1, times.size),
       ];
     // A series that a budget has admitted goes on.
-    let fromMillis = isLimited ? Math.min(...times) : -Infinity;
-    // A marker before the first value ends nothing, and takes no place in a budget.
-    if (budget !== undefined && !isLimited)
-      fromMillis =
-        owed.find((each) => each.value !== "stale" && !each.isLate)?.atMillis ?? Infinity;
+    const fromMillis = isLimited ? Math.min(...times) : -Infinity;
     const admittedMillis = series.find((each) => each.atMillis === fromMillis)?.ackedMillis ?? 0;
     const isUncopied = (millis: number) =>
       fromMillis < millis && millis < admittedMillis + copyMillis;
@@ -55,7 +51,7 @@ export function checkOriginals(history: OriginalsHistory, coverage: Coverage): v
       ...((isLimited && budget.cutoversMillis) || []).filter(isUncopied),
     );
     for (const { atMillis, value, isLate, isLeftOut } of owed) {
-      if (atMillis < fromMillis && (isLimited || value === "stale")) continue;
+      if (atMillis < fromMillis) continue;
       if (atMillis >= untilMillis && !times.has(atMillis)) continue;
       // A receiver rejects a sample that comes after a newer one.
       const isStored = receiver.stored.get(name)?.has(atMillis) === true;

@@ -166,8 +166,9 @@ export class Budgets {
         this.ledger.remove(at);
         at = -1;
       }
-      // A result that comes with only a marker had its place with the former owner of its shard.
-      const needsPlace = candidate.hasValue || candidate.isOutput;
+      // A marker may end a series that had its place with a former owner, unless the pool rejects series.
+      const isCalm = this.nowMillis - match.pool.rejectedMillis >= exceededMillis;
+      const needsPlace = candidate.hasValue || (candidate.hasEnded && isCalm);
       if (at < 0 && !(needsPlace && this.#hasRoom(match, candidate.isOutput)))
         return match.isEnforced ? match.pool : undefined;
       at = this.#assign(candidate, match.pool, at, state & endedFlag);
