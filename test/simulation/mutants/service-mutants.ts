@@ -229,8 +229,8 @@ export const serviceMutants: readonly Mutant[] = [
     file: "packages/aggregator/src/replication/delivery.ts",
     find: "      await receiver.send(flush, term.signal, options);\n",
     replace:
-      "      if (endMillis !== undefined)\n" +
-      '        term.append({ kind: "sent", receiver: receiver.name, windowMillis, endMillis });\n' +
+      "      if (progress !== undefined)\n" +
+      '        term.append({ kind: "sent", receiver: receiver.name, windowMillis, ...progress });\n' +
       "      await receiver.send(flush, term.signal, options);\n",
   },
   {
@@ -240,7 +240,7 @@ export const serviceMutants: readonly Mutant[] = [
     row: "C52",
     fault: "sends results of a shard before its former owner has sent its last ones",
     file: "packages/aggregator/src/replication/delivery.ts",
-    find: "      await this.#awaitFormerOwners(id, queued);\n",
+    find: "      if (endMillis > this.#gateMillis(windowMillis, id)) return false;\n",
     replace: "",
   },
   {
