@@ -1,7 +1,7 @@
 /** Who may begin a term, and what the replicas of a shard set count. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PlacementStore } from "@quorate/placement";
+import { addInstances, PlacementStore } from "@quorate/placement";
 import { SeededRandom } from "@quorate/platform/sim";
 import { type Instance, Replicas } from "./replicas.ts";
 
@@ -124,6 +124,19 @@ test("after the first placement, a newcomer waits for the heir of the state, whi
   assert.equal(c.replica.log?.state.aggregation.seriesCount, 1);
   const passing = [a, heir].filter(({ replica }) => replica.log?.queue.has(0, 0));
   assert.equal(passing.length, 1, "shard sets that keep the earlier pass-through samples");
+});
+
+test("the next owner of a shard learns the types of metrics from the former one", async () => {
+  const world = new Replicas();
+  const store = new PlacementStore(world.client);
+  const placed = (id: string) => [{ id, url: `http://${id}:1`, isolationGroup: id }];
+  await world.settle(store.create(placed("a"), { replicas: 1 }));
+  const typesOf = ({ replica }: Instance) => replica.log?.state.aggregation.binder.types;
+  const [a, b] = [await world.start("a"), await world.start("b")];
+  typesOf(a)?.learn("", { name: "items_count", type: 2 });
+  await world.settle(store.change((present, times) => addInstances(present, placed("b"), times)));
+  await world.wait(3);
+  assert.equal(typesOf(b)?.typeOf("", "items_count"), "gauge");
 });
 
 test("StatsD lines count once, whether they are written to both replicas or to the follower alone", async () => {

@@ -44,8 +44,8 @@ export interface TrackerOptions {
  */
 const maxReordered = 256;
 
-/** A shorter pause before a cut-over is no sign that a series has ended, whatever its interval. */
-const minSilenceMillis = 10_000;
+/** All routers know of a change this long before its cut-over, so later staleness markers have come here. */
+const routedBeforeMillis = 45_000;
 
 /** The lowest `deltaId` of a delta with a timestamp. The states of earlier releases hold no such id. */
 const deltaIdMin = 2 ** 52;
@@ -532,11 +532,9 @@ function wasSilentAt(
   { windowMillis }: WindowGroup,
 ): boolean {
   const millis = cutoverMillis - lastMillis;
-  if (millis <= minSilenceMillis) return false;
+  if (millis <= Math.min(2 * windowMillis, routedBeforeMillis)) return false;
   // A series with a single sample has no interval yet.
-  return intervalMillis === 0
-    ? millis > Math.min(4 * windowMillis, 60_000)
-    : isGap(millis, intervalMillis);
+  return intervalMillis === 0 || isGap(millis, intervalMillis);
 }
 
 /** Whether the time from a state to the next sample says how often the series is scraped. */

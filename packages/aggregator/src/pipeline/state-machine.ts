@@ -154,6 +154,9 @@ export class StateMachine {
       case "request":
         if (!isIngested) this.#replay(entry);
         return this.#noteRequest(entry);
+      case "types":
+        this.#aggregation.binder.types.restore(entry.types);
+        return this.#aggregation.binder.invalidate();
       case "close": {
         const { windowMillis, endMillis } = entry;
         const beforeMillis = this.#aggregation.outputs.scheduleOf(windowMillis).closedMillis;
@@ -278,7 +281,7 @@ export class StateMachine {
         if (part.hasMore) continue;
         this.queue.hold({ ...part.results, requests });
         requests = [];
-      } else if (part.part !== "waiting") restorer.add(part);
+      } else if (part.part !== "waiting" && part.part !== "types") restorer.add(part);
       if (part.part !== "head") continue;
       const config = part.log === undefined ? current : part.log.config;
       if (config !== undefined) this.configure(config);
@@ -300,11 +303,7 @@ export class StateMachine {
 
   #replay(entry: RequestEntry): void {
     const { tenant, receivedMillis, lines, types, batch, refused, originals } = entry;
-    const { binder, tracker } = this.#aggregation;
-    if (types !== undefined) {
-      binder.types.restore(types);
-      binder.invalidate();
-    }
+    if (types !== undefined) this.apply({ kind: "types", types }, false);
     if (batch !== undefined) {
       const read = rereadBatch(uncompress(batch, this.#scratch), this.#scratch);
       const turnedDown = new Set(refused);
@@ -317,7 +316,7 @@ export class StateMachine {
         ({ begin }) => !turnedDown.has(begin),
       );
     }
-    tracker.beganMillis = entry.beganMillis;
+    this.#aggregation.tracker.beganMillis = entry.beganMillis;
     if (originals !== undefined) this.remember(originals);
   }
 

@@ -9,11 +9,11 @@ import type { Senders } from "../pipeline/senders.ts";
 import { Sequencer, type SequencerDependencies } from "../pipeline/sequencer.ts";
 import type { PassThroughDelays } from "../remote-write/pass-through/pass-through-feed.ts";
 import type { Config } from "../storage/entry.ts";
-import { BudgetSync } from "./budget-sync.ts";
 import type { Candidacy } from "./candidacy.ts";
 import { Delivery, type ResultReceiver } from "./delivery.ts";
 import { Handover } from "./handover.ts";
 import type { InSyncSet, SetKeys } from "./in-sync.ts";
+import { Inheritance } from "./inheritance.ts";
 import { Leader } from "./leader.ts";
 import type { Peers } from "./peers.ts";
 
@@ -173,8 +173,8 @@ export class Leadership {
           passThroughProgress: () => closer.passThroughProgress,
         },
       );
-      const budgets = new BudgetSync(prefix, parts);
-      tasks.push(this.#delivery.run(), budgets.run(leader.signal), this.#watch(membership));
+      const inheritance = new Inheritance(prefix, parts);
+      tasks.push(this.#delivery.run(), inheritance.run(leader.signal), this.#watch(membership));
     }
     await Promise.all(tasks.map(guard));
   }

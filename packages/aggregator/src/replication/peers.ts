@@ -63,7 +63,7 @@ export interface Peers {
 /** A part of an instance's state that others ask for. */
 export type StateQuery =
   | { readonly kind: "state" }
-  /** The series that budgets have admitted: all, or the pass-through series that came without a router. */
+  /** The types of metrics, and the series that budgets have admitted: all, or the pass-through series that came without a router. */
   | { readonly kind: "places"; readonly places: "all" | "direct" }
   /** The results of the window after `afterMillis`, if it was the last before a move of shards. */
   | { readonly kind: "last results"; readonly windowMillis: number; readonly afterMillis: number };

@@ -209,6 +209,7 @@ export class Replica {
     if (query.kind === "places") {
       const isWanted = (_: unknown, kind: number): boolean =>
         query.places === "all" || kind === kinds.direct;
+      yield { part: "types", types: log.state.aggregation.binder.types.exceptions };
       return yield* budgets.ledger.save([...budgets.ledger.pools.values()], isWanted);
     }
     for (;;) {

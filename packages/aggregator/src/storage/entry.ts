@@ -109,6 +109,8 @@ export interface Sent extends FlushWindow {
 export type Entry =
   | { readonly kind: "config"; readonly config: Config }
   | RequestEntry
+  /** The metrics whose names suggest the wrong type, with those of another shard set. */
+  | { readonly kind: "types"; readonly types: readonly TypeException[] }
   | ({ readonly kind: "close" } & FlushWindow)
   | { readonly kind: "forget"; readonly closedMillis: number }
   | { readonly kind: "step" }
@@ -241,6 +243,7 @@ export const recordCodec: Codec<LogRecord> = record<LogRecord>({
     union<"kind", Entry>("kind", {
       config: record({ kind: ["kind", oneOf("config")], config: ["config", configCodec] }),
       request,
+      types: record({ kind: ["kind", oneOf("types")], types: ["types", typesCodec] }),
       close: record({ kind: ["kind", oneOf("close")], ...window }),
       forget: record({ kind: ["kind", oneOf("forget")], closedMillis: ["closedMillis", number] }),
       step: record({ kind: ["kind", oneOf("step")] }),

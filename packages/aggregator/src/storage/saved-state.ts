@@ -66,6 +66,7 @@ export interface SavedLog extends Position {
 export type TransferredState =
   | SavedState
   | SavedPlaces
+  | { readonly part: "types"; readonly types: readonly TypeException[] }
   /** Some entries of the table of `series-order.ts`. */
   | { readonly part: "order"; readonly seed: number; readonly entries: Uint8Array }
   /** One request of a queued flush. `hasMore` says that further requests of the same flush follow. */

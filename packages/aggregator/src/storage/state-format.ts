@@ -266,6 +266,7 @@ const statePart = union<"part", TransferredState>("part", {
     receivedMillis: ["receivedMillis", optional(number)],
     log: ["log", optional(log)],
   }),
+  types: record({ part: ["part", oneOf("types")], types: ["types", typesCodec] }),
   outputs: record({
     part: ["part", oneOf("outputs")],
     level: ["level", levelCodec],

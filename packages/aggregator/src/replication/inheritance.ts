@@ -1,5 +1,5 @@
 /**
- * Lets a leader copy the series that the budgets of other shard sets have admitted, and that count here too:
+ * Lets a leader copy what other shard sets know of its series: their places in budgets, and the types of metrics.
  *
  * ```text
  * the next owner of a shard     from the former one   until the move is over
@@ -14,13 +14,15 @@ import { kinds } from "../budgets/places.ts";
 import type { Pool } from "../budgets/pool.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
 import type { Log } from "../pipeline/log.ts";
+import type { Term } from "../pipeline/term.ts";
 import { candidateUrls } from "./in-sync.ts";
 import type { Peers } from "./peers.ts";
 
-export interface BudgetSyncDependencies {
+export interface InheritanceDependencies {
   readonly client: Client;
   readonly logger: Logger;
   readonly log: Log;
+  readonly term: Term;
   readonly peers: Peers;
 }
 
@@ -30,15 +32,15 @@ const pauseMillis = 10_000;
 /** How long after a move the former owner is still asked, since it closes its last windows later. */
 const afterMoveMillis = 30_000;
 
-export class BudgetSync {
+export class Inheritance {
   readonly #prefix: string;
-  readonly #dependencies: BudgetSyncDependencies;
+  readonly #dependencies: InheritanceDependencies;
   /** When places were last copied from each other shard set, for a move and for direct series. */
   readonly #inherited = new Map<number, number>();
   #directMillis = -Infinity;
   #problem: string | undefined;
 
-  constructor(prefix: string, dependencies: BudgetSyncDependencies) {
+  constructor(prefix: string, dependencies: InheritanceDependencies) {
     this.#prefix = prefix;
     this.#dependencies = dependencies;
   }
@@ -47,7 +49,7 @@ export class BudgetSync {
   async run(signal: AbortSignal): Promise<void> {
     const { client, logger, log } = this.#dependencies;
     do {
-      if (!log.state.budgets.begin()) continue;
+      log.state.budgets.begin();
       const outcomes = await Promise.allSettled([
         this.#followPassingSet(signal),
         this.#inherit(signal),
@@ -55,7 +57,9 @@ export class BudgetSync {
       const failure = outcomes.find((each) => each.status === "rejected");
       const problem = failure && messageOf(failure.reason);
       if (problem !== undefined && this.#problem === undefined && !signal.aborted)
-        logger.warn("Cannot copy the series that budgets have admitted", { reason: problem });
+        logger.warn("Cannot copy admitted series and types from another shard set", {
+          reason: problem,
+        });
       this.#problem = problem;
     } while (await sleep(client.runtime.timers, roundMillis, signal));
   }
@@ -94,12 +98,18 @@ export class BudgetSync {
     places: "all" | "direct",
     signal: AbortSignal,
   ): Promise<readonly SavedPlaces[] | undefined> {
-    const { client, peers } = this.#dependencies;
+    const { client, peers, log, term } = this.#dependencies;
     const [url] = await candidateUrls(client, shardSetPrefix(this.#prefix, shardSet), signal);
     if (url === undefined) return undefined;
     const parts: SavedPlaces[] = [];
     for await (const part of peers.fetch({ url, shardSet }, { kind: "places", places }, signal))
       if (part.part === "places") parts.push(part);
+      else if (part.part === "types") {
+        // Senders repeat their metadata only now and then, and not at all while they are held up.
+        const { types } = log.state.aggregation.binder;
+        const news = part.types.filter(({ tenant, name }) => !types.exceptionOf(tenant, name));
+        if (news.length > 0) term.append({ kind: "types", types: [...types.exceptions, ...news] });
+      }
     return signal.aborted ? undefined : parts;
   }
 }
