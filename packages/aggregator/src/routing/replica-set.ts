@@ -64,7 +64,7 @@ export class Route {
 
 export class ReplicaSet {
   routes: readonly Route[] = [];
-  /** Since when the router has found all replicas down, if it does. */
+  /** The time at which all replicas went down, if they are. */
   downMillis: number | undefined;
   readonly #shardSet: number;
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { mock, test } from "node:test";
 import { CompiledRules } from "@quorate/rules";
 import { observe } from "../../../samples/test/observe.ts";
-import { batchOf, type Given, Harness, rollup } from "./harness.ts";
+import { type Given, Harness, rollup } from "./harness.ts";
 import { rulesOf } from "./rules-of.ts";
 
 const pod = (name: string | number) => `requests{route="/a",pod="${name}"}`;
