@@ -150,6 +150,48 @@ test("checkResults lets a total restart at a cut-over, and nowhere else", () => 
   }
 });
 
+test("checkResults demands the marker of an ended rule from a new owner that knows a live input", () => {
+  const rule = {
+    metric: "m",
+    name: "m:all",
+    is: "Sum",
+    keepsTotal: false,
+    cutoverMillis: 0,
+  } as const;
+  const judgeMove = (knownMillis: number) => {
+    const first = {
+      endMillis: 4_000,
+      rule,
+      isCutover: false,
+      knownMillis: 0,
+      ownerBeganMillis: 100,
+      sweptMillis: 0,
+    };
+    const moved = {
+      endMillis: 6_000,
+      rule: undefined,
+      isCutover: true,
+      knownMillis,
+      ownerBeganMillis: 4_000,
+    };
+    const results = [
+      {
+        ...rule,
+        service: "cart",
+        dividedMillis: Infinity,
+        windows: [first, { ...first, ...moved }],
+      },
+    ];
+    const [inputs, receiver] = [
+      inputSeriesOf(sendersWith(false), timing),
+      receiverOf([right.Sum.slice(0, 1)]),
+    ];
+    checkResults({ inputs, results, timing, receiver }, new Coverage());
+  };
+  judgeMove(4_000);
+  assert.throws(() => judgeMove(3_000), /expected a staleness marker/);
+});
+
 function judgeOriginals(requests: readonly (readonly Sample[])[], budget?: Budget): void {
   const inputs = inputSeriesOf(sendersWith(false), timing);
   const history = { inputs, timing, receiver: receiverOf(requests), passesOriginals: true, budget };

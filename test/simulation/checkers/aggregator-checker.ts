@@ -115,6 +115,10 @@ function checkResult(
     const readings = samples.flatMap(([at, value]): Reading[] =>
       value === "stale" ? [] : [[at, value]],
     );
+    // A new owner cannot end a result of which it may know no live input.
+    const mayBeUnknown = !window.before.some(isLive) && !window.before.every(isStale);
+    if (terms.isCutover && terms.ownerBeganMillis === window.startMillis && mayBeUnknown)
+      isShown = false;
     if (samples.length > 0) isShown = readings.length === samples.length;
     try {
       checkWindow(name, window, { samples, readings, isShown }, coverage);
