@@ -291,6 +291,7 @@ export class Tracker {
       const ownMillis = isDelta ? this.#countedMillis(output, atMillis) : atMillis;
       const isOpen = ownMillis >= output.group.closedMillis;
       const countedMillis = isOpen ? ownMillis : Math.max(ownMillis, output.openMillis);
+      if (!isOpen && this.#hasEnded(row, binding, output, atMillis)) continue;
       const window = output.windowAt(countedMillis);
       if (countedMillis > window.newestMillis) window.newestMillis = countedMillis;
       const increases =
@@ -320,6 +321,14 @@ export class Tracker {
       } else if (increases === undefined) window.accumulator.add(increase, weight, row, atMillis);
       else window.accumulator.addHistogram?.(increases, series);
     }
+  }
+
+  /** Whether the rule of an output has ended before the window in which a late increase would count. */
+  #hasEnded(row: number, binding: Binding, output: Output, atMillis: number): boolean {
+    if (output.openMillis < binding.untilMillis) return false;
+    const { outputs } = this.#bindingAt(row, binding, output.openMillis);
+    this.#binder.revalidate(binding, atMillis);
+    return !outputs.includes(output);
   }
 
   #increaseFor(
@@ -407,12 +416,12 @@ export class Tracker {
     const { atMillis, isMarker } = sample;
     let isLate = false;
     for (const output of binding.outputs) {
-      if (output.consumes === "increase") continue;
       const { closedMillis } = output.group;
-      isLate ||= atMillis < closedMillis && !isMarker;
+      if (atMillis < closedMillis && !isMarker)
+        isLate ||= output.consumes !== "increase" || this.#hasEnded(row, binding, output, atMillis);
       if (output.consumes === "latest") {
         // The value is carried into its window at the close, but an idle output without a window is skipped.
-        if (!output.isActive && atMillis >= closedMillis && !isMarker) output.windowAt(atMillis);
+        if (atMillis >= closedMillis && !isMarker) output.windowAt(atMillis);
       } else if (output.consumes === "series" && (atMillis >= closedMillis || isMarker)) {
         // A range in PromQL includes its end, so a sample exactly on a boundary belongs to the earlier
         // window.

@@ -120,12 +120,13 @@ export class Delivery {
   }
 
   #sendResults(receiver: ResultReceiver, windowMillis: number): Promise<void> {
-    const { log, term, handover } = this.#dependencies;
+    const { log, term, handover, senders } = this.#dependencies;
     const { state, queue } = log;
     const id = progressId(windowMillis, receiver.name);
     /** Only the oldest flush that the previous leader has left can have been on its way. */
     let leftMillis = new Map(state.finished).get(windowMillis) ?? 0;
     return this.#repeat(async () => {
+      const beganMillis = senders.clock.monotonicMillis();
       const queued = await queue.next(windowMillis, state.sent.get(id) ?? 0);
       const finishedMillis = new Map(state.finished).get(windowMillis) ?? 0;
       if (queued === undefined || queued.endMillis > finishedMillis) return false;
@@ -133,6 +134,16 @@ export class Delivery {
       if (endMillis > this.#gateMillis(windowMillis, id)) return false;
       const flush = await handover.fit(this.#ownPart(queued), id, term.signal);
       await term.committed("synced");
+      // A leader that was suspended meanwhile may have a successor. Only a new entry shows that it has none.
+      if (senders.clock.monotonicMillis() - beganMillis > tickMillis) {
+        term.append({
+          kind: "sent",
+          receiver: receiver.name,
+          windowMillis,
+          endMillis: state.sent.get(id) ?? 0,
+        });
+        await term.committed("written");
+      }
       await this.#send(receiver, flush, { wasUnderWay: endMillis <= leftMillis }, { endMillis });
       leftMillis = 0;
       return true;

@@ -343,3 +343,25 @@ test("a value wins against a staleness marker with the same timestamp, in either
     assert.deepEqual(Object.values(it.close(120)), [7, 9]);
   }
 });
+
+test("a late increase is rejected once its rule has ended, and gives no result after that", () => {
+  const it = new Harness(rollup());
+  it.rules = rulesOf(rollup().replace("newName: by_route", "newName: renamed"), it.rules, 120);
+  it.aggregation.binder.invalidate();
+  const series = 'requests_total{pod="1",route="/a"}';
+  it.add([[series, 10, 100]]);
+  it.close(180);
+  assert.deepEqual(it.add([[series, 50, 130]]), { late: 1 });
+  assert.deepEqual(Object.keys(it.close(240)), ["renamed{route=/a} @240"]);
+});
+
+test("a gauge that returns before its staleness marker is sent loses no window", () => {
+  const it = new Harness(rollup());
+  it.add([[pod(1), 10, 1]]);
+  it.close(60);
+  it.add([
+    [pod(1), 70, "stale"],
+    [pod(1), 130, 2],
+  ]);
+  assert.equal(it.close(240)["by_route{route=/a} @180"], 2);
+});
