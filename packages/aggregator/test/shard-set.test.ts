@@ -164,6 +164,8 @@ test("StatsD lines count once, whether they are written to both replicas or to t
     const total = Math.max(...(world.received.get("hits")?.values() ?? []));
     const name = `${writesToBoth ? "both" : "follower"}, ${event}`;
     assert.deepEqual([total, leads(b)], [40, [event !== "none"]], name);
+    if (event === "none")
+      assert.equal(a.replica.senders.tally.rejected.repeated, writesToBoth ? 40 : 0, name);
   }
 });
 

@@ -98,8 +98,12 @@ export class Sequencer {
     const { samples, compressed } = part;
     this.#checkReady(samples?.canRepeat ?? true);
     if (samples === undefined) this.#append(this.#entryOf(part));
-    if (samples === undefined || this.#isCopy(part)) return void (await this.#committed());
+    if (samples === undefined) return void (await this.#committed());
     const batch = rereadBatch(uncompress(compressed, this.#scratch), this.#scratch);
+    if (this.#isCopy(part)) {
+      this.#dependencies.senders.tally.rejected.repeated += batch.sampleCount;
+      return void (await this.#committed());
+    }
     const mayForward = samples.isPlain || samples.use === "results";
     return await this.write(
       mayForward ? { ...batch, compressed } : batch,

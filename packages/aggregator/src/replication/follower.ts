@@ -106,7 +106,7 @@ export class Follower {
 
   /** Follows over one connection, until that is due to be renewed. @throws Error with the reason. */
   async #follow(signal: AbortSignal): Promise<void> {
-    const { log, senders, peers, timers } = this.#dependencies;
+    const { log, logger, senders, peers, timers } = this.#dependencies;
     const { clock } = senders;
     const wait = async <Value>(work: Promise<Value>): Promise<Value> => {
       const outcome = await within(
@@ -143,6 +143,10 @@ export class Follower {
     log.onProgress = this.#report = report;
     for (;;) {
       const message = await next();
+      if (message.kind === "state" && !log.isEmpty)
+        logger.warn("Replacing this replica's state with the leader's", {
+          queuedSamples: log.queue.samples,
+        });
       if (message.kind === "state") await log.replace(stateOf(message.encoded, next));
       else this.#apply(message);
       isMatched = true;

@@ -283,7 +283,7 @@ export class ShardSet {
     const set = await this.#claim([]);
     if (set === undefined || (known === undefined && !hadResults)) return set;
     this.lostStateMillis = clock.wallMillis();
-    logger.warn("No replica has the state of the shard set", {
+    logger.warn("No replica that was in sync has the state of the shard set", {
       outcome: "its open windows and unsent samples are lost, and totals restart from 0",
     });
     return set;

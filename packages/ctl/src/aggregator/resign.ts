@@ -48,7 +48,7 @@ export async function resign(context: Context, { url, prefix, force }: ResignFla
   while (performance.now() < end) {
     const { leader: next } = await readInstanceStatus(url, options);
     if (next?.id === id) {
-      const problem = "no other replica is in sync; start one first";
+      const problem = "no other replica is in sync; start one, or wait until it has caught up";
       throw new Failure("error", `"${id}" still leads shard set ${shardSet}: ${problem}`);
     }
     if (next !== null) {

@@ -83,7 +83,7 @@ function checkLeaders(
     ),
   ]);
   const start = step(
-    "Start the instances; they need the store to elect a leader. Then:",
+    "Start the instances. Only one that is in sync and reaches the store can lead. Then:",
     showStatus,
   );
   const forget = step(

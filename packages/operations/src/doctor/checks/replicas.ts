@@ -57,7 +57,7 @@ const checks: readonly Check[] = [
     code: "totals-restarted",
     severity: "notice",
     summary:
-      "No replica had the state of a shard set. Its open windows and unsent samples are lost, and its totals restarted from 0.",
+      "No replica in sync had the state of a shard set. Its open windows and unsent samples are lost, and its totals restarted from 0.",
     steps: [step("Run two replicas on different machines, each with a disk that outlives it.")],
     casesOf: ({ lostStateMillis = 0 }, sinceMillis) =>
       lostStateMillis >= sinceMillis ? [`it began without it at ${timeOf(lostStateMillis)}`] : [],
