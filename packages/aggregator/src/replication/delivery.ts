@@ -120,13 +120,12 @@ export class Delivery {
   }
 
   #sendResults(receiver: ResultReceiver, windowMillis: number): Promise<void> {
-    const { log, term, handover, senders } = this.#dependencies;
+    const { log, term, handover } = this.#dependencies;
     const { state, queue } = log;
     const id = progressId(windowMillis, receiver.name);
     /** Only the oldest flush that the previous leader has left can have been on its way. */
     let leftMillis = new Map(state.finished).get(windowMillis) ?? 0;
     return this.#repeat(async () => {
-      const beganMillis = senders.clock.monotonicMillis();
       const queued = await queue.next(windowMillis, state.sent.get(id) ?? 0);
       const finishedMillis = new Map(state.finished).get(windowMillis) ?? 0;
       if (queued === undefined || queued.endMillis > finishedMillis) return false;
@@ -134,20 +133,27 @@ export class Delivery {
       if (endMillis > this.#gateMillis(windowMillis, id)) return false;
       const flush = await handover.fit(this.#ownPart(queued), id, term.signal);
       await term.committed("synced");
-      // A leader that was suspended meanwhile may have a successor. Only a new entry shows that it has none.
-      if (senders.clock.monotonicMillis() - beganMillis > tickMillis) {
-        term.append({
-          kind: "sent",
-          receiver: receiver.name,
-          windowMillis,
-          endMillis: state.sent.get(id) ?? 0,
-        });
-        await term.committed("written");
-      }
+      await this.#confirmTerm({
+        receiver: receiver.name,
+        windowMillis,
+        endMillis: state.sent.get(id) ?? 0,
+      });
       await this.#send(receiver, flush, { wasUnderWay: endMillis <= leftMillis }, { endMillis });
       leftMillis = 0;
       return true;
     });
+  }
+
+  /** Commits known progress again, which a leader cannot that was replaced while it was suspended. */
+  async #confirmTerm(known: Sent): Promise<void> {
+    const { term, senders } = this.#dependencies;
+    // The confirmation may itself be from before a suspension.
+    for (let tries = 0, millis = Infinity; tries < 3 && millis > tickMillis; tries++) {
+      const beganMillis = senders.clock.monotonicMillis();
+      term.append({ kind: "sent", ...known });
+      await term.committed("written");
+      millis = senders.clock.monotonicMillis() - beganMillis;
+    }
   }
 
   /** Leaves out the results that belong to other shard sets since the first placement. Those send them too. */
