@@ -45,7 +45,6 @@ function start(id: string): Promise<{ program: ChildProgram; url: string }> {
     "remote-write-url": `${urlOf(other)}/api/v1/write`,
     originals: "drop",
     "data-dir": join(scratch, id),
-    // This is how long a starting replica waits for its state.
     lateness: "100ms",
     // A killed instance stays in the store until its lease expires.
     "leader-ttl": "10m",
@@ -60,6 +59,11 @@ async function run(own: Record<string, string>): Promise<{ program: ChildProgram
   });
   const [, url = ""] = /"url":"([^"]+)"/.exec(await program.errorOutput(/"serving".*\n/)) ?? [];
   return { program, url };
+}
+
+/** Windows wait for a moment after a start or a stall, so that line depends on timing. It has a test of its own. */
+function withoutWaits({ stderr }: Outcome): string {
+  return stderr.replaceAll(/^The windows of .* after an interruption\n/gm, "");
 }
 
 function urlOf(server: Server): string {
@@ -84,7 +88,7 @@ test("status lists all instances, and resign hands the leadership to another rep
 
   const a1 = await start("a1");
   const alone = await untilShown(/^a1 +0 +leader/m);
-  assert.deepEqual([alone.code, alone.stderr], [0, ""]);
+  assert.deepEqual([alone.code, withoutWaits(alone)], [0, ""]);
   assert.match(
     alone.stdout,
     /^ID +SHARD SET +STATE +IN SYNC +WINDOWS SENT UNTIL +LAG +SERIES +QUEUE +LAST ERROR OF A RECEIVER\n/,
@@ -116,12 +120,16 @@ test("status lists all instances, and resign hands the leadership to another rep
   );
   router.program.signal("SIGKILL");
   await router.program.end();
+  // A leader would be replaced while the status is read, so it is the follower that dies.
+  await untilShown(/^a2 +0 +leader +a2,a1 .*\na1 +0 +follower +a2,a1 /m);
+  assert.equal((await aggregator("resign", "--url", a2.url)).code, 0);
+  await untilShown(/^a1 +0 +leader +a1,a2 .*\na2 +0 +follower +a1,a2 /m);
   a2.program.signal("SIGKILL");
   await a2.program.end();
   const silent = await aggregator("status");
   assert.match(silent.stdout, /^a2 +0 +no answer/m);
   assert.match(
-    silent.stderr,
+    withoutWaits(silent),
     /^Cannot reach http:\/\/127\.0\.0\.1:\d+: ECONNREFUSED, .*\nRouter "r1" does not respond: .*\n$/,
   );
   assert.equal(silent.code, 1);
