@@ -65,7 +65,11 @@ function actsOf(
     async (victim) => {
       // Only another one that has everything can replace what is lost.
       const hasOther = replicas.some(
-        (other) => other !== victim && other.isReady && other.shardSetKey === victim.shardSetKey,
+        (other) =>
+          other !== victim &&
+          other.isReady &&
+          other.isInSync &&
+          other.shardSetKey === victim.shardSetKey,
       );
       if (!hasOther || !victim.hasSetSent) return;
       victim.wipe();
