@@ -34,6 +34,7 @@ import { httpPeers, peerRoutes } from "./replication/http-peers.ts";
 import type { StateQuery } from "./replication/peers.ts";
 import { keepPresent } from "./replication/presence.ts";
 import { Replica } from "./replication/replica.ts";
+import { KeptFields } from "./storage/kept-fields.ts";
 import {
   encodeTransfer,
   lastFlushPath,
@@ -100,13 +101,15 @@ export class AggregatorProcess {
     this.#layout = new LayoutWatch(options, { clock, timers, onChange: () => this.#warn() });
     this.#matcher = new Matcher(client, { onChange: (view) => this.#onRules(view) });
     this.counting = this.#createCounting();
+    const tls = (): ReturnType<typeof instanceTls> => instanceTls(this.#listener, options);
     this.#replica = new Replica(options, {
       ...dependencies,
       matcher: this.#matcher,
       taps: inputs.taps,
       counter: this.counting.counter,
       expectsDisorder: () => inputs.handler.expectsDisorder,
-      peers: httpPeers(client, options.prefix, () => instanceTls(this.#listener, options)),
+      onRecall: dependencies.recalled?.resolve,
+      peers: httpPeers(client, options.prefix, tls, this.#kept("tickets")),
       receivers: this.#writers.length === 0 ? [nobody] : this.#writers,
     });
     const sources = {
@@ -149,7 +152,7 @@ export class AggregatorProcess {
     this.#present = keepPresent(client, entry, this.#closed.signal).catch((error: unknown) =>
       logger.warn("Cannot register this instance for the doctor", { reason: String(error) }),
     );
-    // Logged beforehand, because the next step waits for as long as etcd or Quorate is unreachable.
+    // Logged beforehand, because a first start waits for as long as etcd or Quorate is unreachable.
     logger.info("Reading the rules in the store", { endpoints });
     await this.#replica.start(url);
     this.counting.start(url);
@@ -257,7 +260,12 @@ export class AggregatorProcess {
       }),
       ...this.counting.routes(credentials),
       taps.route(sendersOrTicket(credentials, writer), () => otherEntrances(client, this.#options)),
-      ...peerRoutes(client, () => this.#shardSetPrefix(), this.#replica),
+      ...peerRoutes(
+        client,
+        () => this.#shardSetPrefix(),
+        this.#replica,
+        this.#kept("admitted-tickets"),
+      ),
       route({
         methods: ["POST"],
         path: "/resign",
@@ -278,6 +286,10 @@ export class AggregatorProcess {
       stateRoute(lastFlushPath, (query) => ({ kind: "last results", ...parseWindowQuery(query) })),
       stateRoute(totalsPath, (query) => void parseWindowQuery(query)),
     ];
+  }
+
+  #kept(name: string): KeptFields {
+    return new KeptFields(this.#dependencies.files, this.#options.dataDirectory, name);
   }
 
   #shardSetPrefix(): string {

@@ -28,11 +28,13 @@ import { senderSettings, type SenderCredentialFiles } from "./input/sender-crede
 import type { Receiver } from "./remote-write/receiver.ts";
 import { receiverSettings, withReceivers } from "./remote-write/receiver-settings.ts";
 import type { ReplicaOptions } from "./replication/replica.ts";
+import type { RouterOptions } from "./routing/router.ts";
 
 /** Settings of the program `quorate-aggregator`. */
 export interface ProgramOptions
   extends
     ReplicaOptions,
+    RouterOptions,
     StoreConnection,
     GuardSettings,
     SenderCredentialFiles,
@@ -87,6 +89,9 @@ Let Prometheus write to one URL in front of them, or to a router.
     role: choice(["aggregator", "router"], {
       default: "aggregator",
       help: "router: keep no series, and forward each sample to the instances that need it",
+    }),
+    downShardSet: choice(["retry", "drop"], {
+      help: "what a router does while a shard set is down. retry: senders keep all their samples; drop: that set's samples are lost, and the others stay fresh (default retry)",
     }),
     workers: count({
       default: "1",
@@ -190,6 +195,8 @@ Let Prometheus write to one URL in front of them, or to a router.
       );
     }
     const { host: listenHost, port: listenPort } = addressOf(listen);
+    if (rest.downShardSet !== undefined && rest.role !== "router")
+      problems.push("--down-shard-set has no effect here: expected it with --role router");
     if (rest.workers > 1 && rest.role === "router")
       problems.push("--workers has no effect on a router: expected one router for each core");
     if (rest.workers > 1 && (listenPort === 0 || listenPort + rest.workers > 65_535))

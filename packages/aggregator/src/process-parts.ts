@@ -16,13 +16,14 @@ import {
 import { aggregationRuleRoutes } from "@quorate/operations/api";
 import { PlacementStore } from "@quorate/placement";
 import { routerPrefix } from "@quorate/placement/internal";
-import { type FileSystem, type Logger, parseFields } from "@quorate/platform";
+import { type Deferred, type FileSystem, type Logger, parseFields } from "@quorate/platform";
 import { ruleRoutes, RuleStore } from "@quorate/rule-store";
 import { createMetricsHandler, type MetricRegistry } from "@quorate/telemetry";
 import type { Counting } from "./counts/counting.ts";
 import type { SeriesTaps } from "./input/series-taps.ts";
 import type { ProgramOptions } from "./options.ts";
 import { placementRoutes } from "./placement/http/placement-api.ts";
+import type { Config } from "./storage/entry.ts";
 
 export interface ProcessDependencies {
   /** The connection to etcd or Quorate. The caller must close it. */
@@ -38,6 +39,8 @@ export interface ProcessDependencies {
   readonly taps?: SeriesTaps;
   /** A worker's router counts series together with its instance, which starts and closes this. */
   readonly counting?: Counting;
+  /** Carries the rules of a worker that starts without the store from its instance to its router. */
+  readonly recalled?: Deferred<Config>;
 }
 
 /**

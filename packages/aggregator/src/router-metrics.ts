@@ -12,13 +12,17 @@ export const routerCatalogue = {
     help: "Requests that the sender was asked to retry: because the store or all replicas of a shard set are unavailable, or because the sender exceeds --max-sender-rate.",
     labels: { cause: ["unavailable", "too_fast"] },
   },
+  quorate_router_undelivered_samples_total: {
+    type: "counter",
+    help: "Samples that --down-shard-set drop has given up. One that is both aggregated and passed through counts twice.",
+  },
   quorate_router_dropped_statsd_lines_total: {
     type: "counter",
     help: "StatsD lines that arrived too fast, or in a batch of which some shard set did not get its part.",
   },
   quorate_router_is_ready: {
     type: "gauge",
-    help: "1 if the router has the current rules and placement, and accepts samples.",
+    help: "1 if the router has the rules and placement, and accepts samples.",
   },
   quorate_router_replica_is_up: {
     type: "gauge",
@@ -51,6 +55,7 @@ export function collectRouterMetrics(i: Instruments<typeof routerCatalogue>, rou
   i.quorate_router_samples_total.value = router.tally.samples;
   i.quorate_router_retried_requests_total.with({ cause: "unavailable" }).value =
     router.tally.retriedRequests;
+  i.quorate_router_undelivered_samples_total.value = router.tally.droppedSamples;
   i.quorate_router_is_ready.set(router.problem === undefined ? 1 : 0);
   // Drop the old label values: a new placement may have other instances.
   i.quorate_router_replica_is_up.clear();

@@ -22,6 +22,7 @@ import { httpPeers } from "./replication/http-peers.ts";
 import { keepPresent } from "./replication/presence.ts";
 import { collectRouterMetrics, routerCatalogue } from "./router-metrics.ts";
 import { Router } from "./routing/router.ts";
+import { KeptFields } from "./storage/kept-fields.ts";
 
 const notFound =
   "There is nothing here, expected /status, /counts, /metrics, /livez, /readyz, " +
@@ -48,7 +49,9 @@ export class RouterProcess {
     dependencies: ProcessDependencies,
     metrics?: Pick<MetricRegistry, "collect">,
   ) {
-    const { client, logger } = dependencies;
+    const { client, logger, files, recalled } = dependencies;
+    const tls = (): ReturnType<typeof instanceTls> => instanceTls(this.#listener, options);
+    const tickets = recalled && new KeptFields(files, options.dataDirectory, "router-tickets");
     this.#options = options;
     this.#dependencies = dependencies;
     const { registry } = this;
@@ -60,9 +63,7 @@ export class RouterProcess {
         instruments.quorate_router_retried_requests_total.with({ cause: "too_fast" }).add(),
     });
     this.#matcher = new Matcher(client, { onChange: () => router.onRules() });
-    const counting =
-      dependencies.counting ??
-      new Counting(options, { client, logger, tls: () => instanceTls(this.#listener, options) });
+    const counting = dependencies.counting ?? new Counting(options, { client, logger, tls });
     this.#ownCounting = counting === dependencies.counting ? undefined : counting;
     const router: Router = new Router(options, {
       client,
@@ -71,8 +72,8 @@ export class RouterProcess {
       taps: inputs.taps,
       counter: counting.counter,
       expectsDisorder: () => inputs.handler.expectsDisorder,
-      connect: httpPeers(client, options.prefix, () => instanceTls(this.#listener, options))
-        .connect,
+      recalled: recalled?.promise,
+      connect: httpPeers(client, options.prefix, tls, tickets).connect,
     });
     [this.#inputs, this.#router] = [inputs, router];
     collectProcessMetrics(registry);

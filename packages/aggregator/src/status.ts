@@ -49,7 +49,7 @@ export class Status {
       shardSet: shardSetNumber ?? null,
       placementVersion: placement?.version ?? null,
       state: this.state(),
-      storeProblem: watch.problem,
+      storeProblem: this.#sources.replica.storeProblem,
       oldRulesSeconds: oldRulesMillis && Math.floor(oldRulesMillis / 1_000),
       startProblem: shardSet?.problem,
       sameIdAt: shardSet?.candidacy.sameIdAt ?? [],
@@ -122,10 +122,10 @@ export class Status {
   }
 
   state(): AggregatorState {
-    const { log, watch, isReady, shardSet, leadership } = this.#sources.replica;
+    const { log, waitsForStore, isReady, shardSet, leadership } = this.#sources.replica;
     if (log === undefined || (log.isEmpty && leadership === undefined)) return "starting";
     if (log.diskProblem !== undefined) return "waiting for the disk";
-    if (!watch.isCurrent()) return "waiting for the store";
+    if (waitsForStore) return "waiting for the store";
     if (shardSet?.isLeading === true) return "leader";
     if (isReady || shardSet === undefined) return "follower";
     return shardSet.isFollowing ? "catching up" : "waiting for the leader";

@@ -9,11 +9,13 @@
  */
 import cluster from "node:cluster";
 import { workerPlacement } from "@quorate/placement/internal";
+import { deferred } from "@quorate/platform";
 import { AggregatorProcess } from "./aggregator-process.ts";
 import { SeriesTaps } from "./input/series-taps.ts";
 import type { ProgramOptions } from "./options.ts";
 import type { ProcessDependencies } from "./process-parts.ts";
 import { RouterProcess } from "./router-process.ts";
+import type { Config } from "./storage/entry.ts";
 import { send, SharedMetrics } from "./workers/shared-metrics.ts";
 
 export class WorkerProcess {
@@ -34,18 +36,23 @@ export class WorkerProcess {
     const own: ProgramOptions = {
       ...options,
       id,
+      dataDirectory: `${options.dataDirectory}/worker-${number}-of-${workers}`,
       fixedPlacement: workerPlacement(Array.from({ length: workers }, (_, at) => nameOf(at + 1))),
       maxSeries: Math.ceil(options.maxSeries / workers),
       maxSenderRate: Math.ceil(options.maxSenderRate / workers),
     };
     const taps = new SeriesTaps(dependencies.client.runtime.timers);
-    const parts = { ...dependencies, taps, logger: dependencies.logger.child({ worker: number }) };
+    const parts = {
+      ...dependencies,
+      taps,
+      recalled: deferred<Config>(),
+      logger: dependencies.logger.child({ worker: number }),
+    };
     this.#instance = new AggregatorProcess(
       {
         ...own,
         listenPort: listenPort + number,
         advertiseUrl: url,
-        dataDirectory: `${options.dataDirectory}/worker-${number}-of-${workers}`,
         statsd: undefined,
         otlpGrpcAddress: undefined,
       },

@@ -43,6 +43,57 @@ test("a follower that is in sync takes over from a dead leader, and the total go
   assert.ok((totals.at(-1) ?? 0) >= 16, String(totals));
 });
 
+test("without the store a pair goes on, also after restarts, and its total stays exact", async () => {
+  for (const stops of [false, true]) {
+    const { world, feed, ...pair } = await createPair();
+    const expectFresh = () => {
+      const results = [...(world.received.get("x_total") ?? [])].slice(1);
+      const [[firstMillis, first] = [0, 0], [lastMillis, last] = [0, 0]] = [
+        results[0],
+        results.at(-1),
+      ];
+      assert.ok(pair.a.clock.wallMillis() - lastMillis <= 13_000, "the newest result is fresh");
+      assert.equal(last - first, (lastMillis - firstMillis) / 5_000);
+    };
+    world.store.stop();
+    await feed(pair.b, 40);
+    expectFresh();
+    for (const ids of [["b"], ["a"], ["b", "a"]] as const) {
+      const disks = [];
+      for (const id of ids) {
+        if (stops) await world.settle(pair[id].replica.close());
+        disks.push(pair[id].kill());
+        // The leader gets an entry that its follower lacks.
+        if (id === "b") await assert.rejects(world.settle(pair.a.write([["up", 1, 1]])));
+        if (id === "b") assert.match(pair.a.replica.storeProblem ?? "", /neither the store nor b/);
+      }
+      for (const id of ids) pair[id] = world.launch(id, { files: disks.shift() ?? assert.fail() });
+      await world.wait(9);
+      await feed(pair.b, 30);
+      expectFresh();
+    }
+    world.store.start();
+    await feed(pair.b, 30);
+    expectFresh();
+    assert.deepEqual(leads(pair.a, pair.b), [true, false]);
+    await world.settle(resign(pair.a));
+  }
+});
+
+test("a leader that was replaced, and restarts without the store, confirms nothing", async () => {
+  const { world, a, b, feed } = await createPair();
+  const files = a.kill();
+  await world.wait(ttlSeconds);
+  world.store.stop();
+  const back = await world.start("a", { files, send: () => assert.fail("it sends") });
+  await feed(b, 30);
+  await assert.rejects(world.settle(back.write([["up", 1, 1]])));
+  assert.equal(back.replica.isReady, false);
+  world.store.start();
+  await feed(b, 20);
+  assert.deepEqual([leads(back, b), back.replica.isReady], [[false, true], true]);
+});
+
 test("a follower that has only just copied the state keeps the term that it is offered", async () => {
   const world = new Replicas();
   const [a, b] = [await world.start("a"), await world.start("b")];

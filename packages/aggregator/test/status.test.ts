@@ -39,21 +39,23 @@ test("the status says why windows wait, and only users see the sender's address 
   assert.doesNotMatch(JSON.stringify(redactStatus(status, "hidden")), /10\.0\.0\.7/);
 });
 
-test("an instance that goes on with old rules says so", async (t) => {
-  const instance = await new Replicas().start("a1");
-  const { replica, matcher, logger } = instance;
-  let silentMillis = 0;
-  t.mock.getter(matcher, "silentMillis", () => silentMillis);
-  const after = (millis: number) => {
-    silentMillis = millis;
+test("an instance that goes on with old rules says so, and stops if a peer knows newer ones", async () => {
+  const world = new Replicas();
+  const instance = await world.start("a1");
+  const { replica, logger } = instance;
+  const after = async (seconds: number) => {
+    await world.wait(seconds);
     const { storeProblem, oldRulesSeconds } = reportOf(instance);
     return [replica.isReady, storeProblem, oldRulesSeconds];
   };
   const logged = (pattern: RegExp) => logger.records.filter(({ message }) => pattern.test(message));
 
-  assert.deepEqual(after(599_000), [false, "the store does not respond", undefined]);
-  assert.deepEqual(after(601_000), [true, undefined, 601]);
-  assert.deepEqual(after(700_000), [true, undefined, 700]);
-  assert.deepEqual(after(0), [true, undefined, undefined]);
+  world.store.stop();
+  assert.deepEqual(await after(8), [true, undefined, 8]);
+  replica.watch.hear([1_000, 0]);
+  assert.deepEqual(await after(591), [false, "the store does not respond", undefined]);
+  assert.deepEqual(await after(2), [true, undefined, 601]);
+  world.store.start();
+  assert.deepEqual(await after(10), [true, undefined, undefined]);
   assert.deepEqual([logged(/old rules/).length, logged(/rules again/).length], [1, 1]);
 });

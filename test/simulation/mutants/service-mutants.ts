@@ -248,10 +248,10 @@ export const serviceMutants: readonly Mutant[] = [
     needsSeeds: true,
     focus: "aggregator",
     row: "C52",
-    fault: "takes samples though it may have missed a change of rules or shards",
+    fault: "takes samples though a peer knows a change of rules or shards that it lacks",
     file: "packages/aggregator/src/replication/store-watch.ts",
-    find: "    return areOld || !this.isSilent;\n",
-    replace: "    return this.#silentMillis() < Infinity;\n",
+    find: "return isBehind && millis <= patienceMillis ?",
+    replace: "return isBehind && millis < 0 ?",
   },
   {
     name: "window-sent-by-two",

@@ -44,6 +44,9 @@ export interface Held {
   readonly isWaiting?: boolean | undefined;
 }
 
+/** The store's revisions at the last changes of the rules and of the placement that a process knows. */
+export type Revisions = readonly [rules: number, placement: number];
+
 /** One message to a shard set's leader, from a router or another replica. One without samples is a heartbeat. */
 export interface RoutedPart {
   /** The shard set that the part is meant for; 0 without a placement. */
@@ -56,6 +59,7 @@ export interface RoutedPart {
   /** The newest timestamp in the requests since the last heartbeat, for whichever shard set. */
   readonly newestMillis?: number | undefined;
   readonly held?: Held | undefined;
+  readonly revisions?: Revisions | undefined;
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
   readonly expectsDisorder?: boolean | undefined;
   /** Whether a sender wrote to the replica itself, and not to a router. */
@@ -76,6 +80,7 @@ export interface Receipt {
   readonly isReplicated?: true;
   /** Whether the shard set runs without pass-through, and has no use for such samples. */
   readonly dropsOriginals?: boolean;
+  readonly revisions?: Revisions;
   /** What the shard set has made of the samples; absent if it has rejected none. */
   readonly counts?: InputCounts | undefined;
 }

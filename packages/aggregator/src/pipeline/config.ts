@@ -27,19 +27,26 @@ export function settingsOf(options: Settings): Settings {
 
 export function configOf(
   options: Settings,
-  rest: Pick<Config, "shardSet" | "receivers"> & {
+  rest: Pick<Config, "shardSet" | "receivers" | "revisions"> & {
     readonly rules: ReadonlyMap<string, CompiledRules>;
     readonly placement: Placement | undefined;
   },
 ): Config {
-  const { rules, placement, shardSet, receivers } = rest;
+  const { rules, placement, shardSet, receivers, revisions } = rest;
   const stored = [...rules].map(([namespace, compiled]) => {
     // What a later release has added has no effect here, and so need not be kept.
     const { unsupported: _, ...ruleSet } = compiled.ruleSet;
     return { namespace, ruleSet: encodeRuleSet(ruleSet), options: encodeRuleOptions(ruleSet) };
   });
   const text = placement && encodePlacement(placement);
-  return { settings: settingsOf(options), rules: stored, placement: text, shardSet, receivers };
+  return {
+    settings: settingsOf(options),
+    rules: stored,
+    placement: text,
+    revisions,
+    shardSet,
+    receivers,
+  };
 }
 
 /** Compiles the rules of a config. Those that `before` has too are taken from `known`, its compiled rules. */

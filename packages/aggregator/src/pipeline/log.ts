@@ -64,6 +64,7 @@ export interface LogDependencies extends Pick<Runtime, "timers" | "random"> {
  */
 const minWork = 1_500_000;
 const maxJournalBytes = 256 * 1024 * 1024;
+const maxRecoveredBytes = 32 * 1024 * 1024;
 /** The least time from one sync to the next. Entries that come meanwhile share the second. */
 const syncMillis = 25;
 
@@ -255,12 +256,13 @@ export class Log implements LogHead {
     });
   }
 
-  /** Saves the state, if that is possible, so that the next start is quick. */
-  async close(): Promise<void> {
+  /** Saves the state for a quick start. @param keepsEntries - Whether to keep the journal instead, for followers. */
+  async close(keepsEntries: boolean = false): Promise<void> {
     await this.#exclusively(async () => {
-      await this.#checkpoint().catch((error: unknown) => {
-        if (!(error instanceof FileSystemError)) throw error;
-      });
+      if (!keepsEntries)
+        await this.#checkpoint().catch((error: unknown) => {
+          if (!(error instanceof FileSystemError)) throw error;
+        });
       this.#unsynced = [];
       await this.#journal?.close();
       await this.queue.close();
@@ -307,7 +309,11 @@ export class Log implements LogHead {
         // The checkpoint has the earlier entries. Later ones follow a failed write or a power cut.
         else if (logged.index === this.index + 1) {
           state.apply(logged.entry, false);
-          this.#setPosition(logged);
+          const { term, index } = logged;
+          [this.term, this.index, this.written] = [term, index, index];
+          this.tail.push({ term, index, encoded });
+          // A follower may lack the last entries, and cannot copy the state while the store is away.
+          while (this.tail.sizeBytes > maxRecoveredBytes) this.tail.trim(this.tail.baseIndex + 1);
         }
       }
     } catch (error) {

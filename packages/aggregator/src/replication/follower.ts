@@ -17,11 +17,13 @@ import { decodeState } from "../storage/state-format.ts";
 import { idOf, type InSyncSet } from "./in-sync.ts";
 import { Link } from "./link.ts";
 import type { LeaderMessage, Peer, Peers, Report } from "./peers.ts";
+import type { StoreWatch } from "./store-watch.ts";
 
 export interface FollowerDependencies {
   readonly log: Log;
   readonly senders: Senders;
   readonly peers: Peers;
+  readonly watch: Pick<StoreWatch, "revisions">;
   readonly timers: Timers;
   readonly logger: Logger;
 }
@@ -106,7 +108,7 @@ export class Follower {
 
   /** Follows over one connection, until that is due to be renewed. @throws Error with the reason. */
   async #follow(signal: AbortSignal): Promise<void> {
-    const { log, logger, senders, peers, timers } = this.#dependencies;
+    const { log, logger, senders, peers, timers, watch } = this.#dependencies;
     const { clock } = senders;
     const wait = async <Value>(work: Promise<Value>): Promise<Value> => {
       const outcome = await within(
@@ -140,7 +142,11 @@ export class Follower {
       }
     };
     connection.write({ kind: "hello", leaderTerm: this.term, ...reportOf(log) });
-    log.onProgress = this.#report = report;
+    log.onProgress = report;
+    this.#report = () => {
+      report();
+      connection.write({ kind: "revisions", revisions: watch.revisions });
+    };
     for (;;) {
       const message = await next();
       if (message.kind === "state" && !log.isEmpty)

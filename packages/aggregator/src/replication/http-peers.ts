@@ -20,6 +20,7 @@ import { messageOf, parseFields } from "@quorate/platform";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import type { Receipt, Refusal, RoutedPart } from "../model/routed-part.ts";
 import { patienceMillis } from "../model/times.ts";
+import type { KeptFields } from "../storage/kept-fields.ts";
 import {
   fetchState,
   lastFlushPath,
@@ -43,25 +44,31 @@ const partsPath = "/api/v1/routed";
 const logPath = "/api/v1/log";
 const binaryKinds = ["entry", "state"] as const;
 
-/** The peers of a process. It authenticates by tickets in the store. */
+/** The peers of a process. It authenticates by tickets in the store. @param file - Keeps them through a restart. */
 export function httpPeers(
   client: Client,
   prefix: string,
   tls: () => Promise<readonly ConnectionOptions[]>,
+  file?: KeptFields,
 ): Peers {
   const ticketFor = ({ shardSet }: Peer, signal: AbortSignal): Promise<string> =>
     createTicket(client, shardSetPrefix(prefix, shardSet), { signal });
   /** The last ticket for each URL. An instance that has seen it admits it again, even while the store is away. */
   const tickets = new Map<string, string>();
+  const loaded = file?.read().then((fields) => {
+    for (const [url, ticket] of Object.entries(fields)) tickets.set(url, String(ticket));
+  });
   const open = async (
     peer: Peer,
     path: string,
     signal: AbortSignal,
   ): ReturnType<typeof openRequest> => {
-    const key = peer.url + path;
+    await loaded;
+    const key = peer.url;
     const known = tickets.get(key);
     const authorization = known ?? (await ticketFor(peer, signal));
     tickets.set(key, authorization);
+    if (known === undefined) await file?.write(Object.fromEntries(tickets));
     const options = { signal, authorization, tls: await tls(), method: "POST", isOpenEnded: true };
     try {
       return await openRequest(new URL(path, peer.url), options);
@@ -166,6 +173,7 @@ async function* readLeader(
 
 /** What an instance does with the calls of its peers. */
 export interface PeerService {
+  readonly watch: { readonly isSilent: boolean };
   /** Must begin to ingest a part before it returns, so that parts keep their order. */
   writePart(part: RoutedPart): Promise<Receipt>;
   serveLog(messages: AsyncIterable<FollowerMessage>): AsyncIterable<readonly LeaderMessage[]>;
@@ -175,13 +183,15 @@ export interface PeerService {
  * The routes at which an instance accepts parts, and streams its log.
  *
  * @param prefix - Returns the key prefix of the instance's shard set.
+ * @param file - Keeps the hashes of the admitted tickets through a restart.
  */
 export function peerRoutes(
   client: Client,
   prefix: () => string,
   service: PeerService,
+  file: KeptFields,
 ): readonly Route[] {
-  const access = ticketAccess(client, prefix);
+  const access = ticketAccess(client, prefix, service, file);
   return [
     route({
       methods: ["POST"],
@@ -250,27 +260,40 @@ function frameOf(...chunks: readonly Uint8Array[]): readonly Uint8Array[] {
 }
 
 /** Admits only tickets: parts skip the checks of a sender's credentials and of its labels. */
-function ticketAccess(client: Client, prefix: () => string): Access<unknown> {
+function ticketAccess(
+  client: Client,
+  prefix: () => string,
+  { watch }: PeerService,
+  file: KeptFields,
+): Access<unknown> {
   const writer = shardSetWriter(client, prefix);
   /** The monotonic time at which each ticket was last used, by its hash. */
   const used = new Map<string, number>();
+  const loaded = file.read().then((fields) => {
+    for (const hash of Object.keys(fields)) used.set(hash, client.runtime.clock.monotonicMillis());
+  });
   return {
     name: "router",
-    admit: (request, serve) => {
+    admit: async (request, serve) => {
       const { authorization = "" } = request.headers;
       if (!/^Ticket \w+$/.test(authorization))
         throw new HttpError(
           401,
           "Only routers and replicas call here; senders write to /api/v1/write",
         );
+      await loaded;
       const nowMillis = client.runtime.clock.monotonicMillis();
-      for (const [each, millis] of used) if (nowMillis - millis > patienceMillis) used.delete(each);
+      for (const [each, millis] of used)
+        if (nowMillis - millis > patienceMillis && !watch.isSilent) used.delete(each);
       const hash = createHash("sha256").update(authorization).digest("base64");
-      const admitted = (): Promise<void> | void => {
+      const isKnown = used.has(hash);
+      const admitted = async (): Promise<void> => {
         used.set(hash, nowMillis);
-        return serve(undefined);
+        if (!isKnown)
+          await file.write(Object.fromEntries([...used.keys()].map((each) => [each, true])));
+        await serve(undefined);
       };
-      return used.has(hash) ? admitted() : writer.admit(request, admitted);
+      await (isKnown ? admitted() : writer.admit(request, admitted));
     },
   };
 }

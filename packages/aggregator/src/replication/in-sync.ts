@@ -13,6 +13,7 @@
 import { type Client, compare, type KeyValue, Mirror, op, type Txn } from "@quorate/client";
 import { sentPart, shardSetPrefix } from "@quorate/placement";
 import { parseFields } from "@quorate/platform";
+import type { KeptFields } from "../storage/kept-fields.ts";
 
 /** The value of the key. Replicas appear with the name of their log, which is `<id>/<random>`. */
 export interface InSyncSet {
@@ -35,7 +36,17 @@ export interface Candidate {
   readonly createRevision: number;
 }
 
+/** The in-sync set as the data directory has it. Its members include those that a write may have added since. */
+export interface KeptSet extends InSyncSet {
+  readonly shardSet: number;
+  /** The revision of the key. */
+  readonly revision: number;
+}
+
 export interface SetKeysOptions {
+  /** The file of the {@link KeptSet}, and what it held at the start of the process. */
+  readonly setFile: KeptFields;
+  readonly keptSet: KeptSet | undefined;
   /** The prefix of all the aggregator's keys. */
   readonly prefix: string;
   readonly shardSet: number;
@@ -61,6 +72,13 @@ export async function candidateUrls(
   return kvs.map((kv) => String(parseFields(kv.text())["url"]));
 }
 
+export async function readKeptSet(file: KeptFields): Promise<KeptSet | undefined> {
+  const fields = await file.read();
+  const [set, { shardSet, revision }] = [setOf(fields), fields];
+  const isWhole = typeof shardSet === "number" && typeof revision === "number";
+  return set && isWhole ? { ...set, shardSet, revision } : undefined;
+}
+
 /** A local copy of a shard set's keys, and the writes to its in-sync set. */
 export class SetKeys {
   readonly client: Client;
@@ -69,6 +87,7 @@ export class SetKeys {
   stored: InSyncSet | undefined;
   /** The set of the latest term that the store has had. It outlasts a restore, until the leader has written again. */
   known: InSyncSet | undefined;
+  kept: KeptSet | undefined;
   onChange: () => void = () => undefined;
   readonly #options: SetKeysOptions;
   readonly #mirror: Mirror<KeyValue>;
@@ -82,6 +101,7 @@ export class SetKeys {
     this.prefix = shardSetPrefix(options.prefix, options.shardSet);
     this.#options = options;
     this.client = client;
+    if (options.keptSet?.shardSet === options.shardSet) this.kept = options.keptSet;
     this.#key = keyOf(options.prefix, options.shardSet);
     this.#mirror = new Mirror(client, { prefix: this.prefix }, { parse: (kv) => kv, signal });
     this.#mirror.start({
@@ -90,6 +110,11 @@ export class SetKeys {
         this.#note(this.#mirror.rows.get(this.#key), revision);
       },
     });
+  }
+
+  /** The set to follow: the known one, or the kept one until the store has been read. */
+  get latest(): InSyncSet | undefined {
+    return this.#readRevision === 0 ? this.kept : this.known;
   }
 
   /** The running instances, oldest first. */
@@ -122,7 +147,14 @@ export class SetKeys {
    * @throws The store's error; the write may still happen then.
    */
   async write(set: InSyncSet, signal: AbortSignal): Promise<boolean> {
-    const { results, succeeded, revision } = await this.#guarded()
+    const [txn, { kept }] = [this.#guarded(), this];
+    if (kept?.leader === set.leader && set.members.some((each) => !kept.members.includes(each))) {
+      // A new member may begin a term, so a leader that restarts without the store must know of it.
+      const wider = { ...kept, members: [...new Set([...kept.members, ...set.members])] };
+      if (!(await this.#options.setFile.write(wider)) || this.kept !== kept) return false;
+      this.kept = wider;
+    }
+    const { results, succeeded, revision } = await txn
       .then(op.put(this.#key, JSON.stringify(set)), op.get(this.#key))
       .else(op.get(this.#key))
       .commit({ signal, deadlineMillis });
@@ -166,6 +198,11 @@ export class SetKeys {
       [this.#readRevision, this.#revision] = [readRevision, kv?.modRevision ?? 0];
       this.stored = toSet(kv);
       if ((this.stored?.term ?? -1) >= (this.known?.term ?? 0)) this.known = this.stored;
+      const isKept = this.kept?.revision === this.#revision && this.kept.term === this.known?.term;
+      if (this.known !== undefined && !isKept) {
+        const { shardSet, setFile } = this.#options;
+        void setFile.write((this.kept = { ...this.known, shardSet, revision: this.#revision }));
+      }
     }
     this.onChange();
   }
@@ -177,7 +214,10 @@ function keyOf(prefix: string, shardSet: number): string {
 
 /** Parses the key; undefined if it is missing, or another program has written it. */
 function toSet(kv: KeyValue | undefined): InSyncSet | undefined {
-  const fields = parseFields(kv?.text() ?? "{}");
+  return setOf(parseFields(kv?.text() ?? "{}"));
+}
+
+function setOf(fields: Readonly<Record<string, unknown>>): InSyncSet | undefined {
   const { term, leader, url, members } = fields;
   const hasMembers = Array.isArray(members) && members.every((each) => typeof each === "string");
   const hasLeader = typeof leader === "string" && typeof url === "string";

@@ -30,6 +30,7 @@ import type { Entry } from "../storage/entry.ts";
 import { transferSilenceMillis } from "../storage/state-transfer.ts";
 import { idOf, type InSyncSet, type SetKeys } from "./in-sync.ts";
 import type { FollowerMessage, LeaderMessage, Report } from "./peers.ts";
+import type { StoreWatch } from "./store-watch.ts";
 
 export interface LeaderDependencies {
   readonly log: Log;
@@ -37,6 +38,9 @@ export interface LeaderDependencies {
   readonly timers: Timers;
   /** The shard set's keys; undefined for an instance that is in no shard set, and so has no followers. */
   readonly keys: SetKeys | undefined;
+  readonly watch: Pick<StoreWatch, "hear" | "isAway">;
+  /** The term of the entries, if this leader resumes an earlier one without the store. It then changes no members. */
+  readonly resumedTerm?: number | undefined;
   /** How long windows wait for senders; undefined while senders are asked to retry. */
   waking(): Waking | undefined;
   /** Called when a follower that was in sync falls silent. It may hold requests of senders. */
@@ -114,9 +118,20 @@ export class Leader implements Term {
     )?.replica;
   }
 
+  /** Whether all members have confirmed an entry of this leader. */
+  get hasCommitted(): boolean {
+    return this.#committed.written >= 0;
+  }
+
+  /** The ids of the members that hold up all commits, until they return or the store has a set without them. */
+  get missing(): readonly string[] {
+    const present = [...this.#followers].filter(isAwaited).map(({ replica }) => replica);
+    return [...this.#members].filter((each) => !present.includes(each)).map(idOf);
+  }
+
   append(entry: Entry): void {
     this.signal.throwIfAborted();
-    this.#dependencies.log.append(this.term, entry);
+    this.#dependencies.log.append(this.#dependencies.resumedTerm ?? this.term, entry);
   }
 
   committed(level: "written" | "synced"): Promise<void> {
@@ -135,8 +150,8 @@ export class Leader implements Term {
 
   /** Watches the followers and keeps the store's set, until the term ends. */
   async run(): Promise<void> {
-    const { timers, keys } = this.#dependencies;
-    const kept = keys && this.#keepSet(keys).finally(() => this.end());
+    const { timers, keys, resumedTerm } = this.#dependencies;
+    const kept = keys && !resumedTerm ? this.#keepSet(keys).finally(() => this.end()) : undefined;
     kept?.catch(() => undefined);
     while (await sleep(timers, tickMillis, this.signal)) this.#tick();
     await kept;
@@ -243,6 +258,7 @@ export class Leader implements Term {
       if (next === undefined || next.done === true) return this.#disconnect(follower);
       follower.silentTicks = 0;
       if (next.value.kind === "confirm") this.#confirm(follower, next.value);
+      if (next.value.kind === "revisions") this.#dependencies.watch.hear(next.value.revisions);
     }
   }
 
@@ -335,7 +351,8 @@ export class Leader implements Term {
     for (const follower of this.#followers) {
       const maxBytes = follower.connection === undefined ? maxAwayBytes : maxBehindBytes;
       const isOldest = follower.keptIndex <= log.tail.baseIndex;
-      if (log.tail.sizeBytes <= maxBytes || !isOldest || isAwaited(follower)) continue;
+      const isNeeded = isAwaited(follower) || this.#members.has(follower.replica);
+      if (log.tail.sizeBytes <= maxBytes || !isOldest || isNeeded) continue;
       this.#disconnect(follower);
       this.#forget(follower);
     }
@@ -369,7 +386,7 @@ export class Leader implements Term {
   }
 
   async #keepSet(keys: SetKeys): Promise<void> {
-    const { log, logger, timers } = this.#dependencies;
+    const { log, logger, timers, watch } = this.#dependencies;
     let isUncertain = false;
     while (!this.signal.aborted) {
       this.#changed = deferred();
@@ -377,7 +394,8 @@ export class Leader implements Term {
       const followers = inSync.map(({ replica }) => replica).sort();
       const set = { ...this.#set, members: [log.replica, ...followers] };
       try {
-        if (isUncertain || JSON.stringify(keys.stored) !== JSON.stringify(set)) {
+        const isDue = isUncertain || JSON.stringify(keys.stored) !== JSON.stringify(set);
+        if (isDue && !watch.isAway) {
           for (const replica of followers) this.#members.add(replica);
           isUncertain = true;
           if (await keys.write(set, this.signal)) {

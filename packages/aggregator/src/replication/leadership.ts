@@ -16,6 +16,7 @@ import type { InSyncSet, SetKeys } from "./in-sync.ts";
 import { Inheritance } from "./inheritance.ts";
 import { Leader } from "./leader.ts";
 import type { Peers } from "./peers.ts";
+import type { StoreWatch } from "./store-watch.ts";
 
 export interface LeadershipOptions extends CloserOptions, PassThroughDelays {
   /** The prefix of all the aggregator's keys. */
@@ -31,6 +32,9 @@ export interface LeadershipDependencies extends Pick<
   readonly log: Log;
   readonly senders: Senders;
   readonly peers: Peers;
+  readonly watch: StoreWatch;
+  /** See `LeaderDependencies.resumedTerm`. */
+  readonly resumedTerm?: number | undefined;
   /** The receivers of results; at least one. */
   readonly receivers: readonly ResultReceiver[];
   /** The present rules, and the last placement in which this instance has the leader's shard set. */
@@ -118,9 +122,9 @@ export class Leadership {
    */
   async resign({ isLeaving = false }: { readonly isLeaving?: boolean } = {}): Promise<boolean> {
     const { leader } = this;
-    const { timers } = this.#dependencies.client.runtime;
+    const [{ timers }, { watch }] = [this.#dependencies.client.runtime, this.#dependencies];
     const keys = this.#membership?.keys;
-    if (keys === undefined || leader.successor === undefined) return false;
+    if (keys === undefined || leader.successor === undefined || watch.isAway) return false;
     if (this.#state !== "leading") return this.#state === "resigning";
     this.#state = "resigning";
     using paused = this.#delivery?.pause();

@@ -1,5 +1,5 @@
 /** How an instance or a router talks to instances. `http-peers.ts` does it over HTTP. */
-import type { Receipt, Refusal, RoutedPart } from "../model/routed-part.ts";
+import type { Receipt, Refusal, Revisions, RoutedPart } from "../model/routed-part.ts";
 import type { Waking } from "../pipeline/closing-times.ts";
 import type { Position } from "../storage/entry.ts";
 import type { TransferredState } from "../storage/saved-state.ts";
@@ -30,6 +30,7 @@ export type FollowerMessage =
   /** `leaderTerm` is that of the leader that it means to follow. */
   | ({ readonly kind: "hello"; readonly leaderTerm: number } & Report)
   | ({ readonly kind: "confirm" } & Report)
+  | { readonly kind: "revisions"; readonly revisions: Revisions }
   | { readonly kind: "waiting" };
 
 /** What a leader says: a copy of its state if the follower needs one, and then entries and heartbeats. */

@@ -9,7 +9,7 @@
  */
 import type { Client } from "@quorate/client";
 import type { StoredPlacement } from "@quorate/placement";
-import { type FileSystem, type Logger, sleep } from "@quorate/platform";
+import { type FileSystem, type Logger, sleep, within } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
 import { type InputCounts, type PackedInput, readBatch, Scratch } from "@quorate/samples";
 import { kinds } from "../budgets/places.ts";
@@ -21,7 +21,7 @@ import {
   type RoutedPart,
   withoutRejected,
 } from "../model/routed-part.ts";
-import { requestMillis, tickMillis } from "../model/times.ts";
+import { requestMillis, retryMillis, tickMillis } from "../model/times.ts";
 import { configOf } from "../pipeline/config.ts";
 import { Log, type LogOptions } from "../pipeline/log.ts";
 import { Senders } from "../pipeline/senders.ts";
@@ -29,9 +29,11 @@ import type { Counter, Taps } from "../pipeline/sequencer.ts";
 import { SteadyClock } from "../pipeline/steady-clock.ts";
 import { warmUp } from "../pipeline/warm-up.ts";
 import type { Config } from "../storage/entry.ts";
+import { KeptFields } from "../storage/kept-fields.ts";
 import type { TransferredState } from "../storage/saved-state.ts";
 import { decodeState } from "../storage/state-format.ts";
 import type { ResultReceiver } from "./delivery.ts";
+import { type KeptSet, readKeptSet } from "./in-sync.ts";
 import { Leadership, type LeadershipDependencies, type LeadershipOptions } from "./leadership.ts";
 import type { FollowerMessage, LeaderMessage, Peers, StateQuery } from "./peers.ts";
 import { ShardSet } from "./shard-set.ts";
@@ -60,6 +62,8 @@ export interface ReplicaDependencies {
   readonly counter?: Counter | undefined;
   /** Whether to run `warm-up.ts` before accepting samples. @default false */
   readonly warmsUp?: boolean;
+  /** Called if the instance starts without the store, with the rules that it knows. */
+  readonly onRecall?: ((config: Config) => void) | undefined;
 }
 
 /** The warm-up is skipped if the replay of the journal has done this much work, and so compiled the same code. */
@@ -76,6 +80,7 @@ export class Replica {
   readonly #dependencies: ReplicaDependencies;
   readonly #closed = new AbortController();
   readonly #scratch = new Scratch();
+  readonly #setFile: KeptFields;
   #url = "";
   /** The shard set that this instance works in, and the last placement that gives it that one. */
   #place: { readonly shardSet: number | undefined; readonly stored: StoredPlacement | undefined } =
@@ -93,6 +98,7 @@ export class Replica {
   constructor(options: ReplicaOptions, dependencies: ReplicaDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
+    this.#setFile = new KeptFields(dependencies.files, options.dataDirectory, "in-sync");
     const clock = new SteadyClock(dependencies.client.runtime.clock);
     this.senders = new Senders(options.latenessMillis, clock);
     this.watch = new StoreWatch(options, { ...dependencies, clock });
@@ -101,7 +107,21 @@ export class Replica {
   /** Whether the instance is in sync and accepts samples. */
   get isReady(): boolean {
     const isPlaced = this.shardSet?.isReady ?? this.#alone?.leadership.sequencer !== undefined;
-    return isPlaced && this.log?.diskProblem === undefined && this.watch.isCurrent();
+    return isPlaced && this.log?.diskProblem === undefined && !this.waitsForStore;
+  }
+
+  /** Whether only the store can let this instance accept samples. A follower needs no rules of its own. */
+  get waitsForStore(): boolean {
+    const { leadership, watch, shardSet } = this;
+    if (leadership === undefined) return watch.isSilent && shardSet?.isFollowing !== true;
+    return !watch.isCurrent() || (watch.isSilent && leadership.leader.missing.length > 0);
+  }
+
+  /** Why the instance waits for the store, if it does. */
+  get storeProblem(): string | undefined {
+    if (this.watch.problem !== undefined || !this.waitsForStore) return this.watch.problem;
+    const missing = this.leadership?.leader.missing.join(" and ") ?? "the leader";
+    return `neither the store nor ${missing} responds, expected one of them`;
   }
 
   /** The number of this instance's shard set: 0 without a placement, undefined if the placement does not list it. */
@@ -123,25 +143,33 @@ export class Replica {
    * @param url - The URL at which the other replicas reach this instance.
    */
   async start(url: string): Promise<void> {
-    const { client, warmsUp } = this.#dependencies;
+    const { client, warmsUp, onRecall } = this.#dependencies;
     const { timers, random } = client.runtime;
     const { signal } = this.#closed;
     const placements = this.watch.placements(signal);
-    if ((await placements.next()).done === true) return;
-    [this.#url, this.#place] = [
-      url,
-      { shardSet: this.shardSetNumber, stored: this.watch.placement },
-    ];
+    const first = placements.next();
+    const kept = await readKeptSet(this.#setFile);
+    const read = await (kept === undefined ? first : within(timers, retryMillis, first));
+    if (signal.aborted || read?.done === true) return;
+    this.#url = url;
+    this.#takePlace();
     const parts = { ...this.#dependencies, timers, random, clock: this.senders.clock };
     const log = await Log.open(this.#options, { ...parts, currentConfig: () => this.#config() });
     this.log = log;
+    const { config } = log.state;
+    if (read === undefined && config !== undefined && config.shardSet === kept?.shardSet) {
+      this.watch.recall(config);
+      onRecall?.(config);
+    } else await first;
     if (warmsUp === true && log.state.work < warmWork) await warmUp(this.#options, parts);
     if (signal.aborted) return;
-    this.#join(log);
-    this.#tasks = Promise.all([this.#followPlacement(placements, log), this.#maintain(log)]);
+    this.#takePlace();
+    this.#join(log, undefined, kept);
+    this.#tasks = Promise.all([this.#followPlacement(first, placements, log), this.#maintain(log)]);
     while (
       !this.isReady &&
       this.shardSet?.isStranded !== true &&
+      !this.watch.isAway &&
       (await sleep(timers, 10, signal))
     );
     if (this.isReady)
@@ -185,9 +213,11 @@ export class Replica {
 
   /** Ingests what a router or a follower has sent, with the promises of {@link Replica.write}. */
   async writePart(part: RoutedPart): Promise<Receipt> {
+    this.watch.hear(part.revisions);
     if (part.shardSet !== this.#place.shardSet)
       throw new NotReadyError(`this instance is not in shard set ${part.shardSet}`);
-    return await this.#submit(part, requestMillis);
+    const receipt = await this.#submit(part, requestMillis);
+    return part.revisions === undefined ? receipt : { ...receipt, revisions: this.watch.revisions };
   }
 
   /** Streams the log to a follower. */
@@ -229,8 +259,12 @@ export class Replica {
     this.#closed.abort();
     await this.#tasks.catch(() => undefined);
     await this.#joined;
+    const { keys } = this.shardSet ?? {};
     await this.#leave(true);
-    await this.log?.close();
+    await this.#setFile.idle();
+    // A leader that could not hand over will resume, and its followers may lack its last entries.
+    const { leader, members = [] } = keys?.kept ?? {};
+    await this.log?.close(leader === this.log.replica && members.length > 1);
   }
 
   async #submit(part: RoutedPart, waitMillis: number): Promise<Receipt> {
@@ -254,9 +288,10 @@ export class Replica {
   }
 
   #config(): Config {
-    const { matcher, receivers } = this.#dependencies;
+    const { receivers } = this.#dependencies;
     return configOf(this.#options, {
-      rules: matcher.rules,
+      rules: this.watch.rules,
+      revisions: [this.watch.revisions[0], this.#place.stored?.revision ?? 0],
       placement: this.#place.stored?.placement,
       shardSet: this.#place.shardSet,
       receivers: receivers.map(({ name }) => name),
@@ -264,22 +299,29 @@ export class Replica {
   }
 
   async #maintain(log: Log): Promise<void> {
-    while (await sleep(this.#dependencies.client.runtime.timers, tickMillis, this.#closed.signal))
+    while (await sleep(this.#dependencies.client.runtime.timers, tickMillis, this.#closed.signal)) {
+      this.watch.tick();
       log.maintain();
+    }
+  }
+
+  #takePlace(): void {
+    this.#place = { shardSet: this.shardSetNumber, stored: this.watch.placement };
   }
 
   async #followPlacement(
-    placements: AsyncIterable<StoredPlacement | undefined>,
+    first: Promise<IteratorResult<unknown>>,
+    placements: AsyncIterator<unknown>,
     log: Log,
   ): Promise<void> {
-    for await (const _ of placements) {
+    for (let next = first; (await next).done !== true; next = placements.next()) {
       // Leaving a shard set takes a moment, in which the watch must go on.
       this.#joined = this.#joined.then(async () => {
         const isMoved = this.shardSetNumber !== this.#place.shardSet;
         const former = this.shardSet;
         // A leader cannot write to a shard set that it is no longer in. Its key goes, and a follower takes over.
         if (isMoved) await this.#leave(false).then(() => log.idle());
-        this.#place = { shardSet: this.shardSetNumber, stored: this.watch.placement };
+        this.#takePlace();
         if (isMoved) this.#join(log, former);
         else this.leadership?.configure();
       });
@@ -293,20 +335,21 @@ export class Replica {
     this.shardSet = this.#alone = undefined;
   }
 
-  #join(log: Log, former?: ShardSet): void {
+  #join(log: Log, former?: ShardSet, keptSet?: KeptSet): void {
     const { logger } = this.#dependencies;
     const { shardSet, stored } = this.#place;
     const dependencies: LeadershipDependencies = {
       ...this.#dependencies,
       log,
       senders: this.senders,
+      watch: this.watch,
       hasCurrentRules: () => this.watch.isCurrent(),
       config: () => this.#config(),
     };
     if (shardSet === undefined) {
       const { id } = this.#options;
       logger.warn("This instance makes no metrics: the placement does not have its id", { id });
-      const term = Math.max(log.term + 1, Math.floor(this.senders.clock.wallMillis()));
+      const term = Math.floor(Math.max(log.term + 1, this.senders.clock.wallMillis()));
       const set = { term, leader: log.replica, url: this.#url, members: [log.replica] };
       const leadership = new Leadership(
         this.#options,
@@ -323,6 +366,8 @@ export class Replica {
       url: this.#url,
       shardSet,
       ids: stored?.version === 1 ? (instances ?? []).map(({ id }) => id) : [],
+      setFile: this.#setFile,
+      keptSet,
       formerSet: former?.keys.known,
       placementRevision: () => this.#place.stored?.revision ?? 0,
     };

@@ -8,9 +8,12 @@
  * has a state, and the shard set is new           at once, if it was in sync in the set that it comes from
  * has no state                                    with nothing, once all that had one are gone for a minute
  * ```
+ *
+ * No term begins without the store. But a leader that restarts meanwhile resumes its own: it commits nothing
+ * unless all members still follow it.
  */
 import { EtcdError } from "@quorate/client";
-import { deferred, messageOf, sleep, within } from "@quorate/platform";
+import { deferred, messageOf, onAbort, sleep, within } from "@quorate/platform";
 import { passThroughWindow } from "../model/flush.ts";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import type { Receipt, RoutedPart } from "../model/routed-part.ts";
@@ -48,6 +51,9 @@ export class ShardSet {
   /** The monotonic times at which the known term began, and at which a replica with a state was last seen. */
   #termMillis: number;
   #heldMillis: number;
+  /** The monotonic time at which the store was last silent. */
+  #silentMillis = -Infinity;
+  /** Whether this process is known to have all committed entries of the terms that its log has led. */
   #hasClaimed = false;
   /** Why this replica does not begin a term although nobody leads. */
   #obstacle: string | undefined;
@@ -62,7 +68,7 @@ export class ShardSet {
       this.leadership?.leader.checkSet();
       this.#changed.resolve();
     };
-    this.#done = Promise.all([this.#run(), this.candidacy.run(this.#left.signal)]);
+    this.#done = Promise.all([this.#run(), this.#stand()]);
   }
 
   get isLeading(): boolean {
@@ -90,7 +96,7 @@ export class ShardSet {
   }
 
   get #isMember(): boolean {
-    return this.keys.known?.members.includes(this.#dependencies.log.replica) === true;
+    return this.keys.latest?.members.includes(this.#dependencies.log.replica) === true;
   }
 
   /**
@@ -147,14 +153,23 @@ export class ShardSet {
     return { ...response, isLeading: false };
   }
 
+  /** Takes part in the election, once the store has confirmed that this instance belongs here. */
+  async #stand(): Promise<void> {
+    const { signal } = this.#left;
+    const left = new Promise<void>((resolve) => onAbort(signal, resolve));
+    await Promise.race([this.#dependencies.watch.read, left]);
+    if (!signal.aborted) await this.candidacy.run(signal);
+  }
+
   async #run(): Promise<void> {
-    const { client, log, logger } = this.#dependencies;
+    const { client, log, logger, watch } = this.#dependencies;
     const { clock, timers } = client.runtime;
     const { signal } = this.#closed;
     let term: number | undefined;
     while (!signal.aborted) {
       this.#changed = deferred();
-      const { known } = this.keys;
+      const { latest: known } = this.keys;
+      if (watch.isSilent) this.#silentMillis = clock.monotonicMillis();
       if (known?.term !== term) {
         [term, this.#termMillis] = [known?.term, clock.monotonicMillis()];
         await this.#follow(known);
@@ -166,6 +181,7 @@ export class ShardSet {
         return undefined;
       });
       if (set === undefined) {
+        if (watch.isAway && !signal.aborted && (await this.#resume())) continue;
         await within(timers, tickMillis, this.#changed.promise, signal);
         continue;
       }
@@ -191,10 +207,30 @@ export class ShardSet {
     });
   }
 
-  async #lead(set: InSyncSet, previous: string | undefined): Promise<void> {
+  /** Leads again after a restart, until a term can be begun in the store. @returns False if this replica did not lead. */
+  async #resume(): Promise<boolean> {
+    const { client, log, watch } = this.#dependencies;
+    const { kept, latest } = this.keys;
+    if (kept?.leader !== log.replica || kept.isOffered === true || kept.term !== latest?.term)
+      return false;
+    if (log.term < kept.term || !log.isIdle || log.diskProblem !== undefined) return false;
+    // The half sets its entries apart from those that a power cut has taken, and from those of any other term.
+    const led = this.#lead(kept, undefined, this.#nextTerm() + 0.5);
+    const leader = this.leadership?.leader;
+    while (leader !== undefined && (await sleep(client.runtime.timers, tickMillis, leader.signal)))
+      if (!watch.isSilent && this.candidacy.own !== undefined) leader.end();
+    this.#hasClaimed ||= leader?.hasCommitted === true;
+    await led;
+    return true;
+  }
+
+  async #lead(set: InSyncSet, previous: string | undefined, resumedTerm?: number): Promise<void> {
     const { logger } = this.#dependencies;
     const { prefix } = this.keys;
-    const leadership = new Leadership(this.#options, { set, previous }, this, this.#dependencies);
+    const leadership = new Leadership(this.#options, { set, previous }, this, {
+      ...this.#dependencies,
+      resumedTerm,
+    });
     this.leadership = leadership;
     leadership.leader.checkSet();
     logger.info("Leading", { prefix, fencingToken: set.term });
@@ -205,9 +241,10 @@ export class ShardSet {
 
   /** Begins a term if this replica may. @throws The store's error, or that of a transfer. */
   async #tryClaim(): Promise<InSyncSet | undefined> {
-    const { client, log } = this.#dependencies;
+    const { client, log, watch } = this.#dependencies;
     const { known, candidates } = this.keys;
-    if (this.candidacy.own === undefined || log.diskProblem !== undefined) return undefined;
+    if (this.candidacy.own === undefined || watch.isAway || log.diskProblem !== undefined)
+      return undefined;
     const nowMillis = client.runtime.clock.monotonicMillis();
     const running = new Set(candidates.map(({ replica }) => replica));
     const others = known?.members.filter((each) => each !== log.replica && running.has(each)) ?? [];
@@ -224,9 +261,10 @@ export class ShardSet {
     }
     if (known.leader !== log.replica) {
       const silentMillis = nowMillis - (this.#follower?.heardMillis ?? this.#termMillis);
-      const isSilent = silentMillis >= this.#options.ttlSeconds * 1_000;
-      if (running.has(known.leader) && !isSilent && this.#follower?.isGone !== true)
-        return undefined;
+      const ttlMillis = this.#options.ttlSeconds * 1_000;
+      // After an outage of the store, the leader needs a moment to write its key again.
+      const hasKey = running.has(known.leader) || nowMillis - this.#silentMillis < ttlMillis;
+      if (hasKey && silentMillis < ttlMillis && this.#follower?.isGone !== true) return undefined;
       return await this.#claim(others.filter((each) => each !== known.leader));
     }
     const successor = candidates.find(({ replica }) => replica === others[0]);
@@ -300,13 +338,14 @@ export class ShardSet {
     });
   }
 
-  async #claim(followers: readonly string[]): Promise<InSyncSet | undefined> {
+  #nextTerm(): number {
     const { log, senders } = this.#dependencies;
-    const term = Math.max(
-      (this.keys.known?.term ?? 0) + 1,
-      log.term + 1,
-      Math.floor(senders.clock.wallMillis()),
-    );
+    const last = Math.max(this.keys.known?.term ?? 0, log.term);
+    return Math.floor(Math.max(last + 1, senders.clock.wallMillis()));
+  }
+
+  async #claim(followers: readonly string[]): Promise<InSyncSet | undefined> {
+    const [{ log }, term] = [this.#dependencies, this.#nextTerm()];
     const members = [log.replica, ...followers.toSorted()];
     const set = { term, leader: log.replica, url: this.#options.url, members };
     this.#hasClaimed = true;

@@ -1,9 +1,13 @@
 import type { Client, WatchAge } from "@quorate/client";
 import { type Placement, PlacementStore, type StoredPlacement } from "@quorate/placement";
-import { otherWorkersProblem } from "@quorate/placement/internal";
-import { type Clock, type Logger, messageOf, sleep } from "@quorate/platform";
+import { decodePlacement, otherWorkersProblem } from "@quorate/placement/internal";
+import { type Clock, deferred, type Logger, messageOf, onAbort, sleep } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
-import { patienceMillis, retryMillis } from "../model/times.ts";
+import type { CompiledRules } from "@quorate/rules";
+import type { Revisions } from "../model/routed-part.ts";
+import { patienceMillis, retryMillis, silenceMillis, tickMillis } from "../model/times.ts";
+import { rulesOf } from "../pipeline/config.ts";
+import type { Config } from "../storage/entry.ts";
 
 export interface StoreWatchOptions {
   /** The prefix of all the aggregator's keys in etcd or Quorate. */
@@ -20,13 +24,15 @@ export interface StoreWatchDependencies {
   readonly matcher: Matcher;
 }
 
-/**
- * After this long without a response from etcd or Quorate, senders are asked to retry. A change of shards
- * can take effect ten seconds after it is written, and must not be missed.
- */
+/** How long rules and shards count as confirmed. A change of shards can take effect ten seconds after it is written. */
 const storeSilenceMaxMillis = 7_500;
 
-/** Follows the placement, and tells whether it and the rules are current enough to accept samples. */
+/**
+ * Follows the placement, and tells whether samples may be accepted with it and the rules.
+ *
+ * A process cannot tell an outage of the store from being cut off alone, but its peers can: they say which
+ * changes they know. So it goes on without the store, unless a peer knows a change that it lacks.
+ */
 export class StoreWatch {
   /** The last placement that was read; undefined if there is none. */
   placement: StoredPlacement | undefined;
@@ -34,6 +40,13 @@ export class StoreWatch {
   readonly #dependencies: StoreWatchDependencies;
   #age: WatchAge | undefined;
   #hasRead = false;
+  readonly #read = deferred();
+  /** The rules from before a restart, until the store has been read. */
+  #recalled: Pick<StoreWatch, "rules" | "revisions"> | undefined;
+  /** The last changes that a peer knew before this process, and the monotonic time of its message. */
+  #heard: { readonly revisions: Revisions; readonly millis: number } | undefined;
+  /** The ticks since the store last confirmed anything, and its silence at the last one. */
+  #silence = { ticks: 0, millis: 0 };
   /** The error from the last attempt to watch the placement, if it failed. */
   #placementProblem: string | undefined;
   /** Whether the log's last word on the rules is that they may be outdated. */
@@ -44,9 +57,24 @@ export class StoreWatch {
     this.#dependencies = dependencies;
   }
 
-  /** Why the known rules or placement may be outdated; undefined if they are current. */
+  /** Resolves when the rules and the placement have been read from the store. */
+  get read(): Promise<void> {
+    return this.#read.promise;
+  }
+
+  get rules(): ReadonlyMap<string, CompiledRules> {
+    return (this.#recalled ?? this.#dependencies.matcher).rules;
+  }
+
+  get revisions(): Revisions {
+    const ruleSets = [...(this.#dependencies.matcher.view?.ruleSets.values() ?? [])];
+    const rules = Math.max(0, ...ruleSets.map(({ revision }) => revision));
+    return this.#recalled?.revisions ?? [rules, this.placement?.revision ?? 0];
+  }
+
+  /** Why no samples may be accepted; undefined if they may, or the first read is under way. */
   get problem(): string | undefined {
-    if (this.#hasRead && this.isCurrent()) return undefined;
+    if (this.isCurrent()) return undefined;
     // An entry with the empty key means that no rules at all could be read.
     const rules = this.#dependencies.matcher.status.unreadable.find(({ key }) => key === "");
     const known = rules?.problem ?? this.#placementProblem;
@@ -56,10 +84,19 @@ export class StoreWatch {
     return known ?? (this.isSilent ? "the store does not respond" : undefined);
   }
 
-  /** How long the store has been silent, if the wait for it is over and the known rules are used. */
+  /** How long the store has been silent, if the known rules are used meanwhile. */
   get oldRulesMillis(): number | undefined {
+    if (!this.isAway || (!this.#hasRead && this.#recalled === undefined)) return undefined;
     const millis = this.#silentMillis();
-    return this.#hasRead && millis > patienceMillis ? millis : undefined;
+    const [heard, sinceMillis] = [this.#heard, this.#dependencies.clock.monotonicMillis() - millis];
+    const isBehind = heard && heard.millis >= sinceMillis && this.#lacks(heard.revisions);
+    // Senders do not keep samples for ever.
+    return isBehind && millis <= patienceMillis ? undefined : millis;
+  }
+
+  /** Whether the store is silent, and not merely because this process has stalled. */
+  get isAway(): boolean {
+    return this.isSilent && this.#silence.ticks >= silenceMillis / tickMillis;
   }
 
   /** Whether the store has not confirmed the rules and the placement lately, so that a call may hang. */
@@ -67,14 +104,32 @@ export class StoreWatch {
     return this.#silentMillis() >= storeSilenceMaxMillis;
   }
 
-  /**
-   * Whether samples may be accepted with the known rules and placement: etcd or Quorate has confirmed
-   * them recently, or has been silent for so long that the wait is over. Senders do not keep samples for ever.
-   */
+  /** Whether samples may be accepted with the known rules and placement. */
   isCurrent(): boolean {
+    return this.isSilent ? this.oldRulesMillis !== undefined : this.#hasRead;
+  }
+
+  /** Takes the rules and the placement from before a restart, unless the store has been read. */
+  recall(config: Config): void {
+    if (this.#hasRead) return;
+    const { placement: text, revisions = [0, 0] } = config;
+    const placement = this.#options.fixedPlacement ?? (text ? decodePlacement(text) : undefined);
+    this.placement = placement && { placement, version: 0, revision: revisions[1] };
+    this.#recalled = { rules: rulesOf(config, undefined, new Map()), revisions };
+  }
+
+  /** Notes which changes a peer knows. */
+  hear(revisions: Revisions | undefined): void {
+    if (revisions !== undefined && this.#lacks(revisions))
+      this.#heard = { revisions, millis: this.#dependencies.clock.monotonicMillis() };
+  }
+
+  /** Counts the store's silence. The caller must call it every {@link tickMillis}. */
+  tick(): void {
+    const [{ ticks, millis: before }, millis] = [this.#silence, this.#silentMillis()];
+    this.#silence = { ticks: millis > before ? ticks + 1 : 0, millis };
     const areOld = this.oldRulesMillis !== undefined;
-    if (areOld !== this.#hasLoggedOldRules) this.#logOldRules(areOld);
-    return areOld || !this.isSilent;
+    if (areOld !== this.#hasLoggedOldRules && this.isCurrent()) this.#logOldRules(areOld);
   }
 
   /**
@@ -84,7 +139,7 @@ export class StoreWatch {
   async *placements(signal: AbortSignal): AsyncGenerator<StoredPlacement | undefined, void> {
     const { client, clock, logger, matcher } = this.#dependencies;
     const { prefix, fixedPlacement: placement } = this.#options;
-    await matcher.ready;
+    await Promise.race([matcher.ready, new Promise<void>((resolve) => onAbort(signal, resolve))]);
     const store = new PlacementStore(client, { prefix, clock });
     const age = (this.#age = store.watchAge());
     void age.keepAsking(signal);
@@ -94,6 +149,8 @@ export class StoreWatch {
           if (!this.#hasRead) await this.#checkWorkers(found, signal);
           const stored = placement === undefined ? found : { placement, version: 0, revision: 0 };
           [this.placement, this.#placementProblem, this.#hasRead] = [stored, undefined, true];
+          this.#recalled = undefined;
+          this.#read.resolve();
           yield stored;
         }
       } catch (error) {
@@ -118,6 +175,12 @@ export class StoreWatch {
     if (problem !== undefined) throw new Error(problem);
   }
 
+  #lacks([rules, placement]: Revisions): boolean {
+    const { view } = this.#dependencies.matcher;
+    const own = this.#recalled?.revisions ?? [view?.revision, this.#age?.revision];
+    return rules > (own[0] ?? 0) || placement > (own[1] ?? 0);
+  }
+
   #silentMillis(): number {
     return Math.max(this.#dependencies.matcher.silentMillis, this.#age?.millis ?? 0);
   }
@@ -126,8 +189,8 @@ export class StoreWatch {
     const { logger } = this.#dependencies;
     this.#hasLoggedOldRules = areOld;
     if (areOld) {
-      logger.warn("Accepting samples with old rules: the store has been silent for ten minutes", {
-        consequence: "changes of rules and shards are missed until the store responds",
+      logger.warn("Accepting samples with old rules: the store does not respond", {
+        consequence: "rules, shards and the leader cannot change until it does",
       });
     } else logger.info("The store has confirmed the rules again");
   }

@@ -9,6 +9,7 @@ import { NotReadyError } from "../model/not-ready-error.ts";
 import type { Receipt, RoutedPart } from "../model/routed-part.ts";
 import { earlierRelease } from "../replication/http-peers.ts";
 import type { Link } from "../replication/link.ts";
+import type { StoreWatch } from "../replication/store-watch.ts";
 
 /** A router's way to one instance. */
 export class Route {
@@ -18,9 +19,11 @@ export class Route {
   /** The last receipt, while the instance confirms parts. */
   receipt: Receipt | undefined;
   readonly #logger: Logger;
+  readonly #watch: Pick<StoreWatch, "hear">;
   #sentSamples = 0;
 
-  constructor(link: Link, logger: Logger) {
+  constructor(link: Link, logger: Logger, watch: Pick<StoreWatch, "hear">) {
+    this.#watch = watch;
     this.link = link;
     this.#logger = logger;
   }
@@ -51,6 +54,7 @@ export class Route {
       this.#logger.warn("An instance is down", { id, problem });
     if (problem === undefined && this.problem !== undefined)
       this.#logger.info("An instance is up", { id });
+    this.#watch.hear(receipt?.revisions);
     [this.problem, this.receipt] = [problem, receipt];
     if (receipt !== undefined) this.#sentSamples += samples;
     return receipt;

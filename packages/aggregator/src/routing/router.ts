@@ -8,7 +8,7 @@
  * ```
  */
 import { type Client, type KeyValue, Mirror } from "@quorate/client";
-import { type Placement, type StoredPlacement } from "@quorate/placement";
+import type { Placement } from "@quorate/placement";
 import { presencePrefix, type RouteStatus } from "@quorate/placement/internal";
 import { type Logger, messageOf, parseFields, sleep } from "@quorate/platform";
 import type { Matcher } from "@quorate/rule-store";
@@ -35,6 +35,7 @@ import { earlierRelease } from "../replication/http-peers.ts";
 import { Link, type Target } from "../replication/link.ts";
 import type { Peers } from "../replication/peers.ts";
 import { StoreWatch, type StoreWatchOptions } from "../replication/store-watch.ts";
+import type { Config } from "../storage/entry.ts";
 import { ReplicaSet, Route } from "./replica-set.ts";
 import { type Split, Splitter } from "./splitter.ts";
 
@@ -47,18 +48,27 @@ export interface RouterDependencies extends Pick<Peers, "connect"> {
   readonly matcher: Matcher;
   /** Whether a sender that reorders its requests, such as vmagent, has been seen lately. */
   readonly expectsDisorder?: () => boolean;
+  /** The rules with which a worker's instance has started without the store, if it does. */
+  readonly recalled?: Promise<Config> | undefined;
+}
+
+export interface RouterOptions extends StoreWatchOptions {
+  /** What happens to a request with samples for a shard set that is down. @default "retry" */
+  readonly downShardSet?: "retry" | "drop" | undefined;
 }
 
 const heartbeatTicks = 1_000 / tickMillis;
 /** A request that waits for a shard set for this long is reported to all others. */
 const slowMillis = 500;
+/** A silent leader is noticed after five seconds, and by default replaced within ten more. */
+const failoverMillis = 10_000;
 const noBytes = new Uint8Array();
 
 export class Router {
   readonly watch: StoreWatch;
   /** Counts since the start, for the metrics. */
-  readonly tally = { samples: 0, retriedRequests: 0 };
-  readonly #options: StoreWatchOptions;
+  readonly tally = { samples: 0, retriedRequests: 0, droppedSamples: 0 };
+  readonly #options: RouterOptions;
   readonly #dependencies: RouterDependencies;
   readonly #clock: SteadyClock;
   readonly #closed = new AbortController();
@@ -70,12 +80,14 @@ export class Router {
   /** The requests that wait for shard sets, each with the monotonic time of its arrival. */
   readonly #waiting = new Set<Held & { readonly sinceMillis: number }>();
   #gone: readonly number[] = [];
+  /** When the store was last silent. */
+  #silentMillis = 0;
   #splitter: Splitter | undefined;
   /** The newest timestamp in the requests that were confirmed since the last heartbeat. */
   #newestMillis: number | undefined;
   #tasks: readonly Promise<void>[] = [];
 
-  constructor(options: StoreWatchOptions, dependencies: RouterDependencies) {
+  constructor(options: RouterOptions, dependencies: RouterDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#clock = new SteadyClock(dependencies.client.runtime.clock);
@@ -86,7 +98,7 @@ export class Router {
   get problem(): string | undefined {
     const { problem, placement } = this.watch;
     if (problem !== undefined) return problem;
-    if (this.#tasks.length === 0 || this.#closed.signal.aborted)
+    if (this.#tasks.length === 0 || this.#closed.signal.aborted || !this.watch.isCurrent())
       return "this router is starting or stopping";
     const isEarlier = ({ routes }: ReplicaSet): boolean =>
       routes.length > 0 && routes.every((route) => route.problem === earlierRelease);
@@ -113,9 +125,11 @@ export class Router {
   /** Reads the rules and the placement, and follows them from then on. */
   async start(): Promise<void> {
     const placements = this.watch.placements(this.#closed.signal);
-    if ((await placements.next()).done === true) return;
+    const first = placements.next();
+    const recalled = this.#dependencies.recalled?.then((config) => this.watch.recall(config));
+    if ((await Promise.race([first, recalled ?? first]))?.done === true) return;
     this.#onPlacement();
-    this.#tasks = [this.#follow(placements), this.#watchInstances(), this.#tick()];
+    this.#tasks = [this.#follow(first, placements), this.#watchInstances(), this.#tick()];
   }
 
   /** Forgets the cached matches. The caller must call it after each change of rules. */
@@ -149,6 +163,7 @@ export class Router {
       const sent = splits.map((split) => {
         const { shardSet, isEarly: _, compressed, samples: count, ...share } = split;
         const samples = { ...share, tenant, source, canRepeat, isPlain };
+        if (this.#isDropped(shardSet)) return Promise.resolve(undefined);
         const confirmed = this.#setOf(shardSet).send(
           { shardSet, samples, compressed, isSingle },
           count,
@@ -157,7 +172,11 @@ export class Router {
         confirmed.catch(() => undefined);
         return Promise.resolve(undefined);
       });
+      const dropped = splits.filter(
+        (each) => this.#isDropped(each.shardSet) && each.isEarly !== true,
+      );
       const outcomes = await Promise.all(sent);
+      for (const { samples } of dropped) this.tally.droppedSamples += samples;
       this.tally.samples += counts.samples + counts.histograms;
       if (newestMillis > (this.#newestMillis ?? -Infinity)) this.#newestMillis = newestMillis;
       return withoutRejected(counts, outcomes);
@@ -198,7 +217,8 @@ export class Router {
         : this.#splitterOf(placement).split(batch, canRepeat, receivedMillis);
     if (canRepeat)
       for (const split of splits)
-        if (this.#isNeeded(split)) refuse(this.#setOf(split.shardSet).problem);
+        if (this.#isNeeded(split) && !this.#isDropped(split.shardSet))
+          refuse(this.#setOf(split.shardSet).problem);
     return splits;
   }
 
@@ -207,12 +227,21 @@ export class Router {
     return isEarly !== true || this.#isRegistered(this.#setOf(shardSet));
   }
 
+  /** Whether a shard set's samples are given up, so that senders go on for the others. A change of leader is waited for. */
+  #isDropped(shardSet: number): boolean {
+    if (this.#options.downShardSet !== "drop") return false;
+    const { problem, downMillis = Infinity } = this.#setOf(shardSet);
+    if (problem === undefined || this.#clock.wallMillis() - downMillis < failoverMillis)
+      return false;
+    return [...this.#sets.values()].some((other) => other.problem === undefined);
+  }
+
   #isRegistered({ routes }: ReplicaSet): boolean {
     return routes.some(({ link }) => this.#present?.has(link.target.id) !== false);
   }
 
   #splitterOf(placement: Placement): Splitter {
-    this.#splitter ??= new Splitter(this.#dependencies.matcher.rules, placement, this.#gone);
+    this.#splitter ??= new Splitter(this.watch.rules, placement, this.#gone);
     this.#splitter.passesOriginals = ![...this.#sets.values()].every(({ routes }) =>
       routes.some(({ receipt }) => receipt?.dropsOriginals === true),
     );
@@ -225,13 +254,15 @@ export class Router {
     const staying = this.watch.placement?.placement.instances.filter(({ shards }) =>
       shards.some(({ cutoffMillis = Infinity }) => cutoffMillis > nowMillis),
     );
+    // A shard set may be down only because the store is.
+    if (this.watch.isSilent) this.#silentMillis = nowMillis;
     const gone = [...this.#sets].flatMap(([number, set]) => {
-      // A shard set may be down only because the store is.
-      if (set.problem === undefined || this.watch.isSilent) set.downMillis = undefined;
+      if (set.problem === undefined) set.downMillis = undefined;
       else set.downMillis ??= nowMillis;
       const waitMillis = this.#isRegistered(set) ? lostMillis : 0;
       const hasLeft = staying?.every(({ shardSet }) => shardSet !== number) === true;
-      return hasLeft && nowMillis - (set.downMillis ?? Infinity) >= waitMillis ? number : [];
+      const sinceMillis = Math.max(set.downMillis ?? Infinity, waitMillis && this.#silentMillis);
+      return hasLeft && nowMillis - sinceMillis >= waitMillis ? number : [];
     });
     if (gone.join() !== this.#gone.join()) [this.#gone, this.#splitter] = [gone, undefined];
   }
@@ -251,7 +282,9 @@ export class Router {
       route.notify({ ...news, shardSet: route.link.target.shardSet, compressed: noBytes });
   }
 
-  async #follow(placements: AsyncIterable<StoredPlacement | undefined>): Promise<void> {
+  async #follow(first: Promise<unknown>, placements: AsyncIterable<unknown>): Promise<void> {
+    await first;
+    this.#onPlacement();
     for await (const _ of placements) this.#onPlacement();
   }
 
@@ -274,7 +307,7 @@ export class Router {
       const target = { id, url, shardSet };
       const route =
         former.get(nameOf(target)) ??
-        new Route(new Link(target, { clock: this.#clock, connect }), logger);
+        new Route(new Link(target, { clock: this.#clock, connect }), logger, this.watch);
       former.delete(nameOf(target));
       this.#setOf(shardSet).routes = [...this.#setOf(shardSet).routes, route];
     }
@@ -311,25 +344,27 @@ export class Router {
       ticks++
     ) {
       for (const { link } of this.#routes()) link.tick();
+      this.watch.tick();
       if (ticks % heartbeatTicks !== 0) continue;
       this.#findGone();
       const windowsMillis = [...(this.#splitter?.windowsMillis ?? [])];
       const newestMillis =
         this.#newestMillis && Math.min(this.#newestMillis, this.#clock.wallMillis());
       this.#newestMillis = undefined;
-      const [oldest] = [...this.#waiting]
-        .filter(({ sinceMillis }) => this.#clock.monotonicMillis() - sinceMillis > slowMillis)
-        .sort((one, other) => one.oldestMillis - other.oldestMillis);
+      const { revisions } = this.watch;
       this.#notifyAll({
         windowsMillis,
         newestMillis,
-        held: oldest && {
-          source: oldest.source,
-          oldestMillis: oldest.oldestMillis,
-          isWaiting: true,
-        },
+        revisions,
         expectsDisorder: expectsDisorder?.(),
       });
+      const slow = [...this.#waiting]
+        .filter(({ sinceMillis }) => this.#clock.monotonicMillis() - sinceMillis > slowMillis)
+        .sort((one, other) => other.oldestMillis - one.oldestMillis);
+      for (const [source, oldestMillis] of new Map(
+        slow.map((each) => [each.source, each.oldestMillis]),
+      ))
+        this.#notifyAll({ held: { source, oldestMillis, isWaiting: true } });
     }
   }
 }

@@ -9,13 +9,14 @@ import {
   type Fields,
   list,
   number,
+  numbers,
   oneOf,
   optional,
   record,
   text,
   union,
 } from "../model/record-codec.ts";
-import type { Held, LinesId, RoutedPart } from "../model/routed-part.ts";
+import type { Held, LinesId, Revisions, RoutedPart } from "../model/routed-part.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
 
 /** The flags that decide what a state makes of its samples. All replicas use those of their leader. */
@@ -42,6 +43,7 @@ export interface Config {
   readonly rules: readonly StoredRules[];
   /** The placement as JSON, if there is one. */
   readonly placement: string | undefined;
+  readonly revisions?: Revisions | undefined;
   /** The leader's shard set; undefined for an instance that the placement does not list. */
   readonly shardSet: number | undefined;
   /** The names of the receivers. A flush leaves the queue once all of them have it. */
@@ -179,6 +181,7 @@ export const configCodec: Codec<Config> = record<Config>({
     ),
   ],
   placement: ["placement", optional(text)],
+  revisions: ["revisions", optional(numbers<Revisions>(2))],
   shardSet: ["shardSet", optional(number)],
   receivers: ["receivers", list(text)],
 });
