@@ -48,6 +48,17 @@ test("after an interruption, windows wait until senders have caught up", () => {
   assert.deepEqual(run(1, { ...sound, b: () => 0 }), [10, 10]);
 });
 
+test("no window waits for a backlog of closed windows, and its sender is named", () => {
+  const { run, times } = createTimes();
+  run(20, sound);
+  for (let behind = 1_800; behind > 0; behind -= 3) {
+    assert.deepEqual(run(1, { ...sound, b: () => -behind }), [10, 10]);
+    if (behind !== 900) continue;
+    assert.deepEqual(times.lateSenders, [{ sender: "b", behindSeconds: 900 }]);
+    times.hold({ source: "b", oldestMillis: times.nowMillis - 900_000, isWaiting: true });
+  }
+});
+
 const held = { source: "a", oldestMillis: (start + 20) * 1_000 };
 
 test("windows wait for a request that a router holds, and for its retry if the router dies", () => {

@@ -24,6 +24,7 @@ import type { SeriesRef } from "../series/series-ref.ts";
 import { SeriesTable } from "../series/series-table.ts";
 import { admit } from "./feeds/cap-feeder.ts";
 import type { HistogramAdjustment } from "./histogram-total.ts";
+import { findLags } from "./lags.ts";
 import type { Output, Results, WindowGroup } from "./output.ts";
 import { endWith, OutputSet } from "./output-set.ts";
 import { Tracker, type TrackerOptions } from "./tracker.ts";
@@ -158,26 +159,29 @@ export class Aggregation {
     this.bindings.pending.settleAll();
     const schedule = this.outputs.scheduleOf(windowMillis);
     const due = schedule.groups.flatMap((group) =>
-      endsOf(group, schedule.closedMillis, endMillis).map((end) => ({ group, end })),
+      endsOf(group, schedule.closedMillis, endMillis).map((end) => {
+        const lags = findLags(this, group, end);
+        this.tracker.carryInto(group, end, lags, this.options.ownership.routedSince?.(end));
+        for (const [output, { lag }] of lags) output.lag = lag;
+        group.closedMillis = end;
+        return { group, end, lags };
+      }),
     );
-    for (const { group, end } of due) {
-      this.tracker.carryInto(group, end, this.options.ownership.routedSince?.(end));
-      group.closedMillis = end;
-    }
     schedule.closedMillis = endMillis;
     this.noteClosed();
     let left = outputsPerSlice;
     const ended: Ended[] = [];
-    for (const { group, end } of due.sort((a, b) => a.end - b.end)) {
+    for (const { group, end, lags } of due.sort((a, b) => a.end - b.end)) {
       for (const [level, outputs] of group.levels.entries()) {
-        const results = this.#resultsOf(level, emit, (output, key) =>
-          ended.push([output, key, end]),
-        );
+        const results = this.#resultsOf(level, emit, (...each) => ended.push(each));
         admit(outputs, end);
         for (const output of outputs) {
-          output.close(end, results);
-          left -=
-            output.plan.kind.startsWith("histogram") || output.consumes === "series" ? 100 : 1;
+          const { fromMillis = end - windowMillis, untilMillis = end } = lags.get(output) ?? {};
+          const isHeavy = output.plan.kind.startsWith("histogram") || output.consumes === "series";
+          for (let at = fromMillis + windowMillis; at <= untilMillis; at += windowMillis) {
+            output.close(at, results);
+            left -= isHeavy ? 100 : 1;
+          }
           if (left <= 0) left = (yield) ?? outputsPerSlice;
         }
       }

@@ -45,7 +45,7 @@ export interface Results {
   /** Called before an output emits its first result, or its first one after going stale. */
   begin(output: Output, endMillis: number): void;
   /** Called when an output series has gone stale. */
-  end(output: Output, key: SeriesKey): void;
+  end(output: Output, key: SeriesKey, endMillis: number): void;
   /** The output of the next rollup in an M3 pipeline, which receives this output's results. */
   nextOf(output: Output): Output;
   /** The context for the feeder of `output`, while it closes the window that ends at `endMillis`. */
@@ -75,11 +75,20 @@ export interface OutputTotals {
   readonly lateWindows?: number | undefined;
 }
 
+/** How far an output is that waits for its inputs, while its group goes on. See `lags.ts`. */
+export interface Lag {
+  /** The end of its own last closed window. */
+  readonly closedMillis: number;
+  /** The end of its newest open window when the group last closed one; `closedMillis` if it had none. */
+  readonly frontMillis: number;
+}
+
 /** An {@link Output} as plain data. */
 export interface SavedOutput extends OutputTotals {
   readonly windows: readonly SavedWindow[];
   readonly liveSeries?: number | undefined;
   readonly isLive: boolean;
+  readonly lag?: Lag | undefined;
   readonly isRenamed: boolean;
   readonly feeder?: unknown;
 }
@@ -143,6 +152,8 @@ export class Output {
   feeder: Feeder | undefined;
   /** The time from which its total counts, which receivers get as the start time; 0 if there is none. */
   totalStartMillis = 0;
+  /** Defined while it waits for its inputs. */
+  lag: Lag | undefined;
   /** The open windows, oldest first. */
   #windows: Window[] = [];
   /** The window that was used last, which the next sample most likely needs too. */
@@ -185,7 +196,12 @@ export class Output {
 
   /** Whether the next window must be closed even if no sample arrives, to emit a result or a marker. */
   get isActive(): boolean {
-    return this.#isLive || this.#openResults !== 0 || this.feeder?.isActive === true;
+    return (
+      this.#isLive ||
+      this.#openResults !== 0 ||
+      this.lag !== undefined ||
+      this.feeder?.isActive === true
+    );
   }
 
   /** Whether it keeps a running total. */
@@ -193,12 +209,32 @@ export class Output {
     return this.plan.steps.some(isAdd);
   }
 
+  /** The end of its last closed window. */
+  get closedMillis(): number {
+    return (this.lag ?? this.group).closedMillis;
+  }
+
+  /** How many input series were not stale at the end of that window. */
+  get liveSeries(): number {
+    return this.#liveSeries;
+  }
+
+  /** Whether it can close its windows later than its group: it feeds no other output, and sends nothing for silent inputs. */
+  get canLag(): boolean {
+    return this.feeder === undefined && this.keys.length > 0 && !this.#addsOldValues;
+  }
+
+  /** A total of gauges adds their last values in every window, even if those are old. */
+  get #addsOldValues(): boolean {
+    return this.consumes === "latest" && this.hasTotals;
+  }
+
   /**
    * The time from which increases count in their own windows. A total whose inputs are silent has sent
    * nothing since its last result, so the windows after that one can still be filled in.
    */
   get openMillis(): number {
-    return Math.min(this.group.closedMillis, this.#silentMillis);
+    return Math.min(this.closedMillis, this.#silentMillis);
   }
 
   get #isLive(): boolean {
@@ -215,6 +251,11 @@ export class Output {
   /** The end of the oldest open window; Infinity if there is none. */
   get firstEndMillis(): number {
     return this.#windows[0]?.period.endMillis ?? Infinity;
+  }
+
+  /** The end of the newest open window; -Infinity if there is none. */
+  get lastEndMillis(): number {
+    return this.#windows.at(-1)?.period.endMillis ?? -Infinity;
   }
 
   /** The open window that ends at `endMillis`, if any. Earlier windows must be closed already. */
@@ -288,7 +329,7 @@ export class Output {
     this.totalStartMillis = totals.totalStartMillis ?? 0;
     this.#resultMillis = totals.resultMillis ?? -Infinity;
     // The totals may include what was being filled in here.
-    const { closedMillis } = this.group;
+    const { closedMillis } = this;
     this.#windows = this.#windows.filter(({ period }) => period.endMillis > closedMillis);
     this.#current = noWindow;
     this.#noteSilence(closedMillis);
@@ -302,6 +343,7 @@ export class Output {
 
   /** Loads the state from a checkpoint. @throws TypeError if a window's data has the wrong shape. */
   restore(saved: SavedOutput): void {
+    this.lag = saved.lag;
     this.adopt(saved);
     this.#windows = saved.windows.map((window) => {
       const { liveSeries, silentSeries = 0, missed, newestMillis = -Infinity, gaps } = window;
@@ -336,6 +378,7 @@ export class Output {
       })),
       liveSeries: this.#liveSeries,
       isLive: this.#isLive,
+      lag: this.lag,
       isRenamed: this.isRenamed,
       feeder: this.feeder?.save(),
     };
@@ -389,10 +432,8 @@ export class Output {
     if (this.#openResults === 0) results.begin(this, endMillis);
     const liveSeries = isFilledIn ? this.#liveSeries : (window?.liveSeries ?? 0);
     const isUnchanged = liveSeries > 0 && liveSeries === this.#liveSeries && !hasSamples(window);
-    // A total of gauges adds their last values in every window, even if those are old.
-    const addsOldValues = this.consumes === "latest" && this.hasTotals;
     const isSilent =
-      isUnchanged && !addsOldValues && (isFilledIn || window?.silentSeries === liveSeries);
+      isUnchanged && !this.#addsOldValues && (isFilledIn || window?.silentSeries === liveSeries);
     this.#liveSeries = liveSeries;
     const startMillis = endMillis - this.plan.windowMillis;
     const isWanted = results.wants(this, startMillis);
@@ -481,7 +522,7 @@ export class Output {
         value = transform(transformation, value, endMillis, memory);
       }
     }
-    if (value === undefined) return this.#end(index, results);
+    if (value === undefined) return this.#end(index, endMillis, results);
     const isBeginning = isFirst || (this.#openResults & (1 << index)) === 0;
     this.#emit(index, value, isBeginning ? totalBefore : undefined, closing, results);
     // M3's `Reset` step writes a 0 between windows, so that each window counts by itself after a
@@ -561,10 +602,10 @@ export class Output {
   }
 
   /** Marks an output series stale, once all its input series are. */
-  #end(index: number, results: Results): void {
+  #end(index: number, endMillis: number, results: Results): void {
     if (this.#isLive || (this.#openResults & (1 << index)) === 0) return;
     this.#openResults &= ~(1 << index);
-    results.end(this, this.keys[index] ?? "");
+    results.end(this, this.keys[index] ?? "", endMillis);
   }
 }
 

@@ -28,6 +28,7 @@ import {
 } from "./counter.ts";
 import { seriesIdOf } from "./feeds/series-feeder.ts";
 import { addGap, addMissed, isFirstGap, isGap } from "./gaps.ts";
+import type { CatchUp } from "./lags.ts";
 import type { Output, WindowGroup } from "./output.ts";
 import { type Rejection, Sample } from "../model/sample.ts";
 
@@ -169,13 +170,22 @@ export class Tracker {
   /**
    * Carries the last sample of each series that is not stale into the window that is about to be closed.
    *
+   * @param lags - The outputs that close other windows instead.
    * @param routedMillis - When shards last moved to this instance, if it is behind routers.
    */
-  carryInto(group: WindowGroup, endMillis: number, routedMillis?: number): void {
+  carryInto(
+    group: WindowGroup,
+    endMillis: number,
+    lags: ReadonlyMap<Output, CatchUp>,
+    routedMillis?: number,
+  ): void {
     for (let row = 0; row < this.#table.index.end; row++) {
-      const binding = this.#liveBinding(row, endMillis);
+      const binding = this.#liveBinding(row, endMillis, lags.size > 0 ? Infinity : undefined);
       if (binding === undefined) continue;
-      const { outputs, fromMillis } = this.#bindingAt(row, binding, endMillis - 1);
+      const isLive = endMillis - this.#state.lastMillis <= this.#lookbackMillis;
+      const { outputs, fromMillis } = isLive
+        ? this.#bindingAt(row, binding, endMillis - 1)
+        : binding;
       // A shard or a rule can come back. The staleness markers of the time between went to other shard sets.
       if (
         routedMillis !== undefined &&
@@ -184,7 +194,9 @@ export class Tracker {
         continue;
       for (const output of outputs) {
         if (output.group !== group) continue;
-        this.#carry(row, output, this.#state, endMillis - 1, endMillis, 1);
+        const own = lags.size === 0 ? undefined : lags.get(output);
+        const afterMillis = own === undefined ? endMillis - 1 : this.#state.lastMillis;
+        this.#carry(row, output, this.#state, afterMillis, own?.untilMillis ?? endMillis, 1);
       }
     }
   }
@@ -201,10 +213,14 @@ export class Tracker {
    * The binding of a row whose last sample is still its value at `endMillis`. Also reads the row into
    * `#state`.
    */
-  #liveBinding(row: number, endMillis: number): Binding | undefined {
+  #liveBinding(
+    row: number,
+    endMillis: number,
+    maxAgeMillis = this.#lookbackMillis,
+  ): Binding | undefined {
     const { states } = this.#table;
     const ageMillis = endMillis - states.lastMillisAt(row);
-    if (ageMillis <= 0 || ageMillis > this.#lookbackMillis) return undefined;
+    if (ageMillis <= 0 || ageMillis > maxAgeMillis) return undefined;
     const { flags, owner } = states.read(row, this.#state);
     return (flags & hasEnded) === 0 ? this.#bindings.get(owner) : undefined;
   }
@@ -289,7 +305,7 @@ export class Tracker {
       if (output.consumes !== "increase") continue;
       // An increase whose window is closed counts in the first open one.
       const ownMillis = isDelta ? this.#countedMillis(output, atMillis) : atMillis;
-      const isOpen = ownMillis >= output.group.closedMillis;
+      const isOpen = ownMillis >= output.closedMillis;
       const countedMillis = isOpen ? ownMillis : Math.max(ownMillis, output.openMillis);
       if (!isOpen && this.#hasEnded(row, binding, output, atMillis)) continue;
       const window = output.windowAt(countedMillis);
@@ -387,7 +403,8 @@ export class Tracker {
     weight: 1 | -1,
   ): void {
     const { lastMillis, lastValue, flags } = state;
-    const { windowMillis, closedMillis } = output.group;
+    const { closedMillis } = output;
+    const { windowMillis } = output.group;
     const liveMillis = (flags & mayHaveEnded) === 0 ? this.#lookbackMillis : windowMillis;
     const untilMillis = Math.min(toMillis, lastMillis + liveMillis);
     const firstStart = Math.floor(Math.max(fromMillis, closedMillis) / windowMillis) * windowMillis;
@@ -416,7 +433,9 @@ export class Tracker {
     const { atMillis, isMarker } = sample;
     let isLate = false;
     for (const output of binding.outputs) {
-      const { closedMillis } = output.group;
+      const { closedMillis } = output;
+      // An output that lags sees by its windows how far its inputs have come.
+      if (output.lag !== undefined && atMillis >= closedMillis) output.windowAt(atMillis);
       if (atMillis < closedMillis && !isMarker)
         isLate ||= output.consumes !== "increase" || this.#hasEnded(row, binding, output, atMillis);
       if (output.consumes === "latest") {
@@ -478,7 +497,7 @@ export class Tracker {
           : this.#statesSince(row, atMillis, sample.deltaId - 1);
     }
     const [first] = states;
-    const isLate = binding.outputs.some(({ group }) => atMillis < group.closedMillis);
+    const isLate = binding.outputs.some(({ closedMillis }) => atMillis < closedMillis);
     const isDelta = binding.type === "delta" || binding.type === "delta-histogram";
     const hasHistograms = binding.type.endsWith("-histogram");
     // The increase up to this sample was already counted as part of the increase up to the next one.

@@ -24,8 +24,8 @@ export interface Waking {
  * a window early.
  *
  * After an interruption, senders first deliver their backlog, which may take minutes. While a
- * sender catches up, no window is closed that it has not passed. A sender whose lag does not shrink
- * has a wrong clock or old timestamps, and is not waited for.
+ * sender catches up within the open windows, none is closed that it has not passed. Nothing waits for a sender
+ * whose lag does not shrink, nor for one whose windows are closed already: its own outputs do (`lags.ts`).
  *
  * {@link ClosingTimes.closableMillis} lists all reasons for which a window waits.
  */
@@ -75,6 +75,19 @@ export class ClosingTimes {
     return Math.min(ourMillis, this.#senderBaseMillis + this.#clock.monotonicMillis());
   }
 
+  /** The senders whose samples are later than the lateness, the latest first. */
+  get lateSenders(): readonly { readonly sender: string; readonly behindSeconds: number }[] {
+    const [now, wallMillis] = [this.#clock.monotonicMillis(), this.#clock.wallMillis()];
+    return [...this.#behind]
+      .filter(([, { seenMillis }]) => now - seenMillis <= goneMillis)
+      .map(([sender, { newestMillis }]) => ({
+        sender,
+        behindSeconds: Math.round((wallMillis - newestMillis) / 1_000),
+      }))
+      .sort((one, other) => other.behindSeconds - one.behindSeconds)
+      .slice(0, 10);
+  }
+
   /** Reports a state that this instance has not closed itself: the end of its last closed window, and when it last ingested samples. */
   restored(closedMillis: number, receivedMillis: number = Infinity): void {
     this.#restoredMillis = receivedMillis;
@@ -95,9 +108,13 @@ export class ClosingTimes {
       return;
     }
     if (known === undefined || now - known.seenMillis > goneMillis) {
-      const isWaking = this.#isInterrupted(now) || this.#isWaking(now);
-      const gainedMillis = isWaking || newestMillis >= this.#closedMillis ? now : -Infinity;
-      const sender = { sinceMillis: now, seenMillis: now, gainedMillis, lagMillis, newestMillis };
+      const sender = {
+        sinceMillis: now,
+        seenMillis: now,
+        gainedMillis: now,
+        lagMillis,
+        newestMillis,
+      };
       if (this.#behind.size < maxSenders) this.#behind.set(source, sender);
       return;
     }
@@ -142,6 +159,7 @@ export class ClosingTimes {
   /** Reports a request that a router has not confirmed. Its sender holds back all later ones meanwhile. */
   hold({ source, oldestMillis, isWaiting }: Held): void {
     const now = this.#clock.monotonicMillis();
+    if (isWaiting === true && oldestMillis < this.#closedMillis) return;
     const holds = this.#holdsAt(now);
     const { sinceMillis = now } = holds.find((each) => each.source === source) ?? {};
     // A sender's pause is about as long as the refusals were.
@@ -185,6 +203,7 @@ export class ClosingTimes {
       const { sinceMillis, seenMillis, gainedMillis, newestMillis } = sender;
       const untilMillis = newestMillis - this.#latenessMillis;
       if (now - seenMillis > goneMillis) this.#behind.delete(source);
+      else if (newestMillis < this.#closedMillis) continue;
       else if (now - gainedMillis < goneMillis && now - sinceMillis < patienceMillis)
         limit(untilMillis, `${source} catches up`);
     }
@@ -213,7 +232,9 @@ export class ClosingTimes {
     // After an interruption, a complete window shows that its senders are back, and need not wait for others.
     const isBack = this.#isWaking(now) && this.#observedMillis > this.#awakeMillis;
     if (isBack || this.#holdsAt(now).length > 0) {
-      const behind = [...this.#behind.values()].map((each) => each.newestMillis);
+      const behind = [...this.#behind.values()]
+        .map((each) => each.newestMillis)
+        .filter((millis) => millis >= this.#closedMillis);
       return (
         behind.reduce((one, other) => Math.min(one, other), this.nowMillis) - this.#latenessMillis
       );

@@ -220,6 +220,12 @@ const output = record<SavedOutput>({
   windows: ["windows", list(window)],
   liveSeries: ["liveSeries", optional(number)],
   isLive: ["isLive", boolean],
+  lag: [
+    "lag",
+    optional(
+      record({ closedMillis: ["closedMillis", number], frontMillis: ["frontMillis", number] }),
+    ),
+  ],
   isRenamed: ["isRenamed", boolean],
   feeder: ["feeder", optional(checkedLater)],
 });

@@ -99,7 +99,43 @@ test("a sender that is always late loses nothing", () => {
 test("a sum of silent gauges has no results until it is stale", () => {
   const it = new Harness(rules);
   it.add(scrapes("a", 5, 35, "g"));
-  assert.deepEqual(it.close(400), { "g @20": 1_015, "g @40": 1_035, "g @340": "stale" });
+  assert.deepEqual(it.close(400), { "g @20": 1_015, "g @40": 1_035 });
+  // PromQL shows it no longer either way, and an early marker would stand in the way of a backlog.
+  assert.deepEqual(it.close(2_740), { "g @340": "stale" });
+});
+
+test("half an hour of backlog gives the results of samples on time, and delays no other output", () => {
+  const kinds = ["sum", "max", "count_samples", "increase", "quantiles(0.5)"].map(
+    (output, at) =>
+      `{ match: [x_total, g], by: [site], record: "r${at}", outputs: ["${output}"], interval: 20s }`,
+  );
+  for (const name of ["x_total", "g"]) {
+    const [timely, late] = [0, 1].map(() => new Harness(`rules: [${kinds.join()}]`)) as [
+      Harness,
+      Harness,
+    ];
+    const lives = { a: [0, Infinity], b: [0, 900], c: [800, Infinity], d: [0, 500] } as const;
+    const far = (pod: keyof typeof lives, from: number, to: number): Given[] =>
+      scrapes(`${pod}",site="far`, 5, 3_000, name)
+        .filter(([, at]) => at >= Math.max(from, lives[pod][0]) && at < Math.min(to, lives[pod][1]))
+        .map(([series, at, value]) => [series, at, pod === "b" && at === 895 ? "stale" : value]);
+    const reach = (end: number, pod: string) =>
+      Math.min(end, Math.max(60, 4 * (end - 1_860) - (pod === "a" && end < 2_400 ? 50 : 0)));
+    const [expected, found] = [{}, {}];
+    for (let end = 20; end <= 2_600; end += 20) {
+      for (const it of [timely, late]) it.add(scrapes('n",site="near', end - 15, end, name));
+      for (const pod of ["a", "b", "c", "d"] as const) {
+        timely.add(far(pod, end - 20, end));
+        assert.deepEqual(late.add(far(pod, reach(end - 20, pod), reach(end, pod))), {});
+      }
+      if (end % 300 === 0) late.restart();
+      const [all, some] = [timely.close(end), late.close(end)];
+      for (const key of Object.keys(all)) assert.ok(key.includes("far") || key in some, key);
+      Object.assign(expected, all);
+      Object.assign(found, some);
+    }
+    assert.deepEqual(found, expected);
+  }
 });
 
 test("a window is complete when each scraped series has delivered its last sample of it", () => {
