@@ -145,6 +145,10 @@ test("a sender with a wrong clock neither delays windows nor closes them early",
   for (let second = 0; second < 60; second++) assert.deepEqual(run(1, senders), [10, 10]);
 });
 
+test("the time that samples need does not add to the lateness", () => {
+  assert.deepEqual(createTimes().run(20, { a: () => -1.5 }), [10, 10]);
+});
+
 test("a step of our clock is not followed while senders disagree", () => {
   const { clock, run } = createTimes();
   run(20, sound);

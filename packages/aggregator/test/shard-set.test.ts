@@ -102,6 +102,15 @@ test("a follower that has only just copied the state keeps the term that it is o
   assert.deepEqual(leads(a, b), [false, true]);
 });
 
+test("leaders that resign give each replica its turn", async () => {
+  const world = new Replicas();
+  const all = [await world.start("a"), await world.start("b"), await world.start("c")];
+  for (const each of all) {
+    await world.wait(2);
+    await world.settle(resign(each));
+  }
+});
+
 test("a replica that is out of sync never leads, and waits for the one that was in sync", async () => {
   const { world, a, b, feed } = await createPair();
   const outdated = b.kill();

@@ -79,7 +79,7 @@ export class Closer {
   /** Works until the term ends. Ticks go on during long work, which `ClosingTimes` would take for an interruption. */
   async run(): Promise<void> {
     const { term, senders, timers, problem } = this.#dependencies;
-    const millis = Math.min(2 * tickMillis, this.#options.latenessMillis / 4);
+    const millis = Math.min(tickMillis, this.#options.latenessMillis / 4);
     let work: Promise<void> | undefined;
     let failure: { readonly error: unknown } | undefined;
     while (failure === undefined && (await sleep(timers, millis, term.signal))) {

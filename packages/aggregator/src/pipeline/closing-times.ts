@@ -66,13 +66,14 @@ export class ClosingTimes {
   }
 
   /**
-   * The current time, by this instance's clock or by that of the sender furthest ahead, whichever is
-   * earlier.
+   * The current time, by this instance's clock or by that of the sender furthest ahead, if that is
+   * clearly earlier. A sender's clock always seems a little slow, by the time that its samples need.
    */
   get nowMillis(): number {
     const ourMillis = this.#clock.wallMillis();
     if (this.#senderBaseMillis === -Infinity) return ourMillis;
-    return Math.min(ourMillis, this.#senderBaseMillis + this.#clock.monotonicMillis());
+    const theirMillis = this.#senderBaseMillis + this.#clock.monotonicMillis();
+    return ourMillis - theirMillis > this.#latenessMillis / 5 ? theirMillis : ourMillis;
   }
 
   /** The senders whose samples are later than the lateness, the latest first. */

@@ -109,13 +109,16 @@ export class Leader implements Term {
     return this.#over.signal;
   }
 
-  /** A follower that is in sync, connected and keeps pace; undefined if there is none. */
+  /** Of the followers that are in sync, connected and keep pace, the one that has waited longest. */
   get successor(): string | undefined {
-    const members = this.#dependencies.keys?.stored?.members ?? [];
-    return [...this.#followers].find(
-      ({ replica, state, connection, lagTicks }) =>
-        state === "in sync" && members.includes(replica) && connection && lagTicks < paceTicks,
-    )?.replica;
+    const { stored, candidates = [] } = this.#dependencies.keys ?? {};
+    const fit = [...this.#followers]
+      .filter(
+        ({ state, connection, lagTicks }) =>
+          state === "in sync" && connection && lagTicks < paceTicks,
+      )
+      .flatMap(({ replica }) => (stored?.members.includes(replica) === true ? replica : []));
+    return candidates.find(({ replica = "" }) => fit.includes(replica))?.replica ?? fit[0];
   }
 
   /** Whether all members have confirmed an entry of this leader. */
