@@ -160,7 +160,7 @@ Let Prometheus write to one URL in front of them, or to a router.
       flag: "settling",
       default: "5m",
       range: ["1ms", "1y"],
-      help: "warm-up time during which the first value of a counter never counts as an increase",
+      help: "warm-up time during which the outputs total and increase count no first value of a counter",
     }),
     ...countSettings,
     leaderTtl: duration({

@@ -11,7 +11,7 @@ import { inputSeriesOf } from "./aggregator-inputs.ts";
 import { type Budget, checkOriginals } from "./aggregator-originals-checker.ts";
 
 const timing = {
-  ...{ windowMillis: 2_000, latenessMillis: 1_000, settlingMillis: 300_000 },
+  ...{ windowMillis: 2_000, latenessMillis: 1_000 },
   ...{ beganMillis: 100, lastEndMillis: 30_000 },
 };
 const [middleMillis, seconds] = [16_000, Array.from({ length: 30 }, (_, second) => second)];

@@ -17,8 +17,6 @@ export interface Increase {
   bounds(sinceMillis: Bounds): Bounds;
 }
 
-/** A first value counts if it is at most so many times the increase to the next sample. */
-const firstValueFactor = 3;
 /** A counter that returns adds its share of the time since the last result, and of at most so many scrapes more. */
 const returnScrapes = 3.5;
 
@@ -30,10 +28,8 @@ export function increasesOf(
 ): readonly Increase[] {
   const finite = series.filter(({ value }) => Number.isFinite(value));
   const isAbsorbable = (point: Point): boolean => mayBeSkipped(point, terms);
-  const first = firstValueOf(finite, terms, timing);
-  const increases = finite.slice(1).map((point, index): Increase => {
+  return finite.slice(1).map((point, index): Increase => {
     const before = finite[index] ?? point;
-    const [least, most] = index === 0 ? first.sure : [0, 0];
     const growth = growthOf(before, point);
     // The next sample that arrives for sure brings the increase of those that do not.
     const next = finite.slice(index + 1).find((each) => !isAbsorbable(each));
@@ -47,13 +43,12 @@ export function increasesOf(
     const bounds = (since: Bounds): Bounds => {
       const lowers = baselines
         .slice(sure)
-        .map((from) => (growthOf(from, point) + least) * share(from, since)[0]);
-      const upper = (growth + most) * (point.isLate ? 1 : share(before, since)[1]);
+        .map((from) => growthOf(from, point) * share(from, since)[0]);
+      const upper = growth * (point.isLate ? 1 : share(before, since)[1]);
       return [isOwed && sure >= 0 ? Math.floor(Math.min(...lowers)) : 0, Math.ceil(upper)];
     };
     return { firstMillis, lastMillis, bounds };
   });
-  return [...increases, ...first.possible];
 }
 
 /** A fall is a reset, also across staleness markers. */
@@ -73,48 +68,6 @@ function countedMillis(point: Point, next: Point | undefined): number {
   const ownOf = ({ isLate, ackedMillis, atMillis }: Point) => (isLate ? ackedMillis : atMillis);
   if (next === undefined) return ownOf(point);
   return point.ackedMillis === Infinity ? ownOf(next) : Math.max(ownOf(point), ownOf(next));
-}
-
-/**
- * What the first value of a counter adds: `sure` to its second sample if the owner has the first two, or else
- * `possible`, for whichever sample is the first that the owner has.
- */
-function firstValueOf(
-  finite: Series,
-  terms: Terms,
-  timing: AggregatorTiming,
-): { readonly sure: Bounds; readonly possible: readonly Increase[] } {
-  const [first, second] = finite;
-  if (first === undefined || second === undefined) return { sure: [0, 0], possible: [] };
-  const counts = (point: Point, growth: number, sinceMillis: number): number => {
-    const isSettled = point.atMillis - sinceMillis >= timing.settlingMillis;
-    return isSettled && Number(point.value) <= firstValueFactor * growth ? Number(point.value) : 0;
-  };
-  const known = finite.filter((point) => !mayBeSkipped(point, terms));
-  if (known[0] === first && known[1] === second) {
-    const growth = Number(second.value) - Number(first.value);
-    // A new owner and a new rule may settle anew.
-    const least = counts(
-      first,
-      growth,
-      Math.max(terms.ownerBeganMillis, terms.rule?.cutoverMillis ?? 0),
-    );
-    return { sure: [least, counts(first, growth, timing.beganMillis)], possible: [] };
-  }
-  const until = known[1] ?? finite.at(-1) ?? second;
-  const points = finite.slice(0, finite.indexOf(until) + 1);
-  const largest = Math.max(...points.map(({ value }) => Number(value)));
-  const upper = Math.max(
-    ...points
-      .slice(0, -1)
-      .map((each) => counts(each, largest - Number(each.value), timing.beganMillis)),
-  );
-  const firstMillis = endOf(second.atMillis, timing);
-  const lastMillis = endOf(
-    Math.max(...points.map((each) => countedMillis(each, known[1]))),
-    timing,
-  );
-  return { sure: [0, 0], possible: [{ firstMillis, lastMillis, bounds: () => [0, upper] }] };
 }
 
 /**

@@ -59,7 +59,6 @@ export interface ReceiverHistory {
 export interface AggregatorTiming {
   readonly windowMillis: number;
   readonly latenessMillis: number;
-  readonly settlingMillis: number;
   /** The time of the very first sample. */
   readonly beganMillis: number;
   /** The end of the last window that is judged. */

@@ -98,8 +98,8 @@ function judge(
   truth: Truth,
   coverage: Coverage,
 ): void {
-  const { latenessMillis, settlingMillis, passesOriginals } = aggregator;
-  const timing = { ...span, windowMillis, latenessMillis, settlingMillis };
+  const { latenessMillis, passesOriginals } = aggregator;
+  const timing = { ...span, windowMillis, latenessMillis };
   const oldestMillis = Math.min(...senders.map((sender) => sender.oldestMillis));
   check(
     oldestMillis >= span.lastEndMillis,

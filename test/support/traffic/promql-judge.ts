@@ -3,12 +3,7 @@
  * Prometheus has the raw series, another one what the aggregator made of them.
  *
  * A window is [start, end) and its result is stamped `end`, so raw series are read at `end - 1 ms`.
- * Everything must be equal in every window, also where there is no value, with two tolerances:
- *
- * - A mean may differ in its last bits.
- * - PromQL never sees the first value of a counter as growth, and so misses what a new pod counted
- *   before its first scrape. The aggregator may add that value in the window in which the counter
- *   first grows, if it is at most three times that growth. An old counter therefore makes no spike.
+ * Everything must be equal in every window, also where there is no value. Only a mean may differ, in its last bits.
  */
 import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
@@ -141,12 +136,10 @@ export class PromqlJudge {
       });
       const raw = this.#growthOf(`${series} offset 1ms`);
       const sum = (steps: string): string => `sum ${grouping} (${this.#inWindow(steps)})`;
-      const isFirst = `${raw.before} <= 3 * (${raw.growth}) unless ${raw.hasChanged}`;
       return await this.#expect(
         `${name}, growth`,
-        `${this.#inWindow(this.#growthOf(name).growth)} > 0`,
-        `${sum(raw.growth)} > 0`,
-        await this.#raw.evaluate(sum(isFirst), this.#windows),
+        `${this.#inWindow(this.#growthOf(name))} > 0`,
+        `${sum(raw)} > 0`,
       );
     }
     const expected = {
@@ -162,13 +155,12 @@ export class PromqlJudge {
    * What counters grow by in each short step, by the rule of `increase()`: a fall is a reset. That
    * function itself extrapolates to the edges of its range, and is NaN after one sample that is.
    */
-  #growthOf(counters: string): Record<"growth" | "before" | "hasChanged", string> {
+  #growthOf(counters: string): string {
     const step = `${this.#windows.resolutionMillis}ms`;
     const history = `(${counters} >= 0 < Inf)[30m:${step}]`;
     const now = `(last_over_time(${history}) * 1)`;
     const before = `(last_over_time(${history} offset ${step}) * 1)`;
-    const growth = `${now} - ${before} >= 0 or ${now} < ${before}`;
-    return { growth, before, hasChanged: `changes(${history} offset ${step}) > 0` };
+    return `${now} - ${before} >= 0 or ${now} < ${before}`;
   }
 
   /** Adds up the short steps that end in (start, end]. */
@@ -192,17 +184,15 @@ export class PromqlJudge {
     this.#compare("series passed on", live, await this.#raw.evaluate(originals, steps), Object.is);
   }
 
-  /** @param excess - By how much results may be larger. */
-  async #expect(what: string, ofResults: string, ofRaw: string, excess?: Matrix): Promise<void> {
+  async #expect(what: string, ofResults: string, ofRaw: string): Promise<void> {
     const [found, expected] = await this.#evaluate(ofResults, ofRaw);
     assert.ok(expected.size > 0, `the traffic has nothing for ${ofRaw}`);
     const precision = what.endsWith(":mean") ? 1e-12 : 0;
-    this.#compare(what, found, expected, (value, wanted, labels, atMillis) => {
+    this.#compare(what, found, expected, (value, wanted) => {
       if (value === undefined || wanted === undefined) return false;
       if (!Number.isFinite(wanted)) return Object.is(value, wanted);
-      const most = wanted + (excess?.get(labels)?.get(atMillis) ?? 0);
       const error = precision * Math.abs(wanted);
-      return value >= wanted - error && value <= most + error;
+      return value >= wanted - error && value <= wanted + error;
     });
   }
 
@@ -218,9 +208,7 @@ export class PromqlJudge {
       const [values, wanted] = [found.get(labels), expected.get(labels)];
       const times = new Set([...(wanted?.keys() ?? []), ...(values?.keys() ?? [])]);
       this.#values += times.size;
-      const wrong = [...times].filter(
-        (at) => !isRight(values?.get(at), wanted?.get(at), labels, at),
-      );
+      const wrong = [...times].filter((at) => !isRight(values?.get(at), wanted?.get(at)));
       if (wrong.length === 0) continue;
       const at = Math.min(...wrong);
       this.#differences.push(
@@ -235,9 +223,4 @@ async function eventually(what: string, isSo: () => Promise<boolean>): Promise<v
   await until(120_000, what, async () => (await isSo()) || (await pause(200, undefined)));
 }
 
-type Verdict = (
-  found: number | undefined,
-  expected: number | undefined,
-  labels: string,
-  atMillis: number,
-) => boolean;
+type Verdict = (found: number | undefined, expected: number | undefined) => boolean;

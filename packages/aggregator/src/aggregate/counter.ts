@@ -5,18 +5,14 @@
  * minus the baseline. A value below the baseline is a counter reset, as in PromQL, and counts in full.
  *
  * The first value of a series needs more care. It may hold years of counting, as when a sender adds a
- * label to all its series, or a few seconds, as in a new pod. It counts only with evidence that the counter
- * has just begun: a recent start time (`hasRestarted`), or a second sample that adds a comparable amount
- * (`mayBeNew`).
+ * label to all its series, or a few seconds, as in a new pod. It counts only with a recent start time, which
+ * all counters of a process share. A guess from the values would differ between them, and so distort their ratios.
  *
  * ```text
  * sample                 state afterwards            increase
- * 30      a new pod      baseline 30, mayBeNew       0
- * 55                     baseline 55                 55: 30 is at most 3 times 25, so it counts too
+ * 30      a new pod      baseline 30                 0
+ * 55                     baseline 55                 25
  * 4       a reset        baseline 4                  4
- *
- * 81000   new labels     baseline 81000, mayBeNew    0
- * 81025                  baseline 81025              25
  *
  * 900     started 20 s   baseline 0, hasRestarted, before the sample is applied;
  *         ago            then baseline 900           900
@@ -32,9 +28,6 @@ import type { OutputKind } from "./kinds/accumulator.ts";
 /** The part of a series' state from which increases are computed. */
 export type CounterState = Pick<SeriesState, "baseline" | "flags" | "lastMillis">;
 
-/** Prometheus scrapes a new target within an interval or two, so a new counter's first value is small. */
-const maxFirstIntervals = 3;
-
 /** How long a sample stays the value of its series: PromQL's lookback delta. */
 export const lookbackMillis = 300_000;
 
@@ -48,9 +41,7 @@ export function increaseOf(before: CounterState, value: number, atMillis: number
   const isStart = (flags & mayBeNew) !== 0 && baseline === 0;
   if (isStart && atMillis - before.lastMillis > lookbackMillis) return 0;
   const increase = value - baseline;
-  if (Number.isNaN(increase)) return 0;
-  const isNew = (flags & mayBeNew) !== 0 && baseline <= maxFirstIntervals * increase;
-  return isNew ? Math.max(value, increase) : increase;
+  return Number.isNaN(increase) ? 0 : increase;
 }
 
 /**
@@ -69,23 +60,10 @@ export function plainIncreaseOf(
   return value < baseline ? value : value - baseline;
 }
 
-/**
- * Makes a finite value the new baseline.
- *
- * @param mayHaveBegun - Whether the counter may have just begun, if this is its first value.
- */
-export function advanceCounter(state: CounterState, value: number, mayHaveBegun: boolean): void {
-  state.flags = Number.isNaN(state.baseline) && (value === 0 || mayHaveBegun) ? mayBeNew : 0;
+/** Makes a finite value the new baseline. */
+export function advanceCounter(state: CounterState, value: number): void {
+  state.flags = Number.isNaN(state.baseline) && value === 0 ? mayBeNew : 0;
   state.baseline = value;
-}
-
-/**
- * Whether a metric is one of the series of a classic histogram or summary. Those arrive in different
- * requests, and their first values could be judged differently, which would invent observations in some
- * buckets. So their first values count only by a start time, which they share.
- */
-export function isHistogramPart(name: string): boolean {
-  return name.endsWith("_bucket") || name.endsWith("_count") || name.endsWith("_sum");
 }
 
 /** Records that the counter started from 0 after its last sample, as a start time has shown. */

@@ -18,7 +18,6 @@ import { isOverdue, noteInterval, seriesFlags, SeriesState } from "../series/ser
 import type { SeriesTable } from "../series/series-table.ts";
 import {
   advanceCounter,
-  isHistogramPart,
   forgetCounter,
   restartCounter,
   increaseOf,
@@ -275,10 +274,7 @@ export class Tracker {
     state.lastValue = sample.isMarker ? Number.NaN : value;
     state.flags = (state.flags & mayBeNew) | (sample.isMarker ? hasEnded : 0);
     if (sample.deltaId !== 0) state.baseline = sample.deltaId;
-    if (sample.deltaId !== 0 || !Number.isFinite(value)) return;
-    const isFirst =
-      Number.isNaN(state.baseline) && !(sample.startMillis > 0) && !isHistogramPart(binding.name);
-    advanceCounter(state, value, isFirst && this.isSettled(atMillis, binding.fromMillis));
+    else if (Number.isFinite(value)) advanceCounter(state, value);
   }
 
   /**

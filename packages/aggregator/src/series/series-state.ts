@@ -4,10 +4,7 @@ import { absent } from "./interner.ts";
 export const seriesFlags = {
   /** The series' last sample was a staleness marker. */
   hasEnded: 1,
-  /**
-   * The counter has had only one value so far. That value counts as an increase if the next sample shows
-   * that the counter has just begun.
-   */
+  /** The counter's only value so far is 0, which may stand for its start time. */
   mayBeNew: 2,
   /** The baseline was set to 0 because the next sample's start time shows a counter reset. */
   hasRestarted: 4,

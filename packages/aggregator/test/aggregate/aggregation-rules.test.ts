@@ -165,7 +165,7 @@ suite("deduplication of two HA scrapers", () => {
     }
   });
 
-  test("counts no first value of a histogram's bucket, whatever the output is called", () => {
+  test("treats the first values of a counter and of a histogram alike", () => {
     const rule =
       "rules: [{ match: [x_bucket, x_total], by: [], record: r, replicaLabel: replica }]";
     const totalOf = (name: string) => {
@@ -173,7 +173,7 @@ suite("deduplication of two HA scrapers", () => {
       it.add(series(`${name}{replica="a"}`, { 370: 10, 390: 20 }));
       return it.close(420)["r @420"];
     };
-    assert.deepEqual(["x_total", "x_bucket"].map(totalOf), [20, 10]);
+    assert.deepEqual(["x_total", "x_bucket"].map(totalOf), [10, 10]);
   });
 
   test("marks a gauge stale only when both scrapers have", () => {

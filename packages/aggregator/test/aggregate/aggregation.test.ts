@@ -56,16 +56,14 @@ suite("sums of counters", () => {
     assert.deepEqual(it.close(2_000), at(totals));
   });
 
-  test("count a first value only with evidence that the counter has just begun", () => {
+  test("count a first value only with a recent start time", () => {
     const increaseOf = (...samples: Given[]) => {
       const it = new Harness(rollup());
       it.add(samples);
       return Object.values(it.close(60 * Math.ceil((samples[0]?.[1] ?? 0) / 60))).at(-1);
     };
-    assert.equal(increaseOf([countA, 500, 30], [countA, 515, 55]), 55);
+    assert.equal(increaseOf([countA, 500, 30], [countA, 515, 55]), 25);
     assert.equal(increaseOf([countA, 500, 81_000], [countA, 515, 81_025]), 25);
-    // The first value does not count, because `--settling` has not passed yet.
-    assert.equal(increaseOf([countA, 200, 30], [countA, 215, 55]), 25);
     // Prometheus sends a start time as a sample of 0. It counts only if it is recent.
     assert.equal(increaseOf([countA, 515, 55], [countA, 500, 50], [countA, 400, 0]), 55);
     assert.equal(increaseOf([countA, 515, 55], [countA, 500, 50], [countA, 100, 0]), 5);

@@ -1,4 +1,4 @@
-import { nameOfKey, type Plan, type SeriesFeed } from "@quorate/planner";
+import { type Plan, type SeriesFeed } from "@quorate/planner";
 import { decodeLabels, encodeLabels, type SeriesKey } from "@quorate/samples";
 import { type Cadence, isOverdue, noteInterval, seriesFlags } from "../../series/series-state.ts";
 import {
@@ -11,13 +11,7 @@ import {
   record,
   text,
 } from "../../model/record-codec.ts";
-import {
-  advanceCounter,
-  isHistogramPart,
-  increaseOf,
-  lookbackMillis,
-  plainIncreaseOf,
-} from "../counter.ts";
+import { advanceCounter, increaseOf, lookbackMillis, plainIncreaseOf } from "../counter.ts";
 import { addGap, isGap } from "../gaps.ts";
 import { outputKinds } from "../kinds/index.ts";
 import { SeriesSamples } from "../kinds/series-samples.ts";
@@ -110,7 +104,7 @@ export class SeriesFeeder implements Feeder {
         endMillis,
         dedupMillis,
       });
-      const made = this.#follow(id, track, samples, endMillis, context);
+      const made = this.#follow(track, samples, endMillis, context);
       const value = rangeMillis > 0 ? this.#evaluate(track, startMillis, endMillis) : made;
       if (rangeMillis > 0 ? isCovered && value !== undefined : isLive(track, endMillis)) {
         const wasDue = rangeMillis === 0 && isOverdue(track, track.lastMillis, endMillis);
@@ -161,7 +155,6 @@ export class SeriesFeeder implements Feeder {
    * one.
    */
   #follow(
-    id: string,
     track: Track,
     samples: readonly Copy[],
     endMillis: number,
@@ -195,7 +188,7 @@ export class SeriesFeeder implements Feeder {
       }
       if (consumes === "samples") context.target().accumulator.add(value, 1, 0, atMillis);
       if (isCounter && Number.isFinite(value)) {
-        const step = this.#increase(id, track, value, atMillis, context);
+        const step = this.#increase(track, value, atMillis, context);
         if (!this.#setAside(track, step, atMillis, context)) increase += step;
       }
       if (consumes === "increase" || countsAfterEnd) context.target().newestMillis = atMillis;
@@ -214,13 +207,7 @@ export class SeriesFeeder implements Feeder {
   }
 
   /** Moves a counter's state on to a sample. @returns The increase. */
-  #increase(
-    id: string,
-    track: Track,
-    value: number,
-    atMillis: number,
-    context: FeedContext,
-  ): number {
+  #increase(track: Track, value: number, atMillis: number, context: FeedContext): number {
     const { kind, sinceMillis } = this.#feed;
     const { firstValue = kind === "growth-sum" ? undefined : "never" } = outputKinds[kind];
     const isFirst = Number.isNaN(track.baseline);
@@ -229,7 +216,7 @@ export class SeriesFeeder implements Feeder {
       firstValue === undefined
         ? increaseOf(track, value, atMillis)
         : plainIncreaseOf(track, value, firstValue, isSettled);
-    advanceCounter(track, value, isSettled && !isHistogramPart(nameOfKey(partsOf(id)[0])));
+    advanceCounter(track, value);
     return increase;
   }
 

@@ -36,8 +36,8 @@ export interface OutputKind {
    */
   readonly consumes: "increase" | "latest" | "samples" | "series";
   /**
-   * Whether a new counter's first value counts as an increase. If absent, it does when the counter has
-   * just begun.
+   * Whether a new counter's first value counts as an increase. If absent, it does with a recent
+   * start time.
    */
   readonly firstValue?: "always" | "never";
   /** @param saved - The result of {@link Accumulator.save}. @throws TypeError if that has the wrong shape. */
