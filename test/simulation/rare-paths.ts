@@ -16,6 +16,7 @@ export const rarePaths = [
   "an overruled member rebuilt itself",
   "an operator made space (B5)",
   "aggregator: a budget rejected series",
+  "aggregator: a change was missed",
   "aggregator: a replica began with an empty disk",
   "aggregator: a result ended",
   "aggregator: a sample was late",

@@ -9,7 +9,7 @@ import type { ClientMachine } from "../world/client-machine.ts";
 import { type Cut, peersOf } from "./aggregator-network.ts";
 import type { AggregatorReplica } from "./aggregator-replica.ts";
 import { prefix, ruleKeys } from "./aggregator-settings.ts";
-import { breakOff, Supervisor } from "./aggregator-supervisor.ts";
+import { breakOff, type Life, Supervisor } from "./aggregator-supervisor.ts";
 import type { Surroundings } from "./workload.ts";
 
 /** Time until a supervisor starts an ended process again. */
@@ -48,6 +48,10 @@ export class AggregatorRouter {
     return (
       life !== undefined && !life.machine.timers.isPaused && life.program.problem === undefined
     );
+  }
+
+  get life(): Life<Router> | undefined {
+    return this.#supervisor.life;
   }
 
   get routes(): readonly RouteStatus[] {

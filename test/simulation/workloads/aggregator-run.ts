@@ -9,8 +9,10 @@ import { check, CheckFailure } from "../checkers/check-failure.ts";
 import { Coverage } from "../coverage.ts";
 import { changesOf, resultsOf } from "../history/aggregator-terms.ts";
 import type { Truth } from "../history/truth.ts";
+import { Isolation } from "./aggregator-isolation.ts";
 import type { FixedChoices } from "./aggregator-operator.ts";
 import type { ReplicaOptions } from "./aggregator-replica.ts";
+import type { AggregatorRouter } from "./aggregator-router.ts";
 import type { AggregatorSender } from "./aggregator-sender.ts";
 import { budgetShare, explodingJob, windowMillis } from "./aggregator-settings.ts";
 import { pause } from "./pacing.ts";
@@ -19,7 +21,7 @@ import type { Surroundings } from "./workload.ts";
 /** A run whose replicas and routers have started. */
 export interface AggregatorRun extends ReplicaOptions, FixedChoices {
   readonly senders: readonly AggregatorSender[];
-  readonly routers: readonly { kill(): void }[];
+  readonly routers: readonly AggregatorRouter[];
   /** The faults and the operator's changes, which go on until the run is to end. */
   readonly events: readonly Promise<void>[];
   /** The time allowed for the last results after that. */
@@ -38,6 +40,7 @@ export async function runSenders(
   const { senders, replicas, routers, hasBudget, aggregator } = run;
   const clock = new SimClock(world.scheduler);
   const beganMillis = Math.floor(clock.wallMillis());
+  const isolation = new Isolation(world, replicas, routers);
   for (const [place, sender] of senders.entries())
     sender.run(beganMillis, hasBudget && place === 0).catch((error: unknown) => world.fail(error));
   await Promise.all([
@@ -46,10 +49,14 @@ export async function runSenders(
   ]);
 
   const lastEndMillis = (Math.floor(clock.wallMillis() / windowMillis) + 2) * windowMillis;
+  const epochMillis = clock.wallMillis() - world.scheduler.nowMillis;
   const span = {
     beganMillis,
-    lastEndMillis,
-    epochMillis: clock.wallMillis() - world.scheduler.nowMillis,
+    epochMillis,
+    get lastEndMillis() {
+      const millis = epochMillis + isolation.sinceMillis;
+      return Math.min(lastEndMillis, Math.floor(millis / windowMillis) * windowMillis);
+    },
   };
   const keptNow = () => new Map(replicas.map(({ name, seriesCount }) => [name, seriesCount]));
   const holds = (): boolean => {
@@ -68,6 +75,8 @@ export async function runSenders(
     if (replicas.every(({ isReady }) => isReady) && holds()) break;
   }
   const kept = keptNow();
+  isolation.stop();
+  world.coverage.sometimes("aggregator: a change was missed", span.lastEndMillis < lastEndMillis);
   for (const each of [...replicas, ...routers]) each.kill();
   for (const sender of senders) sender.stop();
   return (truth) => judge(run, span, kept, truth, world.coverage);

@@ -1,0 +1,99 @@
+/** Finds the first change of rules or shards that a working process could learn neither from the store nor from a peer. */
+import type { StoreWatch } from "../../../packages/aggregator/src/replication/store-watch.ts";
+import type { World } from "../world/world.ts";
+import type { AggregatorReplica } from "./aggregator-replica.ts";
+import type { AggregatorRouter } from "./aggregator-router.ts";
+import { storedKeys } from "./aggregator-settings.ts";
+
+/** A process may lack a change for this long in any case. */
+const lagMillis = 7_500;
+const lookMillis = 250;
+/** Peers have told each other what they know after so many looks in a row. */
+const toldLooks = 8;
+
+interface Change {
+  readonly kind: number;
+  readonly revision: number;
+  readonly atMillis: number;
+  /** For each process, the looks in a row at which it reached a peer that had the change. */
+  readonly looks: Map<StoreWatch, number>;
+}
+
+export class Isolation {
+  /** The virtual time from which results may follow outdated rules or shards. */
+  sinceMillis = Infinity;
+  readonly #changes: Change[] = [];
+  readonly #world: World;
+  readonly #replicas: readonly AggregatorReplica[];
+  readonly #routers: readonly AggregatorRouter[];
+  #isOver = false;
+
+  constructor(
+    world: World,
+    replicas: readonly AggregatorReplica[],
+    routers: readonly AggregatorRouter[],
+  ) {
+    [this.#world, this.#replicas, this.#routers] = [world, replicas, routers];
+    this.#look();
+  }
+
+  stop(): void {
+    this.#isOver = true;
+  }
+
+  #look(): void {
+    if (this.#isOver) return;
+    const { outsideTimers, scheduler, truth } = this.#world;
+    outsideTimers.setTimer(lookMillis, () => this.#look());
+    for (const [kind, key] of [storedKeys.rules, storedKeys.placement].entries()) {
+      const revision = truth.final.get(key)?.modRevision ?? 0;
+      if (!this.#changes.some((each) => each.revision === revision))
+        this.#changes.push({ kind, revision, atMillis: scheduler.nowMillis, looks: new Map() });
+    }
+    for (const { name, watch, isWorking, peers } of this.#processes()) {
+      for (const { kind, revision, atMillis, looks } of this.#changes) {
+        const has = (each: StoreWatch): boolean => (each.revisions[kind] ?? 0) >= revision;
+        if (has(watch) || (looks.get(watch) ?? 0) >= toldLooks) continue;
+        looks.set(watch, peers().some(has) ? (looks.get(watch) ?? 0) + 1 : 0);
+        const dueMillis = atMillis + lagMillis;
+        if (!isWorking || scheduler.nowMillis < dueMillis || dueMillis >= this.sinceMillis)
+          continue;
+        this.#world.trace(`${name} goes on without the change at revision ${revision}`);
+        this.sinceMillis = dueMillis;
+      }
+    }
+  }
+
+  *#processes() {
+    const replicas = this.#replicas.filter(isAwake);
+    const routers = this.#routers.filter(isAwake);
+    const reaches = (router: AggregatorRouter, replica: AggregatorReplica): boolean =>
+      ![...router.cuts].some((each) => each.replica === replica) &&
+      router.routes.some(({ id, problem }) => id === replica.name && problem === undefined);
+    const watchesOf = (all: readonly (AggregatorReplica | AggregatorRouter)[]) =>
+      all.flatMap(({ life }) => life?.program.watch ?? []);
+    for (const router of routers) {
+      const peers = () => watchesOf(replicas.filter((each) => reaches(router, each)));
+      for (const watch of watchesOf([router]))
+        yield { name: router.name, watch, isWorking: router.isReady && watch.isAway, peers };
+    }
+    for (const replica of replicas) {
+      const follows = (other: AggregatorReplica): boolean =>
+        other.life?.program.shardSet?.isFollowing === true &&
+        other.life.program.shardSet.keys.latest?.url === replica.url;
+      const peers = () =>
+        watchesOf([
+          ...replicas.filter(follows),
+          ...routers.filter((each) => reaches(each, replica)),
+        ]);
+      const isWorking =
+        replica.life?.program.leadership !== undefined && replica.life.program.isReady;
+      for (const watch of watchesOf([replica]))
+        yield { name: replica.name, watch, isWorking: isWorking && watch.isAway, peers };
+    }
+  }
+}
+
+function isAwake({ machine }: AggregatorReplica | AggregatorRouter): boolean {
+  return machine?.timers.isPaused === false;
+}
