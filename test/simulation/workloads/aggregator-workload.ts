@@ -57,7 +57,8 @@ export const aggregatorWorkload: Workload = async (surroundings) => {
       .map((name) => disturb(surroundings, options, random.split(name))),
   ];
   // A replica waits for a sender that is behind, and one whose samples are lost seems to be.
-  const waitMillis = servedMillis(machine.client) + (isLossy ? 2 : 1) * catchUpMillis;
+  // After a long interruption, windows also wait for up to 70 s for senders that back off.
+  const waitMillis = servedMillis(machine.client) + 70_000 + (isLossy ? 2 : 1) * catchUpMillis;
   const run = { ...options, ...operator.fixed, senders, routers: [], events, waitMillis };
   return await runSenders(surroundings, run);
 };
