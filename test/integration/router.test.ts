@@ -78,7 +78,9 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
   await once(receiver, "listening");
   t.after(() => receiver.close().closeAllConnections());
 
-  const [url = "", ...urls] = (await freePorts(4)).map((port) => `http://127.0.0.1:${port}`);
+  const [url = "", dropping = "", ...urls] = (await freePorts(5)).map(
+    (port) => `http://127.0.0.1:${port}`,
+  );
   const running = urls.map((own, at) => ({ id: "abc".charAt(at), url: own, isolationGroup: own }));
   // The second replica of one shard set never starts.
   const absent = { id: "d", url: "http://127.0.0.1:1", isolationGroup: "d" };
@@ -97,6 +99,8 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
     );
   const instances = new Map(running.map((each) => [each.id, start(each)]));
   await run("--role=router", `--listen-url=${url}`).errorOutput(/"serving"/);
+  const drops = ["--role=router", "--id=drops", "--down-shard-set=drop"];
+  await run(...drops, `--listen-url=${dropping}`).errorOutput(/"serving"/);
   const routes = async () => ((await (await fetch(`${url}/status`)).json()) as RouterStatus).routes;
   const whenUp = (count: number) =>
     until(waitMillis, "the instances", async () => {
@@ -133,6 +137,12 @@ test("a router loses nothing that it has confirmed, and refuses what a shard set
   const refused = await postTo(url, (times.at(-1) ?? 0) + 1);
   assert.equal(refused.status, 503);
   assert.match(refused.text, /all replicas of shard set \d are down \(.*d: /);
+  // The operator can choose to give that set's samples up instead.
+  const repeat = async () =>
+    (await postTo(dropping, times.at(-1) ?? 0)).status === 204 || undefined;
+  await until(waitMillis, "a router that drops", repeat);
+  const page = await (await fetch(`${dropping}/metrics`)).text();
+  assert.match(page, /^quorate_router_undelivered_samples_total [1-9]/m);
   assert.ok(single);
   start(single);
   await write();
@@ -210,4 +220,10 @@ test("workers share one port and its metrics, and keep out a replica with anothe
   machine.signal("SIGTERM");
   assert.equal((await machine.end()).code, 0);
   await other.errorOutput(/"serving"/);
+
+  // Without the store, they come back with their rules, their terms and each other's tickets.
+  await cluster.member(0).stop();
+  await using again = run("a", `--listen-url=${url}`, "--workers=2");
+  await again.errorOutput(/"serving","workers":2/);
+  await until(waitMillis, "a confirmation", () => accepted(Math.ceil(Date.now() / 1_000)));
 });
