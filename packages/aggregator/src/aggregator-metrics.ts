@@ -186,9 +186,14 @@ export const aggregatorCatalogue = {
     help: "Results and pass-through samples that a receiver has rejected for good. They are lost there.",
     labels: { url: "text" },
   },
+  quorate_aggregator_lost_samples_total: {
+    type: "counter",
+    help: "The samples of quorate_aggregator_rejected_samples_total, by cause: duplicate, out_of_order, out_of_bounds, too_old, limit or other.",
+    labels: { url: "text", cause: "text" },
+  },
   quorate_aggregator_repeated_samples_total: {
     type: "counter",
-    help: "Results and pass-through samples that a new leader resent, and that a receiver rejected as duplicates or out of order.",
+    help: "Results and pass-through samples that a new leader resent, and that a receiver rejected as duplicates or out of order; also those that it has from another scraper.",
     labels: { url: "text" },
   },
   quorate_aggregator_rules_silent_seconds: {

@@ -93,12 +93,20 @@ export function collectMetrics(
     const cause = skipCauses[reason];
     i.quorate_aggregator_refused_samples_total.with({ cause }).value = count;
   }
+  collectReceivers(i, status);
+}
+
+function collectReceivers(i: Instruments<typeof aggregatorCatalogue>, status: Status): void {
   for (const { url, accepted, repeated, refused: rejected, isFailing } of status.receivers()) {
     const sum = Object.values(rejected).reduce((a, b) => a + b, 0);
     i.quorate_aggregator_receiver_is_failing.with({ url }).set(isFailing ? 1 : 0);
     i.quorate_aggregator_sent_samples_total.with({ url }).value = accepted;
     i.quorate_aggregator_rejected_samples_total.with({ url }).value = sum;
     i.quorate_aggregator_repeated_samples_total.with({ url }).value = repeated;
+    for (const [name, count] of Object.entries(rejected)) {
+      const cause = name.replaceAll("-", "_");
+      i.quorate_aggregator_lost_samples_total.with({ url, cause }).value = count;
+    }
   }
 }
 

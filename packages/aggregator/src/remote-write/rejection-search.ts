@@ -77,7 +77,7 @@ export async function searchRejected(
    * the part.
    */
   const split = async (groups: readonly Group[], rejected: Rejected): Promise<boolean> => {
-    if (groups.length <= 1 || rejected.scope === "tenant") return false;
+    if (groups.length <= 1 || rejected.scope === "all") return false;
     let rest: readonly Group[] | undefined = groups;
     if (maySplit(rejected, failures)) failures += 1;
     else if (!isRepeated || rejected.cause !== "out-of-order") rest = await tryOne(groups);

@@ -27,8 +27,8 @@ export type RemoteWriterDependencies = RequestSenderDependencies;
 export interface SendResult {
   readonly accepted: number;
   /**
-   * Samples that a new leader resent, and that were rejected as duplicates or out of order. They are no
-   * loss.
+   * Samples that a new leader resent, and that were rejected as duplicates or out of order, and those that
+   * the receiver has from another scraper. They are no loss.
    */
   readonly repeated: number;
   /** All other samples that the receiver rejected for good, by cause. */
@@ -90,6 +90,11 @@ export class RemoteWriter {
    * splits in ten minutes, enough for 17,000 rejections.
    */
   readonly #repeatSplits = new Allowance(2_500, 600_000);
+  /**
+   * Limits the requests of searches at a receiver that has stored the valid samples already. They only make the
+   * count exact, and fresh samples wait for them. What is left unsearched counts as rejected.
+   */
+  readonly #countingRequests = new Allowance(100, 10_000);
   readonly #warnings = new Allowance(1, 60_000);
   /** Until this monotonic time, the status warns that custom buckets went out as remote write 1.0. */
   #customBucketsMillis = -Infinity;
@@ -201,11 +206,12 @@ export class RemoteWriter {
     if (parts > 1 && (await this.#deliverInParts(outgoing, parts, sending))) return;
     const delivery = await this.#sender.send(outgoing, sending.signal);
     const { rejected } = delivery;
-    if (rejected === undefined || rejected.scope === "tenant" || rejected.counts !== undefined)
+    if (rejected === undefined || rejected.scope === "all" || rejected.counts !== undefined)
       return await this.#finish(outgoing, delivery, sending);
     if (rejected.scope === "size") return await this.#shrink(outgoing, rejected, sending);
     const { points } = outgoing;
-    if (outgoing.samples > 1 && sending.mayTryVersion2 && delivery.protocol === "1.0") {
+    const mayGain = delivery.protocol === "1.0" && rejected.keepsRest !== true;
+    if (outgoing.samples > 1 && sending.mayTryVersion2 && mayGain) {
       const second = await this.#sender.sendVersion2(outgoing, sending.signal);
       if (second !== undefined) return await this.#finish(outgoing, second, sending);
       sending.mayTryVersion2 = false;
@@ -249,6 +255,11 @@ export class RemoteWriter {
   /** Counts a request that needs no search, and sends what its protocol could not carry. */
   async #finish(outgoing: Outgoing, delivery: Delivery, sending: Sending): Promise<void> {
     const { protocol, rejected } = delivery;
+    if (delivery.isCopy === true) {
+      const copies = new Map([["duplicate", outgoing.samples] as const]);
+      for (const each of [sending.tally, this.#total]) each.add(outgoing.samples, copies, true);
+      return;
+    }
     this.#count(outgoing, sending, outgoing.samples, rejected);
     if (protocol === "1.0") {
       if (rejected === undefined && outgoing.extras.hasCustomBuckets === true)
@@ -284,6 +295,8 @@ export class RemoteWriter {
     const isPaused = (): boolean => clock.monotonicMillis() < this.#searchAgainMillis;
     const saved = await searchRejected(points, rejection, {
       send: async (part) => {
+        if (rejection.keepsRest === true && !this.#countingRequests.take(clock.monotonicMillis()))
+          return { ...rejection, scope: "all" };
         const each = outgoing.with(encodePoints(part));
         const { rejected } = await this.#sender.send(each, sending.signal, true);
         // The search counts whole parts.
@@ -397,6 +410,7 @@ class Tally {
     "out-of-order": 0,
     "out-of-bounds": 0,
     "too-old": 0,
+    limit: 0,
     other: 0,
   };
 

@@ -52,6 +52,8 @@ export interface Delivery {
   readonly protocol: Protocol;
   /** The rejection; undefined if the request was accepted. */
   readonly rejected: Rejected | undefined;
+  /** Whether the receiver has discarded it as a copy of another scraper's samples. */
+  readonly isCopy?: boolean | undefined;
 }
 
 type Attempt = readonly [Outcome, Protocol];
@@ -116,10 +118,11 @@ export class RequestSender {
         outcome = await this.#examine(request, outcome, failingMillis, signal);
       }
       this.#note(request, outcome);
-      if (outcome.kind === "accepted") return { protocol, rejected: undefined };
+      if (outcome.kind === "accepted")
+        return { protocol, rejected: undefined, isCopy: outcome.isCopy };
       if (outcome.kind === "rejected") return { protocol, rejected: outcome };
       if (await this.#isTenantRejected(request.tenant, outcome.status, signal)) {
-        const rejected = { ...outcome, kind: "rejected", cause: "other", scope: "tenant" } as const;
+        const rejected = { ...outcome, kind: "rejected", cause: "other", scope: "all" } as const;
         return { protocol, rejected };
       }
       this.#retries += 1;
@@ -136,12 +139,13 @@ export class RequestSender {
   /**
    * Posts a rejected request once as remote write 2.0, of which a receiver stores the valid samples.
    *
-   * @returns Undefined if the request failed or the receiver does not support 2.0.
+   * @returns Undefined if the request failed, or the response does not tell how many samples were stored.
    */
   async sendVersion2(request: Outgoing, signal: AbortSignal): Promise<Delivery | undefined> {
     if (!this.#protocol.mayTryVersion2) return undefined;
     const [outcome, written] = await this.#attemptVersion2(request, 0, signal);
-    if (written === undefined) return undefined;
+    if (written === undefined || (outcome.kind === "rejected" && outcome.counts === undefined))
+      return undefined;
     this.#note(request, outcome);
     return { protocol: "2.0", rejected: outcome.kind === "rejected" ? outcome : undefined };
   }

@@ -13,9 +13,16 @@ import type { ReceiverResponse } from "./receiver-connection.ts";
  * - `out-of-order`: it has a later sample of the series.
  * - `out-of-bounds`: it no longer accepts that timestamp for any series.
  * - `too-old`: the sample is older than its out-of-order window.
+ * - `limit`: the tenant or the metric has too many series there.
  * - `other`: any other reason, which the writer's status shows.
  */
-export type RefusalCause = "duplicate" | "out-of-order" | "out-of-bounds" | "too-old" | "other";
+export type RefusalCause =
+  | "duplicate"
+  | "out-of-order"
+  | "out-of-bounds"
+  | "too-old"
+  | "limit"
+  | "other";
 
 /** Whether a rejection is expected for samples that a previous leader has already sent. */
 export function isRepetition(cause: RefusalCause): boolean {
@@ -30,22 +37,25 @@ export interface Rejected extends Problem {
   readonly kind: "rejected";
   readonly cause: RefusalCause;
   /**
-   * `tenant`: all samples of this tenant are rejected. `size`: the request seems too large, and its
+   * `all`: all samples count as rejected, without a search. `size`: the request seems too large, and its
    * samples may be fine. `histograms`: the receiver seems to accept no native histograms.
    */
-  readonly scope?: "histograms" | "tenant" | "size";
+  readonly scope?: "histograms" | "all" | "size";
   /**
    * The numbers of rejected samples by cause, if the receiver has stored the others, as remote write 2.0
    * allows.
    */
   readonly counts?: ReadonlyMap<RefusalCause, number> | undefined;
+  /** Whether it is worded as by Mimir, Cortex or Thanos, which store the valid samples, and do not say how many. */
+  readonly keepsRest?: boolean;
   /** The time of the receiver's clock, from the header `Date`. */
   readonly receiverMillis?: number;
 }
 
 /** The meaning of a receiver's response. */
 export type Outcome =
-  | { readonly kind: "accepted" }
+  /** `isCopy`: Mimir or Cortex has discarded the samples, because it stores those of another scraper. */
+  | { readonly kind: "accepted"; readonly isCopy?: boolean }
   | Rejected
   /** A temporary failure: the same request may be accepted later. */
   | (Problem & {
@@ -68,14 +78,16 @@ export function classifyResponse(
   { status, headers, text }: ReceiverResponse,
   wallMillis: number,
 ): Outcome {
-  if (status >= 200 && status < 300) return { kind: "accepted" };
+  if (status >= 200 && status < 300)
+    return { kind: "accepted", isCopy: status === 202 && text.includes("replicas did not ") };
   const shown = text.length > 300 ? `${text.slice(0, 300)} ...` : text;
   const reason = `it responds with ${status}${shown === "" ? "" : `: ${shown}`}`;
   const receiverMillis = Date.parse(headers.date ?? "");
   const rejected = { kind: "rejected", status, cause: "other", reason, receiverMillis } as const;
   if (status === 413) return { ...rejected, scope: "size" };
   const described = rejectionIn(withoutLabels(text));
-  if (status === 400 || status === 409 || status === 422) return { ...rejected, ...described };
+  if (status === 400 || status === 409 || status === 422)
+    return { ...rejected, ...described, keepsRest: keepsRest(text) };
   if (status >= 500 || status === 429 || status === 408) {
     // Prometheus 2 responds with 500 to some samples that it will never accept, and gRPC backends with
     // any 5xx to a request that is too large.
@@ -93,7 +105,7 @@ export function classifyResponse(
 }
 
 /**
- * The number of samples and histograms that a receiver has stored of a remote-write 2.0 request;
+ * The number of samples and histograms that a receiver claims to have stored of a remote-write 2.0 request;
  * undefined if the response does not say so.
  */
 export function writtenOf({ status, headers }: ReceiverResponse): number | undefined {
@@ -106,9 +118,18 @@ export function writtenOf({ status, headers }: ReceiverResponse): number | undef
   return Number.isInteger(written) && written >= 0 ? written : undefined;
 }
 
-/** The outcome of a remote-write 2.0 request of which `missing` samples were not stored. */
+/**
+ * The outcome of a remote-write 2.0 request of which the headers leave `missing` samples unconfirmed. Beside an
+ * error, only Prometheus' headers are true: Mimir's count all that it received, and Cortex's are 0.
+ */
 export function partialOutcome(response: ReceiverResponse, missing: number): Outcome {
-  if (missing <= 0) return { kind: "accepted" };
+  const outcome = classifyResponse(response, 0);
+  if (outcome.kind === "accepted" && outcome.isCopy === true) return outcome;
+  if (outcome.kind === "rejected" && (outcome.keepsRest === true || outcome.scope === "size"))
+    return outcome;
+  // Prometheus also responds with 400 if it has stored everything but an exemplar.
+  if (missing <= 0)
+    return response.text.startsWith("out of order exemplar") ? { kind: "accepted" } : outcome;
   const counts = new Map<RefusalCause, number>();
   let left = missing;
   // The response has one line for each rejected sample, and perhaps a few other lines.
@@ -122,7 +143,6 @@ export function partialOutcome(response: ReceiverResponse, missing: number): Out
   // A real loss is reported before a harmless repeat.
   const found = [...counts.keys()];
   const cause = found.find((each) => !isRepetition(each)) ?? found[0] ?? "other";
-  const outcome = classifyResponse(response, 0);
   if (outcome.kind === "rejected") return { ...outcome, cause, counts };
   const { status } = response;
   const reason = `it responds with ${status}, but has not stored ${missing} of the samples`;
@@ -132,6 +152,11 @@ export function partialOutcome(response: ReceiverResponse, missing: number): Out
 /** Removes quoted series from a text, since their labels may have any words. */
 function withoutLabels(text: string): string {
   return text.slice(0, 4096).replace(/\{("[^"]*"[,=]|\w+=).*/g, "");
+}
+
+function keepsRest(text: string): boolean {
+  const unquoted = text.slice(0, 4096).replace(/\{(.*\}|.*)/g, "");
+  return /\(err-mimir-|\buser=\S+: |\badd \d+ (samples|series|exemplars): /.test(unquoted);
 }
 
 function rejectionIn(text: string): Pick<Rejected, "cause" | "scope"> | undefined {
@@ -145,12 +170,13 @@ function causeIn(text: string): RefusalCause | undefined {
   return causes.find(([, pattern]) => pattern.test(text))?.[0];
 }
 
-/** Patterns for the error messages of Prometheus, Thanos and Mimir, with the cause that each indicates. */
+/** The receivers' error messages. A text may match several, so losses come before what may be a repeat. */
 const causes: readonly (readonly [RefusalCause, RegExp])[] = [
+  ["limit", /per-\w+ series limit/i],
+  ["out-of-bounds", /out of bounds|too[ -]far[ -]in[ -](the )?future|timestamp too new/i],
+  ["too-old", /too[ -]old|too[ -]far[ -]in[ -](the )?past/i],
   ["duplicate", /duplicate sample|sample-duplicate|duplicate[ -]timestamp/i],
-  ["out-of-order", /out[ -]of[ -]order/i],
-  ["out-of-bounds", /out of bounds|too[ -]far[ -]in[ -](the )?future/i],
-  ["too-old", /too[ -]old/i],
+  ["out-of-order", /out[ -]of[ -]order(?! labels| exemplar)/i],
   ["other", /histogram's observation count|histogram has a /i],
 ];
 

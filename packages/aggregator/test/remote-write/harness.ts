@@ -139,7 +139,7 @@ interface Version2 {
   }[];
 }
 
-function rowsOfVersion2(body: Uint8Array): readonly Row[] {
+export function rowsOfVersion2(body: Uint8Array): readonly Row[] {
   const type = version2.lookupType("Request");
   const options = { longs: Number, arrays: true, defaults: true };
   const { symbols, timeseries } = type.toObject(type.decode(body), options) as Version2;

@@ -65,7 +65,14 @@ describe("RemoteWriter", () => {
     receiver.series.set(key("m1999"), { timeMillis: end, value: 0 });
     receiver.series.set(key("m2500"), { timeMillis: end + minute, value: 0 });
     const result = await writer.send(flushOf(end, values(5000)), never);
-    const refused = { duplicate: 2, "out-of-order": 1, "out-of-bounds": 0, "too-old": 0, other: 0 };
+    const refused = {
+      duplicate: 2,
+      "out-of-order": 1,
+      "out-of-bounds": 0,
+      "too-old": 0,
+      limit: 0,
+      other: 0,
+    };
     assert.deepEqual(result, { accepted: 4997, repeated: 0, refused });
     assert.equal(receiver.series.size, 5000);
     assert.ok(receiver.requests < 100, `${receiver.requests} requests`);
