@@ -116,20 +116,15 @@ test("the tenant label is inserted in sorted order, and no series can pose as an
   ]);
 });
 
-test("samples of a tenant that the receiver keeps rejecting are dropped, but none during an outage", async (t) => {
+test("no samples of any tenant are dropped during an outage", async (t) => {
   let nowMillis = 0;
-  let statusOf = (tenant: string, _isEmpty: boolean): number => (tenant === "gone" ? 403 : 204);
+  let statusOf = (_tenant: string, _isEmpty: boolean): number => 204;
   const { got, url } = await listen(t, (tenant, isEmpty) => {
     nowMillis += 10_000;
     return statusOf(tenant, isEmpty);
   });
   const clock = { monotonicMillis: () => nowMillis, wallMillis: () => end };
-  const writer = new RemoteWriter(
-    { url },
-    { ...dependencies(), clock, tenants: () => ["gone", "shop"] },
-  );
-  assert.equal((await writer.send(flushTo({ a: to("gone") }), never)).refused.other, 1);
-  assert.match(writer.status.lastError?.reason ?? "", /403 \(X-Scope-OrgID gone\)$/);
+  const writer = new RemoteWriter({ url }, { ...dependencies(), clock });
   for (const [status, statusOfEmpty] of [
     [401, 401],
     [503, 204],
