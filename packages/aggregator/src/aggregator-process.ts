@@ -89,14 +89,7 @@ export class AggregatorProcess {
     });
     this.#inputs = inputs;
     this.#writers = options.receivers.map(
-      (receiver) =>
-        new RemoteWriter(receiver, {
-          clock,
-          timers,
-          random,
-          logger,
-          tenants: () => inputs.handler.tenants,
-        }),
+      (receiver) => new RemoteWriter(receiver, { clock, timers, random, logger }),
     );
     this.#layout = new LayoutWatch(options, { clock, timers, onChange: () => this.#warn() });
     this.#matcher = new Matcher(client, { onChange: (view) => this.#onRules(view) });

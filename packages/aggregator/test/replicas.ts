@@ -77,8 +77,13 @@ export class Replicas extends SimulatedStore {
     return {
       ...{ replica, client, logger, matcher, options, clock, files },
       started: replica.start(url),
-      write: (samples: readonly Given[]) =>
-        replica.write({ ...input(), format: "prometheus-1", bytes: batchOf(samples).bytes }),
+      write: (samples: readonly Given[], tenant = "") =>
+        replica.write({
+          ...input(),
+          tenant,
+          format: "prometheus-1",
+          bytes: batchOf(samples).bytes,
+        }),
       writeLines: (text: string) =>
         replica.write({ ...input(), format: "statsd", bytes: Buffer.from(text) }),
       /** Ends the process at once. @returns Its disk. */

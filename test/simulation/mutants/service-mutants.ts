@@ -227,11 +227,11 @@ export const serviceMutants: readonly Mutant[] = [
     row: "C52",
     fault: "records results as sent before they are",
     file: "packages/aggregator/src/replication/delivery.ts",
-    find: "      await receiver.send(flush, term.signal, options);\n",
+    find: "      const result = await receiver.send(flush, term.signal, { ...options, isInTheWay });\n",
     replace:
       "      if (progress !== undefined)\n" +
-      '        term.append({ kind: "sent", receiver: receiver.name, windowMillis, ...progress });\n' +
-      "      await receiver.send(flush, term.signal, options);\n",
+      '        term.append({ kind: "sent", receiver: lane.name, windowMillis, ...progress });\n' +
+      "      const result = await receiver.send(flush, term.signal, { ...options, isInTheWay });\n",
   },
   {
     name: "former-owner-overtaken",
@@ -260,8 +260,8 @@ export const serviceMutants: readonly Mutant[] = [
     row: "C52",
     fault: "begins to lead without regard to what the last leader has sent",
     file: "packages/aggregator/src/replication/delivery.ts",
-    find: "await queue.next(windowMillis, state.sent.get(id) ?? 0);",
-    replace: "await queue.next(windowMillis, leftMillis > 0 ? 0 : (state.sent.get(id) ?? 0));",
+    find: "const { sentMillis } = lane;",
+    replace: "const sentMillis = leftMillis > 0 ? 0 : lane.sentMillis;",
   },
   {
     name: "late-sample-counted-twice",

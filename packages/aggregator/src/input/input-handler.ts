@@ -40,7 +40,6 @@ export interface InputHandlerDependencies {
 }
 
 const commonHeaders = securityHeaders.flat();
-const tenantsMax = 100;
 
 /** Serves the write endpoints, and applies the rate limit of each sender. */
 export class InputHandler {
@@ -49,18 +48,12 @@ export class InputHandler {
   readonly #limit: SenderLimit;
   readonly #mixed: MixedResources;
   #vmagentMillis = -Infinity;
-  readonly #tenants = new Set<string>();
 
   constructor(options: InputHandlerOptions, dependencies: InputHandlerDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#limit = new SenderLimit(options.maxSenderRate, dependencies.clock);
     this.#mixed = new MixedResources(dependencies.clock, dependencies.logger);
-  }
-
-  /** The tenants that wrote most recently; "" stands for samples without a tenant. */
-  get tenants(): ReadonlySet<string> {
-    return this.#tenants;
   }
 
   /** Whether vmagent has written lately. Its parallel queues reorder requests when one of them retries. */
@@ -91,7 +84,7 @@ export class InputHandler {
     const { otlpPromoteResourceAttributes: promotedAttributes, passesOriginals } = this.#options;
     const isOtlp = received.format.startsWith("otlp");
     const input = isOtlp ? { ...received, otlp: { promotedAttributes } } : received;
-    const { source, tenant = "" } = input;
+    const { source } = input;
     if (this.#limit.isExceeded(source)) {
       this.#dependencies.onDelayed(source);
       const rate = this.#options.maxSenderRate;
@@ -101,9 +94,6 @@ export class InputHandler {
     this.#limit.add(source, counts.samples + counts.histograms);
     const { bytes } = input;
     if (passesOriginals && bytes !== undefined) this.#mixed.check({ ...input, bytes });
-    this.#tenants.delete(tenant);
-    const [oldest = ""] = this.#tenants.add(tenant);
-    if (this.#tenants.size > tenantsMax) this.#tenants.delete(oldest);
     return counts;
   }
 

@@ -58,3 +58,8 @@ export interface PassThroughProgress {
 export function progressId(windowMillis: number, receiver: string): string {
   return `${windowMillis}/${receiver}`;
 }
+
+/** Names one tenant at a receiver. No URL contains a tab. */
+export function laneName(receiver: string, tenant: string): string {
+  return `${receiver}\t${tenant}`;
+}

@@ -6,13 +6,14 @@
  * ```
  *
  * 0x7a is the tag of protobuf field 15, which no request has. A request without an envelope is
- * uncompressed and has the default destination. The queue, its files and the state transfer between
+ * uncompressed and has the default destination. The queue's files and the state transfer between
  * replicas treat all of this as opaque bytes.
  */
 import { Reader } from "@quorate/api";
 import { assert, varintSize, writeVarint } from "@quorate/encoding";
 import { compressSync, uncompressSync } from "snappy";
 import { defaultDestination, type Destination } from "./destination.ts";
+import type { Flush } from "./flush.ts";
 import { countSamples, type Extras, findExtras } from "./write-request.ts";
 
 /** Facts about a queued request that can be read without decoding its body. */
@@ -118,6 +119,28 @@ export function joinQueued(requests: readonly [QueuedRequest, ...QueuedRequest[]
   });
   const body = Buffer.concat([varintOf(size), ...elements]);
   return { ...requests[0], samples, extras, isCompressed: true, body };
+}
+
+const tenantParts = new WeakMap<Flush, ReadonlyMap<string, Flush>>();
+
+/** The part of each tenant in a flush, computed once. A flush without requests has no tenant, that is "". */
+export function byTenant(flush: Flush): ReadonlyMap<string, Flush> {
+  const known = tenantParts.get(flush);
+  if (known !== undefined) return known;
+  const groups = new Map<string, QueuedRequest[]>();
+  for (const request of flush.requests.map(decodeQueued)) {
+    const { tenant } = request.destination;
+    if (!groups.has(tenant)) groups.set(tenant, []);
+    groups.get(tenant)?.push(request);
+  }
+  if (groups.size < 2) return new Map([[[...groups.keys()][0] ?? "", flush]]);
+  const parts = new Map<string, Flush>();
+  for (const [tenant, group] of groups) {
+    const samples = group.reduce((sum, request) => sum + samplesOf(request), 0);
+    parts.set(tenant, { ...flush, requests: group.map(encodeQueued), samples });
+  }
+  tenantParts.set(flush, parts);
+  return parts;
 }
 
 /** Parses an envelope. It is barely validated, because checksums protect the queue's files. */

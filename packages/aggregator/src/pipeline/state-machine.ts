@@ -24,7 +24,13 @@ import {
 import { Aggregation, type AggregationOptions, type Emit } from "../aggregate/aggregation.ts";
 import { type Arrival, Ingester, type IngestResult } from "../aggregate/ingester.ts";
 import { Budgets } from "../budgets/budgets.ts";
-import { type Flush, type FlushWindow, passThroughWindow, progressId } from "../model/flush.ts";
+import {
+  type Flush,
+  type FlushWindow,
+  laneName,
+  passThroughWindow,
+  progressId,
+} from "../model/flush.ts";
 import { Ownership } from "../model/ownership.ts";
 import { decodeQueued } from "../model/queued-request.ts";
 import type { Share } from "../model/routed-part.ts";
@@ -368,10 +374,19 @@ export class StateMachine {
 
   #noteSent(sent: Sent): void {
     const { receiver, windowMillis, endMillis, gateMillis = Infinity } = sent;
+    // The progress of a whole receiver replaces that of its lanes; see `lane.ts`.
+    const lanes = laneName(receiver, "");
+    if (gateMillis === Infinity && this.config?.receivers.includes(receiver) === true) {
+      const ids = progressId(windowMillis, lanes);
+      for (const [id, millis] of this.sent)
+        if (millis <= endMillis && id.startsWith(ids)) this.sent.delete(id);
+      for (const [name, { untilMillis }] of windowMillis === passThroughWindow ? this.sending : [])
+        if (untilMillis <= endMillis && name.startsWith(lanes)) this.sending.delete(name);
+    }
     if (windowMillis === passThroughWindow) {
       this.sending.delete(receiver);
       const isCovered = (each: Sent): boolean =>
-        each.receiver === receiver &&
+        (each.receiver === receiver || each.receiver.startsWith(lanes)) &&
         each.endMillis <= endMillis &&
         (each.gateMillis ?? 0) <= gateMillis;
       this.ahead = this.ahead.filter((each) => !isCovered(each));

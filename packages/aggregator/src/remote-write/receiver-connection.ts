@@ -84,8 +84,12 @@ export class ReceiverConnection {
     const stop = (reason: string): void => {
       request.destroy(new Error(reason));
     };
-    const timer = this.#timers.setTimer(timeoutMillis, () => {
-      stop(`there was no response within ${timeoutMillis} ms`);
+    let timer: ReturnType<Timers["setTimer"]> | undefined;
+    // Many lanes share the connections, and the wait for one is not the receiver's fault.
+    request.once("socket", () => {
+      timer = this.#timers.setTimer(timeoutMillis, () => {
+        stop(`there was no response within ${timeoutMillis} ms`);
+      });
     });
     const stopWaiting = onAbort(signal, () => stop("it was given up"));
     try {
@@ -93,7 +97,7 @@ export class ReceiverConnection {
       if (response.text === "") return response;
       return { ...response, text: withoutSecrets(response.text, this.#receiver, authorization) };
     } finally {
-      timer.cancel();
+      timer?.cancel();
       stopWaiting();
     }
   }

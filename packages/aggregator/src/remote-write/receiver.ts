@@ -22,7 +22,7 @@ export interface Receiver {
   readonly tls?: ReceiverTls;
   /** How long a request may take. @default 30,000 */
   readonly timeoutMillis?: number;
-  /** The most concurrent requests, and so connections. @default 4 */
+  /** The most concurrent requests, and so connections. Failing tenants share as many again. @default 4 */
   readonly parallelRequests?: number;
   /**
    * The receiver gets only results with one of these storage policies, written as by

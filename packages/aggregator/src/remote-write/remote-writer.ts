@@ -15,6 +15,7 @@ import {
   type ReceiverHealth,
   RequestSender,
   type RequestSenderDependencies,
+  type Retrying,
 } from "./request-sender.ts";
 import { SizeLimit, splitRequest } from "./request-size.ts";
 import { isRepetition, type RefusalCause, type Rejected } from "./response.ts";
@@ -43,8 +44,8 @@ export interface RemoteWriterStatus extends SendResult, ReceiverHealth {
   readonly warnings: readonly string[];
 }
 
-/** What a previous leader may have sent of a flush. */
-export interface SendOptions {
+/** What a previous leader may have sent of a flush, and when to give it up. */
+export interface SendOptions extends Pick<Retrying, "isInTheWay"> {
   /** An earlier leader may have sent any of the samples. Rejections as duplicates or as out of order are then no loss. */
   readonly isRepeated?: boolean;
   /** An earlier leader may have sent these very requests, and nothing newer. This implies `isRepeated`. */
@@ -52,8 +53,7 @@ export interface SendOptions {
 }
 
 /** The state of one call of {@link RemoteWriter.send}. */
-interface Sending {
-  readonly signal: AbortSignal;
+interface Sending extends Retrying {
   readonly isPassThrough: boolean;
   readonly wasUnderWay: boolean;
   readonly tally: Tally;
@@ -107,13 +107,7 @@ export class RemoteWriter {
     this.#receiver = receiver;
     this.#dependencies = dependencies;
     this.#sizeLimit = new SizeLimit(dependencies.clock);
-    // Only tenants that this receiver gets in the header can be blocked by another tenant's failures.
-    const tenants = (): readonly string[] =>
-      [...(dependencies.tenants?.() ?? [])].filter(
-        (tenant) =>
-          receiver.tenantLabel === undefined && receiver.tenants?.includes(tenant) !== false,
-      );
-    this.#sender = new RequestSender(receiver, { ...dependencies, tenants });
+    this.#sender = new RequestSender(receiver, dependencies);
   }
 
   /** The key under which this receiver's progress is recorded. It may hold secrets, so do not log it. */
@@ -136,7 +130,7 @@ export class RemoteWriter {
   async send(
     flush: Flush,
     signal: AbortSignal,
-    { wasUnderWay = false, isRepeated = wasUnderWay }: SendOptions = {},
+    { wasUnderWay = false, isRepeated = wasUnderWay, isInTheWay }: SendOptions = {},
   ): Promise<SendResult> {
     signal.throwIfAborted();
     const { parallelRequests = 4 } = this.#receiver;
@@ -150,6 +144,7 @@ export class RemoteWriter {
     const tally = new Tally();
     const sending = {
       signal: stop.signal,
+      isInTheWay,
       isPassThrough,
       wasUnderWay,
       tally,
@@ -204,7 +199,7 @@ export class RemoteWriter {
     const { request } = outgoing;
     const parts = this.#sizeLimit.partsFor(plainSizeOf(request));
     if (parts > 1 && (await this.#deliverInParts(outgoing, parts, sending))) return;
-    const delivery = await this.#sender.send(outgoing, sending.signal);
+    const delivery = await this.#sender.send(outgoing, sending);
     const { rejected } = delivery;
     if (rejected === undefined || rejected.scope === "all" || rejected.counts !== undefined)
       return await this.#finish(outgoing, delivery, sending);
@@ -238,11 +233,7 @@ export class RemoteWriter {
     const earlier = samples.findLast((point) => newest.get(point.key) !== point);
     const oldest = samples.find(({ key }) => key === earlier?.key);
     if (oldest === undefined || !isRepetition(rejected.cause)) return false;
-    const probe = await this.#sender.send(
-      outgoing.with(encodePoints([oldest])),
-      sending.signal,
-      true,
-    );
+    const probe = await this.#sender.send(outgoing.with(encodePoints([oldest])), sending, true);
     if (probe.rejected === undefined) return false;
     this.#count(outgoing, sending, samples.length - newest.size, {
       ...rejected,
@@ -298,7 +289,7 @@ export class RemoteWriter {
         if (rejection.keepsRest === true && !this.#countingRequests.take(clock.monotonicMillis()))
           return { ...rejection, scope: "all" };
         const each = outgoing.with(encodePoints(part));
-        const { rejected } = await this.#sender.send(each, sending.signal, true);
+        const { rejected } = await this.#sender.send(each, sending, true);
         // The search counts whole parts.
         return rejected && { ...rejected, counts: undefined };
       },
@@ -411,6 +402,7 @@ class Tally {
     "out-of-bounds": 0,
     "too-old": 0,
     limit: 0,
+    "queue-full": 0,
     other: 0,
   };
 

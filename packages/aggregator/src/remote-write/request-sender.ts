@@ -26,10 +26,7 @@ export interface RequestSenderDependencies {
   readonly timers: Timers;
   readonly random: Random;
   readonly logger: Logger;
-  /**
-   * The tenants that wrote lately. If the receiver keeps failing one tenant's requests, they are dropped
-   * only once it accepts a test request for another tenant.
-   */
+  /** @deprecated Ignored: a failing tenant no longer blocks the others. */
   readonly tenants?: () => Iterable<string>;
 }
 
@@ -56,6 +53,13 @@ export interface Delivery {
   readonly isCopy?: boolean | undefined;
 }
 
+/** What ends the retries of a request. */
+export interface Retrying {
+  readonly signal: AbortSignal;
+  /** Whether keeping the samples would soon stop those of others. They are then given up if they keep failing. */
+  readonly isInTheWay?: (() => boolean) | undefined;
+}
+
 type Attempt = readonly [Outcome, Protocol];
 
 /** Posts single requests to one receiver, and retries them with backoff. */
@@ -63,10 +67,12 @@ export class RequestSender {
   readonly #url: string;
   readonly #dependencies: RequestSenderDependencies;
   readonly #connection: ReceiverConnection;
+  /** For the tenants that are failing, whose requests may hang and would take all connections. */
+  readonly #failingConnection: ReceiverConnection;
   /** The tenants whose requests are failing, with the monotonic times of the first and the last failure. */
   readonly #failing = new Map<
     string,
-    { readonly sinceMillis: number; readonly lastMillis: number }
+    { readonly sinceMillis: number; readonly lastMillis: number; givenUp?: Delivery }
   >();
   readonly #protocol: ProtocolChoice;
   /** The last request with samples that was accepted. */
@@ -82,6 +88,11 @@ export class RequestSender {
     this.#dependencies = dependencies;
     this.#protocol = new ProtocolChoice(receiver, dependencies.clock);
     this.#connection = new ReceiverConnection(receiver, dependencies.clock, dependencies.timers);
+    this.#failingConnection = new ReceiverConnection(
+      receiver,
+      dependencies.clock,
+      dependencies.timers,
+    );
   }
 
   get health(): ReceiverHealth {
@@ -101,8 +112,15 @@ export class RequestSender {
    * @param isPart - Whether it is part of a rejected request, so that the receiver is known to work.
    * @throws The signal's reason when it aborts.
    */
-  async send(request: Outgoing, signal: AbortSignal, isPart: boolean = false): Promise<Delivery> {
+  async send(
+    request: Outgoing,
+    { signal, isInTheWay }: Retrying,
+    isPart: boolean = false,
+  ): Promise<Delivery> {
     const { random, timers, clock } = this.#dependencies;
+    // Room must be made faster than a failing receiver responds.
+    const { givenUp } = this.#failing.get(request.tenant) ?? {};
+    if (givenUp !== undefined && isInTheWay?.() === true) return givenUp;
     const beganMillis = clock.monotonicMillis();
     for (let attempt = 0; ; attempt += 1) {
       const [first, protocol] = await this.#attempt(request, attempt, signal, !isPart);
@@ -121,9 +139,21 @@ export class RequestSender {
       if (outcome.kind === "accepted")
         return { protocol, rejected: undefined, isCopy: outcome.isCopy };
       if (outcome.kind === "rejected") return { protocol, rejected: outcome };
-      if (await this.#isTenantRejected(request.tenant, outcome.status, signal)) {
-        const rejected = { ...outcome, kind: "rejected", cause: "other", scope: "all" } as const;
-        return { protocol, rejected };
+      const failing = this.#failing.get(request.tenant);
+      if (
+        failing &&
+        failing.lastMillis - failing.sinceMillis >= patienceMillis &&
+        isInTheWay?.() === true
+      ) {
+        const reason = `the queue is nearly full, and ${outcome.reason}`;
+        const rejected = {
+          ...outcome,
+          kind: "rejected",
+          cause: "queue-full",
+          scope: "all",
+          reason,
+        } as const;
+        return (failing.givenUp = { protocol, rejected });
       }
       this.#retries += 1;
       const atLeast = outcome.kind === "failed" ? outcome.waitMillis : 0;
@@ -161,32 +191,7 @@ export class RequestSender {
 
   close(): void {
     this.#connection.close();
-  }
-
-  /**
-   * Whether the receiver has been failing this tenant for long while it accepts another one. The
-   * tenant's request is then given up, because it blocks those of all other tenants.
-   */
-  async #isTenantRejected(
-    tenant: string,
-    status: number | undefined,
-    signal: AbortSignal,
-  ): Promise<boolean> {
-    const { clock, tenants } = this.#dependencies;
-    const failingMillis =
-      clock.monotonicMillis() - (this.#failing.get(tenant)?.sinceMillis ?? Infinity);
-    // A 429 is taken to be the tenant's own rate limit, which an empty request would not trigger.
-    const isLimited = status === 429;
-    if (status === undefined || failingMillis < (isLimited ? limitedMillis : patienceMillis))
-      return false;
-    const known = new Set([this.#accepted?.tenant ?? tenant, ...(tenants?.() ?? [])]);
-    const others = [...known].filter((each) => !this.#failing.has(each));
-    if (others.length === 0) return false;
-    // Probe a different tenant at each retry, since several of them may be rejected.
-    const other = others[this.#retries % others.length] ?? tenant;
-    if ((await this.#probe(other, signal)).kind !== "accepted") return false;
-    // Probe the failing tenant last, in case the receiver has only just recovered for everybody.
-    return isLimited || (await this.#probe(tenant, signal)).kind !== "accepted";
+    this.#failingConnection.close();
   }
 
   /**
@@ -237,9 +242,10 @@ export class RequestSender {
     const isExpected = clock.monotonicMillis() - this.#badSeriesMillis < badSeriesMillis;
     if (failingMillis < patienceMillis && !isExpected) return failure;
     // An empty request is weak evidence: Mimir accepts one while its ingesters are down.
-    const hasNoOther = this.#accepted === undefined && request.oneSeries(0) === undefined;
+    const hasNoOther =
+      this.#accepted?.tenant !== request.tenant && request.oneSeries(0) === undefined;
     const works = hasNoOther
-      ? failingMillis >= limitedMillis && (await acceptsEmpty())
+      ? failingMillis >= weakEvidenceMillis && (await acceptsEmpty())
       : await this.#acceptsOthers(request, signal);
     if (!works) return failure;
     // The request goes last, in case the receiver has only just recovered.
@@ -330,7 +336,8 @@ export class RequestSender {
     signal.throwIfAborted();
     const all = attempt === 0 ? headers : { ...headers, "retry-attempt": `${attempt}` };
     try {
-      const response = await this.#connection.post(body, all, tenant, signal);
+      const connection = this.#failing.has(tenant) ? this.#failingConnection : this.#connection;
+      const response = await connection.post(body, all, tenant, signal);
       return [classifyResponse(response, this.#dependencies.clock.wallMillis()), response];
     } catch (error) {
       signal.throwIfAborted();
@@ -420,8 +427,8 @@ const emptyBody = Uint8Array.of(0);
 const delays = { firstMillis: 100, lastMillis: 10_000 };
 /** The backoff for a misconfigured receiver, which fails until somebody changes a setting. */
 const slowDelays = { firstMillis: 5_000, lastMillis: 60_000 };
-/** How long a failing tenant or series may block the others: after errors, and (`limitedMillis`) after 429s. */
+/** How long requests must fail before any is given up; longer if only an empty request shows that the receiver works. */
 const patienceMillis = 60_000;
-const limitedMillis = 300_000;
+const weakEvidenceMillis = 300_000;
 /** A tenant no longer counts as failing after this long without an attempt. It exceeds every backoff. */
 const silentMillis = 900_000;

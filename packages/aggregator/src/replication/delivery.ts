@@ -1,14 +1,14 @@
 /**
- * Sends the queue to the receivers, on the leader. Each receiver gets the flushes of each window length one after
- * the other. A flush goes out only once it is committed, and the next one only once the log says that it has
- * arrived. Of pass-through samples the log also says which round goes out.
+ * Sends the queue to the receivers, on the leader. Each lane (see `lane.ts`) sends its flushes one after the other,
+ * and waits for no other lane. A flush goes out only once it is committed, and the next one only once the log says
+ * that it has arrived. Of pass-through samples the log also says which round goes out.
  *
  * ```text
  * leader A    done 12:01   sends   sent 12:01   done 12:02   sends   dies
  * replica B                                                          leads: sends 12:02 again, byte for byte
  * ```
  *
- * So a new leader repeats at most one flush for each receiver and window length. If A was only suspended and
+ * So a new leader repeats at most one flush for each lane. If A was only suspended and
  * wakes up, it too only repeats that one, because it cannot commit the next.
  */
 import { type Client, EtcdError } from "@quorate/client";
@@ -22,7 +22,7 @@ import {
   progressId,
 } from "../model/flush.ts";
 import type { FormerOwner } from "../model/ownership.ts";
-import { formerOwnerMillis, tickMillis } from "../model/times.ts";
+import { formerOwnerMillis, patienceMillis, tickMillis } from "../model/times.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { Senders } from "../pipeline/senders.ts";
 import type { Term } from "../pipeline/term.ts";
@@ -31,12 +31,13 @@ import {
   PassThroughFeed,
   roundsBetween,
 } from "../remote-write/pass-through/pass-through-feed.ts";
-import type { SendOptions } from "../remote-write/remote-writer.ts";
+import type { SendOptions, SendResult } from "../remote-write/remote-writer.ts";
 import type { Sending, Sent } from "../storage/entry.ts";
 import { filterFlush } from "../storage/filter-flush.ts";
 import { GatedQueue } from "./gated-queue.ts";
 import type { Handover } from "./handover.ts";
 import type { SetKeys } from "./in-sync.ts";
+import { type Lane, lanesOf, unsentMillis } from "./lane.ts";
 import { readProgress, writeProgress } from "./progress.ts";
 
 /** A remote-write receiver, as the leader sees it. */
@@ -47,7 +48,7 @@ export interface ResultReceiver {
    * Sends a flush, retrying as needed. Resolves when the receiver has accepted or rejected all of it;
    * the promise is rejected only when the signal aborts.
    */
-  send(flush: Flush, signal: AbortSignal, options: SendOptions): Promise<unknown>;
+  send(flush: Flush, signal: AbortSignal, options: SendOptions): Promise<SendResult | void>;
 }
 
 export interface DeliveryOptions extends PassThroughDelays {
@@ -69,6 +70,9 @@ export interface DeliveryDependencies {
   passThroughProgress(): PassThroughProgress;
 }
 
+/** Sends what is due. @returns False if there was nothing. */
+type Step = () => Promise<boolean>;
+
 export class Delivery {
   readonly #options: DeliveryOptions;
   readonly #dependencies: DeliveryDependencies;
@@ -76,27 +80,28 @@ export class Delivery {
   readonly #formerProgress = new Map<string, number>();
   /** The flushes that are on their way, until the log says that they have arrived. */
   readonly #underWay = new Set<Promise<unknown>>();
+  /** The lanes that have had work lately, and the tasks of those that have some now, by `progressId`. */
+  readonly #lanes = new Map<string, { readonly step: Step; usedMillis: number }>();
+  readonly #running = new Map<string, Promise<unknown>>();
+  /** What each receiver gets of a flush of results, so that its lanes ask former owners only once. */
+  readonly #fitted = new WeakMap<Flush, Map<string, Promise<Flush>>>();
+  /** The end up to which the previous leader has queued results, by window length. */
+  readonly #left: ReadonlyMap<number, number>;
+  /** The end of the newest flush of which any receiver has accepted a sample. */
+  #acceptedMillis = -Infinity;
   #isPaused = false;
 
   constructor(options: DeliveryOptions, dependencies: DeliveryDependencies) {
     this.#options = options;
     this.#dependencies = dependencies;
+    this.#left = new Map(dependencies.log.state.finished);
   }
 
   /** Sends until the term ends. @throws The reason of the term's signal. */
   async run(): Promise<void> {
-    const { client, log, term, receivers } = this.#dependencies;
-    const tasks = [this.#publish(), ...receivers.map((each) => this.#sendPassThrough(each))];
-    tasks.push(this.#watchFormerOwners());
-    const lengths = new Set<number>();
-    do {
-      for (const [windowMillis] of log.state.finished) {
-        if (lengths.has(windowMillis)) continue;
-        lengths.add(windowMillis);
-        tasks.push(...receivers.map((each) => this.#sendResults(each, windowMillis)));
-      }
-    } while (await sleep(client.runtime.timers, tickMillis, term.signal));
-    await Promise.all(tasks);
+    const dispatching = this.#repeat(async () => this.#dispatch());
+    await Promise.all([dispatching, this.#publish(), this.#watchFormerOwners()]);
+    await Promise.all(this.#running.values());
   }
 
   /** Begins nothing new until the result is disposed of. `idle` resolves when nothing is on its way. */
@@ -106,42 +111,88 @@ export class Delivery {
     return { idle, [Symbol.dispose]: () => (this.#isPaused = false) };
   }
 
+  /** Starts the lanes that have work, and records how far all lanes of each receiver have got. */
+  #dispatch(): false {
+    const { log, term, receivers, senders } = this.#dependencies;
+    const [{ state, queue }, nowMillis] = [log, senders.clock.monotonicMillis()];
+    for (const receiver of receivers) {
+      for (const windowMillis of [passThroughWindow, ...new Map(state.finished).keys()]) {
+        const lanes = lanesOf(state, receiver.name, windowMillis);
+        const endMillis = queue.previousEndMillis(windowMillis, unsentMillis(lanes));
+        if (endMillis > (state.sent.get(progressId(windowMillis, receiver.name)) ?? 0))
+          term.append({ kind: "sent", receiver: receiver.name, windowMillis, endMillis });
+        for (const lane of lanes)
+          if (lane.nextEndMillis() < Infinity) this.#start(receiver, lane, nowMillis);
+      }
+    }
+    for (const [id, { usedMillis }] of this.#lanes)
+      if (nowMillis - usedMillis > patienceMillis) this.#lanes.delete(id);
+    return false;
+  }
+
+  #start(receiver: ResultReceiver, lane: Lane, usedMillis: number): void {
+    const id = progressId(lane.windowMillis, lane.name);
+    const step =
+      this.#lanes.get(id)?.step ??
+      (lane.windowMillis === passThroughWindow
+        ? this.#passThroughStep(receiver, lane)
+        : this.#resultsStep(receiver, lane));
+    this.#lanes.set(id, { step, usedMillis });
+    if (this.#running.has(id)) return;
+    const task = this.#drain(step).then(() => this.#running.delete(id));
+    this.#running.set(id, task);
+  }
+
   /** Repeats a step until the term ends, with a pause whenever it has nothing to do. */
-  async #repeat(step: () => Promise<boolean>): Promise<void> {
+  async #repeat(step: Step): Promise<void> {
     const { client, term } = this.#dependencies;
-    while (!term.signal.aborted) {
-      const hasWorked = await step().catch((error: unknown) => {
-        const isTransient = error instanceof EtcdError || error instanceof FileSystemError;
-        if (isTransient || term.signal.aborted) return false;
-        throw error;
-      });
-      if (!hasWorked) await sleep(client.runtime.timers, tickMillis, term.signal);
+    do await this.#drain(step);
+    while (await sleep(client.runtime.timers, tickMillis, term.signal));
+  }
+
+  async #drain(step: Step): Promise<void> {
+    const { signal } = this.#dependencies.term;
+    try {
+      while (!signal.aborted && (await step()));
+    } catch (error) {
+      const isTransient = error instanceof EtcdError || error instanceof FileSystemError;
+      if (!isTransient && !signal.aborted) throw error;
     }
   }
 
-  #sendResults(receiver: ResultReceiver, windowMillis: number): Promise<void> {
-    const { log, term, handover } = this.#dependencies;
-    const { state, queue } = log;
+  #resultsStep(receiver: ResultReceiver, lane: Lane): Step {
+    const { log, term } = this.#dependencies;
+    const { windowMillis } = lane;
     const id = progressId(windowMillis, receiver.name);
     /** Only the oldest flush that the previous leader has left can have been on its way. */
-    let leftMillis = new Map(state.finished).get(windowMillis) ?? 0;
-    return this.#repeat(async () => {
-      const queued = await queue.next(windowMillis, state.sent.get(id) ?? 0);
-      const finishedMillis = new Map(state.finished).get(windowMillis) ?? 0;
-      if (queued === undefined || queued.endMillis > finishedMillis) return false;
-      const { endMillis } = queued;
+    let leftMillis = this.#left.get(windowMillis) ?? 0;
+    return async () => {
+      const { sentMillis } = lane;
+      const endMillis = lane.nextEndMillis(sentMillis);
+      if (endMillis > (new Map(log.state.finished).get(windowMillis) ?? 0)) return false;
       if (endMillis > this.#gateMillis(windowMillis, id)) return false;
-      const flush = await handover.fit(this.#ownPart(queued), id, term.signal);
+      const flush = await lane.next(sentMillis, (queued) => this.#fit(queued, id));
+      if (flush?.endMillis !== endMillis) return false;
       await term.committed("synced");
-      await this.#confirmTerm({
-        receiver: receiver.name,
-        windowMillis,
-        endMillis: state.sent.get(id) ?? 0,
-      });
-      await this.#send(receiver, flush, { wasUnderWay: endMillis <= leftMillis }, { endMillis });
+      await this.#confirmTerm({ receiver: lane.name, windowMillis, endMillis: sentMillis });
+      await this.#send(
+        receiver,
+        lane,
+        flush,
+        { wasUnderWay: endMillis <= leftMillis },
+        { endMillis },
+      );
       leftMillis = 0;
       return true;
-    });
+    };
+  }
+
+  #fit(queued: Flush, id: string): Promise<Flush> {
+    const { term, handover } = this.#dependencies;
+    const all = this.#fitted.get(queued) ?? new Map<string, Promise<Flush>>();
+    const fitted = all.get(id) ?? handover.fit(this.#ownPart(queued), id, term.signal);
+    this.#fitted.set(queued, all.set(id, fitted));
+    return fitted;
   }
 
   /** Commits known progress again, which a leader cannot that was replaced while it was suspended. */
@@ -163,29 +214,29 @@ export class Delivery {
     return filterFlush(flush, (key) => ownership.owns(key, flush.endMillis - flush.windowMillis));
   }
 
-  #sendPassThrough(receiver: ResultReceiver): Promise<void> {
+  #passThroughStep(receiver: ResultReceiver, lane: Lane): Step {
     const { client, log, senders } = this.#dependencies;
-    const [{ state }, { name }] = [log, receiver];
-    const id = progressId(passThroughWindow, name);
+    const [{ state }, { name }] = [log, lane];
+    const id = progressId(passThroughWindow, receiver.name);
     const gateMillis = (): number => this.#gateMillis(passThroughWindow, id);
-    let queue = new GatedQueue(state, name, gateMillis);
+    let queue = new GatedQueue(lane, gateMillis);
     let feed: PassThroughFeed | undefined;
-    return this.#repeat(async () => {
-      const [left, sentMillis] = [state.sending.get(name), state.sent.get(id) ?? 0];
+    return async () => {
+      const [left, { sentMillis }] = [state.sending.get(name), lane];
       if (left !== undefined) {
-        const then = new GatedQueue(state, name, () => left.gateMillis ?? Infinity);
+        const then = new GatedQueue(lane, () => left.gateMillis ?? Infinity);
         const rounds = left.sorted ?? (await roundsBetween(then, sentMillis, left.untilMillis));
-        return await this.#sendRounds(receiver, { ...left, sorted: undefined }, rounds, true);
+        return await this.#sendRounds(receiver, lane, { ...left, sorted: undefined }, rounds, true);
       }
       if (queue.withheld !== undefined && queue.withheld.gateMillis !== gateMillis())
-        [queue, feed] = [new GatedQueue(state, name, gateMillis), undefined];
+        [queue, feed] = [new GatedQueue(lane, gateMillis), undefined];
       feed ??= new PassThroughFeed(this.#options, sentMillis, {
         queue,
         clock: senders.clock,
         expectsDisorder: () => senders.expectDisorder,
         nextTurn: () => nextTurn(client.runtime.timers),
       });
-      const next = await feed.next();
+      const next = await feed.next(this.#running.size);
       if (next === undefined) return false;
       const [{ untilMillis, rounds, isSorted }, { withheld }] = [next, queue];
       const sending = {
@@ -195,20 +246,23 @@ export class Delivery {
         sorted: isSorted ? rounds : undefined,
         gateMillis: withheld && withheld.endMillis <= untilMillis ? withheld.gateMillis : undefined,
       };
-      return await this.#sendRounds(receiver, sending, rounds, false);
-    });
+      return await this.#sendRounds(receiver, lane, sending, rounds, false);
+    };
   }
 
   /** @param wasUnderWay - Whether the previous leader has begun the round of `first`. */
   async #sendRounds(
     receiver: ResultReceiver,
+    lane: Lane,
     first: Sending,
     rounds: readonly Flush[],
     wasUnderWay: boolean,
   ): Promise<true> {
-    const { term } = this.#dependencies;
+    const { log, term } = this.#dependencies;
     const { untilMillis: endMillis, gateMillis } = first;
-    const isRepeated = endMillis <= this.#options.repeatedUntilMillis;
+    // An earlier release has recorded its rounds for the whole receiver.
+    const isRepeated =
+      endMillis <= this.#options.repeatedUntilMillis || log.state.sending.has(receiver.name);
     const last = Math.max(first.round, rounds.length - 1);
     for (let { round, sorted } = first; round <= last; round++, sorted = undefined) {
       await this.#whilePaused();
@@ -218,6 +272,7 @@ export class Delivery {
       const flush = rounds[round] ?? { ...noSamples, endMillis };
       await this.#send(
         receiver,
+        lane,
         flush,
         options,
         round === last ? { endMillis, gateMillis } : undefined,
@@ -229,6 +284,7 @@ export class Delivery {
   /** @param progress - What the receiver has afterwards, if that changes. */
   async #send(
     receiver: ResultReceiver,
+    lane: Lane,
     flush: Flush,
     options: SendOptions,
     progress: Pick<Sent, "endMillis" | "gateMillis"> | undefined,
@@ -243,12 +299,24 @@ export class Delivery {
       samples,
     };
     const sent = inSpan(client.runtime.tracer, "send window", attributes, async () => {
-      await receiver.send(flush, term.signal, options);
+      const isInTheWay = (): boolean => this.#isInTheWay(lane);
+      const result = await receiver.send(flush, term.signal, { ...options, isInTheWay });
+      if (result !== undefined && result.accepted > 0)
+        this.#acceptedMillis = Math.max(this.#acceptedMillis, flush.endMillis);
       if (progress !== undefined)
-        term.append({ kind: "sent", receiver: receiver.name, windowMillis, ...progress });
+        term.append({ kind: "sent", receiver: lane.name, windowMillis, ...progress });
     });
     this.#underWay.add(sent);
     await sent.finally(() => this.#underWay.delete(sent));
+  }
+
+  /**
+   * Whether a lane holds the older half of a queue that is nearly full, while another one delivers the newer half.
+   * If all lanes fail, none is in the way: the queue fills, and senders keep their samples.
+   */
+  #isInTheWay(lane: Lane): boolean {
+    const { crowdedMillis = -Infinity } = this.#dependencies.log.queue;
+    return lane.nextEndMillis() <= crowdedMillis && crowdedMillis < this.#acceptedMillis;
   }
 
   async #whilePaused(): Promise<void> {
@@ -301,7 +369,7 @@ export class Delivery {
   /** Copies the receivers' progress to the store, for other shard sets. Nothing here waits for that. */
   #publish(): Promise<void> {
     const { log, term, keys, receivers, passThroughProgress } = this.#dependencies;
-    const { state, queue } = log;
+    const { state } = log;
     /** For each receiver, the progress of pass-through samples that holds once it has the flushes of that time. */
     const goals = new Map(receivers.map(({ name }) => [name, passThroughProgress()]));
     const reached = new Map<string, number>();
@@ -309,19 +377,18 @@ export class Delivery {
       for (const [name, goal] of goals) {
         for (const [windowMillis, finishedMillis] of state.finished) {
           const id = progressId(windowMillis, name);
-          const nextMillis = queue.nextEndMillis(windowMillis, state.sent.get(id) ?? 0);
+          const nextMillis = unsentMillis(lanesOf(state, name, windowMillis));
           reached.set(id, Math.min(finishedMillis, nextMillis - windowMillis));
         }
-        const id = progressId(passThroughWindow, name);
-        const all = { receiver: name, endMillis: state.sent.get(id) ?? 0, gateMillis: Infinity };
-        const gates = [all, ...state.ahead].flatMap(({ receiver, endMillis, gateMillis = 0 }) =>
-          receiver === name &&
-          queue.nextEndMillis(passThroughWindow, endMillis) > goal.lastEndMillis
-            ? gateMillis
-            : [],
-        );
-        if (gates.length === 0) continue;
-        reached.set(id, Math.min(goal.untilMillis, Math.max(...gates)));
+        let gatedMillis = Infinity;
+        for (const lane of lanesOf(state, name, passThroughWindow)) {
+          const gates = [{ endMillis: lane.sentMillis, gateMillis: Infinity }, ...lane.ahead]
+            .filter(({ endMillis }) => lane.nextEndMillis(endMillis) > goal.lastEndMillis)
+            .map(({ gateMillis = 0 }) => gateMillis);
+          gatedMillis = Math.min(gatedMillis, Math.max(...gates));
+        }
+        if (gatedMillis === -Infinity) continue;
+        reached.set(progressId(passThroughWindow, name), Math.min(goal.untilMillis, gatedMillis));
         goals.set(name, passThroughProgress());
       }
       const { sent } = keys;

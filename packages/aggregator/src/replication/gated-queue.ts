@@ -1,5 +1,5 @@
 /**
- * The queued pass-through samples that one receiver may get now. A series that has moved here waits until its
+ * The queued pass-through samples that one lane may send now. A series that has moved here waits until its
  * former owner has sent all older samples. The others go ahead, since that owner may in turn wait for them.
  *
  * ```text
@@ -10,24 +10,23 @@
  */
 import type { Flush } from "../model/flush.ts";
 import { decodeQueued } from "../model/queued-request.ts";
-import type { StateMachine } from "../pipeline/state-machine.ts";
+import type { Lane } from "./lane.ts";
 
 export class GatedQueue {
   /** The first flush of which samples were withheld, and the gate from then on. */
   withheld: { readonly endMillis: number; readonly gateMillis: number } | undefined;
-  readonly #state: StateMachine;
-  readonly #receiver: string;
+  readonly #lane: Lane;
   readonly #gateMillis: () => number;
 
   /** @param gateMillis - Gives the oldest cut-over whose former owner has not finished, or Infinity. */
-  constructor(state: StateMachine, receiver: string, gateMillis: () => number) {
-    [this.#state, this.#receiver, this.#gateMillis] = [state, receiver, gateMillis];
+  constructor(lane: Lane, gateMillis: () => number) {
+    [this.#lane, this.#gateMillis] = [lane, gateMillis];
   }
 
-  async next(windowMillis?: number, afterMillis?: number): Promise<Flush | undefined> {
-    const flush = await this.#state.queue.next(windowMillis, afterMillis);
+  async next(_windowMillis?: number, afterMillis: number = -Infinity): Promise<Flush | undefined> {
+    const flush = await this.#lane.next(afterMillis);
     const gateMillis = this.withheld?.gateMillis ?? this.#gateMillis();
-    const ahead = this.#state.ahead.filter(({ receiver }) => receiver === this.#receiver);
+    const { ahead } = this.#lane;
     if (flush === undefined || (gateMillis === Infinity && ahead.length === 0)) return flush;
     const { endMillis } = flush;
     const requests = flush.requests.filter((request) => {

@@ -1,6 +1,7 @@
 import { dirname } from "node:path";
 import type { Clock, FileSystem, Logger } from "@quorate/platform";
 import { type Flush, type FlushWindow, passThroughWindow } from "../model/flush.ts";
+import { byTenant } from "../model/queued-request.ts";
 import {
   flushFileName,
   parseFlushFileName,
@@ -57,6 +58,8 @@ export class FlushQueue {
   readonly #log: PassThroughLog;
   /** The queued flushes by window length, each list sorted by the windows' ends. */
   readonly #items = new Map<number, Item[]>();
+  /** The windows in which each tenant has a part, by window length, and sorted likewise. */
+  readonly #tenants = new Map<number, Map<string, FlushWindow[]>>();
   /** The end of the newest window that was dropped, by window length. */
   readonly #dropped = new Map<number, number>();
   /** The flushes that are not on disk yet, in the order of their arrival. */
@@ -74,6 +77,8 @@ export class FlushQueue {
   #isSaveDue = false;
   /** The promise chain that runs file operations one after the other. Never rejects. */
   #changes: Promise<unknown> = Promise.resolve();
+  /** The same for reading results, so that many readers do not have a whole flush each in memory. */
+  #reads: Promise<unknown> = Promise.resolve();
 
   private constructor(options: FlushQueueOptions, dependencies: FlushQueueDependencies) {
     this.#directory = options.directory;
@@ -120,8 +125,33 @@ export class FlushQueue {
   }
 
   /** The end of the oldest queued window that ends after `afterMillis`; Infinity if there is none. @internal */
-  nextEndMillis(windowMillis: number, afterMillis: number): number {
-    return this.#first(windowMillis, afterMillis)?.endMillis ?? Infinity;
+  nextEndMillis(windowMillis: number, afterMillis: number, tenant?: string): number {
+    return this.#first(windowMillis, afterMillis, tenant)?.endMillis ?? Infinity;
+  }
+
+  /** The end of the newest queued window that ends before `beforeMillis`; -Infinity if there is none. @internal */
+  previousEndMillis(windowMillis: number, beforeMillis: number): number {
+    const list = this.#items.get(windowMillis) ?? [];
+    const at = indexAfter(list, beforeMillis) - 1;
+    return list[list[at]?.endMillis === beforeMillis ? at - 1 : at]?.endMillis ?? -Infinity;
+  }
+
+  /** The tenants that have a part in the queued flushes of a window length. @internal */
+  tenants(windowMillis: number): readonly string[] {
+    return [...(this.#tenants.get(windowMillis)?.keys() ?? [])];
+  }
+
+  /** While the queue is nine tenths full, the time halfway between its oldest and its newest flush. @internal */
+  get crowdedMillis(): number | undefined {
+    const share = Math.max(
+      this.#unsavedBytes / this.#memoryBytesMax,
+      this.#savedBytes / this.#diskBytesMax,
+    );
+    if (share < 0.9) return undefined;
+    const newestMillis = Math.max(
+      ...[...this.#items.keys()].map((each) => this.lastEndMillis(each)),
+    );
+    return ((this.#first()?.endMillis ?? newestMillis) + newestMillis) / 2;
   }
 
   /** Whether a window of length `windowMillis` that ends after `afterMillis` is queued. */
@@ -197,12 +227,17 @@ export class FlushQueue {
    * The flush to send next: the oldest of one window length, or of all lengths if none is given.
    *
    * @param afterMillis - Windows that end at or before this time are skipped.
+   * @param tenant - If given with a window length, flushes without a part of this tenant are skipped.
    * @returns The same flush until it is dropped; undefined if there is none.
    * @throws FileSystemError if its file cannot be read now.
    */
-  async next(windowMillis?: number, afterMillis: number = -Infinity): Promise<Flush | undefined> {
+  async next(
+    windowMillis?: number,
+    afterMillis: number = -Infinity,
+    tenant?: string,
+  ): Promise<Flush | undefined> {
     for (;;) {
-      const item = this.#first(windowMillis, afterMillis);
+      const item = this.#first(windowMillis, afterMillis, tenant);
       if (item === undefined) return undefined;
       const flush = await this.#load(item);
       if (flush !== undefined) return flush;
@@ -223,6 +258,11 @@ export class FlushQueue {
     this.#dropped.set(windowMillis, last);
     const list = this.#items.get(windowMillis) ?? [];
     const dropped = list.splice(0, indexAfter(list, endMillis));
+    const tenants = dropped.length > 0 ? this.#tenants.get(windowMillis) : undefined;
+    for (const [tenant, windows] of tenants ?? []) {
+      windows.splice(0, indexAfter(windows, endMillis));
+      if (windows.length === 0) tenants?.delete(tenant);
+    }
     const saved = dropped.filter(({ state }) => state === "saved");
     for (const item of dropped) this.#forget(item);
     const removeAll = () => Promise.all(saved.map((item) => this.#removeSaved(item)));
@@ -285,9 +325,24 @@ export class FlushQueue {
       }
       const { samples, sizeBytes } = head;
       await this.#addSaved({ ...window, samples, sizeBytes }, undefined);
+      const requests = (await readFlushRequests(files, path))?.intact ?? [];
+      this.#noteTenants({ ...window, samples, requests });
     }
-    for await (const [flush, place] of this.#log.recover(names, logger))
+    for await (const [flush, place] of this.#log.recover(names, logger)) {
       await this.#addSaved(unsavedItemOf(flush), place);
+      this.#noteTenants(flush);
+    }
+  }
+
+  #noteTenants(flush: Flush): void {
+    const { windowMillis, endMillis } = flush;
+    const tenants = this.#tenants.get(windowMillis) ?? new Map<string, FlushWindow[]>();
+    this.#tenants.set(windowMillis, tenants);
+    for (const tenant of byTenant(flush).keys()) {
+      const windows = tenants.get(tenant) ?? [];
+      tenants.set(tenant, windows);
+      windows.splice(indexAfter(windows, endMillis), 0, { windowMillis, endMillis });
+    }
   }
 
   /** Adds a flush that was found on disk. It replaces an earlier flush of the same window. */
@@ -309,6 +364,7 @@ export class FlushQueue {
   /** Adds a flush that is not on disk yet. */
   #add(item: Item): void {
     this.#insert(item);
+    if (item.flush !== undefined) this.#noteTenants(item.flush);
     this.#unsaved.add(item);
     this.#unsavedBytes += item.sizeBytes;
     this.#memoryBytes += item.sizeBytes;
@@ -331,10 +387,13 @@ export class FlushQueue {
     this.#samples += item.samples;
   }
 
-  #first(windowMillis?: number, afterMillis = -Infinity): Item | undefined {
+  #first(windowMillis?: number, afterMillis = -Infinity, tenant?: string): Item | undefined {
     if (windowMillis !== undefined) {
       const list = this.#items.get(windowMillis) ?? [];
-      return list[indexAfter(list, afterMillis)];
+      if (tenant === undefined) return list[indexAfter(list, afterMillis)];
+      const windows = this.#tenants.get(windowMillis)?.get(tenant) ?? [];
+      const window = windows[indexAfter(windows, afterMillis)];
+      return window && list[indexAfter(list, window.endMillis) - 1];
     }
     let first: Item | undefined;
     for (const [item] of this.#items.values()) {
@@ -348,7 +407,12 @@ export class FlushQueue {
     if (isDropped(item)) return undefined;
     if (item.flush !== undefined) return item.flush;
     try {
-      const flush = await this.#read(item);
+      if (item.place === undefined && item.reading === undefined) {
+        const done = (): undefined => (item.reading = undefined);
+        item.reading = this.#reads.then(() => this.#read(item));
+        this.#reads = item.reading.then(done, done);
+      }
+      const flush = await (item.reading ?? this.#read(item));
       return isDropped(item) ? undefined : flush;
     } catch (error) {
       // The read may have failed because the flush was dropped, and its file removed, meanwhile.
@@ -453,7 +517,7 @@ export class FlushQueue {
 const recentBytesMax = 16 * 1024 * 1024;
 
 /** The index of the first item that ends after `millis`. A binary search, as a backlog can be long. */
-function indexAfter(list: readonly Item[], millis: number): number {
+function indexAfter(list: readonly FlushWindow[], millis: number): number {
   let begin = 0;
   for (let end = list.length; begin < end;) {
     const middle = (begin + end) >>> 1;
@@ -468,6 +532,8 @@ interface Item extends FlushWindow {
   readonly sizeBytes: number;
   /** The flush's content; undefined if it is only on disk. */
   flush: Flush | undefined;
+  /** The read of its file that is under way, which all readers share. */
+  reading?: Promise<Flush> | undefined;
   state: "unsaved" | "saved" | "dropped";
   /**
    * The flush's position in the pass-through log. Undefined if it has a file of its own, as results do,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test, type TestContext } from "node:test";
-import { NodeTimers } from "@quorate/platform";
+import { deferred, NodeTimers } from "@quorate/platform";
 import { staleMarker } from "@quorate/samples";
 import { uncompressSync } from "snappy";
 import {
@@ -14,7 +14,7 @@ import {
   RemoteWriter,
   renderLatest,
 } from "../../src/index.ts";
-import { dependencies, key, minute } from "./harness.ts";
+import { dependencies, key, minute, MockReceiver } from "./harness.ts";
 import { decodeRequest } from "./messages.ts";
 
 const never = new AbortController().signal;
@@ -114,6 +114,45 @@ test("the tenant label is inserted in sorted order, and no series can pose as an
     ": a,tea=a,team=a,teams=a",
     ": a,exported_exported_team=a,exported_team=a,team=a",
   ]);
+});
+
+test("a failing tenant's samples wait until they are in the way, and are then counted", async (t) => {
+  let [nowMillis, status] = [0, 429];
+  const { got, url } = await listen(t, () => ((nowMillis += 20_000), status));
+  const clock = { monotonicMillis: () => nowMillis, wallMillis: () => end };
+  const writer = new RemoteWriter({ url }, { ...dependencies(), clock });
+  const send = async (isInTheWay: () => boolean) => {
+    const { refused } = await writer.send(flushTo({ a: to("gone") }), never, { isInTheWay });
+    return [refused["queue-full"], nowMillis];
+  };
+  assert.deepEqual(await send(() => true), [1, 80_000], "a short failure loses nothing");
+  assert.deepEqual(await send(() => true), [1, 80_000], "room is made without requests");
+  assert.deepEqual(await send(() => nowMillis >= 900_000), [1, 900_000]);
+  assert.match(writer.status.lastError?.reason ?? "", /429 \(X-Scope-OrgID gone\)$/);
+  status = 204;
+  await send(() => false);
+  assert.deepEqual(got, ["gone: a"]);
+});
+
+test("a failing tenant whose requests hang leaves the connections to the others", async (t) => {
+  const [receiver, hangs] = [new MockReceiver(), deferred()];
+  const writer = new RemoteWriter(
+    { url: await receiver.start(), parallelRequests: 1 },
+    dependencies(),
+  );
+  t.after(() => receiver.stop());
+  receiver.intercept = ({ headers }, response) => {
+    if (receiver.requests === 1) response.writeHead(504).end();
+    else hangs.resolve();
+    return headers["x-scope-orgid"] === "slow";
+  };
+  const stop = new AbortController();
+  const slow = writer.send(flushTo({ a: to("slow") }), stop.signal);
+  await hangs.promise;
+  await writer.send(flushTo({ a: to("shop") }), never);
+  stop.abort();
+  await assert.rejects(slow);
+  assert.deepEqual([writer.status.accepted, writer.status.retries], [1, 1]);
 });
 
 test("no samples of any tenant are dropped during an outage", async (t) => {

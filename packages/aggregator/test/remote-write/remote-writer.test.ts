@@ -71,6 +71,7 @@ describe("RemoteWriter", () => {
       "out-of-bounds": 0,
       "too-old": 0,
       limit: 0,
+      "queue-full": 0,
       other: 0,
     };
     assert.deepEqual(result, { accepted: 4997, repeated: 0, refused });

@@ -117,11 +117,13 @@ export class PassThroughFeed {
   /**
    * Returns the samples whose delay is over; undefined if there are none.
    *
+   * @param feeds - How many feeds are at work, and share the memory.
    * @throws FileSystemError if the queue cannot be read. No samples are lost then.
    */
-  async next(): Promise<Rounds | undefined> {
-    await this.#read();
-    const due = this.#takeDue();
+  async next(feeds: number = 1): Promise<Rounds | undefined> {
+    const samplesMax = Math.min(batchSamplesMax, waitingSamplesMax / feeds);
+    await this.#read(samplesMax);
+    const due = this.#takeDue(samplesMax);
     const [first] = due;
     const endMillis = due.at(-1)?.endMillis;
     if (first === undefined || endMillis === undefined) return undefined;
@@ -148,10 +150,10 @@ export class PassThroughFeed {
   }
 
   /**
-   * Reads flushes from the queue until they have `batchSamplesMax` samples. It also reads those that
+   * Reads flushes from the queue until they have `samplesMax` samples. It also reads those that
    * arrived within the delay after them, which may have older samples of the same series.
    */
-  async #read(): Promise<void> {
+  async #read(samplesMax: number): Promise<void> {
     let batchEndMillis = Infinity;
     let batchSamples = 0;
     for (let at = 0; !this.#isFull(); at += 1) {
@@ -163,7 +165,7 @@ export class PassThroughFeed {
       }
       const { samples = 0, endMillis = Infinity } = this.#waiting[at] ?? {};
       batchSamples += samples;
-      if (batchSamples >= batchSamplesMax) batchEndMillis = Math.min(batchEndMillis, endMillis);
+      if (batchSamples >= samplesMax) batchEndMillis = Math.min(batchEndMillis, endMillis);
     }
   }
 
@@ -179,13 +181,13 @@ export class PassThroughFeed {
     if (requests.some(({ isLate }) => isLate)) this.#late = { endMillis, readMillis };
   }
 
-  #takeDue(): readonly Waiting[] {
+  #takeDue(samplesMax: number): readonly Waiting[] {
     const delayMillis = this.#delayMillis();
     const isFull = this.#isFull();
     let count = 0;
     let samples = 0;
     for (const each of this.#waiting) {
-      if (samples >= batchSamplesMax || (!isFull && this.#ageOf(each) < delayMillis)) break;
+      if (samples >= samplesMax || (!isFull && this.#ageOf(each) < delayMillis)) break;
       count += 1;
       samples += each.samples;
       this.#waitingBytes -= each.sizeBytes;

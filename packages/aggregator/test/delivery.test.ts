@@ -1,0 +1,125 @@
+/** What one tenant's trouble at a receiver means for the others. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { sleep } from "@quorate/platform";
+import { SimFileSystem } from "@quorate/platform/sim";
+import { RecordingLogger } from "@quorate/platform/testing";
+import { FlushQueue, RemoteWriteFlushBuilder, type SendResult } from "../src/index.ts";
+import { defaultDestination } from "../src/model/destination.ts";
+import { decodeQueued } from "../src/model/queued-request.ts";
+import type { SendOptions } from "../src/remote-write/remote-writer.ts";
+import type { ResultReceiver } from "../src/replication/delivery.ts";
+import { key, rowsOf } from "./remote-write/harness.ts";
+import { type Instance, Replicas } from "./replicas.ts";
+
+/** A pair to which the tenants `good` and `bad` write the same samples. */
+async function createPair() {
+  const world = new Replicas();
+  await world.setRules("rules: [{ match: x_total, without: [pod], interval: 10s }]");
+  const faults = new Map<string, "fails" | "rejects">();
+  const waiting = new Map<string, SendOptions>();
+  const got = new Map<string, number[]>();
+  const start = async (id: string): Promise<Instance> => {
+    const send: ResultReceiver["send"] = async ({ requests, samples }, signal, options) => {
+      for (const request of requests) {
+        const { tenant } = decodeQueued(request).destination;
+        while (faults.get(tenant) === "fails") {
+          waiting.set(tenant, options);
+          await sleep(instance.client.runtime.timers, 1_000, signal);
+          signal.throwIfAborted();
+        }
+        if (faults.has(tenant))
+          return { accepted: 0, repeated: 0, refused: { limit: samples } } as SendResult;
+        for (const [series, time] of rowsOf([request]))
+          got.set(tenant + series, [...(got.get(tenant + series) ?? []), time]);
+      }
+      return { accepted: samples, repeated: 0, refused: {} } as SendResult;
+    };
+    const instance = await world.start(id, { send });
+    return instance;
+  };
+  const [a, b] = [await start("a"), await start("b")];
+  const feed = async (seconds: number, names = ["up", 'x_total{pod="1"}']) => {
+    for (; seconds > 0; seconds -= 5) {
+      const now = Math.floor(b.clock.wallMillis() / 1_000);
+      for (const tenant of ["bad", "good"])
+        await world.settle(
+          b.write(
+            names.map((name) => [name, now, now]),
+            tenant,
+          ),
+        );
+      await world.wait(5);
+    }
+  };
+  /** The timestamps of a tenant's pass-through samples and of its results, in the order of their arrival. */
+  const timesOf = (tenant: string) =>
+    ["up", "x_total"].map((name) => got.get(tenant + key(name)) ?? []);
+  await feed(30);
+  return { world, a, b, faults, waiting, feed, timesOf };
+}
+
+test("a failing tenant holds back no other, and after a change of leader each gets everything once", async () => {
+  const { world, a, b, faults, feed, timesOf } = await createPair();
+  const assertFresh = () => {
+    for (const times of timesOf("good")) {
+      assert.ok(b.clock.wallMillis() - (times.at(-1) ?? 0) < 20_000);
+      assert.deepEqual(
+        times,
+        [...new Set(times)].sort((one, other) => one - other),
+      );
+    }
+  };
+  faults.set("bad", "fails");
+  await feed(120);
+  assertFresh();
+  a.kill();
+  await world.wait(12);
+  await feed(60);
+  assertFresh();
+  faults.clear();
+  await world.wait(5);
+  assert.deepEqual(timesOf("bad"), timesOf("good"));
+  assert.equal(timesOf("bad")[0]?.length, 42);
+  const { state, queue } = b.replica.log ?? assert.fail();
+  assert.deepEqual([queue.samples, [...state.sent.keys()].sort()], [0, ["0/r", "10000/r"]]);
+});
+
+test("a failing tenant is in the way only if the queue is nearly full and another one is served", async (t) => {
+  const { a, faults, waiting, feed } = await createPair();
+  const isInTheWay = () => waiting.get("bad")?.isInTheWay?.();
+  faults.set("bad", "fails").set("good", "fails");
+  await feed(60);
+  const middle = a.clock.wallMillis() - 30_000;
+  const { mock } = t.mock.getter(FlushQueue.prototype, "crowdedMillis", () => middle);
+  assert.equal(isInTheWay(), false);
+  faults.delete("good");
+  await feed(5);
+  assert.equal(isInTheWay(), true);
+  mock.restore();
+  assert.equal(isInTheWay(), false);
+});
+
+test("a queue that is opened again knows its tenants, and is crowded before it is full", async () => {
+  const clock = { wallMillis: () => 0, monotonicMillis: () => 0 };
+  const given = { files: new SimFileSystem(), clock, logger: new RecordingLogger() };
+  const first = await FlushQueue.open({ directory: "/q" }, given);
+  for (const windowMillis of [0, 10]) {
+    for (const [at, tenant] of ["a", "b", "a"].entries()) {
+      const builder = new RemoteWriteFlushBuilder({ windowMillis, endMillis: 10 * at + 10 });
+      builder.add(key("x"), 1, 1, { ...defaultDestination, tenant });
+      await first.push(builder.finish());
+    }
+  }
+  await first.close();
+  const queue = await FlushQueue.open(
+    { directory: "/q", diskBytesMax: first.sizeBytes * 1.1 },
+    given,
+  );
+  assert.deepEqual([queue.isFull, queue.crowdedMillis], [false, 20]);
+  for (const windowMillis of [0, 10]) {
+    assert.equal((await queue.next(windowMillis, 10, "a"))?.endMillis, 30);
+    await queue.drop(windowMillis, 20);
+    assert.deepEqual([queue.tenants(windowMillis), queue.crowdedMillis], [["a"], undefined]);
+  }
+});
