@@ -174,6 +174,24 @@ tests:
           - { labels: '{alertname="QuorateAggregatorRulesLost", instance="a2"}', value: 1 }
           - { labels: '{alertname="QuorateAggregatorRulesLate", instance="a2"}', value: 1 }
 
+  - name: overdue samples alert within a minute, but a short delay and an idle kind do not
+    interval: 15s
+    input_series:
+      - series: 'quorate_aggregator_receiver_overdue_seconds{url="x", kind="results"}'
+        values: "0+15x4"
+      - series: 'quorate_aggregator_receiver_overdue_seconds{url="y", kind="results"}'
+        values: "0 0 0 10 25"
+      - series: 'quorate_aggregator_receiver_overdue_seconds{url="x", kind="pass-through"}'
+        values: "0x4"
+      - series: 'quorate_aggregator_receiver_age_seconds{url="x", kind="pass-through"}'
+        values: "900+15x4"
+    promql_expr_test:
+      - expr: count by (alertname, url, kind) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - labels: '{alertname="QuorateAggregatorReceiverStale", url="x", kind="results"}'
+            value: 1
+
   - name: another replica may take over, and an instance may restart, without an alert
     interval: 15s
     input_series:

@@ -108,6 +108,13 @@ groups:
         annotations:
           summary: "Results of {{ $labels.window }} windows are {{ $value | humanizeDuration }} late"
           description: A receiver takes none, or windows wait for a sender. quoratectl aggregator status says which.
+      - alert: QuorateAggregatorReceiverStale
+        # It has no `for`, so that it precedes alerts that wait for a minute. Only leaders have the metric.
+        expr: quorate_aggregator_receiver_overdue_seconds > 30
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is {{ $value | humanizeDuration }} late with {{ $labels.kind }} for {{ $labels.url }}"
+          description: Alerts that read them may be wrong. quoratectl doctor names the sender, receiver or shard set that is the cause.
       - alert: QuorateAggregatorReceiverFailing
         expr: >-
           quorate_aggregator_receiver_is_failing == 1
@@ -116,7 +123,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.url }} takes no results"
-          description: They are kept up to 4 GiB. After that, samples are refused, and senders keep them.
+          description: They are kept up to 4 GiB. Then the oldest are dropped if other receivers or tenants are served; otherwise senders are asked to retry.
       - alert: QuorateAggregatorResultsRefused
         expr: >-
           rate(quorate_aggregator_rejected_samples_total[5m])
@@ -125,7 +132,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.url }} refuses {{ $value | humanize }} results a second for good"
-          description: They are lost there. The leader's log says why.
+          description: They are lost there. quorate_aggregator_lost_samples_total and the leader's log say why.
       - alert: QuorateAggregatorSamplesRefused
         expr: >-
           rate(quorate_aggregator_refused_samples_total{cause!~"repeated|over_budget"}[5m])
@@ -176,7 +183,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has not heard of the store for {{ $value | humanizeDuration }}"
-          description: It asks senders to retry. After ten minutes it goes on with the rules that it has, and may miss newer ones.
+          description: It accepts and sends samples under the rules that it has. Changes of rules, shards and leaders wait for the store.
       - alert: QuorateAggregatorRulesLost
         expr: quorate_aggregator_rules_are_lost == 1
         labels: { severity: critical }

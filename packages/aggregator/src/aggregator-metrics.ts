@@ -176,6 +176,16 @@ export const aggregatorCatalogue = {
     help: "1 if requests to this receiver are failing, otherwise 0. Only the leader sends requests.",
     labels: { url: "text" },
   },
+  quorate_aggregator_receiver_age_seconds: {
+    type: "gauge",
+    help: "Age of the newest result or pass-through sample that a receiver has accepted from this leader. It also grows while there is nothing to send.",
+    labels: { url: "text", kind: ["results", "pass-through"] },
+  },
+  quorate_aggregator_receiver_overdue_seconds: {
+    type: "gauge",
+    help: "How long a receiver has lacked results or pass-through samples of any tenant, beyond --lateness; 0 if none are due. Only the leader reports it.",
+    labels: { url: "text", kind: ["results", "pass-through"] },
+  },
   quorate_aggregator_sent_samples_total: {
     type: "counter",
     help: "Results that a receiver has accepted.",

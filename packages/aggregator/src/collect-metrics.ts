@@ -97,7 +97,16 @@ export function collectMetrics(
 }
 
 function collectReceivers(i: Instruments<typeof aggregatorCatalogue>, status: Status): void {
-  for (const { url, accepted, repeated, refused: rejected, isFailing } of status.receivers()) {
+  // Only the leader has these.
+  i.quorate_aggregator_receiver_age_seconds.clear();
+  i.quorate_aggregator_receiver_overdue_seconds.clear();
+  for (const receiver of status.receivers()) {
+    const { url, accepted, repeated, refused: rejected, isFailing, freshness = [] } = receiver;
+    for (const { kind, ageSeconds, overdueSeconds } of freshness) {
+      i.quorate_aggregator_receiver_overdue_seconds.with({ url, kind }).set(overdueSeconds);
+      if (ageSeconds !== undefined)
+        i.quorate_aggregator_receiver_age_seconds.with({ url, kind }).set(ageSeconds);
+    }
     const sum = Object.values(rejected).reduce((a, b) => a + b, 0);
     i.quorate_aggregator_receiver_is_failing.with({ url }).set(isFailing ? 1 : 0);
     i.quorate_aggregator_sent_samples_total.with({ url }).value = accepted;

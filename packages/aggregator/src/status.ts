@@ -1,6 +1,7 @@
 import {
   type AggregatorState,
   type AggregatorStatus,
+  type ReceiverStatus,
   splitHistogramsWarning,
 } from "@quorate/placement/internal";
 import { type Clock, redactUrl } from "@quorate/platform";
@@ -113,8 +114,12 @@ export class Status {
   }
 
   /** The status of each receiver. Receivers whose redacted URLs are equal get a number to tell them apart. */
-  receivers(): readonly RemoteWriterStatus[] {
-    const all = this.#sources.writers.map(({ status }) => status);
+  receivers(): readonly (RemoteWriterStatus & Pick<ReceiverStatus, "freshness">)[] {
+    const { leadership } = this.#sources.replica;
+    const all = this.#sources.writers.map(({ name, status }) => ({
+      ...status,
+      freshness: leadership?.freshness?.of(name, leadership.waitsFor),
+    }));
     return all.map((status, index) => {
       const alike = all.slice(0, index).filter(({ url }) => url === status.url).length;
       return alike === 0 ? status : { ...status, url: `${status.url} (${alike + 1})` };

@@ -1,4 +1,4 @@
-/** What one tenant's trouble at a receiver means for the others. */
+/** What one tenant's trouble at a receiver means for the others, and how freshness is measured. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { sleep } from "@quorate/platform";
@@ -98,6 +98,55 @@ test("a failing tenant is in the way only if the queue is nearly full and anothe
   assert.equal(isInTheWay(), true);
   mock.restore();
   assert.equal(isInTheWay(), false);
+});
+
+const freshnessOf = ({ replica }: Instance) =>
+  replica.leadership?.freshness?.of("r", replica.leadership.waitsFor);
+const causesOf = (instance: Instance) =>
+  freshnessOf(instance)?.map(({ overdueSeconds, cause }) => (overdueSeconds > 30 ? cause : ""));
+
+test("a kind that is idle grows old but is not overdue, and a follower reports nothing", async () => {
+  const { world, a, b, feed } = await createPair();
+  const areOld = () => freshnessOf(a)?.map(({ ageSeconds = Infinity }) => ageSeconds > 20);
+  assert.deepEqual([areOld(), freshnessOf(b)], [[false, false], undefined]);
+  await feed(120, ['x_total{pod="1"}']);
+  assert.deepEqual(
+    [areOld(), causesOf(a)],
+    [
+      [false, true],
+      ["", ""],
+    ],
+  );
+  await world.settle(a.write([["old", Math.floor(a.clock.wallMillis() / 1_000) - 60, 1]]));
+  await world.wait(2);
+  assert.equal(Math.floor(freshnessOf(a)?.[1]?.ageSeconds ?? 0), 62, "the timestamp counts");
+  await feed(400, ["up"]);
+  assert.deepEqual(
+    [areOld(), causesOf(a)],
+    [
+      [true, false],
+      ["", ""],
+    ],
+  );
+});
+
+test("what is overdue is reported with its cause, until that is gone", async () => {
+  const { world, a, faults, feed } = await createPair();
+  for (const [fault, cause] of [
+    ["fails", 'the receiver fails or is slow for tenant "bad"'],
+    ["rejects", 'the receiver rejects everything for tenant "bad"'],
+  ] as const) {
+    faults.set("bad", fault);
+    await feed(55);
+    assert.deepEqual(causesOf(a), [cause, cause]);
+    faults.clear();
+    await feed(15);
+    assert.deepEqual(causesOf(a), ["", ""]);
+  }
+  const held = { source: "10.0.0.7", oldestMillis: a.clock.wallMillis() };
+  for (let turn = 0; turn < 60; turn++, await world.wait(1))
+    a.replica.senders.closingTimes.hold(held);
+  assert.deepEqual(causesOf(a), ["a router has not confirmed samples of 10.0.0.7", ""]);
 });
 
 test("a queue that is opened again knows its tenants, and is crowded before it is full", async () => {

@@ -36,7 +36,10 @@ test("the status says why windows wait, and only users see the sender's address 
   await world.wait(1);
   const status = reportOf(instance);
   assert.equal(status.windowsWaitFor, "a router has not confirmed samples of 10.0.0.7");
-  assert.doesNotMatch(JSON.stringify(redactStatus(status, "hidden")), /10\.0\.0\.7/);
+  const freshness = [{ kind: "results", overdueSeconds: 1, cause: status.windowsWaitFor }] as const;
+  const receivers = [{ url: "r", isFailing: false, freshness }];
+  const all = { ...status, receivers, lateSenders: [{ sender: "10.0.0.7", behindSeconds: 1 }] };
+  assert.doesNotMatch(JSON.stringify(redactStatus(all, "hidden")), /10\.0\.0\.7/);
 });
 
 test("an instance that goes on with old rules says so, and stops if a peer knows newer ones", async () => {

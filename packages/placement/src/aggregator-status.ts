@@ -23,6 +23,10 @@ export interface AggregatorStatus {
   readonly lostStateMillis?: number | undefined;
   /** Why windows wait beyond the lateness. Only the leader has it. */
   readonly windowsWaitFor?: string | undefined;
+  /** The senders whose samples arrive late, so that the results that they feed wait. Only the leader has it. */
+  readonly lateSenders?:
+    | readonly { readonly sender: string; readonly behindSeconds: number }[]
+    | undefined;
   /** Why the instance cannot use the store, and therefore accepts no samples. */
   readonly storeProblem?: string | undefined;
   /** How long the store has been silent, while the instance accepts samples with the rules from before. */
@@ -148,12 +152,25 @@ export interface WindowStatus {
   readonly lagSeconds: number;
 }
 
+/** How fresh one kind of data is at a receiver. */
+export interface FreshnessStatus {
+  readonly kind: "results" | "pass-through";
+  /** The age of the newest sample that it has accepted from this leader; absent before the first. */
+  readonly ageSeconds?: number | undefined;
+  /** How long it has lacked samples of any tenant, beyond the lateness; 0 if none are due. */
+  readonly overdueSeconds: number;
+  /** What those wait for: a sender, the receiver or another shard set. */
+  readonly cause?: string | undefined;
+}
+
 /** The state of remote write to one receiver. Counts are since the instance started. */
 export interface ReceiverStatus {
   /** The receiver's URL, without user and password. */
   readonly url: string;
   /** Whether the receiver accepts nothing at present, or nothing of one tenant. */
   readonly isFailing: boolean;
+  /** Only the leader has it. */
+  readonly freshness?: readonly FreshnessStatus[] | undefined;
   readonly lastError?: { readonly atMillis: number; readonly reason: string } | undefined;
   readonly lastSuccessMillis?: number | undefined;
   /** The receiver's version of remote write; absent until a request has been tried as 2.0. */

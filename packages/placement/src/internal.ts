@@ -2,6 +2,7 @@
 export type {
   AggregatorState,
   AggregatorStatus,
+  FreshnessStatus,
   LayoutStatus,
   LoopStatus,
   PoolStatus,

@@ -7,6 +7,7 @@ export function redactStatus(status: AggregatorStatus, hidden: string): Aggregat
   return {
     ...status,
     windowsWaitFor: status.windowsWaitFor && hidden,
+    lateSenders: status.lateSenders?.map((each) => ({ ...each, sender: hidden })),
     leftOut: leftOut.map((each) => ({ ...each, metric: hidden })),
     budgets: status.budgets?.map(({ pool, exceeded, ...rest }) => ({
       ...rest,
@@ -14,11 +15,11 @@ export function redactStatus(status: AggregatorStatus, hidden: string): Aggregat
       pool: pool && hidden,
       exceeded: exceeded && { ...exceeded, metric: hidden, label: hidden },
     })),
-    receivers: receivers.map((each) =>
-      each.lastError === undefined
-        ? each
-        : { ...each, lastError: { ...each.lastError, reason: hidden } },
-    ),
+    receivers: receivers.map(({ lastError, freshness, ...rest }) => ({
+      ...rest,
+      lastError: lastError && { ...lastError, reason: hidden },
+      freshness: freshness?.map((each) => ({ ...each, cause: each.cause && hidden })),
+    })),
     warnings: warnings.map(() => hidden),
     explosions: status.explosions?.map((each) => ({
       ...each,

@@ -35,6 +35,8 @@ export interface Envelope {
   readonly mayBeCopy?: boolean;
   /** When the series of this pass-through request moved here from another shard set, if they did lately. */
   readonly movedMillis?: number | undefined;
+  /** The newest timestamp of these pass-through samples, but no later than their arrival. */
+  readonly newestMillis?: number | undefined;
   /** What remote write 2.0 would add. If absent, a compressed body has none, and a plain one must be read. */
   readonly extras?: Extras;
 }
@@ -118,7 +120,11 @@ export function joinQueued(requests: readonly [QueuedRequest, ...QueuedRequest[]
     return reader.bytes.subarray(reader.offset);
   });
   const body = Buffer.concat([varintOf(size), ...elements]);
-  return { ...requests[0], samples, extras, isCompressed: true, body };
+  const newestMillis = requests.reduce(
+    (newest, each) => Math.max(newest, each.newestMillis ?? 0),
+    0,
+  );
+  return { ...requests[0], newestMillis, samples, extras, isCompressed: true, body };
 }
 
 const tenantParts = new WeakMap<Flush, ReadonlyMap<string, Flush>>();

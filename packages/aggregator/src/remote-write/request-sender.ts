@@ -67,7 +67,7 @@ export class RequestSender {
   readonly #url: string;
   readonly #dependencies: RequestSenderDependencies;
   readonly #connection: ReceiverConnection;
-  /** For the tenants that are failing, whose requests may hang and would take all connections. */
+  /** The connections of failing tenants, whose requests may hang and would take all the others. */
   readonly #failingConnection: ReceiverConnection;
   /** The tenants whose requests are failing, with the monotonic times of the first and the last failure. */
   readonly #failing = new Map<

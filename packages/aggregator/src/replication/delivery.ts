@@ -22,6 +22,7 @@ import {
   progressId,
 } from "../model/flush.ts";
 import type { FormerOwner } from "../model/ownership.ts";
+import { decodeQueued } from "../model/queued-request.ts";
 import { formerOwnerMillis, patienceMillis, tickMillis } from "../model/times.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { Senders } from "../pipeline/senders.ts";
@@ -34,6 +35,7 @@ import {
 import type { SendOptions, SendResult } from "../remote-write/remote-writer.ts";
 import type { Sending, Sent } from "../storage/entry.ts";
 import { filterFlush } from "../storage/filter-flush.ts";
+import { Freshness } from "./freshness.ts";
 import { GatedQueue } from "./gated-queue.ts";
 import type { Handover } from "./handover.ts";
 import type { SetKeys } from "./in-sync.ts";
@@ -74,6 +76,7 @@ export interface DeliveryDependencies {
 type Step = () => Promise<boolean>;
 
 export class Delivery {
+  readonly freshness: Freshness;
   readonly #options: DeliveryOptions;
   readonly #dependencies: DeliveryDependencies;
   /** How far former owners have sent, by their shard set and `progressId`. */
@@ -81,7 +84,7 @@ export class Delivery {
   /** The flushes that are on their way, until the log says that they have arrived. */
   readonly #underWay = new Set<Promise<unknown>>();
   /** The lanes that have had work lately, and the tasks of those that have some now, by `progressId`. */
-  readonly #lanes = new Map<string, { readonly step: Step; usedMillis: number }>();
+  readonly #lanes = new Map<string, { lane: Lane; step: Step; usedMillis: number }>();
   readonly #running = new Map<string, Promise<unknown>>();
   /** What each receiver gets of a flush of results, so that its lanes ask former owners only once. */
   readonly #fitted = new WeakMap<Flush, Map<string, Promise<Flush>>>();
@@ -95,6 +98,17 @@ export class Delivery {
     this.#options = options;
     this.#dependencies = dependencies;
     this.#left = new Map(dependencies.log.state.finished);
+    this.freshness = new Freshness(options, {
+      log: dependencies.log,
+      clock: dependencies.senders.clock,
+      awaitedBy: (lane) =>
+        this.#unfinished(lane.windowMillis, progressId(lane.windowMillis, lane.receiver)).find(
+          ({ cutoverMillis }) =>
+            lane.windowMillis === passThroughWindow
+              ? lane.ahead.length > 0
+              : cutoverMillis < lane.nextEndMillis(),
+        )?.shardSet,
+    });
   }
 
   /** Sends until the term ends. @throws The reason of the term's signal. */
@@ -125,8 +139,9 @@ export class Delivery {
           if (lane.nextEndMillis() < Infinity) this.#start(receiver, lane, nowMillis);
       }
     }
-    for (const [id, { usedMillis }] of this.#lanes)
-      if (nowMillis - usedMillis > patienceMillis) this.#lanes.delete(id);
+    for (const [id, { lane, usedMillis }] of this.#lanes)
+      if (nowMillis - usedMillis > patienceMillis && this.#lanes.delete(id))
+        this.freshness.forget(lane);
     return false;
   }
 
@@ -137,7 +152,7 @@ export class Delivery {
       (lane.windowMillis === passThroughWindow
         ? this.#passThroughStep(receiver, lane)
         : this.#resultsStep(receiver, lane));
-    this.#lanes.set(id, { step, usedMillis });
+    this.#lanes.set(id, { lane, step, ...this.#lanes.get(id), usedMillis });
     if (this.#running.has(id)) return;
     const task = this.#drain(step).then(() => this.#running.delete(id));
     this.#running.set(id, task);
@@ -301,6 +316,7 @@ export class Delivery {
     const sent = inSpan(client.runtime.tracer, "send window", attributes, async () => {
       const isInTheWay = (): boolean => this.#isInTheWay(lane);
       const result = await receiver.send(flush, term.signal, { ...options, isInTheWay });
+      if (result !== undefined) this.freshness.note(lane, newestOf(flush), result);
       if (result !== undefined && result.accepted > 0)
         this.#acceptedMillis = Math.max(this.#acceptedMillis, flush.endMillis);
       if (progress !== undefined)
@@ -399,6 +415,13 @@ export class Delivery {
       return false;
     });
   }
+}
+
+function newestOf({ requests, endMillis }: Flush): number {
+  return requests.reduce(
+    (newest, each) => Math.max(newest, decodeQueued(each).newestMillis ?? endMillis),
+    0,
+  );
 }
 
 const noSamples = { windowMillis: passThroughWindow, requests: [], samples: 0 };

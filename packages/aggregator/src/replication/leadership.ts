@@ -96,6 +96,11 @@ export class Leadership {
     return this.#sequencer.problem() ?? this.#dependencies.senders.closingTimes.reason;
   }
 
+  /** The freshness of the receivers' data; undefined unless this leader sends. */
+  get freshness(): Delivery["freshness"] | undefined {
+    return this.#delivery?.freshness;
+  }
+
   /** Leads until the term ends. The log must be idle. */
   async run(): Promise<void> {
     const { leader } = this;

@@ -248,6 +248,8 @@ function AggregatorRow({ instance }: { instance: AggregatorView }): VNode {
     inSync,
     startProblem,
     windowsWaitFor,
+    lateSenders = [],
+    oldRulesSeconds,
   } = instance;
   return (
     <tr>
@@ -260,6 +262,9 @@ function AggregatorRow({ instance }: { instance: AggregatorView }): VNode {
           {state}
         </Badge>
         {startProblem && <div class="quiet">{startProblem}</div>}
+        {oldRulesSeconds !== undefined && (
+          <div class="quiet">Without the store for {oldRulesSeconds} s</div>
+        )}
       </td>
       <td class="number">{shardSet ?? "–"}</td>
       <td>{inSync?.join(", ") ?? "–"}</td>
@@ -270,18 +275,40 @@ function AggregatorRow({ instance }: { instance: AggregatorView }): VNode {
           </div>
         ))}
         {windowsWaitFor && <div class="quiet">Windows wait: {windowsWaitFor}</div>}
+        {lateSenders.map(({ sender, behindSeconds }) => (
+          <div class="quiet">
+            {sender} is {Math.round(behindSeconds)} s behind
+          </div>
+        ))}
       </td>
       <td class="number">{numberText(series)}</td>
       <td class="number">{numberText(queue?.samples)}</td>
       <td class="wide">
         {error}
-        {receivers.map(({ url: receiver, isFailing, lastError }) => (
-          <div>
-            {isFailing && <Badge tone="bad">failing</Badge>} {receiver}{" "}
-            {isFailing && <span class="quiet">{lastError?.reason}</span>}
-          </div>
+        {receivers.map((receiver) => (
+          <ReceiverLines receiver={receiver} />
         ))}
       </td>
     </tr>
+  );
+}
+
+function ReceiverLines({
+  receiver,
+}: {
+  receiver: NonNullable<AggregatorView["receivers"]>[number];
+}): VNode {
+  const { url, isFailing, lastError, freshness = [] } = receiver;
+  return (
+    <div>
+      {isFailing && <Badge tone="bad">failing</Badge>} {url}{" "}
+      {isFailing && <span class="quiet">{lastError?.reason}</span>}
+      {freshness.map(({ kind, ageSeconds, overdueSeconds, cause }) => (
+        <div class="quiet">
+          {kind}: {ageSeconds === undefined ? "none yet" : `${Math.round(ageSeconds)} s old`}
+          {overdueSeconds >= 5 && `, ${Math.round(overdueSeconds)} s overdue: ${cause}`}
+        </div>
+      ))}
+    </div>
   );
 }

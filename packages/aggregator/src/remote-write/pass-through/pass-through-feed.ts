@@ -97,6 +97,8 @@ export class PassThroughFeed {
   #waitingSamples = 0;
   #waitingBytes = 0;
   #readEndMillis: number;
+  /** The newest timestamp that has gone into the reorder buffer. */
+  #sortedMillis = 0;
   /** The `endMillis` of the last flush with an out-of-order request, and when that flush was read. */
   #late = { endMillis: -Infinity, readMillis: -Infinity };
 
@@ -137,15 +139,23 @@ export class PassThroughFeed {
     const old: QueuedRequest[] = [];
     for (const each of [...due, ...overtaken]) {
       if (each.requests === undefined) continue;
-      for (const request of each.requests)
+      for (const request of each.requests) {
+        this.#sortedMillis = Math.max(this.#sortedMillis, request.newestMillis ?? 0);
         if (request.isOld === true) old.push(request);
         else this.#buffer.add(request, each.endMillis);
+      }
       each.requests = undefined;
       if (each.samples > 0) await this.#nextTurn();
     }
     const [doubtful = [], others = []] = this.#buffer.release(endMillis);
     const sorted = [doubtful, [...others, ...joinSmall(old)]].filter(({ length }) => length > 0);
-    const flushes = sorted.map((requests) => flushOf(requests, endMillis));
+    const newestMillis = Math.min(endMillis, this.#sortedMillis);
+    const flushes = sorted.map((requests) =>
+      flushOf(
+        requests.map((each) => ({ ...each, newestMillis })),
+        endMillis,
+      ),
+    );
     return { untilMillis: endMillis, rounds: flushes, isSorted: true };
   }
 

@@ -50,8 +50,14 @@ export class PassThroughWriter {
       const destination = { ...defaultDestination, tenant };
       const body = part.compressed ?? compressedBody({ destination, body: part.bytes });
       const extras = extrasOfBatch(part, batch);
+      let newestMillis = 0;
+      for (let at = 0; at < part.sampleCount; at++)
+        newestMillis = Math.max(newestMillis, part.numbers[2 * at] ?? 0);
+      newestMillis = Math.min(newestMillis, nowMillis);
       const common = { samples: part.sampleCount, isCompressed: true, round: this.#round };
-      requests.push(encodeQueued({ destination, ...common, ...envelope, extras, body }));
+      requests.push(
+        encodeQueued({ destination, ...common, ...envelope, newestMillis, extras, body }),
+      );
       samples += part.sampleCount;
     };
     for (const [movedMillis, part] of byMove(batch, arrival)) {

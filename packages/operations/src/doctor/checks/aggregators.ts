@@ -13,6 +13,7 @@ import { type Finding, step, findingIfAny } from "../finding.ts";
 import { roughDuration, timeOf } from "../wording.ts";
 import { checkReplicas, recentMillis } from "./replicas.ts";
 
+/** The alert `QuorateAggregatorReceiverStale` has the same threshold. */
 const minLagSeconds = 30;
 
 const showStatus = "quoratectl aggregator status";
@@ -38,12 +39,21 @@ export function checkAggregators({ aggregators, nowMillis }: Facts): readonly Fi
     ...checkDown(aggregators),
     ...checkReceivers(leaders, nowMillis),
     ...checkReplicas(all, nowMillis),
-    ...findingIfAny(leaders.flatMap(lagOf), {
+    ...findingIfAny([...leaders.flatMap(overdueOf), ...leaders.flatMap(lagOf)], {
       code: "aggregator-lagging",
       severity: "warning",
-      summary:
-        "Results are late. A receiver takes none, or a sender delivers old samples, for which windows wait.",
+      summary: "Results or pass-through samples are late, so alerts that read them may be wrong.",
       steps: [step("See the queue and the receivers' errors:", showStatus)],
+    }),
+    ...findingIfAny(leaders.flatMap(lateSendersOf), {
+      code: "sender-late",
+      severity: "warning",
+      summary: "Senders deliver old samples. The results that they feed wait for them.",
+      steps: [
+        step(
+          "After an outage they catch up by themselves. Otherwise check their clocks and their queues for remote write.",
+        ),
+      ],
     }),
     ...findingIfAny(
       all.flatMap((status) => rejectionsOf(status, nowMillis)),
@@ -154,7 +164,10 @@ function checkReceivers(
         nowMillis - lastError.atMillis > recentMillis
       )
         return [];
-      return `${url} has rejected ${count} of ${count + accepted}; its last error: ${lastError.reason}`;
+      const causes = Object.entries(refused).flatMap(([cause, n]) =>
+        n > 0 ? `${cause}: ${n}` : [],
+      );
+      return `${url} has rejected ${count} of ${count + accepted} (${causes.join(", ")}); its last error: ${lastError.reason}`;
     },
   );
   return [
@@ -162,7 +175,7 @@ function checkReceivers(
       code: "receiver-failing",
       severity: "critical",
       summary:
-        "A receiver takes no results. They are kept until the queue is full; then samples are rejected.",
+        "A receiver takes no results. When the queue is full, its oldest are dropped if others are served; otherwise senders must retry.",
       steps: [
         step(
           "Repair the receiver, or correct the aggregators' --remote-write-url. Then see the queue shrink:",
@@ -185,6 +198,23 @@ function checkReceivers(
       ],
     }),
   ];
+}
+
+function overdueOf({ shardSet, receivers }: AggregatorStatus): readonly string[] {
+  return receivers.flatMap(({ url, freshness = [] }) =>
+    freshness.flatMap(({ kind, overdueSeconds, cause }) =>
+      overdueSeconds > minLagSeconds
+        ? `${nameOf(shardSet ?? 0)} is ${roughDuration(overdueSeconds * 1_000)} late with ${kind} for ${url}: ${cause}`
+        : [],
+    ),
+  );
+}
+
+function lateSendersOf({ shardSet, lateSenders = [] }: AggregatorStatus): readonly string[] {
+  return lateSenders.map(
+    ({ sender, behindSeconds }) =>
+      `${JSON.stringify(sender)} is ${roughDuration(behindSeconds * 1_000)} behind at ${nameOf(shardSet ?? 0)}`,
+  );
 }
 
 function lagOf({ id, windows = [], windowsWaitFor }: AggregatorStatus): readonly string[] {

@@ -31,7 +31,7 @@ const checks: readonly Check[] = [
     code: "aggregator-old-rules",
     severity: "warning",
     summary:
-      "Aggregators go on with old rules. They miss changes of rules and shards, and no follower can take over.",
+      "Aggregators go on with old rules. They accept and send samples; changes of rules, shards and leaders wait for the store.",
     steps: [step("Restore their connection to the store, or their user's permissions.")],
     casesOf: ({ oldRulesSeconds }) =>
       oldRulesSeconds === undefined

@@ -73,7 +73,7 @@ export function checkRouters({ aggregators }: Facts): readonly Finding[] {
         code: "router-old-rules",
         severity: "warning",
         summary:
-          "Routers go on with old rules and shards. After a change, samples reach the wrong shard sets.",
+          "Routers go on with old rules and shards. They accept samples, but learn of no change until they reach the store.",
         steps: [step("Restore their connection to the store, or their user's permissions.")],
       },
     ),
