@@ -6,6 +6,7 @@ import type { Instance } from "../../placement/src/placement.ts";
 import { passThroughWindow } from "../src/model/flush.ts";
 import type { Log } from "../src/pipeline/log.ts";
 import { GatedQueue } from "../src/replication/gated-queue.ts";
+import { Lane } from "../src/replication/lane.ts";
 import { decodeState } from "../src/storage/state-format.ts";
 import { batchOf } from "./aggregate/harness.ts";
 import { rulesOf } from "./aggregate/rules-of.ts";
@@ -89,8 +90,11 @@ test("pass-through samples from after a move of shards wait for the former owner
   const { log, write } = await begin({ passesOriginals: true, placement, shardSet: 2 });
   await write("up", cutoverMillis);
   const passedAt = async (gateMillis: number) =>
-    (await new GatedQueue(log.state, "r", () => gateMillis).next(passThroughWindow))?.requests
-      .length;
+    (
+      await new GatedQueue(new Lane(log.state, "r", 0, ""), () => gateMillis).next(
+        passThroughWindow,
+      )
+    )?.requests.length;
   assert.deepEqual([await passedAt(cutoverMillis), await passedAt(Infinity)], [0, 1]);
 });
 

@@ -9,7 +9,7 @@ import { dependencies, key, minute, rowsOf, rowsOfVersion2 } from "./harness.ts"
 
 interface Product {
   /** The version of remote write from which on it stores the valid samples of a request that it rejects. */
-  readonly keepsRestFrom?: 1 | 2;
+  readonly keepsRestFrom?: number;
   /** What its `-Written` header says beside an error. Without this, it reads 2.0 as an empty request. */
   readonly written?: "stored" | "received" | "zero" | "absent";
 }
