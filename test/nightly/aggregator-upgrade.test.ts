@@ -54,10 +54,11 @@ class Instance {
     });
   }
 
-  async upgrade(): Promise<void> {
+  async upgrade(downMillis: number): Promise<void> {
     const [program] = this.#programs;
     program?.signal("SIGTERM");
     assert.equal((await program?.end())?.code, 0, `the exit code of ${this.id}`);
+    await pause(downMillis);
     await this.start(thisRelease);
   }
 
@@ -136,7 +137,7 @@ class Sender implements AsyncDisposable {
 type Part = "routers" | "followers" | "leaders";
 
 /** Starts a pair, or two routers and two shard sets if `order` has routers, and upgrades them. */
-async function upgrade(order: readonly Part[]): Promise<void> {
+async function upgrade(order: readonly Part[], downMillis = 0): Promise<void> {
   await using cluster = await ClusterProcesses.start(1);
   await using receiver = new Receiver();
   const store = `--endpoints=${cluster.endpoints.join()}`;
@@ -168,7 +169,7 @@ async function upgrade(order: readonly Part[]): Promise<void> {
       const followers = replicas.filter((each) => !leaders.includes(each));
       for (const instance of order.flatMap((part) => ({ routers, followers, leaders })[part])) {
         events.push(`${timeOf(Date.now())} SIGTERM to ${instance.id}`);
-        await instance.upgrade();
+        await instance.upgrade(downMillis);
         events.push(`${timeOf(Date.now())} ${instance.id} is ready`);
         await pause(stepMillis);
       }
@@ -241,6 +242,8 @@ async function underLoad(
 describe("an upgrade from b6510989 loses nothing", { concurrency: 2 }, () => {
   test("of a pair, the follower first", () => upgrade(["followers", "leaders"]));
   test("of a pair, the leader first", () => upgrade(["leaders", "followers"]));
+  test("of a pair whose replicas are down for longer than the lateness", () =>
+    upgrade(["leaders", "followers"], 22_000));
   test("of routers, then leaders, then followers", () =>
     upgrade(["routers", "leaders", "followers"]));
   test("of followers, then leaders, then routers", () =>

@@ -60,12 +60,15 @@ export class Sequencer {
   readonly #scratch = new Scratch();
   /** The newest timestamp in each sender's last request to the leader itself, and in its last one to a follower. */
   readonly #paths = new Map<string, [own: number, forwarded: number]>();
+  /** When an earlier leader last had a request, by either path. */
+  readonly #beforeMillis: number;
   /** The commit that a request has given up on, until it comes. */
   #overdue: Promise<unknown> | undefined;
 
   constructor(delays: PassThroughDelays, dependencies: SequencerDependencies) {
     const { latenessMillis, originalsDelayMillis = 0 } = delays;
-    const { budgets, order } = dependencies.log.state;
+    const { budgets, order, receivedMillis = 0 } = dependencies.log.state;
+    this.#beforeMillis = receivedMillis;
     this.#latenessMillis = latenessMillis;
     this.#dependencies = dependencies;
     this.#guard = new InputGuard(budgets);
@@ -237,7 +240,7 @@ export class Sequencer {
 
   #pathOf(source: string): [number, number] {
     if (this.#paths.size >= maxSenders) this.#paths.clear();
-    const path = this.#paths.get(source) ?? [0, 0];
+    const path = this.#paths.get(source) ?? [this.#beforeMillis, this.#beforeMillis];
     this.#paths.set(source, path);
     return path;
   }

@@ -290,7 +290,13 @@ export class ShardSet {
     );
     if (earlier !== undefined) {
       const state = peers.fetch({ url: earlier.url, shardSet }, { kind: "state" }, signal);
-      await log.replace(await begun(state));
+      const parts = await begun(state);
+      // An earlier release leads by the oldest key. It must send no window that the copy lacks.
+      await this.keys.delete(
+        this.keys.candidates.filter(({ replica }) => replica === undefined),
+        signal,
+      );
+      await log.replace(parts);
       return this.keys.known === undefined ? await this.#claim([]) : undefined;
     }
     const from = log.state.shardSet;
