@@ -62,6 +62,7 @@ export class Status {
       inSync: known?.members.map(idOf),
       lostStateMillis: shardSet?.lostStateMillis,
       windowsWaitFor: leadership?.waitsFor,
+      lateSenders: leadership && senders.closingTimes.lateSenders,
       settings: {
         originals: this.#options.passesOriginals ? "send" : "drop",
         latenessSeconds: this.#options.latenessMillis / 1_000,
