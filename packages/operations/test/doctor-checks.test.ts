@@ -251,7 +251,7 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["rejected results", rejecting(minute), "results-rejected", /3 of 10/],
   ["results rejected yesterday", rejecting(day), ""],
   ["a budget that is used up", aggregator({ budgets: [{ budget: "jobs", pool: "web", share: 5, series: 7, isEnforced: true, rejectedSamples: 3, exceeded: { lastMillis: now, metric: "visits", label: "user" } }] }), "budget-exceeded", /jobs.* for .*web.* has 7 series.*visits by user/],
-  ["a budget that churn had used up", aggregator({ budgets: [{ budget: "jobs", pool: "", share: 5, series: 5, isEnforced: true, rejectedSamples: 3, exceeded: { lastMillis: now - 2 * minute, metric: "visits", label: "pod", endedSeries: 2 } }] }), "budget-exceeded", /rejected visits by pod until 120 s ago, because of churn/],
+  ["a budget that was used up", aggregator({ budgets: [{ budget: "jobs", pool: "", share: 5, series: 5, isEnforced: true, rejectedSamples: 3, exceeded: { lastMillis: now - 2 * minute, metric: "visits", label: "pod" } }] }), "budget-exceeded", /rejected visits by pod until 120 s ago/],
   ["rejected samples", refusing("tooManySeries", minute), "samples-rejected", /4 samples as too_many_series/],
   ["samples rejected yesterday", refusing("late", day), ""],
   ["repeated samples", refusing("repeated", minute), ""],

@@ -101,8 +101,6 @@ export interface PoolStatus {
         readonly lastMillis: number;
         readonly metric: string;
         readonly label: string;
-        /** The series that had ended and still took room, because only one share is freed in five minutes. */
-        readonly endedSeries?: number;
       }
     | undefined;
 }

@@ -26,6 +26,7 @@ import {
   kindOf,
   kinds,
   kindShift,
+  outputFlag,
   place,
 } from "./places.ts";
 import { keyOfPool, type Pool, type PoolName } from "./pool.ts";
@@ -33,7 +34,7 @@ import { type ActiveBudget, PoolFinder, type PoolMatch } from "./pool-finder.ts"
 import { isScrapeReport } from "./scrape-reports.ts";
 
 export interface BudgetsOptions {
-  /** The most places that are given out before a budget's cut-over. */
+  /** The most places that are given out before a budget's cut-over, or kept for series that have ended. */
   readonly maxSeries: number;
   readonly clock: Clock;
   readonly ownership: {
@@ -154,23 +155,25 @@ export class Budgets {
     const isSame =
       (state & epochMask) === this.#epoch << epochShift &&
       (kindOf(state) === kinds.direct) === candidate.isDirect;
-    if (!isSame) {
+    const returns = candidate.hasValue && (state & endedFlag) !== 0;
+    if (!isSame || returns) {
       const match = this.poolOf(candidate.series);
       if (match === undefined) {
         if (at >= 0) this.ledger.remove(at);
         return undefined;
       }
-      // A series that ended under earlier rules returns as a new one. Otherwise a rollback would bring back
-      // all that a rule had ended, on top of the series that take their room.
-      if (candidate.hasValue && (state & endedFlag) !== 0 && (state & epochMask) !== 0) {
+      // Others may have taken the room of series that have ended, so only one share of them returns without
+      // asking. None does after a change of rules, or a rollback would bring back all that a rule had ended.
+      const isOutdated = !isSame && (state & epochMask) !== 0;
+      if (returns && (isOutdated || match.pool.hasChurn(this.ledger.held.fraction))) {
         this.ledger.remove(at);
         at = -1;
       }
       // A marker may end a series that had its place with a former owner, unless the pool rejects series.
-      const isCalm = this.nowMillis - match.pool.rejectedMillis >= exceededMillis;
-      const needsPlace = candidate.hasValue || (candidate.hasEnded && isCalm);
-      if (at < 0 && !(needsPlace && this.#hasRoom(match, candidate.isOutput)))
-        return match.isEnforced ? match.pool : undefined;
+      const mayEnter = candidate.hasValue
+        ? this.#hasRoom(match, candidate.isOutput)
+        : candidate.hasEnded && this.#isCalm(match.pool);
+      if (at < 0 && !mayEnter) return match.isEnforced ? match.pool : undefined;
       at = this.#assign(candidate, match.pool, at, state & endedFlag);
     }
     if (!candidate.hasValue && !candidate.hasEnded) return undefined;
@@ -179,6 +182,9 @@ export class Budgets {
       this.ledger.setState(at, current ^ endedFlag);
     const silenceMillis = lookbackMillis + (candidate.hasEnded ? 0 : candidate.intervalMillis);
     places.slots[at + place.expiry] = tick + 1 + Math.ceil(silenceMillis / tickMillis);
+    // No budget bounds the places of series that have ended.
+    if (candidate.hasEnded && places.size > this.maxSeries + this.ledger.used)
+      this.ledger.remove(at);
     return undefined;
   }
 
@@ -186,7 +192,6 @@ export class Budgets {
   noteRejection(pool: Pool, series: SeriesRef, hash: number, samples: number): void {
     pool.rejectedSamples += samples;
     pool.rejectedMillis = this.nowMillis;
-    pool.endedAtRejection = Math.round(pool.countedEnded(this.ledger.held.fraction));
     pool.suspects.note(series, hash >>> 0, this.nowMillis);
   }
 
@@ -195,7 +200,6 @@ export class Budgets {
     if (!this.begin()) return [];
     return [...this.ledger.pools.values()].flatMap((pool) => {
       const { settings, name, isEnforced, rejectedSamples, rejectedMillis } = pool;
-      const endedSeries = pool.endedAtRejection;
       if (settings === undefined) return [];
       const isExceeded = this.nowMillis - rejectedMillis < exceededMillis;
       return {
@@ -206,11 +210,13 @@ export class Budgets {
         isEnforced,
         series: pool.sent(this.ledger.held.passesDirect),
         rejectedSamples,
-        exceeded: isExceeded
-          ? { lastMillis: rejectedMillis, endedSeries, ...pool.suspects.name() }
-          : undefined,
+        exceeded: isExceeded ? { lastMillis: rejectedMillis, ...pool.suspects.name() } : undefined,
       };
     });
+  }
+
+  #isCalm({ rejectedMillis }: Pool): boolean {
+    return this.nowMillis - rejectedMillis >= exceededMillis;
   }
 
   #hasRoom({ pool, isEnforced }: PoolMatch, isOutput: boolean): boolean {
@@ -219,7 +225,7 @@ export class Budgets {
     const { share = 0, limit } = pool.settings ?? {};
     // Series that have exploded hold their places for five minutes. The rule that answers them need not wait.
     const isAnswer = isOutput && this.nowMillis - pool.rejectedPassThroughMillis < exceededMillis;
-    const reserve = isAnswer ? outputReserve * share : 0;
+    const reserve = pool.changeReserve + (isAnswer ? outputReserve * share : 0);
     if (pool.used - pool.uncertainty(ledger.held.fraction) < share + reserve - 1e-6) return true;
     if (limit !== undefined && pool.used >= limit + reserve) return false;
     return this.#total === undefined ? limit !== undefined : ledger.used < this.#total + reserve;
@@ -229,7 +235,13 @@ export class Budgets {
   #assign(candidate: Candidate, pool: Pool, at: number, flags: number): number {
     const [kind, spread] = candidate.locate();
     pool.suspects.noteAdmitted(candidate.series, candidate.high >>> 0);
-    const state = pool.id | (kind << kindShift) | (this.#epoch << epochShift) | countedFlag | flags;
+    const state =
+      pool.id |
+      (kind << kindShift) |
+      (this.#epoch << epochShift) |
+      countedFlag |
+      (candidate.isOutput ? outputFlag : 0) |
+      flags;
     if (at < 0) return this.ledger.add(candidate.low, candidate.high, state, spread);
     this.ledger.setState(at, state);
     this.ledger.places.slots[at + place.spread] = spread;
@@ -251,12 +263,14 @@ export class Budgets {
       ({ version, isEnforced }) => isEnforced && version.snapshot.budget.total !== undefined,
     )?.version.snapshot.budget.total;
     ledger.held = new HeldShards(placement, shardSet, nowMillis);
+    const changes = [...this.#options.rules().values()].flatMap(changesOf);
     this.#untilMillis = versions
       .flatMap(({ fromMillis, untilMillis }) => [
         fromMillis - lookbackMillis,
         fromMillis,
         untilMillis,
       ])
+      .concat(changes.flat())
       .reduce(
         (next, each) => (each > nowMillis && each < next ? each : next),
         ledger.held.untilMillis,
@@ -270,6 +284,11 @@ export class Budgets {
     this.#poolCounts.clear();
     for (const pool of ledger.pools.values()) this.#configure(pool);
     this.#sweep();
+    const isChanging = changes.some(([begin, end]) => begin <= nowMillis && nowMillis < end);
+    for (const pool of ledger.pools.values()) {
+      const isWithin = this.#isCalm(pool) || pool.used < (pool.settings?.share ?? 0);
+      pool.changeReserve = isChanging && isWithin ? pool.outputs(ledger.held.fraction) : 0;
+    }
   }
 
   #configure(pool: Pool): void {
@@ -291,12 +310,20 @@ export class Budgets {
   #sweep(): void {
     this.ledger.sweep();
     for (const pool of this.ledger.pools.values()) {
-      const { settings, name, places, rejectedMillis } = pool;
+      const { settings, name, places } = pool;
       const isNamed = settings !== undefined && settings.per === undefined && name.value === "";
-      if (isNamed || places > 0 || this.nowMillis - rejectedMillis < exceededMillis) continue;
+      if (isNamed || places > 0 || !this.#isCalm(pool)) continue;
       this.ledger.removePool(pool);
       this.#poolCounts.set(name.budget, (this.#poolCounts.get(name.budget) ?? 1) - 1);
       this.#finder = undefined;
     }
   }
+}
+
+/** For each version of a rule, the time from its end until its outputs have had their markers. */
+function changesOf({ versions, aggregations }: CompiledRules): (readonly [number, number])[] {
+  return [...versions, ...aggregations.versions].map(({ untilMillis, snapshot }) => {
+    const intervalMillis = "aggregate" in snapshot ? snapshot.aggregate.intervalMillis : 0;
+    return [untilMillis, untilMillis + intervalMillis + lookbackMillis];
+  });
 }

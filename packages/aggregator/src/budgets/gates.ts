@@ -163,19 +163,14 @@ function scramble(word: number): number {
   return twice ^ (twice >>> 16);
 }
 
-function describe(series: SeriesRef, { name, settings, endedAtRejection }: Pool): string {
+function describe(series: SeriesRef, { name, settings }: Pool): string {
   const { id } = prometheusMetric(decodeLabels(series.key()));
   const pool = settings?.per === undefined ? "" : ` for ${settings.per}="${name.value}"`;
   const limit =
     settings?.limit === undefined ? "" : ` and what it may borrow, up to ${settings.limit}`;
-  const advice =
-    endedAtRejection > 0
-      ? `Because of churn, ${endedAtRejection} series that have ended still count: only one share ` +
-        "is freed in five minutes. Wait that long, or raise the budget"
-      : "Send fewer series, aggregate them by a rule, or raise the budget";
   return (
     `Rejected the new series ${id.length > 300 ? `${id.slice(0, 300)}…` : id}: the budget ` +
     `"${name.budget}"${pool} has no room beyond its share of ${settings?.share} series${limit}; ` +
-    `all other samples were accepted. ${advice}`
+    "all other samples were accepted. Send fewer series, aggregate them by a rule, or raise the budget"
   );
 }

@@ -37,6 +37,8 @@ export const countedFlag = 0x80_0000;
 /** The epoch says for which budgets the pool was found; 0 for unknown ones. */
 export const epochShift = 24;
 export const epochMask = 0x7f00_0000;
+/** The series is an output of a rule. */
+export const outputFlag: number = 1 << 31;
 
 export function kindOf(state: number): number {
   return (state >> kindShift) & 3;

@@ -1,5 +1,5 @@
 import type { Budget } from "@quorate/rules";
-import { endedFlag, kindOf, kinds } from "./places.ts";
+import { endedFlag, kindOf, kinds, outputFlag } from "./places.ts";
 import { Suspects } from "./suspects.ts";
 
 /** A pool's budget, and the value of the budget's `per` label; empty without one. */
@@ -28,15 +28,16 @@ export class Pool {
   isEnforced = false;
   /** The number of places, counted or not. */
   places = 0;
-  /** The estimated number of series that count against the budget in all shard sets together. */
+  /** The estimated number of live series in all shard sets together. */
   used = 0;
   rejectedSamples = 0;
   rejectedMillis: number = -Infinity;
   rejectedPassThroughMillis: number = -Infinity;
-  /** {@link Pool.countedEnded} at the last rejection. */
-  endedAtRejection = 0;
-  /** The counted places of each kind: those of live series, and those that have ended. */
+  /** Room beyond the share, for the series that replace outputs before those have had their markers. */
+  changeReserve = 0;
+  /** The counted places of each kind: those of live series, the outputs among them, and those that have ended. */
   readonly #live = new Int32Array(4);
+  readonly #outputs = new Int32Array(4);
   readonly #ended = new Int32Array(4);
 
   constructor(id: number, name: PoolName) {
@@ -49,6 +50,8 @@ export class Pool {
   count(state: number, change: number): void {
     const counts = (state & endedFlag) === 0 ? this.#live : this.#ended;
     counts[kindOf(state)] = (counts[kindOf(state)] ?? 0) + change;
+    if ((state & (endedFlag | outputFlag)) === outputFlag)
+      this.#outputs[kindOf(state)] = (this.#outputs[kindOf(state)] ?? 0) + change;
   }
 
   /** The live series that this shard set sends. @param passesDirect - Whether it sends the direct ones. */
@@ -57,18 +60,19 @@ export class Pool {
     return passesDirect ? all : all - (this.#live[kinds.direct] ?? 0);
   }
 
-  /**
-   * Estimates {@link Pool.used} in a shard set that holds `fraction` of the shards. Series that have ended
-   * are free up to one share, so that a rollout works at the limit, but endless churn does not.
-   */
+  /** Estimates {@link Pool.used} in a shard set that holds `fraction` of the shards. */
   estimate(fraction: number): number {
-    if (this.settings === undefined) return 0;
-    return scaled(this.#live, fraction) + this.countedEnded(fraction);
+    return this.settings === undefined ? 0 : scaled(this.#live, fraction);
   }
 
-  /** The series that have ended and still take room, because more than a share has ended in five minutes. */
-  countedEnded(fraction: number): number {
-    return Math.max(0, scaled(this.#ended, fraction) - (this.settings?.share ?? 0));
+  /** The same for its output series alone, up to one share. */
+  outputs(fraction: number): number {
+    return Math.min(scaled(this.#outputs, fraction), this.settings?.share ?? 0);
+  }
+
+  /** Whether more than a share of series has ended in the last five minutes. */
+  hasChurn(fraction: number): boolean {
+    return scaled(this.#ended, fraction) > (this.settings?.share ?? 0);
   }
 
   /** How far {@link Pool.used} may be too high, because more series hash to this shard set than to others. */

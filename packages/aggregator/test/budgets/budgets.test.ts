@@ -99,12 +99,11 @@ test("tenants have pools and series of their own", () => {
   assert.deepEqual(admitted, [30, 10, 10, 10]);
 });
 
-test("staleness markers make room for one rollout, and silence for the next, but an outage does not", () => {
+test("staleness markers make room, and so does silence, but an outage does not", () => {
   const { write, wait } = instance(perJob);
   write(users("a", 150));
   assert.deepEqual(write(users("a", 150), "stale"), users("a", 100));
   assert.equal(write(users("a", 300, 200)).length, 100);
-  write(users("a", 300, 200), "stale");
   assert.equal(write(users("a", 400, 300)).length, 0);
   wait(3_600);
   assert.equal(write(users("a", 400, 300)).length, 0);
@@ -122,16 +121,34 @@ test("a full pool passes the scraper's reports on a new target, and no metric th
   );
 });
 
-test("a second rollout is blamed on churn and on the label with new values", () => {
-  const { write, budgets } = instance(perJob);
-  const pod = (name: number) => users("a", 100).map((id) => id.replace(",", `,pod="${name}",`));
-  for (const name of [1, 2]) {
-    write(pod(name));
-    write(pod(name), "stale");
+test("a pool at its share loses nothing in any number of rollouts, in bounded memory", () => {
+  const { write, budgets } = instance(perJob, { maxSeries: 300 });
+  for (const version of [1, 2, 1, 3, 4, 5, 6, 7, 2, 7]) {
+    const series = users("a", 100 * version + 100, 100 * version);
+    assert.deepEqual([write(series), write(series, "stale")], [series, series], `${version}`);
   }
-  assert.deepEqual(write(pod(3)), []);
-  const exceeded = budgets.status()[0]?.exceeded;
-  assert.deepEqual([exceeded?.label, exceeded?.endedSeries], ["pod", 100]);
+  assert.ok(budgets.ledger.places.size <= 400);
+});
+
+test("series that end in turns and return together get one further share", () => {
+  const { write } = instance(perJob);
+  for (const end of [100, 200, 300, 400, 500])
+    for (const value of [1, "stale"] as const) write(users("a", end, end - 100), value);
+  assert.equal(write(users("a", 500)).length, 200);
+});
+
+test("a pool at its share loses nothing when rules begin, regroup and end", () => {
+  const { write, wait, close, change, budgets } = instance(perJob);
+  const series = users("a", 100).map((id) => id.replace(",", ',node="n",pod="p",'));
+  const run = (seconds: number) => wait(seconds, () => [write(series), close()]);
+  for (const label of ["pod", "node", "", "pod", "", "node"]) {
+    change(`rules: [${label && `{ match: x_total, without: [${label}] }`}]`, 60);
+    run(180);
+  }
+  run(360);
+  const [pool] = budgets.status();
+  assert.deepEqual([pool?.series, pool?.rejectedSamples], [100, 0]);
+  assert.deepEqual(write(['y{job="a"}']), []);
 });
 
 test("the blamed label stays when the rejected series find room", () => {

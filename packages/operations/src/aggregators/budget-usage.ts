@@ -37,16 +37,12 @@ const ongoingMillis = 70_000;
 
 /** Says what a pool rejects or has rejected, as in `rejects http_requests_total by user_id`. */
 export function describeRejections(
-  { metric, label, lastMillis, endedSeries = 0 }: NonNullable<PoolStatus["exceeded"]>,
+  { metric, label, lastMillis }: NonNullable<PoolStatus["exceeded"]>,
   nowMillis: number,
 ): string {
   const suspect = label === "" ? metric : `${metric} by ${label}`;
   const agoMillis = nowMillis - lastMillis;
-  if (agoMillis > ongoingMillis) {
-    const cause = endedSeries > 0 ? ", because of churn" : "";
-    return `rejected ${suspect} until ${Math.round(agoMillis / 1_000)} s ago${cause}`;
-  }
-  return endedSeries > 0
-    ? `rejects ${suspect}; churn: ${endedSeries} ended series count for up to five minutes`
+  return agoMillis > ongoingMillis
+    ? `rejected ${suspect} until ${Math.round(agoMillis / 1_000)} s ago`
     : `rejects ${suspect}`;
 }
