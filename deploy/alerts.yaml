@@ -146,7 +146,7 @@ groups:
         expr: max by (job, budget, pool, metric, label) (quorate_aggregator_budget_exceeded) > 0
         labels: { severity: warning }
         annotations:
-          summary: "The budget {{ $labels.budget }} {{ $labels.pool }} rejects new series of {{ $labels.metric }}, by the label {{ $labels.label }}"
+          summary: "The budget {{ $labels.budget }} {{ $labels.pool }} rejects new series of {{ $labels.metric }}{{ with $labels.label }}, by the label {{ . }}{{ end }}"
           description: Its known series go on. Remove the label by a rule, or raise the budget. See quoratectl aggregator budgets.
       - alert: QuorateAggregatorNoSamples
         expr: rate(quorate_aggregator_samples_total[5m]) == 0

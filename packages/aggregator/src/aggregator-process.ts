@@ -13,6 +13,7 @@ import { shardSetPrefix, shardSetWriter } from "@quorate/placement";
 import { aggregatorCatalogue } from "./aggregator-metrics.ts";
 import { collectMetrics } from "./collect-metrics.ts";
 import { collectCountMetrics } from "./count-metrics.ts";
+import { leadingLabelOf } from "./counts/collector.ts";
 import { Counting } from "./counts/counting.ts";
 import type { ProgramOptions } from "./options.ts";
 import { Inputs } from "./input/inputs.ts";
@@ -110,6 +111,7 @@ export class AggregatorProcess {
       replica: this.#replica,
       matcher: this.#matcher,
       layout: this.#layout,
+      labelOf: (metric: string) => leadingLabelOf(this.counting.counts, metric),
       writers: this.#writers,
     };
     this.#status = new Status(options, sources);

@@ -64,7 +64,7 @@ export function collectMetrics(
     i.quorate_aggregator_left_out_increase_total.with({ metric }).value = increase;
   for (const [cause, count] of Object.entries(aggregation?.adjustedHistograms ?? {}))
     i.quorate_aggregator_adjusted_histograms_total.with({ cause }).value = count;
-  collectBudgets(i, state?.budgets.status() ?? [], String(shardSetNumber ?? ""));
+  collectBudgets(i, state?.budgets.status(sources.labelOf) ?? [], String(shardSetNumber ?? ""));
   i.quorate_aggregator_queued_samples.set(queue?.samples ?? 0);
   i.quorate_aggregator_queued_bytes.set(queue?.sizeBytes ?? 0);
   i.quorate_aggregator_queue_age_seconds.set((queue?.ageMillis ?? 0) / 1_000);

@@ -18,6 +18,8 @@ export interface StatusSources {
   readonly replica: Replica;
   readonly matcher: Matcher;
   readonly layout: LayoutWatch;
+  /** Names the label that multiplies a metric's series. */
+  readonly labelOf?: (metric: string) => string;
   readonly writers: readonly RemoteWriter[];
 }
 
@@ -100,7 +102,7 @@ export class Status {
           increase: aggregation?.leftOut.get(metric) ?? 0,
           lastMillis,
         })),
-      budgets: state?.budgets.status(),
+      budgets: state?.budgets.status(this.#sources.labelOf),
       budgetTotal: state?.budgets.total,
       receivers: this.receivers(),
       warnings: [

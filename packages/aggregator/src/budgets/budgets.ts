@@ -31,7 +31,7 @@ import {
 } from "./places.ts";
 import { keyOfPool, type Pool, type PoolName } from "./pool.ts";
 import { type ActiveBudget, PoolFinder, type PoolMatch } from "./pool-finder.ts";
-import { isScrapeReport } from "./scrape-reports.ts";
+import { isScrapeReport, metricOf } from "./scrape-reports.ts";
 
 export interface BudgetsOptions {
   /** The most places that are given out before a budget's cut-over, or kept for series that have ended. */
@@ -67,6 +67,7 @@ export const exceededMillis: number = lookbackMillis;
 const tickMillis = 10_000;
 /** The most pools of one budget with `per`. Further values share one more. */
 const maxPools = 1_000;
+const maxRejectedMetrics = 1_000;
 const otherValue = "__other__";
 const maxFinderBytes = 32 * 1024 * 1024;
 /** The part of a share that is kept for the outputs of a rule that replaces rejected series. */
@@ -135,7 +136,6 @@ export class Budgets {
     this.#tickedMillis = monotonicMillis;
     if (this.#hasTraffic) this.ledger.tick += 1;
     this.#hasTraffic = false;
-    for (const { suspects } of this.ledger.pools.values()) suspects.name();
     this.#sweep();
   }
 
@@ -188,20 +188,28 @@ export class Budgets {
     return undefined;
   }
 
-  /** Counts samples that a pool had no place for. @param hash - Any hash of the series. */
-  noteRejection(pool: Pool, series: SeriesRef, hash: number, samples: number): void {
+  /** Counts samples that a pool had no place for. */
+  noteRejection(pool: Pool, series: SeriesRef, samples: number): void {
+    const [metrics, metric] = [pool.rejectedMetrics, metricOf(series)];
+    if (this.#isCalm(pool)) metrics.clear();
+    if (metrics.size < maxRejectedMetrics || metrics.has(metric))
+      metrics.set(metric, (metrics.get(metric) ?? 0) + samples);
     pool.rejectedSamples += samples;
     pool.rejectedMillis = this.nowMillis;
-    pool.suspects.note(series, hash >>> 0, this.nowMillis);
   }
 
-  /** What each pool has in this shard set; empty without budgets. */
-  status(): readonly PoolStatus[] {
+  /**
+   * What each pool has in this shard set; empty without budgets.
+   *
+   * @param labelOf - Names the label that multiplies a metric's series.
+   */
+  status(labelOf?: (metric: string) => string): readonly PoolStatus[] {
     if (!this.begin()) return [];
     return [...this.ledger.pools.values()].flatMap((pool) => {
       const { settings, name, isEnforced, rejectedSamples, rejectedMillis } = pool;
       if (settings === undefined) return [];
-      const isExceeded = this.nowMillis - rejectedMillis < exceededMillis;
+      const [[most] = [""]] = [...pool.rejectedMetrics].sort(([, one], [, other]) => other - one);
+      const metric = Buffer.from(most, "latin1").toString();
       return {
         budget: name.budget,
         pool: name.value,
@@ -210,7 +218,9 @@ export class Budgets {
         isEnforced,
         series: pool.sent(this.ledger.held.passesDirect),
         rejectedSamples,
-        exceeded: isExceeded ? { lastMillis: rejectedMillis, ...pool.suspects.name() } : undefined,
+        exceeded: this.#isCalm(pool)
+          ? undefined
+          : { lastMillis: rejectedMillis, metric, label: labelOf?.(metric) ?? "" },
       };
     });
   }
@@ -234,7 +244,6 @@ export class Budgets {
   /** Puts a series into a pool. @param at - The offset of its place; -1 if it has none. @returns The offset. */
   #assign(candidate: Candidate, pool: Pool, at: number, flags: number): number {
     const [kind, spread] = candidate.locate();
-    pool.suspects.noteAdmitted(candidate.series, candidate.high >>> 0);
     const state =
       pool.id |
       (kind << kindShift) |

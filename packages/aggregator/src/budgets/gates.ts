@@ -67,7 +67,7 @@ export function gatePassThrough(
     rejectedExemplars += layout[row + seriesLayout.exemplars] ?? 0;
     // The marker or exemplar of a rejected series is no error, but would create the series in the receiver.
     if (!candidate.hasValue) continue;
-    budgets.noteRejection(pool, candidate.series, candidate.high, samples);
+    budgets.noteRejection(pool, candidate.series, samples);
     pool.rejectedPassThroughMillis = budgets.nowMillis;
     rejected ??= { samples: 0, histograms: 0, example: describe(candidate.series, pool) };
     rejected.samples += samples;
@@ -97,7 +97,7 @@ export function gateResults(budgets: Budgets, emit: Emit): Emit {
     candidate.setTenant(plan.tenant);
     const pool = budgets.admit(candidate.setKey(key));
     if (pool === undefined) emit(key, atMillis, value, plan, startMillis);
-    else if (candidate.hasValue) budgets.noteRejection(pool, candidate.series, candidate.high, 1);
+    else if (candidate.hasValue) budgets.noteRejection(pool, candidate.series, 1);
   };
 }
 

@@ -1,4 +1,3 @@
-import { shardOf } from "@quorate/placement";
 import type { SeriesIndex } from "../series/series-index.ts";
 import type { SeriesRef } from "../series/series-ref.ts";
 import type { Budgets } from "./budgets.ts";
@@ -33,7 +32,7 @@ export class InputGuard {
     const rows = this.#rows.get(match?.pool.key) ?? 0;
     const share = (match?.pool.settings?.share ?? 0) * budgets.ledger.held.fraction;
     if (match?.isEnforced === true && rows >= Math.max(maxRows, share)) {
-      budgets.noteRejection(match.pool, series, shardOf(series.key(), 2 ** 32), 1);
+      budgets.noteRejection(match.pool, series, 1);
       return false;
     }
     this.#rows.set(match?.pool.key, rows + 1);

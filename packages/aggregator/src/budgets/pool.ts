@@ -1,6 +1,5 @@
 import type { Budget } from "@quorate/rules";
 import { endedFlag, kindOf, kinds, outputFlag } from "./places.ts";
-import { Suspects } from "./suspects.ts";
 
 /** A pool's budget, and the value of the budget's `per` label; empty without one. */
 export interface PoolName {
@@ -22,7 +21,8 @@ export class Pool {
   readonly id: number;
   readonly name: PoolName;
   readonly key: string;
-  readonly suspects: Suspects = new Suspects();
+  /** The rejected samples of each metric since the pool began to reject, by the bytes of its name. */
+  readonly rejectedMetrics: Map<string, number> = new Map();
   /** The settings that are in force, or soon will be; undefined if the budget has been deleted. */
   settings: Budget | undefined;
   isEnforced = false;

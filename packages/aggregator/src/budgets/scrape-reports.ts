@@ -22,13 +22,23 @@ const [up, sc] = [0x7570, 0x7363];
 
 /** Whether a series is a scraper's report on a target, without which the target would look absent. */
 // Hot: once for each sample of a series without a place.
-export function isScrapeReport({ bytes, begin, end }: SeriesRef): boolean {
-  let label = begin;
-  while (label < end && !isMetricName(bytes, label)) label = fieldEnd(bytes, label);
-  if (label >= end) return false;
-  const [value, valueEnd] = [fieldEnd(bytes, contentOf(bytes, label)), fieldEnd(bytes, label)];
+export function isScrapeReport(series: SeriesRef): boolean {
+  const { bytes } = series;
+  const [value, valueEnd] = nameFieldOf(series);
   if (valueEnd - value < 4) return false;
   const first = contentOf(bytes, value);
   const start = bytes.getUint16(first);
   return (start === up || start === sc) && names.has(textOf(bytes, first, valueEnd));
+}
+
+/** The name of a series' metric, with one character for each byte; empty if it has none. */
+export function metricOf(series: SeriesRef): string {
+  const [value, end] = nameFieldOf(series);
+  return value < end ? textOf(series.bytes, contentOf(series.bytes, value), end) : "";
+}
+
+function nameFieldOf({ bytes, begin, end }: SeriesRef): readonly [begin: number, end: number] {
+  let label = begin;
+  while (label < end && !isMetricName(bytes, label)) label = fieldEnd(bytes, label);
+  return label < end ? [fieldEnd(bytes, contentOf(bytes, label)), fieldEnd(bytes, label)] : [0, 0];
 }

@@ -69,6 +69,17 @@ export class Collector {
   }
 }
 
+/** The label of a metric that explodes, or else the one with the most values; empty if the counts have none. */
+export function leadingLabelOf(
+  counts: Pick<SeriesCounts, "explosions" | "metrics"> | undefined,
+  metric: string,
+): string {
+  const { labels = {} } = counts?.metrics.find(({ name }) => name === metric) ?? {};
+  const [largest = ""] =
+    Object.entries(labels).find(([label, values]) => label !== "le" && values > 1) ?? [];
+  return counts?.explosions.find((each) => each.metric === metric)?.labels[0] ?? largest;
+}
+
 function countsOf(
   census: Census,
   cells: readonly Cell[],

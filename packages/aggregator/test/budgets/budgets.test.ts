@@ -75,10 +75,11 @@ test("past its share a pool keeps its known series, and other series are not tou
   const { write, budgets } = instance(perJob);
   const known = users("a", 100);
   assert.deepEqual(write(users("a", 500)), known);
+  write(['y{job="a"}']);
   const others = [...users("b", 100), ...users("", 300).map((id) => id.replace('job="",', ""))];
   assert.deepEqual(write([...users("a", 900, 500), ...known, ...others]), [...known, ...others]);
-  const [a, b] = budgets.status();
-  assert.deepEqual([a?.series, a?.rejectedSamples, b?.exceeded], [100, 800, undefined]);
+  const [a, b] = budgets.status((metric) => (metric === "x_total" ? "user" : ""));
+  assert.deepEqual([a?.series, a?.rejectedSamples, b?.exceeded], [100, 801, undefined]);
   assert.deepEqual([a?.exceeded?.metric, a?.exceeded?.label], ["x_total", "user"]);
 });
 
@@ -149,16 +150,6 @@ test("a pool at its share loses nothing when rules begin, regroup and end", () =
   const [pool] = budgets.status();
   assert.deepEqual([pool?.series, pool?.rejectedSamples], [100, 0]);
   assert.deepEqual(write(['y{job="a"}']), []);
-});
-
-test("the blamed label stays when the rejected series find room", () => {
-  const { write, wait, change, budgets } = instance(perJob);
-  const pod = (name: number) => users("a", 100).map((id) => id.replace(",", `,pod="${name}",`));
-  write([...pod(1), ...pod(2)]);
-  change(perJob.replace("100", "200"), 60);
-  wait(60);
-  assert.equal(write([...pod(1), ...pod(2)]).length, 200);
-  assert.equal(budgets.status()[0]?.exceeded?.label, "pod");
 });
 
 test("series return after a failed scrape, but need room after the rollback of a rule", () => {

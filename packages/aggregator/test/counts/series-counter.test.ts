@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { cellsOf } from "../../src/counts/cells.ts";
 import { Census } from "../../src/counts/census.ts";
+import { leadingLabelOf } from "../../src/counts/collector.ts";
 import { detectExplosions, noBaselines } from "../../src/counts/explosion-detector.ts";
 import { SeriesCounter } from "../../src/counts/series-counter.ts";
 import { batchOf } from "../aggregate/harness.ts";
@@ -128,4 +129,23 @@ test("jobs of a few series explode from their real size, whatever is sampled and
       .sort();
   });
   assert.deepEqual(found, [[], [], [], jobs.map((job) => `${job} 3 uid`)]);
+});
+
+test("leadingLabelOf prefers a label that explodes to the one with the most values", () => {
+  const metrics = ["a", "b"].map((name) => ({
+    name,
+    series: 9,
+    labels: { le: 9, route: 8, user: 7 },
+  }));
+  const growth = {
+    metric: "a",
+    job: "",
+    labels: ["user"],
+    series: 9,
+    usualSeries: 1,
+    sinceMillis: 0,
+  };
+  const explosions = [{ ...growth, state: "proposed" as const, detail: "" }];
+  const labels = ["a", "b", "c"].map((name) => leadingLabelOf({ metrics, explosions }, name));
+  assert.deepEqual(labels, ["user", "route", ""]);
 });
