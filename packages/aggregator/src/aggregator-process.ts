@@ -15,6 +15,7 @@ import { collectMetrics } from "./collect-metrics.ts";
 import { collectCountMetrics } from "./count-metrics.ts";
 import { leadingLabelOf } from "./counts/collector.ts";
 import { Counting } from "./counts/counting.ts";
+import { harmToReceivers } from "./counts/explosion-responder.ts";
 import type { ProgramOptions } from "./options.ts";
 import { Inputs } from "./input/inputs.ts";
 import { sendersOrTicket, trustedWriter } from "./input/sender-credentials.ts";
@@ -176,6 +177,7 @@ export class AggregatorProcess {
       collecting: {
         store: new RuleStore(client),
         ruleSets: () => this.#ruleSets ?? [],
+        objectionTo: (rule) => harmToReceivers(rule, this.#layout.status, this.#options.receivers),
         isMisnamed: (metric) =>
           this.#replica.log?.state.aggregation.binder.types.exceptions.some(
             ({ name }) => name === metric,

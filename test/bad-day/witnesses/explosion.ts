@@ -12,8 +12,6 @@ export const share = 1_000;
 export const totalsSelector = 'logins_total{user_id=""}';
 /** A leader that dies as the label explodes can double the share, and three shard sets add some more. */
 const maxSeries = 2 * share + 5 * Math.sqrt(2 * share);
-/** The scrapes in one window of an automatic rule. */
-const scrapesPerWindow = 4;
 
 export const explosion: Witness = {
   start: () => undefined,
@@ -29,7 +27,8 @@ export const explosion: Witness = {
     console.log(says);
     journal.add({ at: now(), host: operator, source, kind: "says", says });
     if (!jobs.hasExploded) return [];
-    const expected = scrapesPerWindow * jobs.userCount;
+    // A window of the automatic rule holds one scrape.
+    const expected = jobs.userCount;
     const faults = [
       size > maxSeries && `${says}; expected at most ${Math.floor(maxSeries)} series`,
       totals.length !== regions.length && `${says}; expected a total for each region`,

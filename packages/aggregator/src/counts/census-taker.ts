@@ -1,6 +1,7 @@
 import { hashLabels } from "@quorate/samples/internal";
 import { contentOf, fieldEnd, isMetricName } from "../series/series-ref.ts";
 import { Census, joinKey, sampling, seriesLabel } from "./census.ts";
+import { ScrapeTimes } from "./scrape-times.ts";
 import type { Sketch } from "./sketch.ts";
 
 /** A sketch, cached by the 64-bit hash of the labels in its key, so that finding it needs no string. */
@@ -12,6 +13,7 @@ interface Entry {
   /** How many series a cell has got, and the sketches of its labels by the hash of their names. */
   series: number;
   labels: Map<number, Sketch | undefined> | undefined;
+  times: ScrapeTimes | undefined;
 }
 
 /** The labels of a cell's first sampled series are not read, so that the many small cells stay cheap. */
@@ -39,28 +41,44 @@ export class CensusTaker {
     this.#groupName = encodeName(countBy);
   }
 
-  /** Counts the series whose encoded labels lie between `begin` and `end`. */
+  /**
+   * Counts the series whose encoded labels lie between `begin` and `end`.
+   *
+   * @param timesOf - Gives the timestamps of its samples.
+   * @returns Whether the series is to be added again with its next sample.
+   */
   // Hot: test/bench/aggregator.
-  add(bytes: DataView, begin: number, end: number, hash: number): void {
+  add(
+    bytes: DataView,
+    begin: number,
+    end: number,
+    hash: number,
+    timesOf: () => readonly number[],
+  ): boolean {
     let name = begin;
     while (name < end && !isMetricName(bytes, name)) name = fieldEnd(bytes, name);
     const metric = this.#entryOf("metrics", bytes, name < end ? name : -1);
     const job = findLabel(bytes, begin, end, jobName);
     const grouped = this.#countBy === "job" ? job : findLabel(bytes, begin, end, this.#groupName);
     const group = this.#entryOf("groups", bytes, grouped);
-    this.#entryOf("jobs", bytes, job).sketch?.add(hash);
+    const ofJob = this.#entryOf("jobs", bytes, job);
+    ofJob.sketch?.add(hash);
+    ofJob.times ??= new ScrapeTimes(this.census, joinKey("", ofJob.key));
+    const isTimed = ofJob.times.add(hash, timesOf);
     this.#total?.add(hash);
     metric.sketch?.add(hash);
     group.sketch?.add(hash);
-    if ((mix(hash ^ 0x2545_f491) & (sampling - 1)) !== 0 || name >= end) return;
+    if ((mix(hash ^ 0x2545_f491) & (sampling - 1)) !== 0 || name >= end) return isTimed;
     const cell = this.#cellOf(metric, bytes, job);
-    if (cell.sketch === undefined) return;
+    if (cell.sketch === undefined) return isTimed;
     cell.sketch.add(hash);
-    if (++cell.series <= unreadSeries) return;
+    if (++cell.series <= unreadSeries) return isTimed;
     for (let label = begin; label < end; label = fieldEnd(bytes, label)) {
       const sketch = this.#labelOf(cell, bytes, label, label === name);
       sketch?.add(label === name ? hash : this.#hashOf(bytes, label));
     }
+    cell.times ??= new ScrapeTimes(this.census, cell.key);
+    return cell.times.add(hash, timesOf) || isTimed;
   }
 
   /** The mixed hash of a label's name and value. The offset -1 stands for an absent label. */
@@ -83,7 +101,7 @@ export class CensusTaker {
     const value = valueOf(bytes, label);
     const key = table === "groups" ? joinKey(this.#countBy, value) : value;
     const sketch = this.census.sketchOf(table, key);
-    const entry = { check, key, sketch, series: 0, labels: undefined };
+    const entry = { check, key, sketch, series: 0, labels: undefined, times: undefined };
     if (sketch !== undefined && cache.size < cachedMax) cache.set(slot, entry);
     return entry;
   }
@@ -95,7 +113,7 @@ export class CensusTaker {
     if (known?.check === check) return known;
     const key = joinKey(metric.key, valueOf(bytes, job));
     const sketch = this.census.sketchOf("cells", key);
-    const entry = { check, key, sketch, series: 0, labels: undefined };
+    const entry = { check, key, sketch, series: 0, labels: undefined, times: undefined };
     if (sketch !== undefined && this.#cells.size < cachedMax) this.#cells.set(slot, entry);
     return entry;
   }

@@ -1,5 +1,5 @@
 /**
- * The sketches of the series of some period, in six bounded tables:
+ * The sketches of the series of some period, in seven bounded tables:
  *
  * ```text
  * table     key                   counts
@@ -9,6 +9,7 @@
  * cells     metric, job           the sampled series of a metric in one job
  * labels    label, metric, job    the values of a label among a cell's sampled series
  * jobs      job                   its series
+ * times     hash, metric, job     some timestamps of one series, modulo 2^32
  * ```
  *
  * The encoded form is a list of records, so two of them in a row are the encoding of their union.
@@ -23,11 +24,20 @@ const tables = {
   cells: { precision: 10, keysMax: 50_000 },
   labels: { precision: 10, keysMax: 30_000 },
   jobs: { precision: 8, keysMax: 20_000 },
+  times: { precision: 13, keysMax: 50_000 },
 } as const;
 
 export type Table = keyof typeof tables;
 
-const tableNames: readonly Table[] = ["total", "metrics", "groups", "cells", "labels", "jobs"];
+const tableNames: readonly Table[] = [
+  "total",
+  "metrics",
+  "groups",
+  "cells",
+  "labels",
+  "jobs",
+  "times",
+];
 /** A record begins with its table's number, and the lengths of its key and of its sketch. */
 const headBytes = 5;
 const keyLengthMax = 400;
@@ -46,6 +56,7 @@ export class Census {
     cells: new Map(),
     labels: new Map(),
     jobs: new Map(),
+    times: new Map(),
   };
 
   /** Finds or creates a sketch; undefined if its table is full or its key is too long. */

@@ -3,12 +3,11 @@ import { type Cell, cellsOf } from "./cells.ts";
 import { Census, splitKey } from "./census.ts";
 import type { CountOptions } from "./count-settings.ts";
 import { type Baselines, detectExplosions, noBaselines } from "./explosion-detector.ts";
-import { type ResponderDependencies, respond } from "./explosion-responder.ts";
+import { type Findings, type ResponderDependencies, respond } from "./explosion-responder.ts";
+import { scrapeMillisOf } from "./scrape-times.ts";
 
-export interface CollectorDependencies extends ResponderDependencies {
-  /** Whether the senders' metadata says that a metric is not of the type that its name suggests. */
-  isMisnamed(metric: string): boolean;
-}
+export type CollectorDependencies = ResponderDependencies &
+  Pick<Findings, "isMisnamed" | "objectionTo">;
 
 const [metricsMax, groupsMax, pointKeysMax] = [200, 200, 10];
 
@@ -46,10 +45,11 @@ export class Collector {
     const metrics = new Set(census.tables.metrics.keys());
     const found = detectExplosions(this.baselines, { ...census.tables, atMillis, cells }, options);
     this.baselines = found.baselines;
-    const { isMisnamed } = this.#dependencies;
+    const { isMisnamed, objectionTo } = this.#dependencies;
+    const intervalOf = scrapeMillisOf.bind(undefined, census);
     const explosions = await respond(
       options.explosions === "ignore" ? [] : found.growths,
-      { ...options, cells: [...cells.values()], metrics, isMisnamed },
+      { ...options, cells: [...cells.values()], metrics, isMisnamed, objectionTo, intervalOf },
       { applies: options.explosions === "apply", signal },
       this.#dependencies,
     );

@@ -1,9 +1,17 @@
 import type { CallOptions } from "@quorate/client";
 import { compareUtf8 } from "@quorate/encoding";
-import { automaticAuthor, type Explosion } from "@quorate/placement/internal";
+import { layoutWarnings } from "@quorate/operations/rules";
+import { automaticAuthor, type Explosion, type LayoutStatus } from "@quorate/placement/internal";
 import { codeOf, type Logger, messageOf } from "@quorate/platform";
 import type { RuleStore } from "@quorate/rule-store";
-import { defaultNamespace, formatRules, type RuleSet } from "@quorate/rules";
+import {
+  type AggregationDefinition,
+  defaultNamespace,
+  formatMillis,
+  formatRules,
+  parseStoragePolicy,
+  type RuleSet,
+} from "@quorate/rules";
 import type { Growth } from "./explosion-detector.ts";
 import {
   familyOf,
@@ -60,6 +68,29 @@ export async function respond(
     explosions.push({ ...growth, state, detail, ...(changes.length > 0 && { rules }) });
   }
   return explosions;
+}
+
+/** Says if a receiver would have both the inputs and the results of a rule that replaces them, or neither. */
+export function harmToReceivers(
+  rule: AggregationDefinition,
+  layout: LayoutStatus,
+  receivers: readonly {
+    readonly originals?: boolean | undefined;
+    readonly storagePolicies?: readonly string[] | undefined;
+  }[],
+): string | undefined {
+  const { intervalMillis } = rule.aggregate;
+  const fits = (policy: string): boolean =>
+    parseStoragePolicy(policy).windowNanos === BigInt(intervalMillis) * 1_000_000n;
+  if (
+    receivers.some(
+      ({ originals = false, storagePolicies }) =>
+        originals && storagePolicies?.some(fits) === false,
+    )
+  )
+    return `a receiver of its series has no storage policy for their interval of ${formatMillis(intervalMillis)}`;
+  const known = layoutWarnings(layout, []);
+  return layoutWarnings(layout, [rule]).find((each) => !known.includes(each));
 }
 
 /** Keeps the part of a histogram that exploded first, so that an alert keeps its labels while sizes change. */

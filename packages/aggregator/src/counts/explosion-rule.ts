@@ -19,6 +19,7 @@ import {
   type RuleChange,
   type RuleSet,
   sameName,
+  validateRules,
 } from "@quorate/rules";
 import type { Cell } from "./cells.ts";
 import type { Growth } from "./explosion-detector.ts";
@@ -35,6 +36,10 @@ export interface PlanContext {
   readonly protectMetric: readonly string[];
   /** Whether the senders' metadata says that a metric is not of the type that its name suggests. */
   isMisnamed(metric: string): boolean;
+  /** The scrape interval of a metric in a job, in milliseconds. */
+  intervalOf(metric: string, job: string): number;
+  /** Why a new rule would harm a receiver. */
+  objectionTo(rule: AggregationDefinition): string | undefined;
 }
 
 /** What to do about an explosion. Only the states `proposed` and `rolled-back` have changes. */
@@ -92,9 +97,11 @@ export function planRemoval(growth: Growth, context: PlanContext): Plan {
     amended.map((rule) => obstacleIn(rule, growth, names, context)).find(Boolean) ??
     (alternatives.length > 0 ? obstacleToNewRule(growth, names, alternatives, context) : undefined);
   if (obstacle !== undefined) return stop("manual", obstacle);
+  const after = [...matching];
   const changes = amended.map((rule): RuleChange => {
     const labels = [...new Set([...rule.aggregate.labels, ...growth.labels])].sort(compareUtf8);
     const aggregate = { ...rule.aggregate, labels };
+    after[matching.indexOf(rule)] = { ...rule, aggregate };
     return { kind: "aggregation", op: "change", id: rule.id ?? "", rule: { ...rule, aggregate } };
   });
   if (alternatives.length > 0) {
@@ -104,8 +111,14 @@ export function planRemoval(growth: Growth, context: PlanContext): Plan {
         "manual",
         `the rule ${JSON.stringify(rule.name)} no longer matches all its series`,
       );
+    const objection = context.objectionTo(rule);
+    if (objection !== undefined) return stop("manual", objection);
     changes.push({ kind: "aggregation", op: "add", rule });
+    after.push(rule);
   }
+  const known = problemsOf(matching);
+  const problem = problemsOf(after).find((each) => !known.includes(each));
+  if (problem !== undefined) return stop("manual", problem);
   return wasWritten(growth, names, context.ruleSet)
     ? {
         state: "rolled-back",
@@ -118,6 +131,11 @@ export function planRemoval(growth: Growth, context: PlanContext): Plan {
 /** The regular expression of a protected metric, as a selector. @throws RuleTextError if it is invalid. */
 export function metricSelector(pattern: string): ReturnType<typeof parseSelector> {
   return parseSelector(formatSelector([{ label: "__name__", operator: "=~", value: pattern }]));
+}
+
+/** The errors and warnings that `quoratectl rules apply` would print. */
+function problemsOf(aggregationRules: readonly AggregationDefinition[]): readonly string[] {
+  return validateRules({ aggregationRules }).map(({ rule, message }) => `${rule}: ${message}`);
 }
 
 function protectionOf({ protectLabel, protectMetric }: PlanContext): {
@@ -274,7 +292,7 @@ function newRule(
     filter: alternatives.map(formatSelector).join(" or "),
     tags: [],
     aggregate: {
-      intervalMillis: 60_000,
+      intervalMillis: context.intervalOf(metric, job),
       grouping: "without",
       labels: labels.toSorted(compareUtf8),
       outputs: [{ type: outputOf(metric, names, context) }],

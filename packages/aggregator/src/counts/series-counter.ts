@@ -20,7 +20,7 @@ const ways = 4;
 const slotShift = 32 - fingerprintBits;
 /** Series are looked up in runs of this many. */
 const runLength = 256;
-const { stride, hash: hashColumn, labelsBegin, labelsEnd } = seriesLayout;
+const { stride, hash: hashColumn, labelsBegin, labelsEnd, samplesEnd } = seriesLayout;
 
 export class SeriesCounter {
   readonly #countBy: string;
@@ -56,7 +56,7 @@ export class SeriesCounter {
       const count = Math.min(runLength, batch.seriesCount - first);
       this.#hashRun(layout, first, count, seed);
       this.#fetchRun(count);
-      this.#addRun(layout, bytes, first, count);
+      this.#addRun(layout, bytes, batch.numbers, first, count);
     }
     return batch.isHashed ? batch : { ...batch, isHashed: true };
   }
@@ -98,8 +98,20 @@ export class SeriesCounter {
       fetched[index] = fingerprints[((hashes[index] ?? 0) >>> slotShift) & -ways] ?? 0;
   }
 
-  #addRun(layout: Int32Array, bytes: DataView, first: number, count: number): void {
+  #addRun(
+    layout: Int32Array,
+    bytes: DataView,
+    numbers: SeriesBatch["numbers"],
+    first: number,
+    count: number,
+  ): void {
     const fingerprints = this.#fingerprints;
+    let added = 0;
+    const timesOf = (): readonly number[] => {
+      const begin = layout[added - stride + samplesEnd] ?? 0;
+      const length = (layout[added + samplesEnd] ?? 0) - begin;
+      return Array.from({ length }, (_, at) => numbers[2 * (begin + at)] ?? 0);
+    };
     for (let index = 0; index < count; index++) {
       const place = (first + index) * stride;
       const hash = this.#hashes[index] ?? 0;
@@ -110,8 +122,10 @@ export class SeriesCounter {
       let found = fingerprints[slot];
       while (found !== fingerprint && found !== 0 && slot < last) found = fingerprints[++slot];
       if (found === fingerprint) continue;
-      if (found === 0) fingerprints[slot] = fingerprint;
-      this.#open.add(bytes, layout[place + labelsBegin] ?? 0, layout[place + labelsEnd] ?? 0, hash);
+      added = place;
+      const begin = layout[place + labelsBegin] ?? 0;
+      const isTimed = this.#open.add(bytes, begin, layout[place + labelsEnd] ?? 0, hash, timesOf);
+      if (found === 0 && !isTimed) fingerprints[slot] = fingerprint;
     }
   }
 }

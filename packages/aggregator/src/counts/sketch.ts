@@ -38,6 +38,11 @@ export class Sketch {
     return this.#registers?.length ?? 4 * this.#size;
   }
 
+  /** The hashes in ascending order; none once the count is an estimate. */
+  sorted(): readonly number[] {
+    return [...this.#hashes.filter((hash) => hash !== 0).sort()];
+  }
+
   /** @param hash - Its bits must be well mixed. */
   // Hot: test/bench/aggregator.
   add(hash: number): void {

@@ -6,7 +6,7 @@ import { noopLogger } from "@quorate/platform";
 import { RuleStore } from "@quorate/rule-store";
 import { definitionsOf } from "@quorate/rules";
 import { startTestCluster } from "@quorate/server/testing";
-import { type Findings, respond } from "../../src/counts/explosion-responder.ts";
+import { type Findings, harmToReceivers, respond } from "../../src/counts/explosion-responder.ts";
 import { atStore } from "../../../ctl/test/at-store.ts";
 import { type Given, Harness } from "../aggregate/harness.ts";
 
@@ -54,6 +54,8 @@ async function explode(
     protectLabel: [],
     protectMetric: [],
     isMisnamed: () => false,
+    intervalOf: () => 60_000,
+    objectionTo: () => undefined,
   };
   const dependencies = { store: as, logger: noopLogger, ruleSets: () => ruleSets };
   const [explosion] = await respond([growth], { ...usual, ...findings }, { applies }, dependencies);
@@ -168,4 +170,29 @@ test("a user who may only read rules is told so, and the rule is proposed", asyn
     `${state} ${detail} ${rules}`,
     /^failed .* may not write rules[^]*without: \[user\]/,
   );
+});
+
+test("the rule has the scrape interval, and is not written if it would harm a receiver", async () => {
+  const answer = (loops: readonly string[], policy: string) => {
+    const layout = {
+      dropsByDefault: false,
+      loops: loops.map((url) => ({ url, getsPassThrough: false })),
+    };
+    const receivers = [{ originals: true, storagePolicies: [policy] }];
+    return explode("hits_total", {
+      applies: false,
+      intervalOf: () => 2_000,
+      objectionTo: (rule) => harmToReceivers(rule, layout, receivers),
+    });
+  };
+  assert.match((await answer([], "2s:1d")).rules ?? "", /interval: 2s/);
+  assert.match((await answer([], "1m:1d")).detail, /no storage policy for their interval of 2s/);
+  assert.match((await answer(["sender"], "2s:1d")).detail, /sums there count both/);
+});
+
+test("a change that apply would object to is left to the operator", async () => {
+  await apply(`rules:
+  - { name: a, match: hits_total, without: [pod], record: hits }
+  - { name: b, match: hits_total, without: [pod, user], record: hits }`);
+  assert.equal((await explode("hits_total")).state, "manual");
 });

@@ -5,6 +5,7 @@ import { cellsOf } from "../../src/counts/cells.ts";
 import { Census } from "../../src/counts/census.ts";
 import { leadingLabelOf } from "../../src/counts/collector.ts";
 import { detectExplosions, noBaselines } from "../../src/counts/explosion-detector.ts";
+import { scrapeMillisOf } from "../../src/counts/scrape-times.ts";
 import { SeriesCounter } from "../../src/counts/series-counter.ts";
 import { batchOf } from "../aggregate/harness.ts";
 
@@ -148,4 +149,26 @@ test("leadingLabelOf prefers a label that explodes to the one with the most valu
   const explosions = [{ ...growth, state: "proposed" as const, detail: "" }];
   const labels = ["a", "b", "c"].map((name) => leadingLabelOf({ metrics, explosions }, name));
   assert.deepEqual(labels, ["user", "route", ""]);
+});
+
+test("scrapeMillisOf knows a metric's interval, or its job's, although routers take turns", () => {
+  const routers = range(3).map(() => new SeriesCounter("job"));
+  const scrape = (series: readonly string[], seconds: number, turns: readonly number[]) => {
+    for (const turn of turns) {
+      const at = 1_800_000_000 + turn * seconds + (turn % 2) / 8;
+      routers[turn % 3]?.add("", batchOf(series.map((each) => [each, at, 1])));
+    }
+  };
+  scrape(fleet(range(4), 200), 30, [0, 1, 3, 4]);
+  scrape(
+    range(800).map((n) => `quick{job="api",n="${n}"}`),
+    2,
+    range(4),
+  );
+  scrape(['up{job="web"}'], 10, range(9));
+  scrape(fleet(range(4), 200, "web"), 10, [9]);
+  const census = routers.reduce((all, each) => all.merge(each.encode()), new Census());
+  const found = ["api", "web", "none"].map((job) => scrapeMillisOf(census, "requests_total", job));
+  assert.deepEqual(found, [30_000, 10_000, 15_000]);
+  assert.equal(scrapeMillisOf(census, "quick", "api"), 2_000);
 });
