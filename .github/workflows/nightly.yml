@@ -21,6 +21,7 @@ jobs:
           - npm run bad-day -- --scenario metrics
           - npm run bad-day -- --scenario one-url
           - npm run bad-day -- --scenario two-urls
+          - npm run bad-day -- --scenario fresh
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario metrics
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run bad-day -- --scenario routers
           - env PROMETHEUS3_BINARY=/tmp/prometheus3 npm run test:interop -- interop/alerts

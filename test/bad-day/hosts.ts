@@ -67,6 +67,12 @@ export function routedHosts(): Hosts {
   return { members, clients: [], aggregators, routers, balanced: routers, all };
 }
 
+/** The hosts of a day on which two routers stand in front of one pair. */
+export function routedPairHosts(): Hosts {
+  const [{ members, aggregators }, routed] = [hostsOf(1), routedHosts()];
+  return { ...routed, aggregators, all: [...members, ...aggregators, ...routed.routers, scraper] };
+}
+
 export function siteOf(host: string): string {
   return host.slice(-1);
 }

@@ -1,9 +1,17 @@
 /** What happens on a day. The seed decides everything but the moment of each packet. */
 import { SeededRandom } from "@quorate/platform/sim";
-import { type Hosts, hostsOf, metricHosts, pairHosts, routedHosts, storage } from "./hosts.ts";
+import {
+  type Hosts,
+  hostsOf,
+  metricHosts,
+  pairHosts,
+  routedHosts,
+  routedPairHosts,
+  storage,
+} from "./hosts.ts";
 import { between } from "./network.ts";
 import { distance } from "./troubles/distance.ts";
-import { explosion } from "./troubles/explosion.ts";
+import { explosion, incidentInExplosion } from "./troubles/explosion.ts";
 import { harmless, troubles } from "./troubles/index.ts";
 import { lastingTroubles } from "./troubles/lasting.ts";
 import {
@@ -12,6 +20,7 @@ import {
   troublesWithoutSamples,
   troublesWithSamples,
 } from "./troubles/metrics.ts";
+import { backlog, lostStore, rollouts } from "./troubles/others.ts";
 import { loseDisk } from "./troubles/replacement.ts";
 import {
   addedShardSet,
@@ -25,6 +34,7 @@ import { alerts, shopSender } from "./witnesses/alerts.ts";
 import { doctor } from "./witnesses/doctor.ts";
 import { explosion as contained } from "./witnesses/explosion.ts";
 import { freshness } from "./witnesses/freshness.ts";
+import { incident } from "./witnesses/incident.ts";
 import { passThrough } from "./witnesses/pass-through.ts";
 import type { Sender } from "./witnesses/sender.ts";
 import { busySender, totals } from "./witnesses/totals.ts";
@@ -114,18 +124,32 @@ export const scenarios: Readonly<Record<string, (random: SeededRandom) => Scenar
       },
       { explosion },
     ];
-    const steps = tables.map((table) => {
-      return Object.fromEntries(
-        Object.entries(table).map(([name, draw]) => [name, draw(random.split(name), hosts)]),
-      );
-    });
-    return {
-      hosts,
-      steps,
-      witnesses: { alerts, ...deliveriesOf(shopSender), explosion: contained },
-    };
+    const witnesses = { alerts, ...deliveriesOf(shopSender), explosion: contained };
+    return { hosts, steps: drawSteps(tables, random, hosts), witnesses };
+  },
+  /** The same alerts, while only the store, another sender and other jobs are in trouble. */
+  fresh: (random) => {
+    const hosts = routedPairHosts();
+    const tables = [
+      { "lost-store": lostStore, backlog, rollouts },
+      { incident: incidentInExplosion },
+    ];
+    const witnesses = { alerts, ...deliveriesOf(shopSender), explosion: contained, incident };
+    return { hosts, steps: drawSteps(tables, random, hosts), witnesses };
   },
 };
+
+function drawSteps(
+  tables: readonly (typeof troubles)[],
+  random: SeededRandom,
+  hosts: Hosts,
+): Step[] {
+  return tables.map((table) => {
+    return Object.fromEntries(
+      Object.entries(table).map(([name, draw]) => [name, draw(random.split(name), hosts)]),
+    );
+  });
+}
 
 function leadersLost(random: SeededRandom, hosts: Hosts): Scenario {
   return {

@@ -1,17 +1,14 @@
-/** A label of one job explodes while the leaders are killed. A budget and an automatic rule must contain it. */
-import { writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+/** A label of one job explodes. A budget and an automatic rule must contain it. */
 import { setTimeout as pause } from "node:timers/promises";
 import { until } from "../../support/deadline.ts";
 import type { Day } from "../day.ts";
 import { operator } from "../hosts.ts";
 import { now } from "../journal.ts";
 import { jobs, judge } from "../witnesses/alerts.ts";
-import { share, totalsSelector } from "../witnesses/explosion.ts";
+import { applyBudget, totalsSelector } from "../witnesses/explosion.ts";
 import { failOver } from "./metrics.ts";
 import { restart, type Trouble, wait } from "./trouble.ts";
 
-const budgets = [{ name: "jobs", match: '{job!=""}', per: "job", share }];
 /** Two rounds of counting, the propagation delay, the wait for a window, that window, and its lateness. */
 const answerMillis = 360_000;
 
@@ -20,9 +17,7 @@ export const explosion: Trouble = (random) => {
   return {
     says: `user_id gets 12,000 values in 45 s, and after ${after} s all leaders are killed for ${seconds} s`,
     play: async (day) => {
-      const file = `${tmpdir()}/budgets.json`;
-      writeFileSync(file, JSON.stringify({ budgets }));
-      await day.quoratectl(["rules", "apply", "-f", file, "--propagation-delay=10s"]);
+      await applyBudget(day);
       // A job has a usual size two minutes after it appears. That matters only if this trouble is the first.
       await wait(Math.max(15, 180 - now() / 1_000));
       jobs.explode(4_000, 3);
@@ -30,14 +25,35 @@ export const explosion: Trouble = (random) => {
       const leaders = await leadersOf(day);
       failOver(day);
       await restart(day, leaders, "SIGKILL", () => wait(seconds));
-      await until(answerMillis, "the totals of an automatic rule", async () => {
-        const { size } = await judge().servers.results.samples(totalsSelector);
-        return size > 0 || pause(2_000, undefined);
-      });
-      day.journal.announce(operator, "the receiver has totals without user_id");
+      await awaitAnswer(day);
     },
   };
 };
+
+export const incidentInExplosion: Trouble = (random) => {
+  const after = random.between(5, 40);
+  return {
+    says: `user_id gets 12,000 values in 45 s, and after ${after} s the logins of that job surge`,
+    play: async (day) => {
+      // The job's usual size takes two minutes of counting, which pauses without the store.
+      await wait(Math.max(50, 220 - now() / 1_000));
+      jobs.explode(4_000, 3);
+      await wait(after);
+      jobs.surge();
+      await awaitAnswer(day);
+      // With the calm that follows, whole ranges lie under the rule.
+      await wait(30);
+    },
+  };
+};
+
+async function awaitAnswer(day: Day): Promise<void> {
+  await until(answerMillis, "the totals of an automatic rule", async () => {
+    const { size } = await judge().servers.results.samples(totalsSelector);
+    return size > 0 || pause(2_000, undefined);
+  });
+  day.journal.announce(operator, "the receiver has totals without user_id");
+}
 
 function leadersOf(day: Day): Promise<readonly string[]> {
   return day.until("the leading aggregators", async () => {

@@ -28,7 +28,7 @@ export const shopSender: Sender = {
   servers: () => judge().servers,
   ...{ scrapeSeconds: 15, windowSeconds: 15, batchSeconds: 5 },
   results: 'requests_total{instance=""}',
-  untouched: '{__name__=~"up|scrape_.+|orders_started_total|sessions|invoices|billing_run"}',
+  untouched: '{__name__=~"up|scrape_.+|orders_started_total|sessions|invoices|billing_run|carts"}',
 };
 
 export const alerts: Witness = {
@@ -41,6 +41,7 @@ export const alerts: Witness = {
       ...{ scrapeSeconds, rangeSeconds: 4 * windowSeconds, marginSeconds: 0 },
       quoratectl: (words) => day.quoratectl(words),
       otherJobs: isRouted ? Jobs.scrapeConfigs : [],
+      otherAlerts: Jobs.alerts,
       fleetHost: addressOf(operator),
       ...setupOf(day),
     });

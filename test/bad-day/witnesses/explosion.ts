@@ -1,4 +1,7 @@
 /** A job whose label explodes keeps its known series, gets few more, and then has right totals without the label. */
+import { writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import type { Day } from "../day.ts";
 import { operator } from "../hosts.ts";
 import { type Finding, now } from "../journal.ts";
 import { jobs, judge, shopSender } from "./alerts.ts";
@@ -8,7 +11,7 @@ import { report } from "./sender.ts";
 import type { Witness } from "./witness.ts";
 
 /** The series that the budget grants each job. */
-export const share = 1_000;
+const share = 1_000;
 export const totalsSelector = 'logins_total{user_id=""}';
 /** A leader that dies as the label explodes can double the share, and three shard sets add some more. */
 const maxSeries = 2 * share + 5 * Math.sqrt(2 * share);
@@ -28,7 +31,7 @@ export const explosion: Witness = {
     journal.add({ at: now(), host: operator, source, kind: "says", says });
     if (!jobs.hasExploded) return [];
     // A window of the automatic rule holds one scrape.
-    const expected = jobs.userCount;
+    const expected = jobs.loginsPerScrape;
     const faults = [
       size > maxSeries && `${says}; expected at most ${Math.floor(maxSeries)} series`,
       totals.length !== regions.length && `${says}; expected a total for each region`,
@@ -37,10 +40,22 @@ export const explosion: Witness = {
     ].flatMap((text): Finding[] =>
       text === false ? [] : [{ at: now(), says: text, evidence: [] }],
     );
-    // The rule drops the input series from the start of its first window.
-    const cutoverMillis =
-      Math.min(Date.now(), ...totals.map(([first]) => first?.[0] ?? Infinity)) - 2;
+    const cutoverMillis = await findCutover();
     const known = await compareSamples(shopSender, 'logins_total{user_id=~"[0-9]"}', cutoverMillis);
     return [...faults, ...report(journal, source, { faults: known.faults, notes: [] })];
   },
 };
+
+/** Gives each job its share, and adds some rules. */
+export async function applyBudget(day: Day, rules?: readonly object[]): Promise<void> {
+  const file = `${tmpdir()}/budgets.json`;
+  const budgets = [{ name: "jobs", match: '{job!=""}', per: "job", share }];
+  writeFileSync(file, JSON.stringify({ budgets, rules }));
+  await day.quoratectl(["rules", "apply", "-f", file, "--propagation-delay=10s"]);
+}
+
+/** The last instant before the first window of the automatic rule, from which on that drops the input series. */
+export async function findCutover(): Promise<number> {
+  const totals = await judge().servers.results.samples(totalsSelector);
+  return Math.min(Date.now(), ...[...totals.values()].flatMap((own) => [...own.keys()])) - 2;
+}

@@ -34,8 +34,10 @@ export interface JudgeOptions {
   /** Further keys of each `remote_write` entry. */
   readonly remoteWrite: object;
   readonly fleetHost: string;
-  /** Further entries of `scrape_configs`, which no alert reads. */
+  /** Further entries of `scrape_configs`. */
   readonly otherJobs?: readonly object[];
+  /** Further alerts by name, which the caller judges. @param offset - What must follow each selector. */
+  readonly otherAlerts?: (offset: string) => Readonly<Record<string, string>>;
   readonly raw?: PrometheusOptions;
   readonly results: PrometheusOptions;
 }
@@ -98,7 +100,10 @@ export class Judge implements AsyncDisposable {
     const isOld = /version 2\./.test((await ChildProgram.run(binary, ["--version"])).stdout);
     // The path of a rule file decides when its groups are evaluated, so both servers read the same file.
     const rules = rulesOf(rangeSeconds, isOld ? advice.offsetSeconds : 0);
-    await writeFile(join(directory, "live.json"), ruleFileOf(rules));
+    const others = Object.entries(
+      options.otherAlerts?.(isOld ? ` offset ${advice.offsetSeconds}s` : "") ?? {},
+    ).map(([name, expr]) => ({ name, kind: "alert" as const, expr, forSeconds: 0, rangeSeconds }));
+    await writeFile(join(directory, "live.json"), ruleFileOf([...rules, ...others]));
     const flags = isOld ? ["--enable-feature=native-histograms"] : [];
     const common = commonConfiguration(options, advice, isOld);
     const [results, raw] = await Promise.all([
@@ -114,6 +119,11 @@ export class Judge implements AsyncDisposable {
   /** The Prometheus that scrapes, and the one that receives what the replicas send. */
   get servers(): { readonly raw: Prometheus; readonly results: Prometheus } {
     return { raw: this.#raw, results: this.#results };
+  }
+
+  /** Prometheus 3 stamps an evaluation with the time of its data; with `offset` the stamp is so much later. */
+  get shiftMillis(): number {
+    return this.#isOld ? this.#advice.offsetSeconds * 1_000 : 0;
   }
 
   /** Waits until a whole range of results of all pods exists. The verdict covers the time from then on. */
@@ -194,8 +204,7 @@ export class Judge implements AsyncDisposable {
     await pause((offsetSeconds + scrapeSeconds) * 1_000);
     const excuses = [...this.#excuses, ...this.#cutOvers()];
     if (marginSeconds > 0) excuses.push(...(await this.#lateScrapes()));
-    // Prometheus 3 stamps an evaluation with the time of its data; with `offset` the stamp is later.
-    const shiftMillis = this.#isOld ? offsetSeconds * 1_000 : 0;
+    const { shiftMillis } = this;
     const ofRules = await compare({
       raw: this.#raw,
       results: this.#results,
