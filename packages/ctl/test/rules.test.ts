@@ -75,6 +75,15 @@ describe("quoratectl rules", () => {
     const other = file("by.yaml", "rules: [{ name: sum, match: x_total, by: [job] }]");
     const regrouped = await rules(["apply", "-f", other, "-n", "same-name", ...given]);
     assert.match(regrouped.stderr, /"sum" get other labels, .* metrics: Low\.\n/);
+    const quick = file(
+      "15s.yaml",
+      "rules: [{ name: sum, match: x_total, by: [job], interval: 15s }]",
+    );
+    const retimed = await rules(["apply", "-f", quick, "-n", "same-name", ...given]);
+    assert.match(
+      retimed.stderr,
+      /"sum" get another interval, .* 30 % .* four times 1m, .*: Low\.\n/,
+    );
     await output(["delete", "same-name", "--all", ...given]);
   });
 

@@ -140,7 +140,7 @@ export const validation: z.ZodType<Validation & { isValid: boolean }> = named(
 const cutOverEffects = z
   .array(
     z.object({
-      kind: z.enum(["replaces-inputs", "restores-inputs", "regroups-results"]),
+      kind: z.enum(["replaces-inputs", "restores-inputs", "regroups-results", "changes-interval"]),
       message: z.string(),
       selectors: strings.describe("The selectors of the rules concerned."),
       alerts: strings
@@ -148,7 +148,7 @@ const cutOverEffects = z
         .exactOptional(),
     }),
   )
-  .describe("What queries see at the cut-over, where results keep the name of their inputs.");
+  .describe("What queries see at the cut-over.");
 
 export const applied: z.ZodType<AppliedFile> = named(
   "Applied",

@@ -1,7 +1,8 @@
-/** Says what queries see at the cut-over of rules whose results keep the name of their inputs. */
+/** Says what queries see at the cut-over of rules whose results keep the name of their inputs, or get another interval. */
 import {
   type AggregationDefinition,
   formatMillis,
+  formatSelector,
   type RuleDifference,
   sameName,
 } from "@quorate/rules";
@@ -9,8 +10,8 @@ import { listed } from "../text/index.ts";
 
 /** An error of queries at a cut-over, which the aggregator cannot prevent. */
 export interface CutOverEffect {
-  /** Whether results take the place of input series, input series that of results, or results that of others. */
-  readonly kind: "replaces-inputs" | "restores-inputs" | "regroups-results";
+  /** Whether results take the place of input series, input series that of results, or results that of others with other labels or another interval. */
+  readonly kind: "replaces-inputs" | "restores-inputs" | "regroups-results" | "changes-interval";
   readonly message: string;
   /** The selectors of the rules concerned. */
   readonly selectors: readonly string[];
@@ -18,7 +19,7 @@ export interface CutOverEffect {
   readonly alerts?: readonly string[];
 }
 
-/** Returns one effect each for all rules that begin to replace series, cease to, or change their labels. */
+/** Returns one effect each for all rules that begin to replace series, cease to, or change their labels or interval. */
 export function cutOverEffects(differences: readonly RuleDifference[]): readonly CutOverEffect[] {
   const onlyIn = (one: "before" | "after", other: typeof one): AggregationDefinition[] =>
     differences.flatMap((difference) => {
@@ -51,7 +52,29 @@ export function cutOverEffects(differences: readonly RuleDifference[]): readonly
         `At the cut-over, the results of ${names} get other labels, and so are new series. ` +
         `Sums can be wrong for up to ${interval}, and rates are uneven for one range.`,
     ),
+    ...effectOf(
+      "changes-interval",
+      differences.flatMap(withLongerInterval),
+      (names, interval) =>
+        `At the cut-over, the results of ${names} get another interval, and totals among them restart. ` +
+        `For one range, rate() is up to 30 % too low if the range is at least four times ${interval}, ` +
+        "and more if it is shorter or has no query offset.",
+    ),
   ];
+}
+
+/** A rule whose interval changes, with the longer of the two, and with a selector of its results. */
+function withLongerInterval({ before, after }: RuleDifference): readonly AggregationDefinition[] {
+  if (!(before && "aggregate" in before && after && "aggregate" in after)) return [];
+  const { intervalMillis, outputs, record } = after.aggregate;
+  if (intervalMillis === before.aggregate.intervalMillis || outputs.length === 0) return [];
+  const value = record.replaceAll(/\$\{\w+\}|[^\w:]/g, ".+");
+  const filter =
+    record === sameName
+      ? after.filter
+      : formatSelector([{ label: "__name__", operator: "=~", value }]);
+  const { aggregate } = intervalMillis > before.aggregate.intervalMillis ? after : before;
+  return [{ ...after, filter, aggregate }];
 }
 
 function replacing(rule: RuleDifference["after"]): AggregationDefinition | undefined {
