@@ -8,6 +8,8 @@ import { check } from "./check-failure.ts";
 /** A budget that the series of one job exceed. None of them ends. */
 export interface Budget {
   readonly job: string;
+  /** A job whose live series stay within a share of its own, while many more end. It must lose nothing. */
+  readonly rollingJob?: string;
   readonly share: number;
   /** How many shard sets there have been. */
   readonly shardSets: number;
@@ -37,6 +39,8 @@ export function checkOriginals(history: OriginalsHistory, coverage: Coverage): v
       (each) => each.ackedMillis < Infinity && each.atMillis < timing.lastEndMillis,
     );
     const isLimited = budget !== undefined && series[0]?.labels["job"] === budget.job;
+    const isRolling =
+      budget?.rollingJob !== undefined && series[0]?.labels["job"] === budget.rollingJob;
     if (isLimited)
       [offered, admitted] = [
         offered + Math.min(1, owed.length),
@@ -57,7 +61,7 @@ export function checkOriginals(history: OriginalsHistory, coverage: Coverage): v
       const isStored = receiver.stored.get(name)?.has(atMillis) === true;
       check(
         isStored || (times.has(atMillis) && (isLate || isLeftOut)),
-        isLimited ? "R11" : "R10",
+        isLimited || isRolling ? "R11" : "R10",
         () => {
           const fate = times.has(atMillis) ? "arrives out of order" : "never arrives";
           return `${value} for "${name}" at ${atMillis} was acknowledged, and ${fate}`;

@@ -22,6 +22,7 @@ import {
   budgetShare,
   explodingJob,
   namespace,
+  rollingJob,
   prefix,
   ruleKeys,
   windowMillis,
@@ -191,6 +192,8 @@ function rulesWith({ type, suffix }: RuleChoices, { hasBudget, keptTotals }: Fix
   });
   const budgets = [
     { name: "tight", match: `{job="${explodingJob}"}`, share: budgetShare },
+    // The share leaves room for markers that are overtaken, or lost with a sender's queue.
+    { name: "rolling", match: `{job="${rollingJob}"}`, share: 2 * budgetShare },
     // Pods and results stay within this one, and so must lose nothing.
     { name: "roomy", match: `{service!=""}`, share: 5_000 },
   ];

@@ -14,7 +14,7 @@ import type { FixedChoices } from "./aggregator-operator.ts";
 import type { ReplicaOptions } from "./aggregator-replica.ts";
 import type { AggregatorRouter } from "./aggregator-router.ts";
 import type { AggregatorSender } from "./aggregator-sender.ts";
-import { budgetShare, explodingJob, windowMillis } from "./aggregator-settings.ts";
+import { budgetShare, explodingJob, rollingJob, windowMillis } from "./aggregator-settings.ts";
 import { pause } from "./pacing.ts";
 import type { Surroundings } from "./workload.ts";
 
@@ -127,7 +127,7 @@ function judge(
     shards.map((each) => each.cutoverMillis),
   );
   const budget = hasBudget
-    ? { job: explodingJob, share: budgetShare, shardSets, cutoversMillis }
+    ? { job: explodingJob, rollingJob, share: budgetShare, shardSets, cutoversMillis }
     : undefined;
   for (const receiver of receivers) {
     checkResults({ inputs, results, receiver, timing }, coverage);

@@ -8,7 +8,7 @@ import { type ScrapedSample, Scraper } from "../../support/traffic/scraper.ts";
 import { encodeMetadata, encodeSamples, type Sample } from "../../support/traffic/write-request.ts";
 import type { Input, Stall } from "../history/aggregator-history.ts";
 import { Losses } from "./aggregator-losses.ts";
-import { explodingJob } from "./aggregator-settings.ts";
+import { explodingJob, rollingJob } from "./aggregator-settings.ts";
 import { pause } from "./pacing.ts";
 import type { Surroundings } from "./workload.ts";
 
@@ -104,7 +104,7 @@ export class AggregatorSender {
     return pending.reduce((oldest, { input }) => Math.min(oldest, input.atMillis), Infinity);
   }
 
-  /** Scrapes and delivers until it is stopped. @param explodes - Whether a job makes ever more series. */
+  /** Scrapes and delivers until it is stopped. @param explodes - Whether a job makes ever more series, and another rolls out. */
   async run(beganMillis: number, explodes: boolean): Promise<void> {
     const { world } = this.#surroundings;
     const [cluster, random] = [this.#name, this.#random];
@@ -130,7 +130,9 @@ export class AggregatorSender {
       await pause(world.outsideTimers, tickMillis);
       const nowMillis = Math.floor(this.#clock.wallMillis());
       const more = explodes ? explosionAt(tick, nowMillis) : [];
-      this.#enqueue([...scraper.scrapeUntil(nowMillis), ...more]);
+      // A series whose marker is lost stays live.
+      const rolled = explodes && this.#options.isLossy !== true ? rolloutAt(tick, nowMillis) : [];
+      this.#enqueue([...scraper.scrapeUntil(nowMillis), ...more, ...rolled]);
     }
   }
 
@@ -276,6 +278,17 @@ function explosionAt(tick: number, atMillis: number): readonly ScrapedSample[] {
       const labels = { __name__: "sessions", job: explodingJob, user: `${user}` };
       return { ...sampleOf(labels, atMillis), scrapeMillis: ticks * tickMillis };
     });
+}
+
+/** The sample of a new pod, and the marker of the one before it. */
+function rolloutAt(tick: number, atMillis: number): readonly ScrapedSample[] {
+  return [tick - 1, tick]
+    .filter((pod) => pod >= 0)
+    .map((pod) => ({
+      ...sampleOf({ __name__: "carts", job: rollingJob, pod: `${pod}` }, atMillis),
+      value: pod === tick ? 1 : "stale",
+      scrapeMillis: tickMillis,
+    }));
 }
 
 /** A sample of a series that is not scraped again. */
