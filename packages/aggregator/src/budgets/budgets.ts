@@ -56,6 +56,8 @@ export interface Candidate {
   /** Whether the series has a sample other than a staleness marker, and whether it ends with such a marker. */
   readonly hasValue: boolean;
   readonly hasEnded: boolean;
+  /** The timestamp of the last sample of a pass-through series. */
+  readonly atMillis: number;
   /** The time between samples that does not count as silence: the window of an output series, else 0. */
   readonly intervalMillis: number;
   /** Computes the kind of place, and the hash that gives the shard. Called only when a place is assigned. */
@@ -156,12 +158,17 @@ export class Budgets {
       (state & epochMask) === this.#epoch << epochShift &&
       (kindOf(state) === kinds.direct) === candidate.isDirect;
     const returns = candidate.hasValue && (state & endedFlag) !== 0;
-    if (!isSame || returns) {
+    if (!isSame || returns || candidate.hasEnded) {
       const match = this.poolOf(candidate.series);
       if (match === undefined) {
         if (at >= 0) this.ledger.remove(at);
         return undefined;
       }
+      // A sample that was overtaken by its marker, or is sent twice, must not make its series live again.
+      if (returns && !candidate.isOutput && candidate.atMillis < match.pool.endedMillis)
+        return undefined;
+      if (candidate.hasEnded)
+        match.pool.endedMillis = Math.max(match.pool.endedMillis, candidate.atMillis);
       // Others may have taken the room of series that have ended, so only one share of them returns without
       // asking. None does after a change of rules, or a rollback would bring back all that a rule had ended.
       const isOutdated = !isSame && (state & epochMask) !== 0;

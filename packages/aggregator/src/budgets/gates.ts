@@ -61,6 +61,7 @@ export function gatePassThrough(
       candidate.hasEnded = isStaleMarker(numbers[2 * at + 1] ?? 0);
       candidate.hasValue ||= !candidate.hasEnded;
     }
+    candidate.atMillis = numbers[2 * end - 2] ?? 0;
     const pool = budgets.admit(candidate);
     if (pool === undefined) continue;
     const samples = passThrough.dropSeries(index);
@@ -74,6 +75,7 @@ export function gatePassThrough(
     if (histograms.has(first)) rejected.histograms += samples;
   }
   [candidate.hasValue, candidate.hasEnded] = [false, true];
+  candidate.atMillis = budgets.nowMillis;
   passThrough.filterMarkers((key) => budgets.admit(candidate.setKey(key)) === undefined);
   if (rejected === undefined) return { ...ingested, rejectedExemplars };
   const inputs = ingested.rejected.get("overBudget");
@@ -110,6 +112,7 @@ class MutableCandidate implements Candidate {
   isDirect = false;
   hasValue = false;
   hasEnded = false;
+  atMillis = -Infinity;
   intervalMillis = 0;
   /** The plan of an output series; undefined for a pass-through series. */
   plan: Plan | undefined;

@@ -33,6 +33,8 @@ export class Pool {
   rejectedSamples = 0;
   rejectedMillis: number = -Infinity;
   rejectedPassThroughMillis: number = -Infinity;
+  /** The timestamp of its newest staleness marker. */
+  endedMillis: number = -Infinity;
   /** Room beyond the share, for the series that replace outputs before those have had their markers. */
   changeReserve = 0;
   /** The counted places of each kind: those of live series, the outputs among them, and those that have ended. */

@@ -31,8 +31,13 @@ function instance(
   const harness: Harness = new Harness(rules, { passesOriginals: true, maxSeries, admitsInput });
   const ingester = new Ingester(harness.aggregation);
   /** @returns The series that pass through. */
-  const write = (series: readonly string[], value: Value = 1, tenant = ""): string[] => {
-    const batch = batchOf(series.map((each) => [each, seconds, value]));
+  const write = (
+    series: readonly string[],
+    value: Value = 1,
+    tenant = "",
+    at = seconds,
+  ): string[] => {
+    const batch = batchOf(series.map((each) => [each, at, value]));
     const arrival = { tenant, receivedMillis: 1_000 * seconds, canRepeat: true };
     const origin = { tenant, isRouted: placement !== undefined };
     const ingested = gatePassThrough(budgets, batch, ingester.ingest(batch, arrival), origin);
@@ -129,6 +134,13 @@ test("a pool at its share loses nothing in any number of rollouts, in bounded me
     assert.deepEqual([write(series), write(series, "stale")], [series, series], `${version}`);
   }
   assert.ok(budgets.ledger.places.size <= 400);
+});
+
+test("samples that arrive after their markers pass, and take no room", () => {
+  const { write } = instance(perJob);
+  write(users("a", 100), "stale", "", 60);
+  assert.equal(write(users("a", 100), 1, "", 59).length, 100);
+  assert.equal(write(users("a", 200, 100)).length, 100);
 });
 
 test("series that end in turns and return together get one further share", () => {
