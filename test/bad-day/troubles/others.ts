@@ -8,7 +8,7 @@ import type { Day } from "../day.ts";
 import { aggregatorUrlOf, operator, scraper } from "../hosts.ts";
 import { jobs, judge, shopSender } from "../witnesses/alerts.ts";
 import { defaultSeconds, holdUp } from "../witnesses/freshness.ts";
-import { leaderOf } from "./metrics.ts";
+import { failOver, leaderOf } from "./metrics.ts";
 import { restart, type Trouble, wait } from "./trouble.ts";
 
 const outageSeconds = 600;
@@ -19,22 +19,28 @@ export const lostStore: Trouble = (random, { members, aggregators, routers }) =>
   const [replicaAt, routerAt] = [random.between(30, 450), random.between(30, 450)];
   const [router, seconds] = [random.pick(routers), random.between(5, 25)];
   return {
-    says: `the store is down for ${outageSeconds} s; the follower is killed after ${replicaAt} s and ${router} after ${routerAt} s, each for ${seconds} s`,
+    says: `the store is down for ${outageSeconds} s; the follower is killed and restarted after ${replicaAt} s, and ${router} is killed after ${routerAt} s for ${seconds} s`,
     play: async (day) => {
       const leader = await leaderOf(day);
       const followers = aggregators.filter((host) => host !== leader);
-      const kill = (hosts: readonly string[]) =>
-        restart(day, hosts, "SIGKILL", () => wait(seconds));
       await restart(day, members, "SIGKILL", () =>
         Promise.all([
           wait(outageSeconds),
-          wait(replicaAt).then(() => kill(followers)),
-          wait(routerAt).then(() => {
+          wait(replicaAt).then(() => {
+            // Without the store, a leader cannot commit until its follower is back.
+            failOver(day);
+            return restart(day, followers, "SIGKILL");
+          }),
+          wait(routerAt).then(async () => {
             holdUp(day, defaultSeconds.retry);
-            return kill([router]);
+            await day.programOf(router).stop("SIGKILL");
+            await wait(seconds);
+            day.programOf(router).start();
           }),
         ]),
       );
+      // A router has no disk, and so gets its rules only now.
+      await day.probe(router, "/readyz");
     },
   };
 };
