@@ -115,6 +115,30 @@ export const serviceSchedules: readonly Schedule[] = [
     },
   },
   {
+    name: "a leader is cut off just before a lease ends, and forwards its expiry to the next one",
+    rows: ["C45"],
+    plan: { workloads: [] },
+    script: async (stage) => {
+      for (let id = 20n; id < 23n; id += 1n) {
+        const old = await stage.leader();
+        const others = stage.followersOf(old);
+        const { client: holder } = stage.client(...others);
+        await grantWithKey(holder, id, 5);
+        await stage.wait(4_600);
+        stage.isolate(old);
+        await stage.newLeader(others);
+        const renewal = await attempt(() => holder.lease.keepAliveOnce(id), ["lease-lost"]);
+        stage.healLinks();
+        await stage.wait(3_000);
+        const pair = await stage.insist("the key", () => holder.get(`leased/${id}`));
+        stage.expect(
+          renewal.kind === "failed" || pair !== undefined,
+          "L3: an old leader has ended a lease",
+        );
+      }
+    },
+  },
+  {
     name: "renewals race the end of a lease by its time",
     rows: ["C46"],
     plan: { workloads: [] },
