@@ -60,7 +60,7 @@ export class Sequencer {
   readonly #scratch = new Scratch();
   /** The newest timestamp in each sender's last request to the leader itself, and in its last one to a follower. */
   readonly #paths = new Map<string, [own: number, forwarded: number]>();
-  /** When an earlier leader last had a request, by either path. */
+  /** When an earlier leader last had a request. It may have had any older sample. */
   readonly #beforeMillis: number;
   /** The commit that a request has given up on, until it comes. */
   #overdue: Promise<unknown> | undefined;
@@ -132,7 +132,10 @@ export class Sequencer {
     state.ownership.isRouted ||= isRouted;
     const path = origin.isSingle === true ? undefined : this.#pathOf(source);
     const side = origin.isForwarded === true ? 1 : 0;
-    const mayBeCopy = (path?.[1 - side] ?? 0) > receivedMillis - 2 * this.#latenessMillis;
+    const isBefore = (batch.numbers[0] ?? Infinity) <= this.#beforeMillis;
+    const mayBeCopy =
+      path !== undefined &&
+      (isBefore || (path[1 - side] ?? 0) > receivedMillis - 2 * this.#latenessMillis);
     const refused: number[] = [];
     const aggregated = state.ingest(
       batch,
@@ -240,7 +243,7 @@ export class Sequencer {
 
   #pathOf(source: string): [number, number] {
     if (this.#paths.size >= maxSenders) this.#paths.clear();
-    const path = this.#paths.get(source) ?? [this.#beforeMillis, this.#beforeMillis];
+    const path = this.#paths.get(source) ?? [0, 0];
     this.#paths.set(source, path);
     return path;
   }
