@@ -78,10 +78,14 @@ export function detectExplosions(
   { countWindowMillis: windowMillis, explosionSeries }: DetectorOptions,
 ): { readonly growths: readonly Growth[]; readonly baselines: Baselines } {
   const { atMillis, cells } = now;
-  // Time without rounds, as during an outage of the store, makes nothing forgotten.
+  // Time without rounds, as during an outage of the store, makes nothing forgotten. The first round
+  // after it may lack the sketches of other processes.
+  const pauseMillis = Math.max(0, atMillis - before.atMillis - windowMillis / 10);
   const isRecent = (millis: number): boolean => before.atMillis - millis < windowMillis / 2;
   const sight = (known: Baselines["jobs"], sizes: Sizes): Map<string, Sighting> => {
     const all = new Map(known.filter(([, [, lastMillis]]) => isRecent(lastMillis)));
+    for (const [name, [firstMillis, lastMillis, ...size]] of all)
+      all.set(name, [firstMillis, lastMillis + pauseMillis, ...size]);
     for (const [name, { count }] of sizes)
       if (all.has(name) || all.size < sightingsMax)
         all.set(name, [all.get(name)?.[0] ?? atMillis, atMillis, count]);
@@ -93,6 +97,8 @@ export function detectExplosions(
   const isSettled = (sighting: Sighting | undefined): boolean =>
     sighting !== undefined && before.atMillis - sighting[0] >= settlingWindows * windowMillis;
   const usuals = new Map(before.cells.filter(([, { seenMillis }]) => isRecent(seenMillis)));
+  for (const [key, usual] of usuals)
+    usuals.set(key, { ...usual, seenMillis: usual.seenMillis + pauseMillis });
   const growths: Growth[] = [];
   for (const [key, cell] of cells) {
     const { metric, job, series } = cell;

@@ -172,3 +172,21 @@ test("scrapeMillisOf knows a metric's interval, or its job's, although routers t
   assert.deepEqual(found, [30_000, 10_000, 15_000]);
   assert.equal(scrapeMillisOf(census, "quick", "api"), 2_000);
 });
+
+test("usual sizes outlast a pause of the rounds, although the first one after it has no sketches", () => {
+  const options = { countWindowMillis: 600_000, explosionSeries: 2_000 };
+  let baselines = noBaselines;
+  const round = (minute: number, series: readonly string[]) => {
+    const counter = new SeriesCounter("job");
+    counter.add("", batch(series));
+    const census = new Census().merge(counter.encode());
+    const now = { ...census.tables, atMillis: 60_000 * minute, cells: cellsOf(census) };
+    const result = detectExplosions(baselines, now, options);
+    baselines = result.baselines;
+    return result.growths.map(({ job }) => job);
+  };
+  const large = fleet(range(4), 900, "large");
+  for (const minute of range(4)) round(minute, [...large, ...fleet(range(4), 5)]);
+  round(14, []);
+  assert.deepEqual(round(15, [...large, ...users(3_000, 0)]), ["api"]);
+});
