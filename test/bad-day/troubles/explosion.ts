@@ -35,8 +35,8 @@ export const incidentInExplosion: Trouble = (random) => {
   return {
     says: `user_id gets 12,000 values in 45 s, and after ${after} s the logins of that job surge`,
     play: async (day) => {
-      // The job's usual size takes two minutes of counting, which pauses without the store.
-      await wait(Math.max(50, 220 - now() / 1_000));
+      // The job's usual size takes two minutes of counting, which resumes up to three rounds after the store.
+      await wait(Math.max(100, 260 - now() / 1_000));
       jobs.explode(4_000, 3);
       await wait(after);
       jobs.surge();
