@@ -42,11 +42,12 @@ export function readHistogram(reader: Reader, view: DataView, consumer: SampleCo
   ];
   let [count, sum, schema, zeroThreshold, zeroCount] = [0, 0, 0, 0, 0];
   let [resetHint, timestampMillis] = [0, 0];
+  let isFloat = false;
   const customValues: number[] = [];
   while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === 0x08) count = reader.uint64();
-    else if (tag === 0x11) count = readDouble(reader, view);
+    else if (tag === 0x11) [count, isFloat] = [readDouble(reader, view), true];
     else if (tag === 0x19) sum = readDouble(reader, view);
     else if (tag === 0x20) schema = fromZigzag(reader.uint32());
     else if (tag === 0x29) zeroThreshold = readDouble(reader, view);
@@ -65,6 +66,17 @@ export function readHistogram(reader: Reader, view: DataView, consumer: SampleCo
     consumer.sample(timestampMillis, staleMarker);
     return;
   }
+  // A request that was acknowledged must be replayed as it was ingested, also by a later release.
+  const problem = budget.isLimited
+    ? validate(
+        { count, sum, schema, zeroThreshold, zeroCount, customValues },
+        positive,
+        negative,
+        isFloat,
+      )
+    : undefined;
+  if (problem !== undefined)
+    return consumer.histogram(timestampMillis, { problem, isInvalid: true });
   emitHistogram(consumer, timestampMillis, {
     kind: resetHint === 3 ? "gauge" : "counter",
     hasReset: resetHint === 1,
@@ -77,6 +89,34 @@ export function readHistogram(reader: Reader, view: DataView, consumer: SampleCo
     negative: negative.buckets(),
     ...(schema === customSchema && { customValues }),
   });
+}
+
+type Numbers = Omit<NativeHistogram, "kind" | "hasReset" | "positive" | "negative">;
+
+/** Says why Prometheus would reject a histogram, as `Validate` in its `model/histogram` does. */
+function validate(
+  numbers: Numbers,
+  positive: SideReader,
+  negative: SideReader,
+  isFloat: boolean,
+): string | undefined {
+  const { count, sum, schema, zeroCount, customValues = [] } = numbers;
+  const [above, below] = [positive.indexes(), negative.indexes()];
+  if (above === undefined || below === undefined) return problemOfSpans;
+  if (count < 0 || zeroCount < 0) return problemOfCounts(numbers);
+  if (schema === customSchema) {
+    const problem = problemOfCustomBuckets(numbers, above, negative.spans.length > 0);
+    if (problem !== undefined) return problem;
+  } else if (schema < schemaMin || schema > reservedSchemaMax) return problemOfSchema(schema);
+  else if (customValues.length > 0)
+    return `A native histogram with custom bounds has schema ${schema}, expected ${customSchema}`;
+  // Sums of doubles are not exact. An observed NaN is counted, but lies in no bucket.
+  if (isFloat || count > 2 ** 52) return undefined;
+  const found = positive.counts
+    .concat(negative.counts)
+    .reduce((all, each) => all + each, zeroCount);
+  if (found === count || (found < count && Number.isNaN(sum))) return undefined;
+  return `A native histogram has a count of ${count}, expected the ${found} in its buckets`;
 }
 
 /**
@@ -94,37 +134,45 @@ export function emitHistogram(
   const { schema, count, zeroCount, zeroThreshold, positive, negative } = histogram;
   const isCustom = histogram.customValues !== undefined;
   if (!isCustom && (schema < schemaMin || schema > finestSchema)) {
-    const right = `one with schema ${schemaMin} to ${schemaMax}`;
-    consumer.histogram(timestampMillis, {
-      problem: `A native histogram has schema ${schema}, expected ${right}`,
-    });
+    consumer.histogram(timestampMillis, { problem: problemOfSchema(schema) });
   } else if (positive === undefined || negative === undefined) {
-    const problem = "The buckets of a native histogram do not match its spans";
-    consumer.histogram(timestampMillis, {
-      problem: `${problem}, expected a count of 0 or more for each`,
-    });
+    consumer.histogram(timestampMillis, { problem: problemOfSpans });
   } else if (![count, zeroCount, zeroThreshold].every(isSize)) {
-    const numbers = `${count} values, ${zeroCount} of them up to ${zeroThreshold}`;
-    consumer.histogram(timestampMillis, {
-      problem: `A native histogram has ${numbers}, expected 0 or more`,
-    });
+    consumer.histogram(timestampMillis, { problem: problemOfCounts(histogram) });
   } else {
     const whole = { ...histogram, positive, negative };
-    const problem = isCustom ? problemOfCustomBuckets(whole) : undefined;
+    const problem = isCustom
+      ? problemOfCustomBuckets(whole, positive.indexes, negative.indexes.length > 0)
+      : undefined;
     if (problem !== undefined) return consumer.histogram(timestampMillis, { problem });
     consumer.histogram(timestampMillis, schema > schemaMax ? toSchema(whole, schemaMax) : whole);
   }
 }
 
+const problemOfSpans =
+  "The buckets of a native histogram do not match its spans, expected a count of 0 or more for each";
+
+function problemOfSchema(schema: number): string {
+  return `A native histogram has schema ${schema}, expected one with schema ${schemaMin} to ${schemaMax}`;
+}
+
+function problemOfCounts({ count, zeroCount, zeroThreshold }: Numbers): string {
+  return `A native histogram has ${count} values, ${zeroCount} of them up to ${zeroThreshold}, expected 0 or more`;
+}
+
 /** Validates custom buckets as Prometheus does. @returns Undefined if they are valid. */
-function problemOfCustomBuckets(histogram: NativeHistogram): string | undefined {
-  const { customValues: bounds = [], positive, negative, zeroCount, zeroThreshold } = histogram;
+function problemOfCustomBuckets(
+  histogram: Numbers,
+  indexes: readonly number[],
+  hasNegative: boolean,
+): string | undefined {
+  const { customValues: bounds = [], zeroCount, zeroThreshold } = histogram;
   const subject = "A native histogram with custom buckets has";
   if (!bounds.every((bound, at) => bound < (bounds[at + 1] ?? Infinity)))
     return `${subject} bounds that are out of order, expected ascending numbers below +Inf`;
-  if (negative.indexes.length > 0 || zeroCount !== 0 || zeroThreshold !== 0)
+  if (hasNegative || zeroCount !== 0 || zeroThreshold !== 0)
     return `${subject} a zero bucket or negative buckets, expected only positive ones`;
-  const stray = positive.indexes.find((index) => index < 0 || index > bounds.length);
+  const stray = indexes.find((index) => index < 0 || index > bounds.length);
   return stray === undefined
     ? undefined
     : `${subject} a bucket with index ${stray}, expected 0 to ${bounds.length}`;
@@ -155,8 +203,8 @@ class SideReader {
   readonly #view: DataView;
   readonly #budget: InputBudget;
   /** The spans as a flat list: gap, length, gap, length, and so on. */
-  readonly #spans: number[] = [];
-  readonly #counts: number[] = [];
+  readonly spans: number[] = [];
+  readonly counts: number[] = [];
   /** The count of the previous bucket, to which the next delta is added. */
   #last = 0;
 
@@ -182,11 +230,11 @@ class SideReader {
         reader,
         this.#budget,
         type,
-        this.#counts,
+        this.counts,
         () => (this.#last += fromZigzag(reader.uint64())),
       );
     } else if (field === 2 && (type === WireType.BYTES || type === WireType.FIXED64)) {
-      readRepeated(reader, this.#budget, type, this.#counts, () => readDouble(reader, this.#view));
+      readRepeated(reader, this.#budget, type, this.counts, () => readDouble(reader, this.#view));
     } else return false;
     return true;
   }
@@ -196,16 +244,24 @@ class SideReader {
    * invalid.
    */
   buckets(): Buckets | undefined {
-    const [spans, counts] = [this.#spans, this.#counts];
-    const buckets = new BucketList();
+    const [indexes, buckets] = [this.indexes(), new BucketList()];
+    indexes?.forEach((index, at) => buckets.add(index, this.counts[at] ?? 0));
+    return indexes && buckets.finish();
+  }
+
+  /** The index of each count; undefined if the spans do not match the counts, or one is negative. */
+  indexes(): readonly number[] | undefined {
+    const { spans, counts } = this;
+    if (counts.some((count) => count < 0)) return undefined;
+    const indexes: number[] = [];
     let [index, at] = [0, 0];
     for (let span = 0; span < spans.length; span += 2) {
       const [gap = 0, length = 0] = [spans[span], spans[span + 1]];
       if ((span > 0 && gap < 0) || at + length > counts.length) return undefined;
       index += gap;
-      for (const end = at + length; at < end; at += 1) buckets.add(index++, counts[at] ?? 0);
+      for (const end = at + length; at < end; at += 1) indexes.push(index++);
     }
-    return at === counts.length ? buckets.finish() : undefined;
+    return at === counts.length ? indexes : undefined;
   }
 
   #readSpan(): void {
@@ -219,7 +275,7 @@ class SideReader {
       else if (tag === 0x10) length = reader.uint32();
       else reader.skipUnknown(tag, tag >>> 3 <= 2);
     }
-    this.#spans.push(gap, length);
+    this.spans.push(gap, length);
     reader.leave(outerEnd);
   }
 }
@@ -252,6 +308,9 @@ const bucketLimit = "buckets of native histograms";
  * SDKs start with. Schemas above `schemaMax` are reduced to `schemaMax` on reading.
  */
 const finestSchema = 20;
+
+/** Prometheus reduces schemas up to this one, so they may pass through. */
+const reservedSchemaMax = 52;
 
 function isSize(value: number): boolean {
   return value >= 0 && value < Infinity;

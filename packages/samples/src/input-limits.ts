@@ -44,8 +44,8 @@ export type InputLimit = keyof typeof inputLimits;
 
 /** Counts the contents of one request, and rejects the request when it exceeds one of {@link inputLimits}. */
 export class InputBudget {
+  readonly isLimited: boolean;
   readonly #what: string;
-  readonly #isLimited: boolean;
   readonly #spent = new Map<InputLimit, number>();
 
   /**
@@ -55,11 +55,11 @@ export class InputBudget {
    */
   constructor(what: string, isLimited: boolean) {
     this.#what = what;
-    this.#isLimited = isLimited;
+    this.isLimited = isLimited;
   }
 
   max(limit: InputLimit): number {
-    return this.#isLimited ? inputLimits[limit] : Infinity;
+    return this.isLimited ? inputLimits[limit] : Infinity;
   }
 
   /**

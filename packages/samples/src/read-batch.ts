@@ -1,4 +1,4 @@
-import { DecodeError, emptyBytes } from "@quorate/api";
+import { DecodeError, emptyBytes, Reader } from "@quorate/api";
 import { assertNever } from "@quorate/encoding";
 import { BatchScanner } from "./batch-scanner.ts";
 import { BatchWriter } from "./batch-writer.ts";
@@ -12,7 +12,7 @@ import { request as otlpRequest } from "./otlp/schema.ts";
 import { readRemoteWrite2 } from "./remote-write-2/read-remote-write-2.ts";
 import { rewriteRemoteWrite } from "./remote-write.ts";
 import type { Input, InputFormat, PackedInput } from "./sample-sink.ts";
-import type { SeriesBatch } from "./series-batch.ts";
+import { type SeriesBatch, seriesLayout } from "./series-batch.ts";
 import { maxInputBytes } from "./http-input.ts";
 import { Scratch } from "./scratch.ts";
 import { unpack } from "./unpack.ts";
@@ -49,17 +49,15 @@ export function readBatch(
     if (format === "prometheus-1") {
       const scanner = new BatchScanner(bytes, createBudget(), false, scratch);
       const batch = scanner.scan(compressed, []);
-      if (!scanner.needsRewrite) return batch;
+      if (!scanner.needsRewrite) return withoutInvalid(batch);
     }
     // Estimate the translated size. Remote write 2.0 expands most, because it sends each string only
     // once.
     const expectedBytes = Math.min((format === "prometheus-2" ? 8 : 2) * bytes.length, 2 ** 24);
     const writer = new BatchWriter(createBudget(), scratch.take("written", expectedBytes));
     translate({ ...input, bytes }, writer, scratch);
-    return new BatchScanner(writer.finish(), createBudget(), true, scratch).scan(
-      undefined,
-      writer.skipped,
-    );
+    const scanner = new BatchScanner(writer.finish(), createBudget(), true, scratch);
+    return withoutInvalid(scanner.scan(undefined, writer.skipped));
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     const problem = error.message.replace(/^Cannot decode message: /, "");
@@ -76,6 +74,34 @@ export function readBatch(
 export function rereadBatch(bytes: Uint8Array, scratch: Scratch = new Scratch()): SeriesBatch {
   const budget = new InputBudget("samples", false);
   return new BatchScanner(bytes, budget, true, scratch).scan(undefined, []);
+}
+
+/** Skips the native histograms that Prometheus would reject, and the series that have no other sample. */
+function withoutInvalid(batch: SeriesBatch): SeriesBatch {
+  const { bytes, layout, histograms } = batch;
+  if (![...histograms.values()].some((each) => "isInvalid" in each)) return batch;
+  const { stride, labelsBegin, end } = seriesLayout;
+  const writer = new BatchWriter(new InputBudget("samples", false));
+  for (const { reason, example, count } of batch.skipped) writer.skip(reason, example, count);
+  for (let place = 0, sample = 0; place < batch.seriesCount * stride; place += stride) {
+    const reader = new Reader(bytes, layout[place + labelsBegin], layout[place + end]);
+    const runs: Uint8Array[] = [];
+    const firstSample = sample;
+    let begin = reader.offset;
+    while (reader.offset < reader.end) {
+      const [at, tag] = [reader.offset, reader.tag()];
+      reader.skip(tag);
+      const histogram = tag === 0x12 || tag === 0x22 ? histograms.get(sample++) : undefined;
+      if (histogram === undefined || !("isInvalid" in histogram)) continue;
+      writer.skip("native-histogram", histogram.problem);
+      runs.push(bytes.subarray(begin, at));
+      begin = reader.offset;
+    }
+    if (runs.length === 0 || runs.length < sample - firstSample)
+      writer.field(0x0a, Buffer.concat([...runs, bytes.subarray(begin, reader.end)]));
+  }
+  for (const entry of batch.metadata) writer.raw(bytes.subarray(entry.begin, entry.end));
+  return { ...rereadBatch(writer.finish()), skipped: writer.skipped };
 }
 
 function translate(input: Input, writer: BatchWriter, scratch: Scratch): void {

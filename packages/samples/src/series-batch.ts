@@ -16,6 +16,8 @@ export interface FamilyMetadata {
 /** A native histogram that can pass through but cannot be aggregated; `problem` says why. */
 export interface OpaqueHistogram {
   readonly problem: string;
+  /** Whether Prometheus would reject it. `readBatch` leaves such a histogram out. */
+  readonly isInvalid?: true;
 }
 
 /**

@@ -4,6 +4,7 @@ import { describe, test } from "node:test";
 import { prometheusMetric, type Tag } from "@quorate/rules";
 import { fc } from "../../../test/support/property.ts";
 import { InputError } from "../src/input-error.ts";
+import { readBatch } from "../src/read-batch.ts";
 import { readInput } from "../src/read-input.ts";
 import { isStaleMarker, staleMarker } from "../src/stale-marker.ts";
 import { decodeLabels, encodeLabels } from "../src/labels.ts";
@@ -171,6 +172,38 @@ describe("readInput of remote write", () => {
         assert.deepEqual([skipped?.reason, skipped?.count], ["native-histogram", 1]);
         assert.match(skipped?.example ?? "", problem);
       }
+    });
+
+    test(`leaves native histograms of ${format} out of a batch if Prometheus rejects them`, () => {
+      const three = { positiveSpans: [{ length: 1 }], positiveDeltas: [2], zeroCountInt: 1 };
+      const invalid = [
+        { ...three, countInt: 4 },
+        { ...three, countInt: 2, sum: NaN },
+        { ...three, countInt: 3, customValues: [1] },
+        { ...three, countInt: 3, schema: -53 },
+        { schema: -53, negativeSpans: [{ length: 0 }] },
+        { schema: -53, positiveSpans: [{ length: 2 }], positiveDeltas: [0, 0] },
+        { schema: -53, customValues: [Infinity] },
+        { positiveSpans: [{ length: 1 }, { offset: -1, length: 1 }], positiveDeltas: [0, 0] },
+        { countFloat: 1, positiveSpans: [{ length: 1 }], positiveCounts: [-1] },
+        ...[{ countFloat: -1 }, { schema: -5 }, { schema: 53 }],
+      ];
+      const valid = [
+        { ...three, countInt: 4, sum: NaN },
+        ...[{ countFloat: 4 }, { countFloat: NaN }, { schema: 52 }],
+      ];
+      const bytes = request(format, [
+        { labels: labels("__name__=a"), samples: [], histograms: invalid },
+        { labels: labels("__name__=b"), samples, histograms: [...invalid, ...valid] },
+      ]);
+      const input = { format, source: "", receivedMillis: 0, bytes };
+      const { seriesCount, sampleCount, skipped } = readBatch(input);
+      assert.deepEqual([seriesCount, sampleCount], [1, 1 + valid.length]);
+      const example = "A native histogram has a count of 4, expected the 3 in its buckets";
+      assert.deepEqual(skipped, [
+        { reason: "native-histogram", count: 2 * invalid.length, example },
+      ]);
+      assert.deepEqual(readBatch(input, { isConfirmed: true }).skipped, []);
     });
 
     test(`preserves staleness markers of ${format}, and distinguishes them from other NaNs`, () => {
@@ -360,7 +393,13 @@ describe("readInput of remote write", () => {
   test("translates exemplars and histograms of version 2.0 to the encoding of version 1.0", () => {
     const exemplars = [{ labels: labels(`trace_id=${long}`), value: 0.25, timestamp: 7 }];
     const histograms = [
-      { schema: -53, customValues: [1, 2], positiveSpans: [{ length: 1 }], positiveDeltas: [3] },
+      {
+        schema: -53,
+        countInt: 3,
+        customValues: [1, 2],
+        positiveSpans: [{ length: 1 }],
+        positiveDeltas: [3],
+      },
       { schema: 12, countInt: 0, resetHint: 2, timestamp: 9 },
     ];
     const series = [
