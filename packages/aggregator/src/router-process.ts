@@ -98,11 +98,13 @@ export class RouterProcess {
         otherEntrances(client, options),
       ),
     ];
+    const workersProblem = (): string | undefined =>
+      router.isConfirmed ? undefined : (router.setProblems[0] ?? "the workers are starting");
     const tables = routeTables(own, options, {
       client,
       registry: metrics ?? registry,
       // All routers would fail together for a shard set, so only workers report one: their machine has a replica.
-      problem: () => router.problem ?? (options.fixedPlacement && router.setProblems[0]),
+      problem: () => router.problem ?? (options.fixedPlacement && workersProblem()),
     });
     const hot = { routes: inputs.handler.routes() };
     const app = createApp(tables, { guard: guardOf(options), logger, notFound, hot });

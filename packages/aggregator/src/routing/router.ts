@@ -116,6 +116,13 @@ export class Router {
     );
   }
 
+  /** Whether each shard set has confirmed the last part. One that has not responded yet has no problem either. */
+  get isConfirmed(): boolean {
+    return [...this.#sets.values()].every(({ routes }) =>
+      routes.some(({ receipt }) => receipt !== undefined),
+    );
+  }
+
   get routes(): readonly RouteStatus[] {
     return this.#routes()
       .map(({ status }) => status)
