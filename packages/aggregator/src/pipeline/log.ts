@@ -414,7 +414,7 @@ export class Log implements LogHead {
     for (const part of parts) {
       yield part;
       // Blocks are quick to write, and input that arrives during a pause must be replayed after a crash.
-      if (part.part !== "block" || ++blocks % 12 === 0) await nextTurn(this.#dependencies.timers);
+      if (part.part !== "block" || ++blocks % 4 === 0) await nextTurn(this.#dependencies.timers);
     }
     onRead();
     if (keepsQueue && !(await this.queue.save()))

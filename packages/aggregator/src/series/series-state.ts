@@ -1,4 +1,5 @@
 import { absent } from "./interner.ts";
+import { free, shortLived } from "./short-lived.ts";
 
 /** The bits of {@link SeriesState.flags}. Checkpoints store them, so their values must not change. */
 export const seriesFlags = {
@@ -59,6 +60,8 @@ export function isOverdue(
 }
 
 const stateBytes = 32;
+/** A block of a snapshot has 2 ** 15 states, or 1 MiB. */
+const blockBits = 15;
 /** The bits that an index in the history needs. The bits above them hold the cadence. */
 const historyBits = 21;
 
@@ -81,6 +84,10 @@ export class StateArray {
   /** Two views of the same memory. A state is three doubles followed by two 32-bit integers. */
   #numbers: Float64Array;
   #integers: Int32Array;
+  /** The states that a snapshot has yet to read, and the copies of their blocks that have changed since. */
+  #unsavedBegin = 0;
+  #unsavedEnd = 0;
+  #copies: (Uint8Array | undefined)[] = [];
 
   /** Takes over the bytes of a snapshot without copying. Their offset must be a multiple of 8. */
   constructor(image: Uint8Array = new Uint8Array()) {
@@ -125,6 +132,8 @@ export class StateArray {
   }
 
   write(at: number, state: SeriesState, owner: number): void {
+    if (at < this.#unsavedEnd && at >= this.#unsavedBegin)
+      this.#copies[at >> blockBits] ??= copyOf(this.#block(at >> blockBits));
     const numbers = this.#numbers;
     numbers[4 * at] = state.lastMillis;
     numbers[4 * at + 1] = state.lastValue;
@@ -139,4 +148,39 @@ export class StateArray {
     const { buffer, byteOffset } = this.#numbers;
     return new Uint8Array(buffer, byteOffset, count * stateBytes);
   }
+
+  /**
+   * The bytes that the first `count` states have now. A block is copied only if it changes before it is read,
+   * so the caller must be done with one before it writes a state or asks for the next.
+   */
+  snapshot(count: number): Blocks {
+    [this.#unsavedBegin, this.#unsavedEnd, this.#copies] = [0, count, []];
+    return { totalBytes: count * stateBytes, blocks: this.#unsavedBlocks() };
+  }
+
+  *#unsavedBlocks(): Generator<Uint8Array> {
+    for (let block = 0; this.#unsavedBegin < this.#unsavedEnd; block++) {
+      const copy = this.#copies[block];
+      this.#unsavedBegin += 1 << blockBits;
+      yield copy ?? this.#block(block);
+      if (copy !== undefined) free(copy.buffer);
+    }
+  }
+
+  #block(block: number): Uint8Array {
+    const sizeBytes = stateBytes << blockBits;
+    return this.bytes(this.#unsavedEnd).subarray(block * sizeBytes, (block + 1) * sizeBytes);
+  }
+}
+
+/** An array of a snapshot, in pieces. */
+export interface Blocks {
+  readonly totalBytes: number;
+  readonly blocks: Iterable<Uint8Array>;
+}
+
+function copyOf(bytes: Uint8Array): Uint8Array {
+  const copy = new Uint8Array(shortLived(bytes.length), 0, bytes.length);
+  copy.set(bytes);
+  return copy;
 }

@@ -4,12 +4,11 @@ import { roomFor } from "./interner.ts";
 import { RowHints } from "./row-hints.ts";
 import { type IndexImage, SeriesIndex } from "./series-index.ts";
 import type { SeriesRef } from "./series-ref.ts";
-import { SeriesState, StateArray } from "./series-state.ts";
-import { shortLived } from "./short-lived.ts";
+import { type Blocks, SeriesState, StateArray } from "./series-state.ts";
 
 /** A snapshot of a {@link SeriesTable}, as a checkpoint saves it. */
-export interface TableImage extends IndexImage {
-  readonly states: Uint8Array;
+export interface TableImage<States = Uint8Array> extends IndexImage {
+  readonly states: States;
   readonly history: ReturnType<History["image"]>;
   readonly hints?: Uint8Array | undefined;
   readonly histograms: ReadonlyMap<number, NativeHistogram>;
@@ -47,14 +46,11 @@ export class SeriesTable {
     this.histograms.delete(row);
   }
 
-  /** Takes a snapshot, which copies 40 bytes for each series. */
-  image(): TableImage {
-    const present = this.states.bytes(this.index.end);
-    const states = new Uint8Array(shortLived(present.length), 0, present.length);
-    states.set(present);
+  /** Takes a snapshot, which copies 8 bytes for each series at once. */
+  image(): TableImage<Blocks> {
     return {
       ...this.index.image(),
-      states,
+      states: this.states.snapshot(this.index.end),
       history: this.history.image(),
       hints: this.hints.image(),
       histograms: new Map(this.histograms),

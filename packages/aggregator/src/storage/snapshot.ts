@@ -1,17 +1,18 @@
 import type { Aggregation } from "../aggregate/aggregation.ts";
 import type { Output } from "../aggregate/output.ts";
 import type { Binding } from "../aggregate/matching/binding.ts";
+import type { Blocks } from "../series/series-state.ts";
 import type { TableImage } from "../series/series-table.ts";
 import { free } from "../series/short-lived.ts";
-import { blockNames, type SavedState } from "./saved-state.ts";
+import type { SavedState } from "./saved-state.ts";
 
 const blockBytes = 1024 * 1024;
 /** The most outputs, bindings or histograms in one part of a snapshot. */
-const partLength = 2_000;
+const partLength = 500;
 
 /**
- * Takes a consistent snapshot of an aggregation while ingestion goes on. The table's arrays are copied
- * at once; an output is copied when it is read, or just before it changes.
+ * Takes a consistent snapshot of an aggregation while ingestion goes on. A block of series' states
+ * or an output is copied when it is read, or just before it changes.
  *
  * Until all parts have been read, the caller must not close windows or forget series. It must encode
  * each part before it asks for the next.
@@ -66,28 +67,35 @@ function* tableParts({
   states,
   history,
   histograms,
-}: TableImage): Generator<SavedState> {
-  const arrays = {
-    "label-arena": labels.arena,
-    "label-places": labels.places,
-    "row-arena": rows.arena,
-    "row-places": rows.places,
-    states,
-    history: history.entries,
-  };
-  // V8 reads a short-lived buffer six times more slowly, so each block is copied before its checksum is made.
+}: TableImage<Blocks>): Generator<SavedState> {
+  // The states come first, so that few of them change before they are read.
+  const arrays = [
+    ["states", states],
+    ["label-places", blocksOf(labels.places)],
+    ["row-places", blocksOf(rows.places)],
+    ["label-arena", blocksOf(labels.arena)],
+    ["row-arena", blocksOf(rows.arena)],
+    ["history", blocksOf(history.entries)],
+  ] as const;
+  // Each block is copied: states may change before it is encoded, and V8 reads a short-lived buffer slowly.
   let block = new Uint8Array();
-  for (const name of blockNames) {
-    const { buffer, byteOffset, byteLength: totalBytes } = arrays[name];
-    for (let at = 0; at < totalBytes; at += blockBytes) {
-      const bytes = new Uint8Array(buffer, byteOffset + at, Math.min(blockBytes, totalBytes - at));
+  for (const [name, { totalBytes, blocks }] of arrays) {
+    for (const bytes of blocks) {
       if (block.length < bytes.length) block = new Uint8Array(bytes.length);
       block.set(bytes);
       yield { part: "block", name, totalBytes, bytes: block.subarray(0, bytes.length) };
     }
-    free(buffer);
   }
   for (const part of partsOf(histograms)) yield { part: "histograms", byRow: new Map(part) };
+}
+
+function blocksOf({ buffer, byteOffset, byteLength: totalBytes }: ArrayBufferView): Blocks {
+  function* blocks(): Generator<Uint8Array> {
+    for (let at = 0; at < totalBytes; at += blockBytes)
+      yield new Uint8Array(buffer, byteOffset + at, Math.min(blockBytes, totalBytes - at));
+    free(buffer);
+  }
+  return { totalBytes, blocks: blocks() };
 }
 
 /** Splits items into parts small enough to encode without blocking the event loop for long. */

@@ -1,0 +1,28 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { SeriesState, StateArray } from "../../src/series/series-state.ts";
+
+test("StateArray.snapshot is not affected by writes and growth between its blocks", () => {
+  const [states, state, count] = [new StateArray(), new SeriesState(), 100_000];
+  states.grow(count);
+  for (let row = 0; row < count; row++) states.write(row, state, row);
+  for (const rows of [
+    [0, 32_768, count - 1],
+    [32_767, 65_536, count],
+  ]) {
+    const expected = Buffer.from(states.bytes(count));
+    const change = (): void => {
+      states.grow(states.capacity + 1);
+      for (const row of rows) states.write(row, state, states.capacity);
+    };
+    const { totalBytes, blocks } = states.snapshot(count);
+    const read: Buffer[] = [];
+    change();
+    for (const block of blocks) {
+      read.push(Buffer.from(block));
+      change();
+    }
+    assert.equal(totalBytes, expected.length);
+    assert.ok(Buffer.concat(read).equals(expected));
+  }
+});
