@@ -1,15 +1,19 @@
 /** The command `quorate-aggregator`. */
 import cluster from "node:cluster";
 import { ProxyTracer, trace } from "@opentelemetry/api";
-import { NodeFileSystem, tuneV8 } from "@quorate/platform";
-import { connectToStore } from "@quorate/client";
-import { runService } from "@quorate/program/service";
-import { AggregatorProcess } from "./aggregator-process.ts";
-import { commandLine } from "./options.ts";
-import { RouterProcess } from "./router-process.ts";
-import { WorkerProcess } from "./worker-process.ts";
-import { workerVariable } from "./workers/messages.ts";
-import { Supervisor } from "./workers/supervisor.ts";
+import { NodeFileSystem, startWithSmallHeap, tuneV8 } from "@quorate/platform";
+
+tuneV8(32 * 1024 * 1024);
+const onStarted = startWithSmallHeap(16 * 1024 * 1024);
+// Static imports would be loaded before these settings apply.
+const { connectToStore } = await import("@quorate/client");
+const { runService } = await import("@quorate/program/service");
+const { AggregatorProcess } = await import("./aggregator-process.ts");
+const { commandLine } = await import("./options.ts");
+const { RouterProcess } = await import("./router-process.ts");
+const { WorkerProcess } = await import("./worker-process.ts");
+const { workerVariable } = await import("./workers/messages.ts");
+const { Supervisor } = await import("./workers/supervisor.ts");
 
 await runService(commandLine, process, (options, logger) => {
   const { role, workers = 1 } = options;
@@ -21,7 +25,6 @@ await runService(commandLine, process, (options, logger) => {
     logger,
     ...(!(tracer instanceof ProxyTracer) && { tracer }),
   });
-  tuneV8(32 * 1024 * 1024);
   const files = new NodeFileSystem();
   const isRouter = role === "router";
   const Process = isRouter ? RouterProcess : AggregatorProcess;
@@ -33,7 +36,11 @@ await runService(commandLine, process, (options, logger) => {
   return {
     waitsFor: `the rules in the store${isRouter ? "" : ", and the state of its replicas"}`,
     setEndpoints: (endpoints) => client.setEndpoints(endpoints),
-    start: async () => ({ url: await aggregator.start(), endpoints: options.endpoints }),
+    start: async () => {
+      const url = await aggregator.start();
+      onStarted();
+      return { url, endpoints: options.endpoints };
+    },
     close: async () => {
       await aggregator.close();
       client.close();

@@ -47,6 +47,7 @@ export async function warmUp(
   const bodies = Array.from({ length: scrapes }, (_, scrape) =>
     keys.map((each) => bodyOf(each, receivedMillis - 40_000 * (scrapes - scrape))),
   ).flat();
+  const [counter, scratch] = [dependencies.counter?.createEmpty(), new Scratch()];
   for (let left = logs; left > 0; left--) {
     const log = await Log.open(
       { ...options, dataDirectory: undefined },
@@ -67,7 +68,6 @@ export async function warmUp(
       timers,
       hasCurrentRules: () => true,
     });
-    const [counter, scratch] = [dependencies.counter?.createEmpty(), new Scratch()];
     const samples = { use: "all", source: "", tenant: "", canRepeat: true, isPlain: true } as const;
     for (const compressed of bodies) {
       const input = {
@@ -77,7 +77,10 @@ export async function warmUp(
         bytes: undefined,
       } as const;
       const batch = readBatch({ ...input, compressed }, { scratch });
-      await sequencer.write(counter?.add("", batch) ?? batch, { samples, isDirect: true });
+      await sequencer.write(counter?.add(String(left), batch) ?? batch, {
+        samples,
+        isDirect: true,
+      });
       await nextTurn(timers);
     }
   }

@@ -4,6 +4,7 @@
  * V8 refuses stored code that was compiled under other settings. Node's own modules come with such
  * code, so a member starts with the defaults, and stores its own code under the defaults, too.
  */
+import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
 import { canUseInternals } from "./internals.ts";
 
@@ -50,6 +51,26 @@ export function tuneV8(headroomBytes?: number): void {
     const percent = Math.max(20, Math.round((100 * headroomBytes) / usedBytes));
     setFlagsFromString(`--heap-growing-percent=${percent}`);
   }, 2_000).unref();
+}
+
+/**
+ * Keeps V8's space for new objects small while a program starts. Most objects survive then, so V8 would
+ * enlarge it, up to 128 MiB in Node 24. Call it after {@link tuneV8}, and before most code is loaded.
+ *
+ * @returns The function to call after the start. It lets the space double until it has `youngBytes`.
+ *   That is checked between turns of the event loop, so a long turn can take it further.
+ */
+export function startWithSmallHeap(youngBytes: number): () => void {
+  if (!canUseInternals) return () => undefined;
+  setFlagsFromString("--semi-space-growth-factor=1");
+  return () => {
+    // V8 reads its own limit only when the process starts.
+    new PerformanceObserver(() => {
+      const young = getHeapSpaceStatistics().find(({ space_name: name }) => name === "new_space");
+      const factor = (young?.space_size ?? 0) > youngBytes / 2 ? 1 : 2;
+      setFlagsFromString(`--semi-space-growth-factor=${factor}`);
+    }).observe({ type: "gc" });
+  };
 }
 
 /** Runs `work` under the settings that a process starts with. */
