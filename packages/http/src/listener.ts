@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { createServer, type RequestListener, type Server } from "node:http";
+import type { RequestListener, Server } from "node:http";
 import type { AddressInfo, Server as NetServer, Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import { canUseInternals, type Logger, NodeClock, noopLogger } from "@quorate/platform";
@@ -7,6 +7,9 @@ import { Certificates, RefusalLog, TlsAcceptor } from "@quorate/platform/tls";
 import { BoundedConnections, type ConnectionLimits } from "./connection-limits.ts";
 import type { Router } from "./router.ts";
 import { addShortcut } from "./shortcut.ts";
+
+// An import of this module would load all of `fetch` too, in Node 22 and later.
+const { createServer } = process.getBuiltinModule("node:http");
 
 /** The PEM files of a listener. They are read again when they change. */
 export interface ListenTls {

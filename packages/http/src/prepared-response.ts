@@ -1,6 +1,9 @@
-import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { gzipSync } from "node:zlib";
 import { securityHeaders } from "./guard.ts";
+
+// An import of this module would load all of `fetch` too, in Node 22 and later.
+const { STATUS_CODES } = process.getBuiltinModule("node:http");
 
 /** A smaller body fits into one packet as it is. */
 const compressedMinBytes = 1_400;

@@ -11,9 +11,12 @@
  * To know where requests begin, it follows the lengths of those it passes on. At the first chunk that
  * it does not fully understand, it leaves the connection for good.
  */
-import { maxHeaderSize, type Server } from "node:http";
+import type { Server } from "node:http";
 import type { Socket } from "node:net";
 import type { PreparedResponse } from "./prepared-response.ts";
+
+// An import of this module would load all of `fetch` too, in Node 22 and later.
+const { maxHeaderSize } = process.getBuiltinModule("node:http");
 
 /** A request without a body, an `Origin` or TLS. */
 export interface SimpleRequest {

@@ -1,11 +1,14 @@
 import { readFile } from "node:fs/promises";
-import * as http from "node:http";
+import type * as http from "node:http";
 import * as https from "node:https";
 import { unescape } from "node:querystring";
 import { urlToHttpOptions } from "node:url";
 import { type Clock, decodeSecret, type Timers, onAbort } from "@quorate/platform";
 import { checkServerIdentity, trustOptions } from "@quorate/platform/tls";
 import { type Receiver, tenantHeader, withoutSecrets } from "./receiver.ts";
+
+// An import of this module would load all of `fetch` too, in Node 22 and later.
+const plain = process.getBuiltinModule("node:http");
 
 export interface ReceiverResponse {
   readonly status: number;
@@ -69,7 +72,7 @@ export class ReceiverConnection {
   ): Promise<ReceiverResponse> {
     const { agent, authorization } = await this.#currentAccess();
     const { url, timeoutMillis = 30_000 } = this.#receiver;
-    const request = (url.startsWith("https:") ? https : http).request({
+    const request = (url.startsWith("https:") ? https : plain).request({
       ...this.#target,
       method,
       agent,
@@ -144,7 +147,7 @@ export class ReceiverConnection {
     const identity = JSON.stringify(options);
     const last = await before?.catch(() => undefined);
     if (last?.identity === identity) return { ...last, authorization };
-    const { Agent } = url.startsWith("https:") ? https : http;
+    const { Agent } = url.startsWith("https:") ? https : plain;
     return { agent: new Agent(options), identity, authorization };
   }
 }

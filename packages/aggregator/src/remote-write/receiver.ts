@@ -1,7 +1,9 @@
-import { validateHeaderName, validateHeaderValue } from "node:http";
 import { unescape } from "node:querystring";
 import { redactUrl } from "@quorate/platform";
 import { convertedPolicy, type Destination } from "../model/destination.ts";
+
+// An import of this module would load all of `fetch` too, in Node 22 and later.
+const { validateHeaderName, validateHeaderValue } = process.getBuiltinModule("node:http");
 
 /** A remote-write endpoint that gets the results, and the settings for reaching it. */
 export interface Receiver {

@@ -7,13 +7,16 @@
  *
  * The final 0 tells a complete state from a truncated one.
  */
-import http from "node:http";
+import type http from "node:http";
 import https from "node:https";
 import type { ConnectionOptions } from "node:tls";
 import { HttpError } from "@quorate/http";
 import type { Flush } from "../model/flush.ts";
 import type { TransferredState } from "./saved-state.ts";
 import { decodeState, encodeState } from "./state-format.ts";
+
+// An import of this module would load all of `fetch` too, in Node 22 and later.
+const plain = process.getBuiltinModule("node:http");
 
 /** The HTTP path at which an instance serves its state. */
 export const statePath = "/api/v1/state";
@@ -163,7 +166,7 @@ export function openRequest(
     const fail = (reason: string): Error =>
       new Error(`The request for ${url.origin}${url.pathname} failed: ${reason}`);
     const headers = authorization === undefined ? {} : { authorization };
-    const { request: send } = url.protocol === "https:" ? https : http;
+    const { request: send } = url.protocol === "https:" ? https : plain;
     const request = send(
       url,
       { ...tls, method, signal, headers, timeout: transferSilenceMillis },
