@@ -22,6 +22,10 @@ import { requestSeries, SeriesLoad } from "./series-load.ts";
 
 const parallelRequests = 4;
 const waitMillis = 600_000;
+/** An aggregator makes a checkpoint after 1,500,000 samples, so a row that measures this many includes one. */
+const checkpointSamples = 1_600_000;
+/** V8 gives back what a start has used only after some time without work. */
+const idleMillis = 30_000;
 const vmagent = process.env["VMAGENT_BINARY"];
 
 /** The aggregator's figure, and vmagent's if it has one. */
@@ -40,11 +44,21 @@ interface Delivery {
 /** Measures each number of series and yields its table. */
 export async function* measureAggregator(counts: readonly number[]): AsyncGenerator<string> {
   if (vmagent !== undefined) yield `compared with ${await vmagentVersion(vmagent)}`;
+  let smaller: { readonly count: number; readonly bytes: readonly number[] } | undefined;
   for (const count of counts) {
     const load = new SeriesLoad(summed, count);
-    const rows = [...(await measureSums(load)), await measurePassing(count)];
+    const { rows, bytes } = await measureSums(load);
+    const { count: fewer, bytes: before } = (smaller ??= { count, bytes });
+    const further = bytes.map((all, at) => (all - (before[at] ?? 0)) / (count - fewer));
+    if (count > fewer) rows.push(["bytes a further series", further]);
+    rows.push(await measurePassing(count));
     if (count === counts[0])
-      rows.push(await measureStatsd(load), await measureOtlp(load), await measureChurn(load));
+      rows.push(
+        await measureStatsd(load),
+        await measureOtlp(load),
+        await measureChurn(load),
+        ...(await measureIdle(load)),
+      );
     yield tableOf(count, rows);
   }
   // Each of the four shard sets gets as many series as the first table has.
@@ -62,7 +76,7 @@ function tableOf(count: number, rows: readonly Row[]): string {
   return `\n${layOut([{ title: `${digits(count)} series`, align: "left" }, ...columns], lines)}`;
 }
 
-async function measureSums(load: SeriesLoad): Promise<readonly Row[]> {
+async function measureSums(load: SeriesLoad): Promise<{ rows: Row[]; bytes: readonly number[] }> {
   await using aggregator = await startAggregator("drop");
   await using peer = vmagent === undefined ? undefined : await startVmagent(vmagent);
   const run = new Run(load, aggregator, peer);
@@ -71,21 +85,31 @@ async function measureSums(load: SeriesLoad): Promise<readonly Row[]> {
   const slowestAtFirst = [...run.slowestMillis];
   run.slowestMillis.fill(0);
   await run.scrape(2, inOrder);
-  const known = await run.scrape(10, inOrder);
-  const shuffled = await run.scrape(4, remoteWrite(load, true));
-  const bytes = await Promise.all(
-    run.contenders.map(async ({ pid }) => (await memoryOf([pid])).residentBytes / run.series),
-  );
+  const known = await run.measure(10, inOrder);
+  const shuffled = await run.measure(4, remoteWrite(load, true));
+  const bytes = await run.residentBytes();
   const killedMillis = performance.now();
   await aggregator.restart();
-  return [
+  const rows: Row[] = [
     ["us a sample of a known series", known],
     ["the same, requests shuffled", shuffled],
     ["us a new series", fresh],
-    ["resident bytes a series", bytes],
+    ["resident bytes a series", bytes.map((all) => all / run.series)],
     ["slowest response, ms", run.slowestMillis],
     ["the same, in the first scrape", slowestAtFirst],
     ["restart after a kill, s", [(performance.now() - killedMillis) / 1_000]],
+  ];
+  return { rows, bytes };
+}
+
+async function measureIdle(load: SeriesLoad): Promise<readonly Row[]> {
+  await using aggregator = await startAggregator("drop");
+  await using peer = vmagent === undefined ? undefined : await startVmagent(vmagent);
+  const run = new Run(load, aggregator, peer);
+  const megabytes = async () => (await run.residentBytes()).map((bytes) => bytes / 1e6);
+  return [
+    ["resident MB when ready", await megabytes()],
+    ["the same, after 30 s of idling", await pause(idleMillis).then(megabytes)],
   ];
 }
 
@@ -132,7 +156,7 @@ async function measureChurn(load: SeriesLoad): Promise<Row> {
   const run = new Run(load, aggregator, peer);
   await run.scrape(3, remoteWrite(load));
   const delivery: Delivery = { ...remoteWrite(load), prepare: (scrape) => load.churn(scrape) };
-  return ["us a sample with churn", await run.scrape(10, delivery)];
+  return ["us a sample with churn", await run.measure(10, delivery)];
 }
 
 /** Measures StatsD over TCP, where no line is lost. vmagent has no StatsD. */
@@ -187,7 +211,20 @@ class Run {
   /** Measures with {@link Run.scrape}, once the series are known and the code is compiled. */
   async whenWarm(delivery: Delivery): Promise<readonly number[]> {
     await this.scrape(2, delivery);
-    return await this.scrape(6, delivery);
+    return await this.measure(6, delivery);
+  }
+
+  /** As {@link Run.scrape}, but with more scrapes if that is needed to include a checkpoint. */
+  measure(times: number, delivery: Delivery): Promise<readonly number[]> {
+    // A quick run has too few series for that.
+    const needed = Math.min(16, Math.ceil(checkpointSamples / this.series));
+    return this.scrape(Math.max(times, needed), delivery);
+  }
+
+  residentBytes(): Promise<readonly number[]> {
+    return Promise.all(
+      this.contenders.map(async ({ pid }) => (await memoryOf([pid])).residentBytes),
+    );
   }
 
   /** @returns Microseconds of processor time a sample, for each contender. */
