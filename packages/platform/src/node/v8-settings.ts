@@ -6,6 +6,7 @@
  */
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { canUseInternals } from "./internals.ts";
 
 /** V8 complains of settings that it does not know. */
@@ -70,7 +71,18 @@ export function startWithSmallHeap(youngBytes: number): () => void {
       const factor = (young?.space_size ?? 0) > youngBytes / 2 ? 1 : 2;
       setFlagsFromString(`--semi-space-growth-factor=${factor}`);
     }).observe({ type: "gc" });
+    setTimeout(shrinkIfIdle, idleMillis, process.cpuUsage()).unref();
   };
+}
+
+const idleMillis = 15_000;
+
+/** Frees the garbage of a start. That costs optimized code and a pause, so a busy or large heap is left alone. */
+function shrinkIfIdle(before: NodeJS.CpuUsage): void {
+  const isBusy = process.cpuUsage(before).user / 1_000 > idleMillis / 25;
+  if (isBusy || process.memoryUsage().heapUsed > 64 * 1024 * 1024) return;
+  setFlagsFromString("--expose-gc");
+  runInNewContext('globalThis.gc?.({ type: "major", execution: "sync", flavor: "last-resort" })');
 }
 
 /** Runs `work` under the settings that a process starts with. */
