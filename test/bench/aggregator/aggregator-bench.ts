@@ -214,7 +214,7 @@ class Run {
     return await this.measure(6, delivery);
   }
 
-  /** As {@link Run.scrape}, but with more scrapes if that is needed to include a checkpoint. */
+  /** Calls {@link Run.scrape}, with more scrapes if that is needed to include a checkpoint. */
   measure(times: number, delivery: Delivery): Promise<readonly number[]> {
     // A quick run has too few series for that.
     const needed = Math.min(16, Math.ceil(checkpointSamples / this.series));
