@@ -1,7 +1,8 @@
 /** The command `quorate-aggregator`. */
 import cluster from "node:cluster";
 import { ProxyTracer, trace } from "@opentelemetry/api";
-import { NodeFileSystem, startWithSmallHeap, tuneV8 } from "@quorate/platform";
+import { NodeFileSystem, tuneV8 } from "@quorate/platform";
+import { startWithSmallHeap } from "@quorate/platform/internal";
 
 tuneV8(32 * 1024 * 1024);
 const onStarted = startWithSmallHeap(16 * 1024 * 1024);

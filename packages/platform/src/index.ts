@@ -47,6 +47,6 @@ export { LinkedSignal } from "./waiting/linked-signal.ts";
 export { nextTurn } from "./waiting/sleep.ts";
 export { unexpandedProblem } from "./node/unexpanded.ts";
 export { canUseInternals, noInternalsVariable } from "./node/internals.ts";
-export { startWithSmallHeap, tuneV8, withV8Defaults } from "./node/v8-settings.ts";
+export { tuneV8, withV8Defaults } from "./node/v8-settings.ts";
 export { readSocket } from "./node/read-socket.ts";
 export { systemReason } from "./node/system-reason.ts";

@@ -5,3 +5,4 @@ export { randomMillis } from "./waiting/random-millis.ts";
 export { FailureLog } from "./failure-log.ts";
 export { Reloadable } from "./reloadable.ts";
 export { plainSettings, type PlainSettings } from "./plain-settings.ts";
+export { startWithSmallHeap } from "./node/v8-settings.ts";
