@@ -141,7 +141,8 @@ function isLate(
   const endMillis = endOf(atMillis, timing);
   const known = series.findLast((each) => each.ackedMillis < endMillis);
   const isAwaited = !isOvertaken && known !== undefined && known.value !== "stale";
-  return ackedMillis > endMillis + (isAwaited ? timing.latenessMillis : 0);
+  // A leader's clock can be a fifth of the lateness ahead before it can be told from the senders' delay.
+  return ackedMillis > endMillis + (isAwaited ? 0.8 * timing.latenessMillis : 0);
 }
 
 /** Whether a counter falls between a sample and those that overtook it. Of 5, 1, 7 without the 1, nobody can tell. */
