@@ -129,6 +129,12 @@ test("windows wait while all routers are silent, and then for the senders", () =
   assert.deepEqual(run(10, sound), [10, 10]);
 });
 
+test("a replica that has copied a routed state waits for routers that it has never heard", () => {
+  const { run, times } = createTimes();
+  times.restored(0, start * 1_000, true);
+  assert.deepEqual([run(60, {}).at(-1), times.reason], [Infinity, "all routers are silent"]);
+});
+
 test("while all senders are silent, windows wait for twenty latenesses", () => {
   const { run } = createTimes();
   run(70, sound);

@@ -56,6 +56,7 @@ export class ClosingTimes {
   #firstMillis = Infinity;
   /** The monotonic time of the last message, if a router sent it. */
   #routedMillis = -Infinity;
+  #hasHeard = false;
   #holds: readonly Hold[] = [];
 
   /** @param clock - A clock whose wall time never jumps, such as `SteadyClock`. */
@@ -90,7 +91,15 @@ export class ClosingTimes {
   }
 
   /** Reports a state that this instance has not closed itself: the end of its last closed window, and when it last ingested samples. */
-  restored(closedMillis: number, receivedMillis: number = Infinity): void {
+  restored(
+    closedMillis: number,
+    receivedMillis: number = Infinity,
+    isRouted: boolean = false,
+  ): void {
+    if (isRouted && !this.#hasHeard) {
+      const ageMillis = Math.max(0, this.#clock.wallMillis() - receivedMillis);
+      [this.#routedMillis, this.#hasHeard] = [this.#clock.monotonicMillis() - ageMillis, true];
+    }
     this.#restoredMillis = receivedMillis;
     this.#closedMillis = closedMillis;
   }
@@ -131,6 +140,7 @@ export class ClosingTimes {
     const now = this.#clock.monotonicMillis();
     if (origin === "router" && this.#areRoutersSilent(now)) this.#wake(now, this.#routedMillis);
     this.#routedMillis = origin === "router" ? now : -Infinity;
+    this.#hasHeard = true;
   }
 
   /** Reports that some senders have been unable to deliver, and need time to retry. */

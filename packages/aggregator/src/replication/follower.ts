@@ -173,7 +173,11 @@ export class Follower {
     } else if (message.kind === "heartbeat") {
       [this.problem, this.#matchedMillis] = [undefined, senders.clock.monotonicMillis()];
       log.tail.trim(message.baseIndex);
-      senders.closingTimes.restored(log.state.closedMillis, log.state.receivedMillis);
+      senders.closingTimes.restored(
+        log.state.closedMillis,
+        log.state.receivedMillis,
+        log.state.ownership.isRouted,
+      );
       if (message.waking !== undefined) senders.closingTimes.follow(message.waking);
     }
   }

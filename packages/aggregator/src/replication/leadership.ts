@@ -166,7 +166,11 @@ export class Leadership {
     this.configure();
     await closer.finish();
     if (membership !== undefined) await this.#continueFrom(membership.keys, origin);
-    senders.closingTimes.restored(state.closedMillis, state.receivedMillis);
+    senders.closingTimes.restored(
+      state.closedMillis,
+      state.receivedMillis,
+      state.ownership.isRouted,
+    );
     this.#state = "leading";
     const tasks = [closer.run()];
     if (membership !== undefined) {
