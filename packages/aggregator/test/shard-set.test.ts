@@ -48,10 +48,8 @@ test("without the store a pair goes on, also after restarts, and its total stays
     const { world, feed, ...pair } = await createPair();
     const expectFresh = () => {
       const results = [...(world.received.get("x_total") ?? [])].slice(1);
-      const [[firstMillis, first] = [0, 0], [lastMillis, last] = [0, 0]] = [
-        results[0],
-        results.at(-1),
-      ];
+      const [firstMillis, first] = results.at(0) ?? assert.fail();
+      const [lastMillis, last] = results.at(-1) ?? assert.fail();
       assert.ok(pair.a.clock.wallMillis() - lastMillis <= 13_000, "the newest result is fresh");
       assert.equal(last - first, (lastMillis - firstMillis) / 5_000);
     };

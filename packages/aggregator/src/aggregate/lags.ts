@@ -11,16 +11,23 @@
  * It stays one round behind the backlog, because a sender delivers its series side by side at different speeds.
  * A sample that is on time ends the lag at once. So does a cut-over, after which another output may have the series.
  */
+import type { Ownership } from "../model/ownership.ts";
 import { isOverdue, seriesFlags, SeriesState } from "../series/series-state.ts";
-import type { Aggregation } from "./aggregation.ts";
+import type { SeriesTable } from "../series/series-table.ts";
 import { lookbackMillis } from "./counter.ts";
-import type { Lag, Output, WindowGroup } from "./output.ts";
+import type { Binder } from "./matching/binder.ts";
+import type { BindingTable } from "./matching/binding.ts";
+import type { CatchUp, Output, WindowGroup } from "./output.ts";
 
-/** The windows that an output closes in place of its group's next one, and its lag afterwards. */
-export interface CatchUp {
-  readonly fromMillis: number;
-  readonly untilMillis: number;
-  readonly lag: Lag | undefined;
+/** The parts of an aggregation that show which inputs are silent. */
+interface Aggregation {
+  readonly table: SeriesTable;
+  readonly bindings: BindingTable;
+  readonly binder: Binder;
+  readonly options: {
+    readonly seriesTtlMillis: number;
+    readonly ownership: Pick<Ownership, "owns"> & Partial<Pick<Ownership, "routedSince">>;
+  };
 }
 
 /** Prometheus and Mimir accept samples that are up to an hour old. */

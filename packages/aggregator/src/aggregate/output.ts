@@ -83,6 +83,13 @@ export interface Lag {
   readonly frontMillis: number;
 }
 
+/** The windows that an output closes in place of its group's next one, and its lag afterwards. */
+export interface CatchUp {
+  readonly fromMillis: number;
+  readonly untilMillis: number;
+  readonly lag: Lag | undefined;
+}
+
 /** An {@link Output} as plain data. */
 export interface SavedOutput extends OutputTotals {
   readonly windows: readonly SavedWindow[];

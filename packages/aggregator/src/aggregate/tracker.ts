@@ -27,8 +27,7 @@ import {
 } from "./counter.ts";
 import { seriesIdOf } from "./feeds/series-feeder.ts";
 import { addGap, addMissed, isFirstGap, isGap } from "./gaps.ts";
-import type { CatchUp } from "./lags.ts";
-import type { Output, WindowGroup } from "./output.ts";
+import type { CatchUp, Output, WindowGroup } from "./output.ts";
 import { type Rejection, Sample } from "../model/sample.ts";
 
 export interface TrackerOptions {

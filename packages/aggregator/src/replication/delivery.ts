@@ -75,6 +75,9 @@ export interface DeliveryDependencies {
 /** Sends what is due. @returns False if there was nothing. */
 type Step = () => Promise<boolean>;
 
+/** How often lanes look for work. A pass-through sample waits for that twice, within the second of the stated delay. */
+const dispatchMillis = 100;
+
 export class Delivery {
   readonly freshness: Freshness;
   readonly #options: DeliveryOptions;
@@ -113,7 +116,7 @@ export class Delivery {
 
   /** Sends until the term ends. @throws The reason of the term's signal. */
   async run(): Promise<void> {
-    const dispatching = this.#repeat(async () => this.#dispatch());
+    const dispatching = this.#repeat(async () => this.#dispatch(), dispatchMillis);
     await Promise.all([dispatching, this.#publish(), this.#watchFormerOwners()]);
     await Promise.all(this.#running.values());
   }
@@ -159,10 +162,10 @@ export class Delivery {
   }
 
   /** Repeats a step until the term ends, with a pause whenever it has nothing to do. */
-  async #repeat(step: Step): Promise<void> {
+  async #repeat(step: Step, pauseMillis = tickMillis): Promise<void> {
     const { client, term } = this.#dependencies;
     do await this.#drain(step);
-    while (await sleep(client.runtime.timers, tickMillis, term.signal));
+    while (await sleep(client.runtime.timers, pauseMillis, term.signal));
   }
 
   async #drain(step: Step): Promise<void> {

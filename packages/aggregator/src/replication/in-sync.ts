@@ -74,7 +74,7 @@ export async function candidateUrls(
 
 export async function readKeptSet(file: KeptFields): Promise<KeptSet | undefined> {
   const fields = await file.read();
-  const [set, { shardSet, revision }] = [setOf(fields), fields];
+  const [set, { shardSet, revision }] = [toSet(fields), fields];
   const isWhole = typeof shardSet === "number" && typeof revision === "number";
   return set && isWhole ? { ...set, shardSet, revision } : undefined;
 }
@@ -181,7 +181,7 @@ export class SetKeys {
 
   /** Reads the in-sync set of another shard set. @throws The store's error. */
   async read(shardSet: number, signal: AbortSignal): Promise<InSyncSet | undefined> {
-    return toSet(await this.client.get(keyOf(this.#options.prefix, shardSet), { signal }));
+    return parseSet(await this.client.get(keyOf(this.#options.prefix, shardSet), { signal }));
   }
 
   #guarded(): Txn {
@@ -196,7 +196,7 @@ export class SetKeys {
     // The watch can be behind the response to a transaction.
     if (readRevision >= this.#readRevision) {
       [this.#readRevision, this.#revision] = [readRevision, kv?.modRevision ?? 0];
-      this.stored = toSet(kv);
+      this.stored = parseSet(kv);
       if ((this.stored?.term ?? -1) >= (this.known?.term ?? 0)) this.known = this.stored;
       const isKept = this.kept?.revision === this.#revision && this.kept.term === this.known?.term;
       if (this.known !== undefined && !isKept) {
@@ -213,11 +213,11 @@ function keyOf(prefix: string, shardSet: number): string {
 }
 
 /** Parses the key; undefined if it is missing, or another program has written it. */
-function toSet(kv: KeyValue | undefined): InSyncSet | undefined {
-  return setOf(parseFields(kv?.text() ?? "{}"));
+function parseSet(kv: KeyValue | undefined): InSyncSet | undefined {
+  return toSet(parseFields(kv?.text() ?? "{}"));
 }
 
-function setOf(fields: Readonly<Record<string, unknown>>): InSyncSet | undefined {
+function toSet(fields: Readonly<Record<string, unknown>>): InSyncSet | undefined {
   const { term, leader, url, members } = fields;
   const hasMembers = Array.isArray(members) && members.every((each) => typeof each === "string");
   const hasLeader = typeof leader === "string" && typeof url === "string";

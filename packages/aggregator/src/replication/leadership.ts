@@ -33,7 +33,7 @@ export interface LeadershipDependencies extends Pick<
   readonly senders: Senders;
   readonly peers: Peers;
   readonly watch: StoreWatch;
-  /** See `LeaderDependencies.resumedTerm`. */
+  /** The value of `LeaderDependencies.resumedTerm`. */
   readonly resumedTerm?: number | undefined;
   /** The receivers of results; at least one. */
   readonly receivers: readonly ResultReceiver[];

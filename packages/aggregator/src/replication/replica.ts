@@ -161,7 +161,9 @@ export class Replica {
       this.watch.recall(config);
       onRecall?.(config);
     } else await first;
-    if (warmsUp === true && log.state.work < warmWork) await warmUp(this.#options, parts);
+    // Without the store, the whole shard set waits for this replica.
+    if (warmsUp === true && read !== undefined && log.state.work < warmWork)
+      await warmUp(this.#options, parts);
     if (signal.aborted) return;
     this.#takePlace();
     this.#join(log, undefined, kept);
