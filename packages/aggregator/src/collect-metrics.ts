@@ -39,10 +39,10 @@ export function collectMetrics(
     i.quorate_aggregator_is_leader.with(labels).set(shardSet.isLeading ? 1 : 0);
     i.quorate_aggregator_in_sync_replicas
       .with(labels)
-      .set(shardSet.keys.known?.members.length ?? 0);
+      .set(shardSet.keys.latest?.members.length ?? 0);
   }
   const isInSync =
-    shardSet?.keys.known?.members.includes(log?.replica ?? "") ?? shardSet === undefined;
+    shardSet?.keys.latest?.members.includes(log?.replica ?? "") ?? shardSet === undefined;
   i.quorate_aggregator_is_in_sync.set(isInSync ? 1 : 0);
   i.quorate_aggregator_lost_state_timestamp_seconds.set((shardSet?.lostStateMillis ?? 0) / 1_000);
   for (const [windowMillis, closedMillis] of aggregation?.closed ?? []) {

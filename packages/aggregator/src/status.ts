@@ -44,7 +44,7 @@ export class Status {
     const { state, queue } = log ?? {};
     const aggregation = state?.aggregation;
     const { placement, oldRulesMillis } = watch;
-    const { known, candidates = [] } = shardSet?.keys ?? {};
+    const { latest: known, candidates = [] } = shardSet?.keys ?? {};
     const hasLeader =
       !watch.isSilent && candidates.some(({ replica }) => replica === known?.leader);
     return {
@@ -57,7 +57,10 @@ export class Status {
       startProblem: shardSet?.problem,
       sameIdAt: shardSet?.candidacy.sameIdAt ?? [],
       leader:
-        known !== undefined && (hasLeader || shardSet?.isLeading === true)
+        known !== undefined &&
+        (hasLeader ||
+          shardSet?.isLeading === true ||
+          (watch.isSilent && shardSet?.isFollowing === true))
           ? { id: idOf(known.leader), url: redactUrl(known.url) }
           : null,
       fencingToken: shardSet?.leadership?.leader.term ?? null,

@@ -13,6 +13,7 @@ import { Senders } from "../src/pipeline/senders.ts";
 import { SteadyClock } from "../src/pipeline/steady-clock.ts";
 import { Leadership } from "../src/replication/leadership.ts";
 import type { Peers } from "../src/replication/peers.ts";
+import type { StoreWatch } from "../src/replication/store-watch.ts";
 import type { Settings } from "../src/storage/entry.ts";
 
 interface BedOptions extends Partial<Settings> {
@@ -53,6 +54,7 @@ export function createBed({ rules, wallMillis, placement, tracer, ...given }: Be
     const set = { term: log.term + 1, leader: log.replica, url: "", members: [log.replica] };
     const leadership = new Leadership(options, { set, previous: undefined }, undefined, {
       ...{ client, logger, log, senders, config, receivers: [], peers: {} as Peers },
+      watch: {} as StoreWatch,
       hasCurrentRules: () => true,
     });
     await settle(log.idle());

@@ -18,8 +18,15 @@ test("the status says who is in sync, and why a replica is not", async () => {
     return [state, inSync?.join(), leader?.id, startProblem];
   };
   assert.deepEqual(shown(b), ["follower", "a,b", "a", undefined]);
-  const files = b.kill();
-  await world.wait(5);
+  await world.wait(1);
+  world.store.stop();
+  const again = await world.start("b", { files: b.kill() });
+  await world.wait(8);
+  assert.deepEqual(shown(again), ["follower", "a,b", "a", undefined]);
+  world.store.start();
+  await world.wait(15);
+  const files = again.kill();
+  await world.wait(15);
   assert.deepEqual(shown(a), ["leader", "a", "a", undefined]);
   a.kill();
   const problem = "this replica is out of sync, and waits for a";

@@ -498,7 +498,14 @@ export class Tracker {
     // The increase up to this sample was already counted as part of the increase up to the next one.
     const isCovered = !isDelta && binding.outputs.every(({ consumes }) => consumes === "increase");
     if (isCovered && (isLate || first === undefined || hasHistograms)) return "repeated";
-    if (first === undefined && isLate && sample.mayBeCopy) return "repeated";
+    // An increase cannot be taken back from a window that is closed.
+    const nextMillis = isDelta ? Infinity : (states[1]?.lastMillis ?? Infinity);
+    if (
+      binding.outputs.some((each) => each.consumes === "increase" && nextMillis < each.closedMillis)
+    )
+      return "late";
+    const isOld = binding.outputs.some(({ group }) => atMillis < group.closedMillis);
+    if (first === undefined && isOld && sample.mayBeCopy) return "repeated";
     if (first === undefined || (hasHistograms && !isDelta)) return isLate ? "late" : "outOfOrder";
     const isCounter = !isDelta && binding.outputs.some(({ consumes }) => consumes === "increase");
     if (isCounter && makesReset(states, sample.value)) return "outOfOrder";

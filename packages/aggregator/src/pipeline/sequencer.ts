@@ -132,10 +132,10 @@ export class Sequencer {
     state.ownership.isRouted ||= isRouted;
     const path = origin.isSingle === true ? undefined : this.#pathOf(source);
     const side = origin.isForwarded === true ? 1 : 0;
-    const isBefore = (batch.numbers[0] ?? Infinity) <= this.#beforeMillis;
+    const otherMillis = path?.[1 - side] ?? 0;
+    const isBefore = (batch.numbers[0] ?? Infinity) <= Math.max(this.#beforeMillis, otherMillis);
     const mayBeCopy =
-      path !== undefined &&
-      (isBefore || (path[1 - side] ?? 0) > receivedMillis - 2 * this.#latenessMillis);
+      path !== undefined && (isBefore || otherMillis > receivedMillis - 2 * this.#latenessMillis);
     const refused: number[] = [];
     const aggregated = state.ingest(
       batch,

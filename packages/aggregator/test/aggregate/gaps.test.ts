@@ -164,3 +164,13 @@ test("the time of a result does not depend on which later samples a replica has 
     assert.deepEqual(it.close(60), totals({ 45.001: 40 }));
   }
 });
+
+test("a sample far out of order changes no total, though another output wants single samples", () => {
+  const rule = "match: x_total, by: [], record: '${output}', outputs: [sum, count_samples]";
+  const it = new Harness(`rules: [{ ${rule}, interval: 20s }]`);
+  it.add([...scrapes("a", 5, 25), ...scrapes("a", 45, 215)]);
+  it.close(200);
+  assert.deepEqual(it.add(scrapes("a", 35, 35)), { late: 1 });
+  assert.equal(it.close(220)["sum @220"], 210);
+  assert.deepEqual([...it.aggregation.leftOut], []);
+});
