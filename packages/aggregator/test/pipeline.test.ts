@@ -39,6 +39,13 @@ const standOf = ({ replica, index, state }: Log) => [replica, index, state.aggre
 const pathOf = (files: SimFileSystem, kind: string): string =>
   `/data/${files.names("/data").findLast((name) => name.startsWith(kind))}`;
 
+test("a sender with one request at a time waits for no pause between syncs", async () => {
+  const { write, clock } = await begin({ passesOriginals: true });
+  const beganMillis = clock.monotonicMillis();
+  for (const name of ["a", "b", "c"]) await write(name);
+  assert.equal(clock.monotonicMillis(), beganMillis);
+});
+
 test("a type that a pass-through part has taught survives a restart", async () => {
   const { log, settle, writePart, recover } = await begin();
   const metadata = Uint8Array.of(0x08, 1, 0x12, 8, ...Buffer.from("requests"));

@@ -361,7 +361,8 @@ export class Log implements LogHead {
         this.#fail(error);
       }
       this.onProgress?.();
-      await paused;
+      // A sender that waits for each response has nobody to share a sync with.
+      if (count > 1 || this.#unsynced.length > 0) await paused;
     }
     this.#isSyncing = false;
   }
