@@ -91,7 +91,8 @@ export class Replica {
   /** The term of an instance that the placement does not list. It ingests, to be ready for a new shard set. */
   #alone: { readonly leadership: Leadership; readonly done: Promise<void> } | undefined;
   #tasks: Promise<unknown> = Promise.resolve();
-  #joined: Promise<void> = Promise.resolve();
+  /** The last change of place; undefined until the instance has taken its first. */
+  #joined: Promise<void> | undefined;
   /** The batch of StatsD lines that was offered last. Never rejects. */
   #lastLines: Promise<unknown> = Promise.resolve();
 
@@ -146,11 +147,12 @@ export class Replica {
     const { client, warmsUp, onRecall } = this.#dependencies;
     const { timers, random } = client.runtime;
     const { signal } = this.#closed;
-    const placements = this.watch.placements(signal);
-    const first = placements.next();
+    // The watch goes on during a long restore, so that its last confirmation stays recent.
+    const following = this.#followPlacement();
+    const first = Promise.race([this.watch.read.then(() => true), following.then(() => false)]);
     const kept = await readKeptSet(this.#setFile);
     const read = await (kept === undefined ? first : within(timers, retryMillis, first));
-    if (signal.aborted || read?.done === true) return;
+    if (signal.aborted || read === false) return;
     this.#url = url;
     this.#takePlace();
     const parts = { ...this.#dependencies, timers, random, clock: this.senders.clock };
@@ -167,7 +169,8 @@ export class Replica {
     if (signal.aborted) return;
     this.#takePlace();
     this.#join(log, undefined, kept);
-    this.#tasks = Promise.all([this.#followPlacement(first, placements, log), this.#maintain(log)]);
+    this.#joined = Promise.resolve();
+    this.#tasks = Promise.all([following, this.#maintain(log)]);
     while (
       !this.isReady &&
       this.shardSet?.isStranded !== true &&
@@ -311,12 +314,10 @@ export class Replica {
     this.#place = { shardSet: this.shardSetNumber, stored: this.watch.placement };
   }
 
-  async #followPlacement(
-    first: Promise<IteratorResult<unknown>>,
-    placements: AsyncIterator<unknown>,
-    log: Log,
-  ): Promise<void> {
-    for (let next = first; (await next).done !== true; next = placements.next()) {
+  async #followPlacement(): Promise<void> {
+    for await (const _ of this.watch.placements(this.#closed.signal)) {
+      const { log } = this;
+      if (log === undefined || this.#joined === undefined) continue;
       // Leaving a shard set takes a moment, in which the watch must go on.
       this.#joined = this.#joined.then(async () => {
         const isMoved = this.shardSetNumber !== this.#place.shardSet;
