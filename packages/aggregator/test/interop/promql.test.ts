@@ -7,6 +7,7 @@
  */
 import { test } from "node:test";
 import { SeededRandom } from "@quorate/platform/sim";
+import { write } from "../../../../test/compatibility/scrapes.ts";
 import { AggregatorProgram } from "../../../../test/support/aggregator-program.ts";
 import { seed } from "../../../../test/support/fuzz.ts";
 import { Prometheus } from "../../../../test/support/prometheus.ts";
@@ -18,6 +19,8 @@ const minute = 60 * second;
 const windowMillis = 30 * second;
 const tickMillis = 10 * second;
 const latenessMillis = 3 * minute;
+/** How long an output whose inputs have all fallen silent waits for a backlog, before it ends. */
+const backlogMillis = 45 * minute;
 
 test(`PromQL gives the same values on results as on input series, QUORATE_FUZZ_SEED=${seed}`, async (context) => {
   const random = new SeededRandom(BigInt(seed));
@@ -30,7 +33,7 @@ test(`PromQL gives the same values on results as on input series, QUORATE_FUZZ_S
   });
 
   // Every scrape interval divides 21 minutes, so a seed gives the same samples whenever the test runs.
-  const beginMillis = (Math.floor(Date.now() / (21 * minute)) - 2) * 21 * minute;
+  const beginMillis = (Math.floor(Date.now() / (21 * minute)) - 3) * 21 * minute;
   const endMillis = beginMillis + 20 * minute;
   const common = {
     ...{ beginMillis, aggregatorUrl: aggregator.url, prometheusUrl: raw.url },
@@ -50,12 +53,16 @@ test(`PromQL gives the same values on results as on input series, QUORATE_FUZZ_S
   await senders[0]?.sendMetadata();
   for (let nowMillis = beginMillis; nowMillis < endMillis; nowMillis += tickMillis)
     await Promise.all(senders.map((sender) => sender.advance(nowMillis)));
+  // A marker of a dropped metric moves the senders' clock past that wait.
+  const labels = { __name__: "http_requests_total" };
+  await write(aggregator.url, [{ labels, atMillis: beginMillis + 63 * minute, value: "stale" }]);
 
   const judge = new PromqlJudge(raw, results, {
     // Start later, because the aggregator has no result for the window of its very first sample.
     firstMillis: beginMillis + 3 * minute,
     lastMillis: endMillis - 6 * minute,
-    ...{ stepMillis: windowMillis, resolutionMillis: 5 * second, latenessMillis },
+    ...{ stepMillis: windowMillis, resolutionMillis: 5 * second },
+    latenessMillis: latenessMillis + backlogMillis,
   });
   context.diagnostic(`${await judge.judge(aggregator.url)} values agree`);
 });
