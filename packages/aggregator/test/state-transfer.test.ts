@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
+import { ClientRequest } from "node:http";
 import { test } from "node:test";
-import { parseWindowQuery } from "../src/storage/state-transfer.ts";
+import { openRequest, parseWindowQuery } from "../src/storage/state-transfer.ts";
 
 test("parseWindowQuery rejects a malformed time with 400, and names it", () => {
   const parse = (query: string) => parseWindowQuery(new URLSearchParams(query));
@@ -12,4 +13,11 @@ test("parseWindowQuery rejects a malformed time with 400, and names it", () => {
     ["window=1000&after=now", /"after" is "now"/],
   ] as const)
     assert.throws(() => parse(query), { status: 400, message });
+});
+
+test("a connection to a peer sends small messages without delay", async (t) => {
+  const { mock } = t.mock.method(ClientRequest.prototype, "setNoDelay");
+  const options = { signal: AbortSignal.abort(), authorization: undefined, tls: [] };
+  await assert.rejects(openRequest(new URL("https://127.0.0.1:1"), options));
+  assert.deepEqual(mock.calls[0]?.arguments, [true]);
 });

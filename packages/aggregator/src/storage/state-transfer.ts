@@ -178,6 +178,8 @@ export function openRequest(
         }
       },
     );
+    // Node leaves Nagle's algorithm on under TLS, which holds a small message for 40 ms.
+    request.setNoDelay(true);
     request.on("timeout", () => request.destroy(fail("it is silent")));
     request.on("error", (error) => {
       if (!Reflect.get(request.socket ?? {}, "authorizationError")) reject(error);
