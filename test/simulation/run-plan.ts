@@ -48,8 +48,8 @@ const convergeMillis = 30_000;
 const rejoinMillis = 90_000;
 /** Longest time in which clients end: they wait for leases to expire and for watchers. */
 const clientsMillis = 120_000;
-/** Behind routers, the last windows also wait for senders that may have backed off. */
-const routersMillis = 180_000;
+/** The last windows of aggregators also wait for senders that may have backed off. */
+const metricsMillis = 180_000;
 /** How long clients go on after the healing before they are asked to end. */
 const calmMillis = 3_000;
 /** Longest time of a script. */
@@ -120,7 +120,8 @@ async function play(world: World, { script }: RunOptions): Promise<void> {
   await serveAtDistance(world, core);
   await world.advance(calmMillis);
   ending.abort();
-  const endingMillis = plan.workloads.includes("routers") ? routersMillis : clientsMillis;
+  const hasMetrics = plan.workloads.some((name) => name === "routers" || name === "aggregator");
+  const endingMillis = hasMetrics ? metricsMillis : clientsMillis;
   await waitFor(world, "V1", endingMillis, () => {
     return workloads.running.size === 0 ? "" : `${[...workloads.running].join(", ")} still running`;
   });
