@@ -47,6 +47,8 @@ export async function startBalancer({ credentials, hosts }: Day): Promise<void> 
         response.pipe(reply.writeHead(response.statusCode ?? 502, response.headers));
       })
       .on("error", () => reply.destroy());
+    // As in HAProxy and nginx. Node leaves Nagle's algorithm on under TLS.
+    outgoing.setNoDelay(true);
     incoming.on("error", () => outgoing.destroy()).pipe(outgoing);
   });
   await once(server.listen(7206, addressOf(operator)), "listening");
