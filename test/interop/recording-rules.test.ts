@@ -21,10 +21,12 @@ const seed = Number(process.env["QUORATE_FUZZ_SEED"] ?? 1);
 const second = 1_000;
 const minute = 60 * second;
 // All intervals of scrapes divide 21 minutes, so that a seed gives the same traffic at any time.
-const beginMillis = (Math.floor(Date.now() / (21 * minute)) - 1) * 21 * minute;
+const beginMillis = (Math.floor(Date.now() / (21 * minute)) - 4) * 21 * minute;
 const endMillis = beginMillis + 18 * minute;
 const deathMillis = beginMillis + 6 * minute + second;
 const offsetMillis = 3 * minute;
+/** How long an output whose inputs have all fallen silent waits for a backlog, before it ends. */
+const backlogMillis = 45 * minute;
 const windows = {
   firstMillis: beginMillis + 3 * minute,
   lastMillis: endMillis - 5 * minute,
@@ -71,13 +73,16 @@ test(`recording rules give Prometheus' values, QUORATE_FUZZ_SEED=${seed}`, async
     flags: [`--remote-write-url=${results.url}/api/v1/write`, "--lateness=5s"],
   });
   await send(aggregator.url, raw.url);
+  // A marker moves the senders' clock past that wait.
+  const marker = { labels: { __name__: "up" }, atMillis: endMillis + backlogMillis + minute };
+  await post(aggregator.url, [{ ...marker, value: "stale" }], {});
   await until(120_000, "the last window", async () => {
     const status = (await (await fetch(`${aggregator.url}/status`)).json()) as {
       windows: { sentUntil: string | null }[];
     };
     // Windows that wait longer go with a later flush.
     const sentMillis = Date.parse(status.windows[0]?.sentUntil ?? "") - offsetMillis;
-    return sentMillis >= windows.lastMillis || (await pause(100, undefined));
+    return sentMillis >= windows.lastMillis + backlogMillis || (await pause(100, undefined));
   });
 
   let [compared, skipped] = [0, 0];
