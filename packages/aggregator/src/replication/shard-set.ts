@@ -107,14 +107,18 @@ export class ShardSet {
   async submit(part: () => RoutedPart, waitMillis: number): Promise<Receipt> {
     const { clock, timers } = this.#dependencies.client.runtime;
     const endMillis = clock.monotonicMillis() + waitMillis;
+    // A leader that this replica cannot find closes its windows meanwhile, so the sender must try elsewhere in time.
+    const releaseMillis = clock.monotonicMillis() + this.#options.latenessMillis / 2;
     for (;;) {
       const next = part();
+      const canMove = next.isDirect === true && next.samples?.canRepeat === true;
+      const lastMillis = canMove ? Math.min(endMillis, releaseMillis) : endMillis;
       try {
         return await this.#attempt(next, endMillis - clock.monotonicMillis());
       } catch (error) {
         const mayWait =
           error instanceof NotReadyError && !error.isFinal && next.isForwarded !== true;
-        const hasTime = clock.monotonicMillis() + resendMillis < endMillis;
+        const hasTime = clock.monotonicMillis() + resendMillis < lastMillis;
         if (!mayWait || !hasTime || !(await sleep(timers, resendMillis, this.#closed.signal)))
           throw error;
       }
