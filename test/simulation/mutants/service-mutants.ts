@@ -246,7 +246,7 @@ export const serviceMutants: readonly Mutant[] = [
   {
     name: "outdated-rules",
     needsSeeds: true,
-    focus: "aggregator",
+    focus: "routers",
     row: "C52",
     fault: "takes samples though a peer knows a change of rules or shards that it lacks",
     file: "packages/aggregator/src/replication/store-watch.ts",
