@@ -18,8 +18,8 @@ export const explosion: Trouble = (random) => {
     says: `user_id gets 12,000 values in 45 s, and after ${after} s all leaders are killed for ${seconds} s`,
     play: async (day) => {
       await applyBudget(day);
-      // A job has a usual size two minutes after it appears. That matters only if this trouble is the first.
-      await wait(Math.max(15, 180 - now() / 1_000));
+      // A job has a usual size two minutes after its first round of counting. That matters if this trouble is the first.
+      await wait(Math.max(15, 260 - now() / 1_000));
       jobs.explode(4_000, 3);
       await wait(after);
       const leaders = await leadersOf(day);
