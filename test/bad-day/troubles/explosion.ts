@@ -6,6 +6,7 @@ import { operator } from "../hosts.ts";
 import { now } from "../journal.ts";
 import { jobs, judge } from "../witnesses/alerts.ts";
 import { applyBudget, totalsSelector } from "../witnesses/explosion.ts";
+import { holdUp } from "../witnesses/freshness.ts";
 import { failOver } from "./metrics.ts";
 import { restart, type Trouble, wait } from "./trouble.ts";
 
@@ -20,7 +21,7 @@ export const explosion: Trouble = (random) => {
       await applyBudget(day);
       // A job has a usual size two minutes after its first round of counting. That matters if this trouble is the first.
       await wait(Math.max(15, 260 - now() / 1_000));
-      jobs.explode(4_000, 3);
+      explode(day);
       await wait(after);
       const leaders = await leadersOf(day);
       failOver(day);
@@ -37,7 +38,7 @@ export const incidentInExplosion: Trouble = (random) => {
     play: async (day) => {
       // The job's usual size takes two minutes of counting, which resumes up to three rounds after the store.
       await wait(Math.max(100, 260 - now() / 1_000));
-      jobs.explode(4_000, 3);
+      explode(day);
       await wait(after);
       jobs.surge();
       await awaitAnswer(day);
@@ -46,6 +47,12 @@ export const incidentInExplosion: Trouble = (random) => {
     },
   };
 };
+
+function explode(day: Day): void {
+  jobs.explode(4_000, 3);
+  // Prometheus sends such a scrape as 24 requests in a row, and starts the deadline of the rest only after those.
+  holdUp(day, 1, { only: "pass-through sample", lasts: true });
+}
 
 async function awaitAnswer(day: Day): Promise<void> {
   await until(answerMillis, "the totals of an automatic rule", async () => {

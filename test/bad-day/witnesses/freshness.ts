@@ -22,9 +22,13 @@ type Kind = "result" | "pass-through sample";
 export function holdUp(
   { journal }: Day,
   seconds: number,
-  { atMillis = Date.now(), only }: { readonly atMillis?: number; readonly only?: Kind } = {},
+  options: Partial<Pick<Delay, "atMillis" | "lasts">> & { readonly only?: Kind } = {},
 ): void {
-  journal.note(operator, "holds up", { atMillis, extraMillis: seconds * 1_000, only });
+  journal.note(operator, "holds up", {
+    atMillis: Date.now(),
+    extraMillis: seconds * 1_000,
+    ...options,
+  });
 }
 
 export function freshness(sender: Sender): Witness {

@@ -12,6 +12,8 @@ export interface Look {
 export interface Delay {
   readonly atMillis: number;
   readonly extraMillis: number;
+  /** Whether it holds up all later samples too. */
+  readonly lasts?: boolean;
 }
 
 /**
@@ -56,8 +58,8 @@ export function judgeSamples(
 export function judgeAges(looks: readonly Look[], usualMillis: number, delays: readonly Delay[]) {
   const ages = looks.slice(1).map(({ atMillis }, index) => {
     const newestMillis = looks[index]?.newestMillis ?? 0;
-    const limitMillis = delays.reduce((sum, { atMillis: begin, extraMillis }) => {
-      const end = begin + extraMillis;
+    const limitMillis = delays.reduce((sum, { atMillis: begin, extraMillis, lasts }) => {
+      const end = lasts === true ? Infinity : begin + extraMillis;
       const applies = atMillis >= begin && atMillis <= end + usualMillis && newestMillis < end;
       return applies ? sum + extraMillis : sum;
     }, usualMillis);

@@ -179,6 +179,10 @@ describe("judgeAges", () => {
       "a stall beyond a trouble's limit": [stalled(130), failover],
       "a stall before the trouble": [stalled(110), { ...failover, atMillis: 130_000 }],
       "a stall long after the trouble": [stalled(110), { ...failover, atMillis: 50_000 }],
+      "a stall beyond a lasting delay": [
+        stalled(110),
+        { atMillis: 0, extraMillis: 1_000, lasts: true },
+      ],
       "a time in which nobody looked": [except(prompt, 100, 110, none)],
     },
   );
