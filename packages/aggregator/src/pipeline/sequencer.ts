@@ -175,7 +175,9 @@ export class Sequencer {
       types: types.version === typesVersion ? undefined : types.exceptions,
       originals,
     });
-    if (canRepeat || log.diskProblem === undefined) await this.#committed();
+    // A pass-through sample needs the sync even if it is a copy, because the first one may still wait for it.
+    if (canRepeat || log.diskProblem === undefined)
+      await this.#committed(passing === undefined ? "written" : "synced");
     return counts;
   }
 
@@ -212,9 +214,9 @@ export class Sequencer {
     senders.note(request);
   }
 
-  async #committed(): Promise<void> {
+  async #committed(level: "written" | "synced" = "synced"): Promise<void> {
     const { term, timers } = this.#dependencies;
-    const committed = term.committed("synced").then(() => true);
+    const committed = term.committed(level).then(() => true);
     if ((await within(timers, requestMillis, committed)) === true) return;
     // Further requests would only pile up in memory.
     this.#overdue ??= committed.catch(() => undefined).finally(() => (this.#overdue = undefined));
