@@ -183,10 +183,10 @@ export class Interner {
   }
 
   #grow(length: number): void {
-    const larger = new Uint8Array(length);
+    const larger = new Uint8Array(reserve(length));
     larger.set(this.#usedArena());
     this.#arena = viewOf(larger);
-    this.#arenaBytes = length;
+    this.#arenaBytes = larger.length;
   }
 
   #usedArena(): Uint8Array {
@@ -253,10 +253,18 @@ export function roomFor(length: number): number {
   return length + Math.min(3 * length, 2 ** 28);
 }
 
+/**
+ * Allocates at least so many bytes for an array that grows. From 32 MiB on, glibc always maps memory apart from its
+ * heap, so that only the written pages count, and none once the array is replaced.
+ */
+export function reserve(sizeBytes: number): ArrayBuffer {
+  return new ArrayBuffer(sizeBytes < 2 ** 20 ? sizeBytes : Math.max(sizeBytes, 2 ** 25));
+}
+
 /** Returns the array if it has at least `length` elements, and otherwise a longer copy. */
 export function withRoom(numbers: Int32Array, length: number): Int32Array {
   if (length <= numbers.length) return numbers;
-  const larger = new Int32Array(roomFor(length));
+  const larger = new Int32Array(reserve(4 * roomFor(length)));
   larger.set(numbers);
   return larger;
 }

@@ -1,4 +1,4 @@
-import { absent } from "./interner.ts";
+import { absent, reserve } from "./interner.ts";
 import { free, shortLived } from "./short-lived.ts";
 
 /** The bits of {@link SeriesState.flags}. Checkpoints store them, so their values must not change. */
@@ -84,6 +84,8 @@ export class StateArray {
   /** Two views of the same memory. A state is three doubles followed by two 32-bit integers. */
   #numbers: Float64Array;
   #integers: Int32Array;
+  /** Their buffer, which may have room for more; undefined while they are a snapshot's bytes. */
+  #reserved: ArrayBuffer | undefined;
   /** The states that a snapshot has yet to read, and the copies of their blocks that have changed since. */
   #unsavedBegin = 0;
   #unsavedEnd = 0;
@@ -101,10 +103,13 @@ export class StateArray {
   }
 
   grow(capacity: number): void {
-    const larger = new Int32Array((capacity * stateBytes) / 4);
-    larger.set(this.#integers);
-    this.#integers = larger;
-    this.#numbers = new Float64Array(larger.buffer);
+    const sizeBytes = capacity * stateBytes;
+    if (this.#reserved === undefined || this.#reserved.byteLength < sizeBytes) {
+      this.#reserved = reserve(sizeBytes);
+      new Int32Array(this.#reserved).set(this.#integers);
+    }
+    this.#integers = new Int32Array(this.#reserved, 0, sizeBytes / 4);
+    this.#numbers = new Float64Array(this.#reserved, 0, sizeBytes / 8);
   }
 
   lastMillisAt(at: number): number {

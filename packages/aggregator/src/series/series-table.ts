@@ -1,6 +1,5 @@
 import type { NativeHistogram } from "@quorate/samples";
 import { History } from "./history.ts";
-import { roomFor } from "./interner.ts";
 import { RowHints } from "./row-hints.ts";
 import { type IndexImage, SeriesIndex } from "./series-index.ts";
 import type { SeriesRef } from "./series-ref.ts";
@@ -35,7 +34,7 @@ export class SeriesTable {
   /** Adds the series that the index has just failed to find. @returns Its row. */
   add(series: SeriesRef, state: SeriesState = noSample): number {
     const row = this.index.add(series);
-    if (row >= this.states.capacity) this.states.grow(roomFor(row + 4));
+    if (row >= this.states.capacity) this.states.grow(2 ** Math.ceil(Math.log2(row + 16)));
     this.states.write(row, state, state.owner);
     return row;
   }
