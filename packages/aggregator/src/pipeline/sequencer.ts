@@ -100,7 +100,9 @@ export class Sequencer {
   async writePart(part: RoutedPart): Promise<InputCounts | undefined> {
     const { samples, compressed } = part;
     this.#checkReady(samples?.canRepeat ?? true);
-    if (samples === undefined) this.#append(this.#entryOf(part));
+    // A router that is not ready only asks whether the instance is.
+    const isProbe = part.windowsMillis === undefined && part.held === undefined;
+    if (samples === undefined && !isProbe) this.#append(this.#entryOf(part));
     if (samples === undefined) return void (await this.#committed());
     const batch = rereadBatch(uncompress(compressed, this.#scratch), this.#scratch);
     if (this.#isCopy(part)) {

@@ -359,12 +359,9 @@ export class Router {
         this.#newestMillis && Math.min(this.#newestMillis, this.#clock.wallMillis());
       this.#newestMillis = undefined;
       const { revisions } = this.watch;
-      this.#notifyAll({
-        windowsMillis,
-        newestMillis,
-        revisions,
-        expectsDisorder: expectsDisorder?.(),
-      });
+      const news = { windowsMillis, newestMillis, expectsDisorder: expectsDisorder?.() };
+      // A load balancer keeps senders away from a router that is not ready, so windows must not count on it.
+      this.#notifyAll(this.problem === undefined ? { ...news, revisions } : { revisions });
       const slow = [...this.#waiting]
         .filter(({ sinceMillis }) => this.#clock.monotonicMillis() - sinceMillis > slowMillis)
         .sort((one, other) => other.oldestMillis - one.oldestMillis);
