@@ -1,5 +1,7 @@
 /** Finds the first change of rules or shards that a working process could learn neither from the store nor from a peer. */
+import { SimClock } from "@quorate/platform/sim";
 import type { StoreWatch } from "../../../packages/aggregator/src/replication/store-watch.ts";
+import { changesOf } from "../history/aggregator-terms.ts";
 import type { World } from "../world/world.ts";
 import type { AggregatorReplica } from "./aggregator-replica.ts";
 import type { AggregatorRouter } from "./aggregator-router.ts";
@@ -27,6 +29,9 @@ export class Isolation {
   readonly #replicas: readonly AggregatorReplica[];
   readonly #routers: readonly AggregatorRouter[];
   #isOver = false;
+  /** When a process last worked without the store, and the latest cut-over of the rules and of the shards. */
+  #awayMillis = -Infinity;
+  readonly #cutoversMillis = [0, 0];
 
   constructor(
     world: World,
@@ -47,10 +52,12 @@ export class Isolation {
     outsideTimers.setTimer(lookMillis, () => this.#look());
     for (const [kind, key] of [storedKeys.rules, storedKeys.placement].entries()) {
       const revision = truth.final.get(key)?.modRevision ?? 0;
-      if (!this.#changes.some((each) => each.revision === revision))
-        this.#changes.push({ kind, revision, atMillis: scheduler.nowMillis, looks: new Map() });
+      if (this.#changes.some((each) => each.revision === revision)) continue;
+      this.#changes.push({ kind, revision, atMillis: scheduler.nowMillis, looks: new Map() });
+      this.#checkCutover(kind);
     }
     for (const { name, watch, isWorking, peers } of this.#processes()) {
+      if (isWorking) this.#awayMillis = scheduler.nowMillis;
       for (const { kind, revision, atMillis, looks } of this.#changes) {
         const has = (each: StoreWatch): boolean => (each.revisions[kind] ?? 0) >= revision;
         if (has(watch) || (looks.get(watch) ?? 0) >= toldLooks) continue;
@@ -62,6 +69,20 @@ export class Isolation {
         this.sinceMillis = dueMillis;
       }
     }
+  }
+
+  /** A store that fails during a write applies it after its return, when processes may have passed the cut-over. */
+  #checkCutover(kind: number): void {
+    const { scheduler, truth } = this.#world;
+    const { rules, placements } = changesOf(truth, 0, []);
+    const shards = placements.at(-1)?.value.instances.flatMap((each) => each.shards);
+    const all = ([rules.at(-1)?.value, shards][kind] ?? []).map((each) => each.cutoverMillis);
+    const millis = Math.max(...all) - new SimClock(scheduler).wallMillis() + scheduler.nowMillis;
+    if (millis <= (this.#cutoversMillis[kind] ?? 0) + 1) return;
+    this.#cutoversMillis[kind] = millis;
+    if (this.#awayMillis < millis) return;
+    this.#world.trace("the store applies a change after its cut-over");
+    this.sinceMillis = Math.min(this.sinceMillis, millis);
   }
 
   *#processes() {
