@@ -84,6 +84,8 @@ export class ReceiverConnection {
         "content-length": body.length,
       },
     });
+    // An agent leaves Nagle's algorithm on under TLS.
+    request.setNoDelay(true);
     const stop = (reason: string): void => {
       request.destroy(new Error(reason));
     };

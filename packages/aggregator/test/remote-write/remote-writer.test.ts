@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { ClientRequest } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, afterEach, beforeEach, describe, test } from "node:test";
@@ -43,6 +44,14 @@ describe("RemoteWriter", () => {
         [requests, accepted, 900 - accepted],
       );
     }
+    writer.close();
+  });
+
+  test("sends the end of a request without delay", async (t) => {
+    const { mock } = t.mock.method(ClientRequest.prototype, "setNoDelay");
+    const writer = new RemoteWriter({ url }, dependencies());
+    await writer.send(flushOf(end, values(1)), never);
+    assert.deepEqual(mock.calls[0]?.arguments, [true]);
     writer.close();
   });
 
