@@ -225,7 +225,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} reaches no replica of shard set {{ $labels.shard_set }}"
-          description: It asks senders to retry, which holds back the samples of all shard sets. Start a replica of that set.
+          description: It asks senders to retry, which holds back the samples of all shard sets; with --down-shard-set drop, those of this set are lost instead. Start a replica of that set.
       - alert: QuorateRouterReplicaDown
         expr: quorate_router_replica_is_up == 0
         for: 3m
