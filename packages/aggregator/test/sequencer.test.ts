@@ -1,0 +1,90 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { NodeClock, NodeFileSystem, NodeRandom, NodeTimers, noopLogger } from "@quorate/platform";
+import { readBatch } from "@quorate/samples";
+import { encodeSamples } from "../../../test/support/traffic/write-request.ts";
+import { decodeQueued } from "../src/model/queued-request.ts";
+import { configOf } from "../src/pipeline/config.ts";
+import { Log } from "../src/pipeline/log.ts";
+import { Senders } from "../src/pipeline/senders.ts";
+import { Sequencer } from "../src/pipeline/sequencer.ts";
+import { SteadyClock } from "../src/pipeline/steady-clock.ts";
+import type { Term } from "../src/pipeline/term.ts";
+
+/** A leader without rules, and what it has waited for and queued. */
+async function start(passesOriginals: boolean) {
+  const options = {
+    ...{ id: "a", dataDirectory: undefined, passesOriginals, maxSeries: 10 },
+    ...{ latenessMillis: 15_000, settlingMillis: 0, seriesTtlMillis: 3_600_000 },
+  };
+  const config = configOf(options, {
+    placement: undefined,
+    shardSet: 0,
+    receivers: [""],
+    rules: new Map(),
+  });
+  const [clock, timers] = [new SteadyClock(new NodeClock()), new NodeTimers()];
+  const runtime = {
+    clock,
+    timers,
+    random: new NodeRandom(),
+    files: new NodeFileSystem(),
+    logger: noopLogger,
+  };
+  const log = await Log.open(options, { ...runtime, currentConfig: () => config });
+  const [levels, queued]: [string[], Uint8Array[]] = [[], []];
+  const term: Term = {
+    signal: new AbortController().signal,
+    append: (entry) => {
+      if (entry.kind === "request") queued.push(...(entry.originals?.requests ?? []));
+      log.append(1, entry);
+    },
+    committed: (level) => Promise.resolve(void levels.push(level)),
+    isPresent: () => true,
+  };
+  term.append({ kind: "config", config });
+  const senders = new Senders(options.latenessMillis, clock);
+  const sequencer = new Sequencer(options, {
+    log,
+    term,
+    senders,
+    timers,
+    hasCurrentRules: () => true,
+  });
+  const receivedMillis = Date.now();
+  const write = (ageMinutes: number, source = "one", isForwarded = false) => {
+    const bytes = encodeSamples([
+      { labels: { __name__: "up" }, atMillis: receivedMillis - ageMinutes * 60_000, value: 1 },
+    ]);
+    const samples = { use: "all", source, tenant: "", canRepeat: true, isPlain: false } as const;
+    return sequencer.write(readBatch({ format: "prometheus-1", source, receivedMillis, bytes }), {
+      samples,
+      isDirect: true,
+      isForwarded,
+    });
+  };
+  return { write, levels, queued };
+}
+
+test("Sequencer waits for a sync only for pass-through samples, and for their copies", async () => {
+  for (const [passesOriginals, level] of [
+    [true, "synced"],
+    [false, "written"],
+  ] as const) {
+    const { write, levels } = await start(passesOriginals);
+    await Promise.all([write(0), write(0)]);
+    assert.deepEqual(levels, [level, level]);
+  }
+});
+
+test("Sequencer takes an old sample for a copy if its sender's other queue is past it", async () => {
+  const { write, queued } = await start(true);
+  await write(0, "a third");
+  await write(5);
+  await write(30, "one", true);
+  await write(40, "another", true);
+  assert.deepEqual(
+    queued.map((each) => decodeQueued(each).mayBeCopy === true),
+    [false, false, true, false],
+  );
+});
