@@ -78,14 +78,15 @@ export class Closer {
 
   /** Works until the term ends. Ticks go on during long work, which `ClosingTimes` would take for an interruption. */
   async run(): Promise<void> {
-    const { term, senders, timers, problem } = this.#dependencies;
+    const { log, term, senders, timers, problem } = this.#dependencies;
     const millis = Math.min(tickMillis, this.#options.latenessMillis / 4);
     let work: Promise<void> | undefined;
     let failure: { readonly error: unknown } | undefined;
     while (failure === undefined && (await sleep(timers, millis, term.signal))) {
       // Senders that are asked to retry, or that wait for a confirmation, still hold samples of open windows.
       if (problem() !== undefined) continue;
-      const closableMillis = senders.closingTimes.closableMillis();
+      const hasWindows = log.state.aggregation.closed.length > 0;
+      const closableMillis = senders.closingTimes.closableMillis(hasWindows);
       await term.committed("synced");
       work ??= this.#work(closableMillis)
         .catch((error: unknown) => void (failure = { error }))

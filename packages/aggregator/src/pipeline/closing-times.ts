@@ -190,8 +190,10 @@ export class ClosingTimes {
   /**
    * The time up to which windows may be closed. The caller must poll it: a pause of more than half the
    * lateness between calls counts as an interruption of this instance.
+   *
+   * @param hasWindows - False in a new shard set, which has nothing to close before its first samples.
    */
-  closableMillis(): number {
+  closableMillis(hasWindows: boolean = true): number {
     const now = this.#clock.monotonicMillis();
     if (this.#isInterrupted(now)) this.#wake(now, this.#seenMillis);
     this.#seenMillis = now;
@@ -218,7 +220,8 @@ export class ClosingTimes {
       else if (now - gainedMillis < goneMillis && now - sinceMillis < patienceMillis)
         limit(untilMillis, `${source} catches up`);
     }
-    this.#closedMillis = Math.max(this.#closedMillis, closableMillis);
+    if (hasWindows || this.#observedMillis > -Infinity)
+      this.#closedMillis = Math.max(this.#closedMillis, closableMillis);
     return closableMillis;
   }
 
