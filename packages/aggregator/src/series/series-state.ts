@@ -84,7 +84,7 @@ export class StateArray {
   /** Two views of the same memory. A state is three doubles followed by two 32-bit integers. */
   #numbers: Float64Array;
   #integers: Int32Array;
-  /** Their buffer, which may have room for more; undefined while they are a snapshot's bytes. */
+  /** The buffer of the views, which may have room for more; undefined while they are a snapshot's bytes. */
   #reserved: ArrayBuffer | undefined;
   /** The states that a snapshot has yet to read, and the copies of their blocks that have changed since. */
   #unsavedBegin = 0;
