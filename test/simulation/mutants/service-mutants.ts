@@ -301,8 +301,8 @@ export const serviceMutants: readonly Mutant[] = [
     row: "R7",
     fault: "leads though it is not in sync",
     file: "packages/aggregator/src/replication/shard-set.ts",
-    find: "return this.keys.known?.members.includes(this.#dependencies.log.replica) === true;",
-    replace: "return this.keys.known !== undefined;",
+    find: "return this.keys.latest?.members.includes(this.#dependencies.log.replica) === true;",
+    replace: "return this.keys.latest !== undefined;",
   },
   {
     name: "committed-without-followers",
@@ -311,8 +311,8 @@ export const serviceMutants: readonly Mutant[] = [
     row: "R9",
     fault: "confirms samples that only the leader has",
     file: "packages/aggregator/src/pipeline/sequencer.ts",
-    find: "    if (canRepeat || log.diskProblem === undefined) await this.#committed();\n",
-    replace: "",
+    find: "    if (canRepeat || log.diskProblem === undefined)\n",
+    replace: "    if (false)\n",
   },
   {
     name: "next-owner-not-fed",
