@@ -14,13 +14,16 @@ import { dirname } from "node:path";
 import { crc32c, FixedWidthWriter, joinChunks } from "@quorate/encoding";
 import type { FileHandle, FileSystem } from "@quorate/platform";
 import type { Flush, FlushWindow } from "../model/flush.ts";
+import { readInto, withFile } from "./open-file.ts";
 
-/** The header of a flush file. */
-export interface FlushHead {
+/** What a flush file holds. */
+export interface FlushContent {
+  /** The samples and the size of all requests, damaged ones included. */
   readonly samples: number;
-  /** The total size of the requests. */
   readonly sizeBytes: number;
-  readonly requests: readonly { readonly length: number; readonly crc: number }[];
+  /** The requests that are intact, and the number of the others. */
+  readonly requests: readonly Uint8Array[];
+  readonly damaged: number;
 }
 
 /** The suffix of a file that is still being written. */
@@ -40,8 +43,7 @@ export function parseFlushFileName(name: string): FlushWindow | undefined {
 
 /** Writes a flush file atomically. Once the promise resolves, the file survives a power cut. */
 export async function writeFlush(files: FileSystem, path: string, flush: Flush): Promise<void> {
-  const handle = await files.open(`${path}${partSuffix}`, "create-or-truncate");
-  try {
+  await withFile(files, `${path}${partSuffix}`, "create-or-truncate", async (handle) => {
     let position = 0;
     let chunks = [encodeHead(flush)];
     const writeAndSync = (): Promise<void> => {
@@ -60,48 +62,27 @@ export async function writeFlush(files: FileSystem, path: string, flush: Flush):
       waitingBytes += request.length;
     }
     await writeAndSync();
-  } finally {
-    await handle.close();
-  }
+  });
   await files.rename(`${path}${partSuffix}`, path);
   await files.syncDirectory(dirname(path));
 }
 
-/** Reads only the header of a flush file; undefined if it is damaged. */
-export function readFlushHead(files: FileSystem, path: string): Promise<FlushHead | undefined> {
-  return withFile(files, path, readHead);
-}
-
-/** Reads the intact requests of a flush file and counts the others; undefined if the header is damaged. */
-export function readFlushRequests(
-  files: FileSystem,
-  path: string,
-): Promise<{ readonly intact: readonly Uint8Array[]; readonly damaged: number } | undefined> {
-  return withFile(files, path, async (handle) => {
+/** Reads a flush file; undefined if its header is damaged. */
+export function readFlush(files: FileSystem, path: string): Promise<FlushContent | undefined> {
+  return withFile(files, path, "read", async (handle) => {
     const head = await readHead(handle);
     if (head === undefined) return undefined;
-    const intact: Uint8Array[] = [];
-    let position = headBytes(head.requests.length);
-    for (const { length, crc } of head.requests) {
-      const request = await readBytes(handle, position, length);
-      position += length;
-      if (request.length === length && crc32c(request) === crc) intact.push(request);
+    const requests: Uint8Array[] = [];
+    let [sizeBytes, damaged] = [0, 0];
+    for (let at = headBytes(0); at < head.length; at += 8) {
+      const request = new Uint8Array(head.readUInt32LE(at));
+      const isWhole = (await readInto(handle, request, head.length + sizeBytes)) === request.length;
+      if (isWhole && crc32c(request) === head.readUInt32LE(at + 4)) requests.push(request);
+      else damaged += 1;
+      sizeBytes += request.length;
     }
-    return { intact, damaged: head.requests.length - intact.length };
+    return { samples: Number(head.readBigUInt64LE(8)), sizeBytes, requests, damaged };
   });
-}
-
-async function withFile<T>(
-  files: FileSystem,
-  path: string,
-  read: (handle: FileHandle) => Promise<T>,
-): Promise<T> {
-  const handle = await files.open(path, "read");
-  try {
-    return await read(handle);
-  } finally {
-    await handle.close();
-  }
 }
 
 function encodeHead({ samples, requests }: Flush): Uint8Array {
@@ -119,47 +100,19 @@ function encodeHead({ samples, requests }: Flush): Uint8Array {
   return joinChunks([...start.finish(), bytes]);
 }
 
-async function readHead(handle: FileHandle): Promise<FlushHead | undefined> {
-  const start = viewOf(await readBytes(handle, 0, headBytes(0)));
-  if (start.byteLength < headBytes(0) || start.getUint32(0, true) !== magic) return undefined;
-  const count = start.getUint32(16, true);
-  if (headBytes(count) > (await handle.sizeBytes())) return undefined;
-  const bytes = await readBytes(handle, 0, headBytes(count));
-  if (crc32c(bytes.subarray(8)) !== start.getUint32(4, true)) return undefined;
-  const head = viewOf(bytes);
-  const requests = Array.from({ length: count }, (_, i) => ({
-    length: head.getUint32(headBytes(i), true),
-    crc: head.getUint32(headBytes(i) + 4, true),
-  }));
-  return {
-    samples: head.getUint32(12, true) * 2 ** 32 + head.getUint32(8, true),
-    sizeBytes: requests.reduce((sum, { length }) => sum + length, 0),
-    requests,
-  };
-}
-
-/** Reads `length` bytes; fewer only where the file ends. */
-async function readBytes(
-  handle: FileHandle,
-  position: number,
-  length: number,
-): Promise<Uint8Array> {
-  const bytes = new Uint8Array(length);
-  let filled = 0;
-  while (filled < length) {
-    const count = await handle.read(bytes.subarray(filled), position + filled);
-    if (count === 0) break;
-    filled += count;
-  }
-  return bytes.subarray(0, filled);
+/** The bytes of the header; undefined if it is damaged. */
+async function readHead(handle: FileHandle): Promise<Buffer | undefined> {
+  const start = Buffer.alloc(headBytes(0));
+  await readInto(handle, start, 0);
+  const sizeBytes = headBytes(start.readUInt32LE(16));
+  if (start.readUInt32LE(0) !== magic || sizeBytes > (await handle.sizeBytes())) return undefined;
+  const head = Buffer.alloc(sizeBytes);
+  await readInto(handle, head, 0);
+  return crc32c(head.subarray(8)) === head.readUInt32LE(4) ? head : undefined;
 }
 
 function headBytes(requests: number): number {
   return 20 + 8 * requests;
-}
-
-function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 /** The bytes "QFL1", with which a flush file begins. */

@@ -6,8 +6,7 @@ import {
   flushFileName,
   parseFlushFileName,
   partSuffix,
-  readFlushHead,
-  readFlushRequests,
+  readFlush,
   writeFlush,
 } from "./flush-file.ts";
 import { type LogPlace, PassThroughLog } from "./pass-through-log.ts";
@@ -186,12 +185,7 @@ export class FlushQueue {
   async push(flush: Flush): Promise<boolean> {
     const { windowMillis, endMillis } = flush;
     if (endMillis <= (this.#dropped.get(windowMillis) ?? -Infinity)) return true;
-    const list = this.#items.get(windowMillis) ?? [];
-    let item = list[indexAfter(list, endMillis) - 1];
-    if (item?.endMillis !== endMillis) {
-      item = unsavedItemOf(flush);
-      this.#add(item);
-    }
+    const item = this.#find(flush) ?? this.#add(flush);
     await this.#change(() => this.#save());
     return item.state !== "unsaved";
   }
@@ -205,13 +199,10 @@ export class FlushQueue {
   hold(flush: Flush): void {
     const { windowMillis, endMillis } = flush;
     if (endMillis <= (this.#dropped.get(windowMillis) ?? -Infinity)) return;
-    const list = this.#items.get(windowMillis) ?? [];
-    const at = indexAfter(list, endMillis) - 1;
-    for (const before of list[at]?.endMillis === endMillis ? list.splice(at, 1) : []) {
-      if (before.state === "saved") void this.#change(() => this.#removeSaved(before));
-      this.#forget(before);
-    }
-    this.#add(unsavedItemOf(flush));
+    const before = this.#find(flush);
+    if (before !== undefined && this.#take(before))
+      void this.#change(() => this.#removeSaved(before));
+    this.#add(flush);
     if (this.#unsavedBytes < recentBytesMax || this.#isSaveDue || this.#hasFailed) return;
     this.#isSaveDue = true;
     void this.save().finally(() => (this.#isSaveDue = false));
@@ -276,15 +267,10 @@ export class FlushQueue {
 
   /** Replaces the queued flush of the same window. Does nothing if there is none. */
   async replace(flush: Flush): Promise<void> {
-    const { windowMillis, endMillis } = flush;
-    const list = this.#items.get(windowMillis) ?? [];
-    const at = list.findIndex((item) => item.endMillis === endMillis);
-    if (at === -1) return;
-    const [before] = list.splice(at, 1);
-    const wasSaved = before?.state === "saved";
-    if (before !== undefined) this.#forget(before);
-    const item = unsavedItemOf(flush);
-    this.#add(item);
+    const before = this.#find(flush);
+    if (before === undefined) return;
+    const wasSaved = this.#take(before);
+    const item = this.#add(flush);
     await this.#change(async () => {
       await this.#save();
       // A window's results have their own file, which saving has just overwritten. A pass-through flush,
@@ -318,20 +304,16 @@ export class FlushQueue {
       }
       const window = parseFlushFileName(name);
       if (window === undefined) continue;
-      const head = await readFlushHead(files, path);
-      if (head === undefined) {
+      const content = await readFlush(files, path);
+      if (content === undefined) {
         logger.error("Cannot read the results of a window: the file is damaged", { path });
         continue;
       }
-      const { samples, sizeBytes } = head;
-      await this.#addSaved({ ...window, samples, sizeBytes }, undefined);
-      const requests = (await readFlushRequests(files, path))?.intact ?? [];
-      this.#noteTenants({ ...window, samples, requests });
+      const { samples, sizeBytes, requests } = content;
+      await this.#addSaved({ ...window, samples, requests }, sizeBytes, undefined);
     }
-    for await (const [flush, place] of this.#log.recover(names, logger)) {
-      await this.#addSaved(unsavedItemOf(flush), place);
-      this.#noteTenants(flush);
-    }
+    for await (const [flush, place] of this.#log.recover(names, logger))
+      await this.#addSaved(flush, sizeOf(flush), place);
   }
 
   #noteTenants(flush: Flush): void {
@@ -346,28 +328,37 @@ export class FlushQueue {
   }
 
   /** Adds a flush that was found on disk. It replaces an earlier flush of the same window. */
-  async #addSaved(
-    { windowMillis, endMillis, samples, sizeBytes }: Omit<Item, "flush" | "state" | "place">,
-    place: LogPlace | undefined,
-  ): Promise<void> {
-    const list = this.#items.get(windowMillis) ?? [];
-    const at = indexAfter(list, endMillis) - 1;
-    for (const before of list[at]?.endMillis === endMillis ? list.splice(at, 1) : []) {
-      this.#forget(before);
-      await this.#removeSaved(before);
-    }
-    const state = "saved";
-    this.#insert({ windowMillis, endMillis, samples, sizeBytes, flush: undefined, state, place });
+  async #addSaved(flush: Flush, sizeBytes: number, place: LogPlace | undefined): Promise<void> {
+    const before = this.#find(flush);
+    if (before !== undefined && this.#take(before)) await this.#removeSaved(before);
+    this.#insert(flush, { sizeBytes, flush: undefined, state: "saved", place });
     this.#savedBytes += sizeBytes;
   }
 
   /** Adds a flush that is not on disk yet. */
-  #add(item: Item): void {
-    this.#insert(item);
-    if (item.flush !== undefined) this.#noteTenants(item.flush);
+  #add(flush: Flush): Item {
+    const sizeBytes = sizeOf(flush);
+    const item = this.#insert(flush, { sizeBytes, flush, state: "unsaved", place: undefined });
     this.#unsaved.add(item);
-    this.#unsavedBytes += item.sizeBytes;
-    this.#memoryBytes += item.sizeBytes;
+    this.#unsavedBytes += sizeBytes;
+    this.#memoryBytes += sizeBytes;
+    return item;
+  }
+
+  /** The queued flush of a window. */
+  #find({ windowMillis, endMillis }: FlushWindow): Item | undefined {
+    const list = this.#items.get(windowMillis) ?? [];
+    const item = list[indexAfter(list, endMillis) - 1];
+    return item?.endMillis === endMillis ? item : undefined;
+  }
+
+  /** Takes a flush out of the queue, to make way for another of its window. @returns Whether it is on disk. */
+  #take(item: Item): boolean {
+    const list = this.#items.get(item.windowMillis) ?? [];
+    list.splice(indexAfter(list, item.endMillis) - 1, 1);
+    const isSaved = item.state === "saved";
+    this.#forget(item);
+    return isSaved;
   }
 
   /** Marks a flush as dropped and subtracts it from the totals. Its file is not removed. */
@@ -380,11 +371,15 @@ export class FlushQueue {
     item.state = "dropped";
   }
 
-  #insert(item: Item): void {
-    const list = this.#items.get(item.windowMillis) ?? [];
-    this.#items.set(item.windowMillis, list);
-    list.splice(indexAfter(list, item.endMillis), 0, item);
-    this.#samples += item.samples;
+  #insert(flush: Flush, kept: Pick<Item, "sizeBytes" | "flush" | "state" | "place">): Item {
+    const { windowMillis, endMillis, samples } = flush;
+    const item = { windowMillis, endMillis, samples, ...kept };
+    const list = this.#items.get(windowMillis) ?? [];
+    this.#items.set(windowMillis, list);
+    list.splice(indexAfter(list, endMillis), 0, item);
+    this.#samples += samples;
+    this.#noteTenants(flush);
+    return item;
   }
 
   #first(windowMillis?: number, afterMillis = -Infinity, tenant?: string): Item | undefined {
@@ -427,12 +422,12 @@ export class FlushQueue {
     const path = this.#pathOf(item);
     const logged = place && (await this.#log.read(place));
     if (logged !== undefined) return logged;
-    const found = place === undefined ? await readFlushRequests(files, path) : undefined;
+    const found = place === undefined ? await readFlush(files, path) : undefined;
     if (found === undefined || found.damaged > 0) {
       const damagedRequests = found?.damaged ?? "all";
       logger.error("Results of a window are lost: the file is damaged", { path, damagedRequests });
     }
-    return { windowMillis, endMillis, samples, requests: found?.intact ?? [] };
+    return { windowMillis, endMillis, samples, requests: found?.requests ?? [] };
   }
 
   /** Writes all flushes that are not on disk. */
@@ -542,10 +537,8 @@ interface Item extends FlushWindow {
   place: LogPlace | undefined;
 }
 
-function unsavedItemOf(flush: Flush): Item {
-  const { windowMillis, endMillis, samples, requests } = flush;
-  const sizeBytes = requests.reduce((sum, { length }) => sum + length, 0);
-  return { windowMillis, endMillis, samples, sizeBytes, flush, state: "unsaved", place: undefined };
+function sizeOf({ requests }: Flush): number {
+  return requests.reduce((sum, { length }) => sum + length, 0);
 }
 
 /** A function, so that TypeScript does not assume the state to be unchanged after an `await`. */

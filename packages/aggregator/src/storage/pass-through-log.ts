@@ -11,6 +11,7 @@
  * the later one counts. A file is removed when none of its flushes is needed any more.
  */
 import type { FileSystem, Logger } from "@quorate/platform";
+import { withFile } from "./open-file.ts";
 import { readRecord, readRecords, recordBytesOf, RecordWriter, type Rest } from "./record-file.ts";
 import { type Flush, passThroughWindow } from "../model/flush.ts";
 
@@ -140,14 +141,11 @@ export class PassThroughLog {
   }
 
   /** Truncates a partial record, which would look like damage once a later file exists. */
-  async #cut(path: string, sizeBytes: number): Promise<void> {
-    const handle = await this.#files.open(path, "write");
-    try {
+  #cut(path: string, sizeBytes: number): Promise<void> {
+    return withFile(this.#files, path, "write", async (handle) => {
       await handle.truncate(sizeBytes);
       await handle.datasync();
-    } finally {
-      await handle.close();
-    }
+    });
   }
 
   async #create(firstMillis: number) {

@@ -9,6 +9,7 @@
  */
 import { crc32c } from "@quorate/encoding";
 import type { FileHandle, FileSystem } from "@quorate/platform";
+import { readInto, withFile } from "./open-file.ts";
 
 const headBytes = 8;
 const readBytes = 4 * 1024 * 1024;
@@ -80,10 +81,10 @@ export async function* readRecords(
       if (buffered.length >= length || position === sizeBytes) return;
       const size = Math.min(Math.max(length, readBytes), buffered.length + sizeBytes - position);
       const larger = Buffer.allocUnsafeSlow(size);
-      let filled = buffered.copy(larger);
-      for (let count = 1; filled < size && count > 0; filled += count, position += count)
-        count = await handle.read(larger.subarray(filled), position);
-      buffered = larger.subarray(0, filled);
+      const kept = buffered.copy(larger);
+      const count = await readInto(handle, larger.subarray(kept), position);
+      position += count;
+      buffered = larger.subarray(0, kept + count);
     };
     for (;;) {
       await fill(headBytes);
@@ -113,16 +114,9 @@ export async function readRecord(
   offset: number,
   sizeBytes: number,
 ): Promise<Uint8Array | undefined> {
-  const handle = await files.open(path, "read");
-  try {
-    const bytes = Buffer.allocUnsafeSlow(sizeBytes);
-    let filled = 0;
-    for (let count = 1; filled < sizeBytes && count > 0; filled += count)
-      count = await handle.read(bytes.subarray(filled), offset + filled);
-    return recordAt(bytes.subarray(0, filled), 0);
-  } finally {
-    await handle.close();
-  }
+  const bytes = Buffer.allocUnsafeSlow(sizeBytes);
+  const count = await withFile(files, path, "read", (handle) => readInto(handle, bytes, offset));
+  return recordAt(bytes.subarray(0, count), 0);
 }
 
 /** The content of the record at offset `at`; undefined if it is incomplete or its checksum is wrong. */
