@@ -28,7 +28,7 @@ interface LogFile {
   uses: number;
 }
 
-/** A new file is begun after this size or this time. That bounds the loss if a file is damaged. */
+/** The next `append` begins a new file after this size or this time. That limits the loss if a file is damaged. */
 const fileBytesMax = 8 * 1024 * 1024;
 const fileMillisMax = 10_000;
 /** The bytes "QOR1", with which each record begins. */
