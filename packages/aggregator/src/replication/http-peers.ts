@@ -22,7 +22,7 @@ import type { Receipt, Refusal, RoutedPart } from "../model/routed-part.ts";
 import { patienceMillis } from "../model/times.ts";
 import type { KeptFields } from "../storage/kept-fields.ts";
 import {
-  fetchState,
+  decodeTransfer,
   lastFlushPath,
   lengthOf,
   openRequest,
@@ -93,13 +93,11 @@ export function httpPeers(
       return { write, messages: readLeader(response) };
     },
     async *fetch(peer, query, signal) {
-      yield* fetchState(
-        peer.url,
-        signal,
-        await ticketFor(peer, signal),
-        await tls(),
-        pathOf(query),
-      );
+      const url = new URL(pathOf(query), peer.url);
+      const options = { signal, authorization: await ticketFor(peer, signal), tls: await tls() };
+      const { response } = await openRequest(url, options);
+      if (yield* decodeTransfer(response)) return;
+      throw new Error(`Cannot take over the state of ${url.origin}: the response was cut`);
     },
   };
 }

@@ -64,26 +64,6 @@ export async function* encodeTransfer(
 }
 
 /**
- * Fetches the state of another instance.
- *
- * @param url - The other instance's base URL.
- * @param authorization - The header that proves that the caller is a replica.
- * @param tls - TLS options to try in turn, until one verifies the instance's certificate.
- * @throws Error if the instance does not respond, or the response is incomplete.
- */
-export async function* fetchState(
-  url: string,
-  signal: AbortSignal,
-  authorization?: string,
-  tls: readonly ConnectionOptions[] = [],
-  path: string = statePath,
-): AsyncGenerator<TransferredState> {
-  const { response } = await openRequest(new URL(path, url), { signal, authorization, tls });
-  if (yield* decodeTransfer(response)) return;
-  throw new Error(`Cannot take over the state of ${new URL(url).origin}: the response was cut`);
-}
-
-/**
  * Decodes the output of {@link encodeTransfer}.
  *
  * @returns Whether the state was complete.
