@@ -55,7 +55,8 @@ interface ReceiverValues {
  * The values of the `--remote-write-*` flags. The prefix `receiver.` keeps keys such as `user` apart
  * from those for the connection to etcd or Quorate.
  */
-type FlagValues = { readonly [Key in keyof Shared as `receiver.${Key}`]: Shared[Key] };
+type FlagValues = { readonly [Key in keyof Shared as `${typeof flagPrefix}${Key}`]: Shared[Key] };
+const flagPrefix = "receiver.";
 
 /** The entry of `tenants` that selects samples without a tenant. It is not a valid tenant name. */
 const noTenant = "<none>";
@@ -127,27 +128,12 @@ const section: Settings<Section> = {
   },
 };
 
-const flagOf = <Value>(setting: Setting<Value>, name = setting.flag): Setting<Value> => ({
-  ...setting,
-  flag: `remote-write-${name}`,
-});
-
 /** All settings about receivers. {@link withReceivers} turns their values into {@link Receiver}s. */
 export const receiverSettings: Settings<ReceiverValues & FlagValues> = {
   remoteWriteUrl: list({
     help: "receivers of the results, separated by commas, or none; required without remote-write",
   }),
-  "receiver.headers": flagOf(shared.headers, "header"),
-  "receiver.bearerToken": flagOf(shared.bearerToken),
-  "receiver.bearerTokenFile": flagOf(shared.bearerTokenFile),
-  "receiver.user": flagOf(shared.user),
-  "receiver.password": flagOf(shared.password),
-  "receiver.passwordFile": flagOf(shared.passwordFile),
-  "receiver.caFile": flagOf(shared.caFile),
-  "receiver.certFile": flagOf(shared.certFile),
-  "receiver.keyFile": flagOf(shared.keyFile),
-  "receiver.tenantLabel": flagOf(shared.tenantLabel),
-  "receiver.protocol": flagOf(shared.protocol),
+  ...toFlagSettings({ ...shared, headers: { ...shared.headers, flag: "header" } }),
   remoteWrite: sections(section, {
     help: "only in the configuration file: receivers, each with settings of its own",
   }),
@@ -159,40 +145,15 @@ interface Receivers {
   readonly storagePolicies: readonly string[];
 }
 
+type Rest<Values> = Omit<Values, keyof (ReceiverValues & FlagValues)>;
+
 /** Replaces the values of {@link receiverSettings} with the receivers that they describe. */
 export function withReceivers<Values extends ReceiverValues & FlagValues>(
   values: Values,
   problems: string[],
-): Omit<Values, keyof (ReceiverValues & FlagValues)> & Receivers {
-  const {
-    remoteWriteUrl,
-    remoteWrite,
-    "receiver.headers": headers,
-    "receiver.bearerToken": bearerToken,
-    "receiver.bearerTokenFile": bearerTokenFile,
-    "receiver.user": user,
-    "receiver.password": password,
-    "receiver.passwordFile": passwordFile,
-    "receiver.caFile": caFile,
-    "receiver.certFile": certFile,
-    "receiver.keyFile": keyFile,
-    "receiver.tenantLabel": tenantLabel,
-    "receiver.protocol": protocol,
-    ...rest
-  } = values;
-  const flags = {
-    headers,
-    bearerToken,
-    bearerTokenFile,
-    user,
-    password,
-    passwordFile,
-    caFile,
-    certFile,
-    keyFile,
-    tenantLabel,
-    protocol,
-  };
+): Rest<Values> & Receivers {
+  const [flags, rest] = toFlagsAndRest(values);
+  const { remoteWriteUrl, remoteWrite } = values;
   const urls = remoteWriteUrl.filter((url) => url !== "none");
   const given = [...urls.map((url) => ({ ...flags, url })), ...remoteWrite];
   const hasNone = urls.length < remoteWriteUrl.length;
@@ -228,7 +189,9 @@ export function withReceivers<Values extends ReceiverValues & FlagValues>(
 
 /** Builds and validates a receiver. @throws Error, whose message has no credentials. */
 function toReceiver(given: Shared & Partial<Section>): Receiver {
-  const { url = "", user, password, passwordFile, storagePolicies = [], tenants = [] } = given;
+  const { url = "", user, password, passwordFile, headers: lines, ...others } = given;
+  const { caFile, certFile, keyFile, serverName, skipVerify, ...selection } = others;
+  const { storagePolicies = [], tenants = [], ...unchanged } = selection;
   const fail = (problem: string): never => {
     checkReceiver({ url });
     throw new Error(`Cannot send to receiver "${redactUrl(url)}": ${problem}`);
@@ -236,41 +199,21 @@ function toReceiver(given: Shared & Partial<Section>): Receiver {
   if ((user === undefined) !== ((password ?? passwordFile) === undefined)) {
     fail("expected a user together with a password or its file");
   }
-  const headers = given.headers.map((header): [string, string] => {
+  const headers = lines.map((header): [string, string] => {
     const colon = header.indexOf(":");
     if (colon < 1) fail('a header has no name, expected "Name: value"');
     return [header.slice(0, colon).trim(), header.slice(colon + 1).trim()];
   });
-  const { caFile, certFile, keyFile, serverName } = given;
   const tls = toPresent({
     caFile,
     certFile,
     keyFile,
     serverName,
-    skipVerify: given.skipVerify || undefined,
+    skipVerify: skipVerify || undefined,
   });
-  const {
-    name,
-    bearerToken,
-    bearerTokenFile,
-    timeoutMillis,
-    parallelRequests,
-    originals,
-    tenantLabel,
-    protocol,
-  } = given;
   const receiver: Receiver = {
     url,
-    ...toPresent({
-      name,
-      bearerToken,
-      bearerTokenFile,
-      timeoutMillis,
-      parallelRequests,
-      originals,
-      tenantLabel,
-      protocol,
-    }),
+    ...toPresent(unchanged),
     ...(headers.length > 0 && { headers: Object.fromEntries(headers) }),
     ...(user !== undefined && password !== undefined && { basicAuth: { user, password } }),
     ...(user !== undefined &&
@@ -283,6 +226,25 @@ function toReceiver(given: Shared & Partial<Section>): Receiver {
   };
   checkReceiver(receiver);
   return receiver;
+}
+
+/** Makes a flag `--remote-write-*` of each setting. */
+function toFlagSettings(settings: Settings<Shared>): Settings<FlagValues> {
+  const flags = Object.entries(settings).map(([key, setting]) => [
+    flagPrefix + key,
+    { ...setting, flag: `remote-write-${setting.flag}` },
+  ]);
+  return Object.fromEntries(flags) as Settings<FlagValues>;
+}
+
+/** Separates the values of those flags, under their keys in {@link Shared}, from the values that are not about receivers. */
+function toFlagsAndRest<Values extends object>(values: Values): [Shared, Rest<Values>] {
+  const [flags, rest]: [object, object] = [{}, {}];
+  for (const [key, value] of Object.entries(values)) {
+    if (key.startsWith(flagPrefix)) Reflect.set(flags, key.slice(flagPrefix.length), value);
+    else if (!(key in receiverSettings)) Reflect.set(rest, key, value);
+  }
+  return [flags as Shared, rest as Rest<Values>];
 }
 
 type Present<Values> = { readonly [Key in keyof Values]?: Exclude<Values[Key], undefined> };
