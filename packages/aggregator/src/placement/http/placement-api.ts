@@ -22,6 +22,7 @@ import {
   InstanceNotPlacedError,
   InvalidPlacementError,
   PlacementConflictError,
+  type PlacementEdit,
   PlacementError,
   PlacementExistsError,
   PlacementNotFoundError,
@@ -59,62 +60,13 @@ interface ApiCall {
 type Handler = (call: ApiCall) => Promise<object>;
 
 const routes: readonly (readonly [Method, string, Handler])[] = [
-  [
-    "GET",
-    "",
-    async ({ store, query, zone }) => {
-      const version = query.get("version");
-      if (version === null) return toResponse((await store.get()) ?? notFound(), zone);
-      if (!/^\d{1,15}$/.test(version)) {
-        throw new HttpError(400, `The version is "${version}", expected a whole number`);
-      }
-      return toResponse(await store.getVersion(Number(version)), zone);
-    },
-  ],
-  [
-    "POST",
-    "/init",
-    async ({ store, isDryRun, zone, body }) => {
-      const { instances, numShards: shards, replicationFactor: replicas } = await body(bodies.init);
-      const created = await store.create(instances, { shards, replicas, isDryRun });
-      return toResponse(created, zone);
-    },
-  ],
-  [
-    "POST",
-    "",
-    async ({ store, isDryRun, zone, body }) => {
-      const { instances } = await body(bodies.add);
-      return toResponse(
-        await store.change((present, times) => addInstances(present, instances, times), {
-          isDryRun,
-        }),
-        zone,
-      );
-    },
-  ],
+  ["GET", "", get],
+  ["POST", "/init", init],
+  ["POST", "", add],
   ["POST", "/remove", async (call) => remove(call, (await call.body(bodies.remove)).instanceIds)],
-  [
-    "POST",
-    "/replace",
-    async ({ store, isDryRun, zone, body }) => {
-      const { leavingInstanceIDs: leaving, candidates } = await body(bodies.replace);
-      const replaced = await store.change(
-        (present, times) => replaceInstances(present, leaving, candidates, times),
-        { isDryRun },
-      );
-      return toResponse(replaced, zone);
-    },
-  ],
+  ["POST", "/replace", replace],
   ["POST", "/set", set],
-  [
-    "DELETE",
-    "",
-    async ({ store }) => {
-      await store.delete();
-      return { deleted: true };
-    },
-  ],
+  ["DELETE", "", ({ store }) => store.delete().then(() => ({ deleted: true }))],
   ["DELETE", "/:id", (call) => remove(call, [call.id])],
 ];
 
@@ -205,11 +157,36 @@ function toApiCall(
   };
 }
 
-async function remove({ store, isDryRun, zone }: ApiCall, ids: readonly string[]): Promise<object> {
-  return toResponse(
-    await store.change((present, times) => removeInstances(present, ids, times), { isDryRun }),
-    zone,
-  );
+async function get({ store, query, zone }: ApiCall): Promise<object> {
+  const version = query.get("version");
+  if (version === null) return toResponse((await store.get()) ?? notFound(), zone);
+  if (!/^\d{1,15}$/.test(version)) {
+    throw new HttpError(400, `The version is "${version}", expected a whole number`);
+  }
+  return toResponse(await store.getVersion(Number(version)), zone);
+}
+
+async function init({ store, isDryRun, zone, body }: ApiCall): Promise<object> {
+  const { instances, numShards: shards, replicationFactor: replicas } = await body(bodies.init);
+  return toResponse(await store.create(instances, { shards, replicas, isDryRun }), zone);
+}
+
+async function add(call: ApiCall): Promise<object> {
+  const { instances } = await call.body(bodies.add);
+  return await change(call, (present, times) => addInstances(present, instances, times));
+}
+
+function remove(call: ApiCall, ids: readonly string[]): Promise<object> {
+  return change(call, (present, times) => removeInstances(present, ids, times));
+}
+
+async function replace(call: ApiCall): Promise<object> {
+  const { leavingInstanceIDs: ids, candidates } = await call.body(bodies.replace);
+  return await change(call, (present, times) => replaceInstances(present, ids, candidates, times));
+}
+
+async function change({ store, isDryRun, zone }: ApiCall, edit: PlacementEdit): Promise<object> {
+  return toResponse(await store.change(edit, { isDryRun }), zone);
 }
 
 /** Replaces the whole placement. Without `confirm` in the request, it is a dry run. */
