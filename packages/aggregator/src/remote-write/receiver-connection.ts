@@ -191,18 +191,13 @@ function responseTo(request: http.ClientRequest, body: Uint8Array): Promise<Rece
 
 async function authorizationOf(receiver: Receiver): Promise<string | undefined> {
   const { username, password } = new URL(receiver.url);
-  const { bearerTokenFile, basicAuthFile } = receiver;
-  if (basicAuthFile !== undefined) {
-    const pair = `${basicAuthFile.user}:${await readSecret(basicAuthFile.passwordFile, "password")}`;
-    return `Basic ${Buffer.from(pair).toString("base64")}`;
-  }
-  const basic =
-    username === ""
-      ? receiver.basicAuth
-      : { user: unescape(username), password: unescape(password) };
-  if (basic !== undefined) {
-    return `Basic ${Buffer.from(`${basic.user}:${basic.password}`).toString("base64")}`;
-  }
+  const { basicAuth, basicAuthFile, bearerTokenFile } = receiver;
+  const basic = (user: string, secret: string): string =>
+    `Basic ${Buffer.from(`${user}:${secret}`).toString("base64")}`;
+  if (basicAuthFile !== undefined)
+    return basic(basicAuthFile.user, await readSecret(basicAuthFile.passwordFile, "password"));
+  if (username !== "") return basic(unescape(username), unescape(password));
+  if (basicAuth !== undefined) return basic(basicAuth.user, basicAuth.password);
   const token =
     bearerTokenFile === undefined
       ? receiver.bearerToken

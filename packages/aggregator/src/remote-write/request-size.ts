@@ -58,15 +58,13 @@ function cut<Item>(items: readonly Item[], count: number): readonly Item[][] {
   return parts;
 }
 
-/** Splits a request into its top-level protobuf fields, which are all length-delimited. */
+/** Splits a request into its top-level protobuf fields. */
 function fieldsOf(request: Uint8Array): readonly Uint8Array[] {
   const fields: Uint8Array[] = [];
-  for (let rest = request; rest.length > 0;) {
-    const reader = new Reader(rest);
-    reader.uint32();
-    const length = reader.uint32();
-    fields.push(rest.subarray(0, reader.offset + length));
-    rest = rest.subarray(reader.offset + length);
+  for (const reader = new Reader(request); reader.offset < reader.end;) {
+    const begin = reader.offset;
+    reader.skip(reader.tag());
+    fields.push(request.subarray(begin, reader.offset));
   }
   return fields;
 }
