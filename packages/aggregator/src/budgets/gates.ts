@@ -14,6 +14,7 @@ import {
 import { hashLabels } from "@quorate/samples/internal";
 import type { Emit } from "../aggregate/aggregation.ts";
 import type { IngestResult, Rejected } from "../aggregate/ingester.ts";
+import { mix } from "../model/mix.ts";
 import { shardKeyOf, spreadOfLabels } from "../model/ownership.ts";
 import { viewOf } from "../series/interner.ts";
 import { SeriesRef } from "../series/series-ref.ts";
@@ -129,9 +130,9 @@ class MutableCandidate implements Candidate {
 
   /** Takes the hash of the labels from `words[at]` and the next word. It must not change: places are saved. */
   setHash(words: Int32Array, at: number): void {
-    const first = scramble((this.#labelHash[0] = words[at] ?? 0) ^ this.#tenantHash);
-    this.high = scramble((this.#labelHash[1] = words[at + 1] ?? 0) ^ first);
-    this.low = scramble(first ^ this.high);
+    const first = mix((this.#labelHash[0] = words[at] ?? 0) ^ this.#tenantHash);
+    this.high = mix((this.#labelHash[1] = words[at + 1] ?? 0) ^ first);
+    this.low = mix(first ^ this.high);
   }
 
   setKey(key: SeriesKey): this {
@@ -157,13 +158,6 @@ class MutableCandidate implements Candidate {
     const kind = plan.isShardedByName ? kinds.whole : isAlone ? kinds.spread : kinds.bucket;
     return [kind, shardOf(shardKey, 2 ** 32)];
   }
-}
-
-/** The finalizer of MurmurHash3. */
-function scramble(word: number): number {
-  const once = Math.imul(word ^ (word >>> 16), 0x85eb_ca6b);
-  const twice = Math.imul(once ^ (once >>> 13), 0xc2b2_ae35);
-  return twice ^ (twice >>> 16);
 }
 
 function describe(series: SeriesRef, { name, settings }: Pool): string {

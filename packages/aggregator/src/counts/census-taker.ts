@@ -1,4 +1,5 @@
 import { hashLabels } from "@quorate/samples/internal";
+import { mix } from "../model/mix.ts";
 import { contentOf, fieldEnd, isMetricName } from "../series/series-ref.ts";
 import { Census, joinKey, sampling, seriesLabel } from "./census.ts";
 import { ScrapeTimes } from "./scrape-times.ts";
@@ -132,13 +133,6 @@ export class CensusTaker {
     if (sketch !== undefined) labels.set(slot, sketch);
     return sketch;
   }
-}
-
-/** The finalizer of MurmurHash3. */
-export function mix(hash: number): number {
-  const once = Math.imul(hash ^ (hash >>> 16), 0x85eb_ca6b);
-  const twice = Math.imul(once ^ (once >>> 13), 0xc2b2_ae35);
-  return twice ^ (twice >>> 16);
 }
 
 /** A label name of fewer than 128 bytes, after its length. */

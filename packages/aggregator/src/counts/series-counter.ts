@@ -7,9 +7,10 @@
  * census again with each sample, which is slower but changes no count.
  */
 import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
+import { mix } from "../model/mix.ts";
 import { viewOf } from "../series/interner.ts";
 import { Census } from "./census.ts";
-import { CensusTaker, mix } from "./census-taker.ts";
+import { CensusTaker } from "./census-taker.ts";
 
 /** The number of closed epochs in the window. */
 export const epochsInWindow = 5;

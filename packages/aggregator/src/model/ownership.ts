@@ -1,6 +1,7 @@
 import { isOwnedAt, type Instance, type Placement, type Shard, shardOf } from "@quorate/placement";
 import { familyKeyOf } from "@quorate/planner/internal";
 import { type SeriesKey, withoutType } from "@quorate/samples";
+import { mix } from "./mix.ts";
 
 /** A shard set that has handed shards over to this one. */
 export interface FormerOwner {
@@ -172,10 +173,7 @@ export function shardKeyOf(key: SeriesKey): SeriesKey {
 
 /** Mixes the hash of a series' labels. Changing this would move pass-through series between shard sets. */
 export function spreadOfLabels(layout: Int32Array, place: number): number {
-  const both = Math.imul(layout[place] ?? 0, 0x9e37_79b1) ^ (layout[place + 1] ?? 0);
-  const once = Math.imul(both ^ (both >>> 16), 0x85eb_ca6b);
-  const twice = Math.imul(once ^ (once >>> 13), 0xc2b2_ae35);
-  return (twice ^ (twice >>> 16)) >>> 0;
+  return mix(Math.imul(layout[place] ?? 0, 0x9e37_79b1) ^ (layout[place + 1] ?? 0)) >>> 0;
 }
 
 /** When a placement begins to keep histograms whole, a shard set may get series from any other. */

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Census } from "../../src/counts/census.ts";
-import { mix } from "../../src/counts/census-taker.ts";
+import { mix } from "../../src/model/mix.ts";
 
 function censusOf(begin: number, end: number): Census {
   const census = new Census();

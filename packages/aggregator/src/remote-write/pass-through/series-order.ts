@@ -23,6 +23,7 @@
  */
 import { randomInt } from "node:crypto";
 import { hashedLayoutOf, type SeriesBatch, seriesLayout } from "@quorate/samples";
+import { mix } from "../../model/mix.ts";
 import { patienceMillis } from "../../model/times.ts";
 import type { TransferredState } from "../../storage/saved-state.ts";
 
@@ -284,11 +285,4 @@ interface Time {
 
 function secondOf(millis: number): number {
   return Math.floor(millis / 1_000) | 0;
-}
-
-/** The finalizer of MurmurHash3. */
-function mix(value: number): number {
-  const a = Math.imul(value ^ (value >>> 16), 0x85ebca6b);
-  const b = Math.imul(a ^ (a >>> 13), 0xc2b2ae35);
-  return b ^ (b >>> 16);
 }
