@@ -16,6 +16,7 @@ import type { Clock } from "@quorate/platform";
 import { type CompiledRules, defaultNamespace } from "@quorate/rules";
 import { lookbackMillis } from "../aggregate/counter.ts";
 import type { SeriesRef } from "../series/series-ref.ts";
+import type { Candidate } from "./candidate.ts";
 import { HeldShards } from "./held-shards.ts";
 import { Ledger } from "./ledger.ts";
 import {
@@ -42,26 +43,6 @@ export interface BudgetsOptions {
     readonly shardSet: number | undefined;
   };
   rules(): ReadonlyMap<string, CompiledRules>;
-}
-
-/** A series on its way to the receivers. */
-export interface Candidate {
-  readonly series: SeriesRef;
-  /** The 64-bit hash of the series' labels and tenant. */
-  readonly low: number;
-  readonly high: number;
-  readonly isOutput: boolean;
-  /** Whether this is a pass-through series that did not come through a router. */
-  readonly isDirect: boolean;
-  /** Whether the series has a sample other than a staleness marker, and whether it ends with such a marker. */
-  readonly hasValue: boolean;
-  readonly hasEnded: boolean;
-  /** The timestamp of the last sample of a pass-through series. */
-  readonly atMillis: number;
-  /** The time between samples that does not count as silence: the window of an output series, else 0. */
-  readonly intervalMillis: number;
-  /** Computes the kind of place, and the hash that gives the shard. Called only when a place is assigned. */
-  locate(): readonly [kind: number, spread: number];
 }
 
 /** How long a pool counts as exceeded after its last rejection. */

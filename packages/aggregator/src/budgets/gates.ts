@@ -1,25 +1,18 @@
 /** Puts pass-through samples and results before the budgets, and holds back those without a place. */
-import { shardOf } from "@quorate/placement";
-import { lastKeyOf, type Plan } from "@quorate/planner";
 import { prometheusMetric } from "@quorate/rules";
 import {
   decodeLabels,
   hashedLayoutOf,
   isStaleMarker,
   type SeriesBatch,
-  type SeriesKey,
   seriesLayout,
-  withoutType,
 } from "@quorate/samples";
-import { hashLabels } from "@quorate/samples/internal";
 import type { Emit } from "../aggregate/aggregation.ts";
 import type { IngestResult, Rejected } from "../aggregate/ingester.ts";
-import { mix } from "../model/mix.ts";
-import { shardKeyOf, spreadOfLabels } from "../model/ownership.ts";
 import { viewOf } from "../series/interner.ts";
-import { SeriesRef } from "../series/series-ref.ts";
-import type { Budgets, Candidate } from "./budgets.ts";
-import { kinds } from "./places.ts";
+import type { SeriesRef } from "../series/series-ref.ts";
+import type { Budgets } from "./budgets.ts";
+import { Candidate } from "./candidate.ts";
 import type { Pool } from "./pool.ts";
 
 /** Where a batch has come from. */
@@ -39,7 +32,7 @@ export function gatePassThrough(
   if (!budgets.begin()) return ingested;
   budgets.noteTraffic(!isRouted);
   const { passThrough } = ingested;
-  const candidate = new MutableCandidate();
+  const candidate = new Candidate();
   candidate.setTenant(tenant);
   candidate.isDirect = !isRouted;
   const { numbers, histograms } = batch;
@@ -89,7 +82,7 @@ export function gatePassThrough(
 /** Wraps `emit`, so that it gets only the results of output series that have a place. */
 export function gateResults(budgets: Budgets, emit: Emit): Emit {
   if (!budgets.begin()) return emit;
-  const candidate = new MutableCandidate();
+  const candidate = new Candidate();
   candidate.isOutput = true;
   return (key, atMillis, value, plan, startMillis) => {
     candidate.plan = plan;
@@ -102,62 +95,6 @@ export function gateResults(budgets: Budgets, emit: Emit): Emit {
     if (pool === undefined) emit(key, atMillis, value, plan, startMillis);
     else if (candidate.hasValue) budgets.noteRejection(pool, candidate.series, 1);
   };
-}
-
-/** One object that stands for each series of a batch or flush in turn. */
-class MutableCandidate implements Candidate {
-  readonly series = new SeriesRef();
-  low = 0;
-  high = 0;
-  isOutput = false;
-  isDirect = false;
-  hasValue = false;
-  hasEnded = false;
-  atMillis = -Infinity;
-  intervalMillis = 0;
-  /** The plan of an output series; undefined for a pass-through series. */
-  plan: Plan | undefined;
-  keepsHistogramsWhole = true;
-  #tenantHash = 0;
-  readonly #labelHash = new Int32Array(2);
-  #keyBytes = Buffer.alloc(0);
-
-  setTenant(tenant: string): void {
-    if (tenant === this.series.tenant) return;
-    this.series.tenant = tenant;
-    this.#tenantHash = shardOf(tenant, 2 ** 32) | 0;
-  }
-
-  /** Takes the hash of the labels from `words[at]` and the next word. It must not change: places are saved. */
-  setHash(words: Int32Array, at: number): void {
-    const first = mix((this.#labelHash[0] = words[at] ?? 0) ^ this.#tenantHash);
-    this.high = mix((this.#labelHash[1] = words[at + 1] ?? 0) ^ first);
-    this.low = mix(first ^ this.high);
-  }
-
-  setKey(key: SeriesKey): this {
-    const { series } = this;
-    if (key.length > this.#keyBytes.length) {
-      this.#keyBytes = Buffer.alloc(2 * key.length);
-      series.bytes = viewOf(this.#keyBytes);
-    }
-    series.begin = 0;
-    series.end = this.#keyBytes.write(key, "latin1");
-    hashLabels(series.bytes, 0, series.end, this.#labelHash, 0);
-    this.setHash(this.#labelHash, 0);
-    return this;
-  }
-
-  locate(): readonly [kind: number, spread: number] {
-    const { plan } = this;
-    if (plan === undefined)
-      return [this.isDirect ? kinds.direct : kinds.spread, spreadOfLabels(this.#labelHash, 0)];
-    const key = lastKeyOf(plan);
-    const shardKey = this.keepsHistogramsWhole ? shardKeyOf(key) : withoutType(key);
-    const isAlone = shardKey === withoutType(this.series.key());
-    const kind = plan.isShardedByName ? kinds.whole : isAlone ? kinds.spread : kinds.bucket;
-    return [kind, shardOf(shardKey, 2 ** 32)];
-  }
 }
 
 function describe(series: SeriesRef, { name, settings }: Pool): string {
