@@ -5,7 +5,7 @@
 import type { IncomingMessage } from "node:http";
 import type { Access } from "@quorate/http";
 import { type AggregatorStatus, redactStatus } from "@quorate/placement/internal";
-import { sleep, type Timers } from "@quorate/platform";
+import { type Timers, within } from "@quorate/platform";
 import { statusDeadlineMillis } from "./status.ts";
 
 export interface StatusAccess {
@@ -32,15 +32,10 @@ export async function statusFor(
 async function isAdmitted(request: IncomingMessage, access: StatusAccess): Promise<boolean> {
   const { writer, isStoreSilent, timers } = access;
   if (isStoreSilent) return false;
-  const done = new AbortController();
   try {
-    return await Promise.race([
-      Promise.resolve(writer.admit(request, () => undefined)).then(() => true),
-      sleep(timers, statusDeadlineMillis, done.signal).then(() => false),
-    ]);
+    const admitted = Promise.resolve(writer.admit(request, () => undefined)).then(() => true);
+    return (await within(timers, statusDeadlineMillis, admitted)) ?? false;
   } catch {
     return false;
-  } finally {
-    done.abort();
   }
 }

@@ -30,8 +30,10 @@ import { endWith, OutputSet } from "./output-set.ts";
 import { Tracker, type TrackerOptions } from "./tracker.ts";
 
 export interface AggregationOptions extends BinderOptions, TrackerOptions {
-  readonly ownership: Pick<Ownership, "has" | "owns" | "passesThrough" | "signature"> &
-    Partial<Pick<Ownership, "routedSince">>;
+  readonly ownership: Pick<
+    Ownership,
+    "has" | "owns" | "passesThrough" | "routedSince" | "signature"
+  >;
   /** The most input series that rules may aggregate. Samples of further series are rejected. */
   readonly maxSeries: number;
   /** Whether its budget lets a new input series have a row in `index`. @default always */
@@ -105,16 +107,11 @@ export class Aggregation {
     ]);
   }
 
-  /**
-   * The oldest window that is due to be closed, of any length; undefined if none ends by
-   * `closableMillis`.
-   */
-  nextDue(closableMillis: number | ((windowMillis: number) => number)): FlushWindow | undefined {
+  /** The oldest window, of any length, that ends by `closableMillis` of its length and is not closed. */
+  nextDue(closableMillis: (windowMillis: number) => number): FlushWindow | undefined {
     let due: FlushWindow | undefined;
     for (const windowMillis of this.outputs.schedules.keys()) {
-      const untilMillis =
-        typeof closableMillis === "number" ? closableMillis : closableMillis(windowMillis);
-      const lastEndMillis = Math.floor(untilMillis / windowMillis) * windowMillis;
+      const lastEndMillis = Math.floor(closableMillis(windowMillis) / windowMillis) * windowMillis;
       const endMillis = this.nextEnd(windowMillis, lastEndMillis) ?? Infinity;
       if (endMillis < (due?.endMillis ?? Infinity)) due = { windowMillis, endMillis };
     }
@@ -161,7 +158,7 @@ export class Aggregation {
     const due = schedule.groups.flatMap((group) =>
       endsOf(group, schedule.closedMillis, endMillis).map((end) => {
         const lags = findLags(this, group, end);
-        this.tracker.carryInto(group, end, lags, this.options.ownership.routedSince?.(end));
+        this.tracker.carryInto(group, end, lags, this.options.ownership.routedSince(end));
         for (const [output, { lag }] of lags) output.lag = lag;
         group.closedMillis = end;
         return { group, end, lags };

@@ -26,7 +26,7 @@ interface Aggregation {
   readonly binder: Binder;
   readonly options: {
     readonly seriesTtlMillis: number;
-    readonly ownership: Pick<Ownership, "owns"> & Partial<Pick<Ownership, "routedSince">>;
+    readonly ownership: Pick<Ownership, "owns" | "routedSince">;
   };
 }
 
@@ -72,7 +72,7 @@ function countSilent(
   endMillis: number,
 ): ReadonlyMap<Output, number> {
   const counts = new Map<Output, number>();
-  if (options.ownership.routedSince?.(endMillis + 1) === endMillis) return counts;
+  if (options.ownership.routedSince(endMillis + 1) === endMillis) return counts;
   // The margin lets the last results go out before their series are forgotten, or they are too old.
   const maxAgeMillis = 0.75 * Math.min(acceptedMillis, options.seriesTtlMillis);
   const state = new SeriesState();

@@ -223,11 +223,6 @@ export class SeriesCursor {
     return this.fieldTag === samplesTag || this.fieldTag === histogramsTag;
   }
 
-  /** The bytes of the current field, without its tag and length. */
-  get content(): Uint8Array {
-    return this.#bytes.subarray(this.#contentBegin, this.fieldEnd);
-  }
-
   /** The offset of the current field's content, after its tag and length. */
   get contentBegin(): number {
     return this.#contentBegin;

@@ -63,7 +63,13 @@ export class Harness {
     this.rules = typeof rules === "string" ? rulesOf(rules) : rules;
     this.aggregation = new Aggregation({
       rules: () => new Map([["default", this.rules]]),
-      ownership: { has: () => true, owns: () => true, passesThrough: () => true, signature: "" },
+      ownership: {
+        has: () => true,
+        owns: () => true,
+        passesThrough: () => true,
+        signature: "",
+        routedSince: () => undefined,
+      },
       passesOriginals: false,
       latenessMillis: 15_000,
       maxSeries: 1_000,
@@ -105,7 +111,7 @@ export class Harness {
   /** Closes all windows that end by `seconds`, and returns their results. */
   close(seconds: number): Record<string, Value> {
     const results: Record<string, Value> = {};
-    for (let due; (due = this.aggregation.nextDue(seconds * 1_000));) {
+    for (let due; (due = this.aggregation.nextDue(() => seconds * 1_000));) {
       const { windowMillis, endMillis } = due;
       for (const _ of this.aggregation.prepareClose(windowMillis, endMillis));
       const steps = this.aggregation.close(windowMillis, endMillis, (key, millis, value, to) =>

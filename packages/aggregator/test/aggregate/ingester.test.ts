@@ -197,7 +197,13 @@ test("an output series gets its staleness marker even if a changed rule produces
 
 test("the new owner of a shard marks a series stale that only the former owner has sent", () => {
   const owns = (_: string, startMillis: number): boolean => startMillis >= 60_000;
-  const ownership = { has: () => true, owns, passesThrough: () => true, signature: "" };
+  const ownership = {
+    has: () => true,
+    owns,
+    passesThrough: () => true,
+    signature: "",
+    routedSince: () => undefined,
+  };
   const it = new Harness(rollup(), { ownership });
   it.add([
     [pod(1), 5, 3],

@@ -60,7 +60,7 @@ function instance(
     const results = new Map<string, unknown>();
     const emit = gateResults(budgets, (key, _, value) => results.set(idOf(key), value));
     const { aggregation } = harness;
-    for (let due; (due = aggregation.nextDue(1_000 * seconds));) {
+    for (let due; (due = aggregation.nextDue(() => 1_000 * seconds));) {
       Array.from(aggregation.prepareClose(due.windowMillis, due.endMillis));
       Array.from(aggregation.close(due.windowMillis, due.endMillis, emit));
     }

@@ -111,7 +111,7 @@ test("the sum of native histograms has the same quantiles as PromQL's sum of the
 
   for (const endMillis of [begin, begin + minute, begin + 2 * minute]) {
     const results = new RemoteWriteFlushBuilder({ windowMillis: minute, endMillis });
-    for (let due; (due = aggregation.nextDue(endMillis));)
+    for (let due; (due = aggregation.nextDue(() => endMillis));)
       for (const _ of aggregation.close(minute, due.endMillis, results.add.bind(results)));
     await send(results.finish());
     if (endMillis === begin) continue;
