@@ -1,9 +1,9 @@
 /**
  * A sum that does not depend on the order of its addends, up to a precision of about 100 bits.
  *
- * Replicas receive samples in different orders and have to agree on the result. With plain addition
- * they would not: `0.1 + 0.2 + 0.3` and `0.3 + 0.2 + 0.1` differ in the last bit. So what each
- * addition rounds off is kept as a second number (Knuth's TwoSum).
+ * A result must not depend on the order in which samples arrive. With plain addition it would:
+ * `0.1 + 0.2 + 0.3` and `0.3 + 0.2 + 0.1` differ in the last bit. So what each addition rounds off is
+ * kept as a second number (Knuth's TwoSum).
  */
 export interface ExactSum {
   high: number;

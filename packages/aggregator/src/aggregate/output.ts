@@ -326,7 +326,7 @@ export class Output {
     this.#current = noWindow;
   }
 
-  /** Continues from saved totals. */
+  /** Continues from the totals of a checkpoint, or from those in a journal of an earlier release. */
   adopt(totals: OutputTotals): void {
     this.#memories = totals.memories;
     this.#histogramTotal = totals.histogramTotal;

@@ -51,8 +51,8 @@ export class SeriesSamples {
   startMillis = 0;
 
   /**
-   * Adds a sample. If its timestamp has a value already, the greater value is kept, so that replicas
-   * agree whatever the order of the calls. Any value wins against a staleness marker.
+   * Adds a sample. If its timestamp has a value already, the greater value is kept, so that the
+   * order of the calls does not matter. Any value wins against a staleness marker.
    *
    * @returns Whether the timestamp is new.
    */

@@ -64,16 +64,15 @@ interface Candidate {
 
 /**
  * Decides which output series are within their rule's cap in a window. An admitted series stays admitted
- * while it has inputs. Free places go by the order of labels, which unlike the order of arrival is the
- * same on all replicas.
+ * while it has inputs. Free places go by the order of labels, so the order of arrival does not matter.
  */
 export function admit(outputs: Iterable<Candidate>, endMillis: number): void {
   const groups = new Map<string, CapFeeder[]>();
   for (const output of outputs) {
     const { feeder, plan } = output;
     if (!(feeder instanceof CapFeeder)) continue;
-    // Undoing a sample, to insert an older one before it, can leave an empty window that other replicas
-    // lack. So an empty window is treated as absent.
+    // Undoing a sample, to insert an older one before it, can leave an empty window that samples in
+    // order would not. So an empty window is treated as absent.
     const window = output.windowEnding(endMillis);
     if (window === undefined || (window.liveSeries === 0 && resultOf(window, plan) === undefined)) {
       feeder.isAdmitted = false;
