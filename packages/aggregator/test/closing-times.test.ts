@@ -63,14 +63,25 @@ const held = { source: "a", oldestMillis: (start + 20) * 1_000 };
 
 test("windows wait for a request that a router holds, and for its retry if the router dies", () => {
   const { run, times } = createTimes();
-  run(20, sound);
+  run(25, sound);
   assert.equal(times.reason, undefined);
   for (let second = 1; second <= 5; second++) {
     times.hold({ ...held, isWaiting: true });
-    assert.deepEqual(run(1, sound), [10 + second, 10 + second]);
+    assert.deepEqual(run(1, sound), [15 + second, 15 + second]);
   }
-  assert.deepEqual(run(5, sound), [16, 20]);
+  assert.deepEqual(run(5, sound), [21, 25]);
   assert.deepEqual([run(1, sound), times.reason], [[10, 10], undefined]);
+});
+
+test("a request that is slow for a moment delays no window, and ends no wait for a refused one", () => {
+  const { run, times } = createTimes();
+  run(24, sound);
+  times.hold({ ...held, isWaiting: true });
+  assert.deepEqual(run(7, sound), [10, 10]);
+  const next = { ...held, oldestMillis: times.nowMillis };
+  times.hold(next);
+  times.hold({ ...next, isWaiting: true });
+  assert.deepEqual(run(6, sound), [11, 16]);
 });
 
 test("after a follower falls silent, its senders get one lateness to retry, which no repeat extends", () => {

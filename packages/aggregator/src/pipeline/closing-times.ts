@@ -167,7 +167,10 @@ export class ClosingTimes {
     this.#rhythm.note(this.#clock.monotonicMillis(), newestMillis);
   }
 
-  /** Reports a request that a router has not confirmed. Its sender holds back all later ones meanwhile. */
+  /**
+   * Reports a request that a router has not confirmed. Its sender holds back all later ones meanwhile.
+   * One that is merely slow delays no window until its samples have used half their lateness.
+   */
   hold({ source, oldestMillis, isWaiting }: Held): void {
     const now = this.#clock.monotonicMillis();
     if (isWaiting === true && oldestMillis < this.#closedMillis) return;
@@ -177,14 +180,16 @@ export class ClosingTimes {
     const pauseMillis =
       isWaiting === true ? 0 : Math.min(1.1 * (now - sinceMillis), maxRetryMillis);
     const untilMillis = now + Math.max(holdMillis, pauseMillis);
+    const hasTime = isWaiting === true && this.nowMillis - oldestMillis < this.#latenessMillis / 2;
     const others = holds.filter(
       (each) =>
         each.source !== source ||
         each.oldestMillis < oldestMillis ||
-        each.untilMillis > untilMillis,
+        each.untilMillis > untilMillis ||
+        (hasTime && !each.hasTime),
     );
     if (others.length < maxHolds)
-      this.#holds = [...others, { source, oldestMillis, sinceMillis, untilMillis }];
+      this.#holds = [...others, { source, oldestMillis, sinceMillis, untilMillis, hasTime }];
   }
 
   /**
@@ -206,8 +211,8 @@ export class ClosingTimes {
     if (this.#isWaking(now)) limit(-Infinity, "senders get time to retry after an interruption");
     if (this.#areRoutersSilent(now)) limit(-Infinity, "all routers are silent");
     limit(this.#rhythm.limitMillis(now), "all senders are silent");
-    for (const { source, oldestMillis, sinceMillis } of this.#holdsAt(now))
-      if (now - sinceMillis < patienceMillis)
+    for (const { source, oldestMillis, sinceMillis, hasTime } of this.#holdsAt(now))
+      if (!hasTime && now - sinceMillis < patienceMillis)
         limit(
           oldestMillis - this.#latenessMillis,
           `a router has not confirmed samples of ${source}`,
@@ -315,6 +320,8 @@ interface Sender {
 interface Hold extends Held {
   readonly sinceMillis: number;
   readonly untilMillis: number;
+  /** Whether it only keeps windows from closing before their lateness is over. */
+  readonly hasTime: boolean;
 }
 
 /** Senders retry within this time after a short interruption. */
