@@ -325,7 +325,8 @@ export class Ingester {
     const sample = this.#sample;
     const mayBeEcho = !isNew && sample.atMillis <= (binding.outputs[0]?.group.closedMillis ?? 0);
     if (mayBeEcho && this.#isEcho(binding.name)) return;
-    const rejection = tracker.ingest(this.#row, binding, sample);
+    const isUsual = isNew && tracker.ingestUsualFirst(this.#row, binding, sample);
+    const rejection = isUsual ? undefined : tracker.ingest(this.#row, binding, sample);
     if (rejection !== undefined) this.#reject(rejection, sample.histogram !== undefined);
     if (rejection === "repeated") return;
     this.#isWithoutEffect = false;

@@ -139,12 +139,12 @@ export class OutputSet {
   }
 
   /** The outputs that write the series with this label set and tenant. */
+  // Hot: once for each new series of a rule that keeps the name.
   sending(key: SeriesKey, tenant: string): readonly Output[] {
-    const places = new Set(
-      [key, withoutType(key), withoutQuantile(key)].map((each) => placeOf({ key: each, tenant })),
-    );
-    const outputs = [...places].flatMap((place) => this.#byPlace.get(place) ?? []);
-    return outputs.filter(({ keys }) => keys.includes(key));
+    let outputs = this.#at(key, tenant);
+    for (const other of [withoutType(key), withoutQuantile(key)])
+      if (other !== key) outputs = outputs.concat(this.#at(other, tenant));
+    return outputs.length === 0 ? outputs : outputs.filter(({ keys }) => keys.includes(key));
   }
 
   /** Removes outputs that have been idle since `beforeMillis` and that no binding uses. */
@@ -173,6 +173,10 @@ export class OutputSet {
     // window.
     for (const schedule of this.schedules.values())
       schedule.groups = schedule.groups.filter(({ levels }) => levels.some(({ size }) => size > 0));
+  }
+
+  #at(key: SeriesKey, tenant: string): readonly Output[] {
+    return this.#byPlace.get(placeOf({ key, tenant })) ?? [];
   }
 
   #count({ name, keys }: Output, change: 1 | -1): void {

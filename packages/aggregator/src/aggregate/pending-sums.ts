@@ -8,7 +8,7 @@
  * binding 7    from 12:01   until 12:02   increase 41 in 3 samples, the newest at 12:01:35
  * ```
  *
- * A slot is settled, which adds it to the windows, before those are closed or saved.
+ * The first sample of a series adds nothing, and takes the same shortcut. A slot is settled, which adds it to the windows, before those are closed or saved.
  */
 import { roomFor } from "../series/interner.ts";
 import { lookbackMillis } from "./counter.ts";
@@ -36,8 +36,11 @@ const low = 3;
 const count = 4;
 const newest = 5;
 const stamp = 6;
-const passes = 7;
+const flags = 7;
 const width = 8;
+/** The bits of `flags`. */
+const passes = 1;
+const countsFirst = 2;
 
 // Hot: test/bench/aggregator.
 export class PendingSums {
@@ -66,7 +69,12 @@ export class PendingSums {
 
   /** Whether the samples of an open slot pass through. */
   passesThrough(id: number): boolean {
-    return this.#slots[width * id + passes] === 1;
+    return ((this.#slots[width * id + flags] ?? 0) & passes) !== 0;
+  }
+
+  /** Whether an open slot has an output that can add the first value of a series. */
+  countsFirstValues(id: number): boolean {
+    return ((this.#slots[width * id + flags] ?? 0) & countsFirst) !== 0;
   }
 
   /** Whether an open slot has an output that sums increases. */
@@ -95,6 +103,7 @@ export class PendingSums {
     let fromMillis = binding.fromMillis + (binding.wasPassedThrough ? lookbackMillis : 0);
     let untilMillis = binding.untilMillis;
     let hasSums = false;
+    let bits = binding.isPassedThrough ? passes : 0;
     for (const output of outputs) {
       const { windowMillis, closedMillis } = output.group;
       const startMillis = Math.floor(atMillis / windowMillis) * windowMillis;
@@ -103,6 +112,7 @@ export class PendingSums {
         if (output.consumes !== "increase") return;
         if (!(output.windowAt(atMillis).accumulator instanceof IncreaseSum)) return;
         hasSums = true;
+        if (output.firstValue === "always") bits |= countsFirst;
       }
       fromMillis = Math.max(fromMillis, startMillis);
       untilMillis = Math.min(untilMillis, startMillis + windowMillis);
@@ -118,7 +128,7 @@ export class PendingSums {
     slots[at + count] = hasSums ? 0 : -1;
     slots[at + newest] = atMillis;
     slots[at + stamp] = stampOf(generation, statedType);
-    slots[at + passes] = Number(binding.isPassedThrough);
+    slots[at + flags] = bits;
     this.#bindings[id] = binding;
   }
 

@@ -132,6 +132,26 @@ export class Tracker {
     return pending.passesThrough(owner);
   }
 
+  /** Ingests the first sample of a new row, if it can take that shortcut. @returns Whether it could. */
+  // Hot: test/bench/aggregator.
+  ingestUsualFirst(row: number, binding: Binding, sample: Sample): boolean {
+    const { states, history } = this.#table;
+    const { pending } = this.#bindings;
+    const { atMillis, value } = sample;
+    const { id, statedType } = binding;
+    if (!pending.covers(id, this.#binder.generation, statedType, atMillis, atMillis)) return false;
+    if (!sample.canRepeat || sample.deltaId !== 0 || sample.startMillis > 0) return false;
+    if (!Number.isFinite(value) || pending.countsFirstValues(id)) return false;
+    if (pending.needsIncreases(id)) pending.add(id, 0, atMillis);
+    const state = states.read(row, this.#state);
+    history.push(row, state, atMillis, this.openMillis);
+    state.lastMillis = atMillis;
+    state.lastValue = value;
+    advanceCounter(state, value);
+    states.write(row, state, this.#ownerAfter(state, binding));
+    return true;
+  }
+
   /**
    * Ends a series that no rule aggregates any longer. Its row is removed when `--series-ttl` has passed.
    *

@@ -8,6 +8,7 @@ const ruleFiles = [
   "rules: [{ match: a_total, without: [pod], interval: 1m }]",
   "rules: [{ match: b, without: [pod], interval: 1m }, { match: a_total, by: [pod], interval: 30s }]",
   "rules: [{ match: a_total, without: [pod], interval: 1m }, { match: a_total, without: [pod, shop], interval: 20s }]",
+  "rules: [{ match: a_total, without: [pod], interval: 1m, outputs: [total], record: all_total }]",
 ];
 const series = ["a_total", "b"].flatMap((name) =>
   [1, 2, 3].map((pod) => `${name}{pod="${pod}",shop="${pod % 2}"}`),
@@ -16,18 +17,23 @@ const rare = <T extends string>(...events: T[]) =>
   fc.nat(24).map((choice): T | undefined => events[choice]);
 const step = fc.tuple(
   rare("restart", "pause", "rules"),
-  fc.array(rare("missing", "stale", "reset", "late"), { minLength: 6, maxLength: 6 }),
+  fc.array(rare("missing", "stale", "reset", "late", "new", "started"), {
+    minLength: 6,
+    maxLength: 6,
+  }),
 );
 
 fuzz(
-  "the shortcut for usual samples changes no result, through restarts, gaps and changes of rules",
+  "the shortcut for usual samples changes no result, through new pods, restarts, gaps and changes of rules",
   { inputs: fc.array(step, { minLength: 60, maxLength: 60 }), runs: 30 },
   (steps) => {
     let rules = rulesOf(ruleFiles[0] ?? "");
-    const create = () => new Harness(rules, { passesOriginals: true });
+    const create = () => new Harness(rules, { passesOriginals: true, settlingMillis: 0 });
     const [quick, plain] = [create(), create()];
     plain.aggregation.tracker.ingestUsual = () => undefined;
+    plain.aggregation.tracker.ingestUsualFirst = () => false;
     let [seconds, changes] = [0, 0];
+    const ids = [...series];
     for (const [event, fates] of steps) {
       seconds += event === "pause" ? 100 : 7;
       if (event === "rules") {
@@ -37,11 +43,13 @@ fuzz(
           each.aggregation.binder.invalidate();
         }
       }
-      const samples = series.flatMap((id, at): Given[] => {
+      const samples = series.flatMap((first, at): Given[] => {
         const fate = fates[at];
+        if (fate === "new" || fate === "started") ids[at] = first.replace('="', `="${seconds}-`);
+        const notes = fate === "started" ? { startMillis: 1_000 * (seconds - 5) } : undefined;
         const time = fate === "late" ? seconds - 9 : seconds;
         const value = fate === "stale" ? fate : fate === "reset" ? 1 : 100 + (time * at) / 4;
-        return fate === "missing" ? [] : [[id, time, value]];
+        return fate === "missing" ? [] : [[ids[at] ?? first, time, value, notes]];
       });
       assert.deepEqual(quick.add(samples), plain.add(samples));
       if (event === "restart") quick.restart();

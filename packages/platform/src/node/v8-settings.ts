@@ -12,9 +12,11 @@ import { canUseInternals } from "./internals.ts";
 /** V8 complains of settings that it does not know. */
 const isSinceNode26 = Number.parseInt(process.versions.node) >= 26;
 
+/** A request passes many small functions: V8 may merge twice as much of them into one. */
+const inlining = { flag: "max-inlined-bytecode-size-cumulative", default: 920, tuned: 2_000 };
+
 const settings = [
-  // A request passes many small functions: V8 may merge twice as much of them into one.
-  { flag: "max-inlined-bytecode-size-cumulative", default: 920, tuned: 2_000 },
+  inlining,
   // Under load V8 enlarges its space for new objects up to a limit, by doubling it now and then.
   // With larger steps a busy member soon collects garbage less often.
   { flag: "semi-space-growth-factor", default: 2, tuned: 8 },
@@ -57,6 +59,7 @@ export function tuneV8(headroomBytes?: number): void {
 /**
  * Keeps V8's space for new objects small while a program starts. Most objects survive then, so V8 would
  * enlarge it, up to 128 MiB in Node 24. Call it after {@link tuneV8}, and before most code is loaded.
+ * It also takes back the larger limit of inlining, which only lengthens the compilation of a program's long loops.
  *
  * @returns The function to call after the start. It lets the space double until it has `youngBytes`.
  *   That is checked between turns of the event loop, so a long turn can take it further.
@@ -64,6 +67,7 @@ export function tuneV8(headroomBytes?: number): void {
 export function startWithSmallHeap(youngBytes: number): () => void {
   if (!canUseInternals) return () => undefined;
   setFlagsFromString("--semi-space-growth-factor=1");
+  setFlagsFromString(`--${inlining.flag}=${inlining.default}`);
   return () => {
     // V8 reads its own limit only when the process starts.
     new PerformanceObserver(() => {
