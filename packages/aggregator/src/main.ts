@@ -5,7 +5,7 @@ import { NodeFileSystem, tuneV8 } from "@quorate/platform";
 import { startWithSmallHeap } from "@quorate/platform/internal";
 
 tuneV8(32 * 1024 * 1024);
-const onStarted = startWithSmallHeap(16 * 1024 * 1024);
+const onStarted = startWithSmallHeap(8 * 1024 * 1024);
 // Static imports would be loaded before these settings apply.
 const { connectToStore } = await import("@quorate/client");
 const { runService } = await import("@quorate/program/service");

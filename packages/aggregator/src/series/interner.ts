@@ -255,10 +255,12 @@ export function roomFor(length: number): number {
 
 /**
  * Allocates at least so many bytes for an array that grows. From 32 MiB on, glibc always maps memory apart from its
- * heap, so that only the written pages count, and none once the array is replaced.
+ * heap, so that only the written pages count. The buffer is a shared one, although no thread shares it: V8 would
+ * count all of an ordinary one as used, and collect all garbage because of it.
  */
-export function reserve(sizeBytes: number): ArrayBuffer {
-  return new ArrayBuffer(sizeBytes < 2 ** 20 ? sizeBytes : Math.max(sizeBytes, 2 ** 25));
+export function reserve(sizeBytes: number): ArrayBufferLike {
+  if (sizeBytes < 2 ** 20) return new ArrayBuffer(sizeBytes);
+  return new SharedArrayBuffer(Math.max(sizeBytes, 2 ** 26));
 }
 
 /** Returns the array if it has at least `length` elements, and otherwise a longer copy. */

@@ -85,7 +85,7 @@ export class StateArray {
   #numbers: Float64Array;
   #integers: Int32Array;
   /** The buffer of the views, which may have room for more; undefined while they are a snapshot's bytes. */
-  #reserved: ArrayBuffer | undefined;
+  #reserved: ArrayBufferLike | undefined;
   /** The states that a snapshot has yet to read, and the copies of their blocks that have changed since. */
   #unsavedBegin = 0;
   #unsavedEnd = 0;

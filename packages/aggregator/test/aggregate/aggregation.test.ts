@@ -369,3 +369,19 @@ suite("native histograms", () => {
     assert.equal(passedOf("dropPolicy: drop_must"), false);
   });
 });
+
+test("a table in reserved memory survives a checkpoint, and grows afterwards", () => {
+  const harness = new Harness("rules: [{ match: a_total, without: [pod], interval: 1m }]", {
+    maxSeries: 70_000,
+  });
+  const scrape = (pods: number, seconds: number) =>
+    harness.add(
+      Array.from({ length: pods }, (_, pod) => [`a_total{pod="${pod}"}`, seconds, seconds]),
+    );
+  scrape(40_000, 60);
+  scrape(40_000, 70);
+  harness.restart();
+  scrape(70_000, 80);
+  scrape(70_000, 90);
+  assert.equal(Object.values(harness.close(120)).at(-1), 40_000 * 30 + 30_000 * 10);
+});
