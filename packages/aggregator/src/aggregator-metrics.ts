@@ -198,7 +198,7 @@ export const aggregatorCatalogue = {
   },
   quorate_aggregator_lost_samples_total: {
     type: "counter",
-    help: "The samples of quorate_aggregator_rejected_samples_total, by cause: duplicate, out_of_order, out_of_bounds, too_old, limit, other, or queue_full if they kept failing until others needed their room in the queue.",
+    help: "The samples of quorate_aggregator_rejected_samples_total, by cause: duplicate, out_of_order, out_of_bounds, too_old, limit, other, or queue_full if others needed their room in the queue.",
     labels: { url: "text", cause: "text" },
   },
   quorate_aggregator_repeated_samples_total: {

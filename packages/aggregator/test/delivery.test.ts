@@ -6,6 +6,7 @@ import { SimFileSystem } from "@quorate/platform/sim";
 import { RecordingLogger } from "@quorate/platform/testing";
 import { FlushQueue, RemoteWriteFlushBuilder, type SendResult } from "../src/index.ts";
 import { defaultDestination } from "../src/model/destination.ts";
+import { passThroughWindow } from "../src/model/flush.ts";
 import { decodeQueued } from "../src/model/queued-request.ts";
 import type { SendOptions } from "../src/remote-write/remote-writer.ts";
 import type { ResultReceiver } from "../src/replication/delivery.ts";
@@ -16,19 +17,21 @@ import { type Instance, Replicas } from "./replicas.ts";
 async function createPair() {
   const world = new Replicas();
   await world.setRules("rules: [{ match: x_total, without: [pod], interval: 10s }]");
-  const faults = new Map<string, "fails" | "rejects">();
+  const faults = new Map<string, "fails" | "slow" | "rejects">();
   const waiting = new Map<string, SendOptions>();
   const got = new Map<string, number[]>();
   const start = async (id: string): Promise<Instance> => {
-    const send: ResultReceiver["send"] = async ({ requests, samples }, signal, options) => {
+    const send: ResultReceiver["send"] = async (flush, signal, options) => {
+      const { requests, samples, windowMillis } = flush;
       for (const request of requests) {
         const { tenant } = decodeQueued(request).destination;
-        while (faults.get(tenant) === "fails") {
+        const isPassThrough = windowMillis === passThroughWindow;
+        while (faults.get(tenant) === "fails" || (isPassThrough && faults.get(tenant) === "slow")) {
           waiting.set(tenant, options);
           await sleep(instance.client.runtime.timers, 1_000, signal);
           signal.throwIfAborted();
         }
-        if (faults.has(tenant))
+        if (faults.get(tenant) === "rejects")
           return { accepted: 0, repeated: 0, refused: { limit: samples } } as SendResult;
         for (const [series, time] of rowsOf([request]))
           got.set(tenant + series, [...(got.get(tenant + series) ?? []), time]);
@@ -98,6 +101,16 @@ test("a failing tenant is in the way only if the queue is nearly full and anothe
   assert.equal(isInTheWay(), true);
   mock.restore();
   assert.equal(isInTheWay(), false);
+});
+
+test("a tenant's results do not put its own pass-through samples in the way", async (t) => {
+  const { a, faults, waiting, feed } = await createPair();
+  faults.set("bad", "slow").set("good", "fails");
+  await feed(60);
+  const middle = a.clock.wallMillis() - 30_000;
+  t.mock.getter(FlushQueue.prototype, "crowdedMillis", () => middle);
+  const inTheWay = ["bad", "good"].map((tenant) => waiting.get(tenant)?.isInTheWay?.());
+  assert.deepEqual(inTheWay, [false, true]);
 });
 
 const freshnessOf = ({ replica }: Instance) =>

@@ -56,7 +56,7 @@ export interface Delivery {
 /** What ends the retries of a request. */
 export interface Retrying {
   readonly signal: AbortSignal;
-  /** Whether keeping the samples would soon stop those of others. They are then given up if they keep failing. */
+  /** Whether keeping the samples would soon stop those of others. They are then given up. */
   readonly isInTheWay?: (() => boolean) | undefined;
 }
 
@@ -69,11 +69,8 @@ export class RequestSender {
   readonly #connection: ReceiverConnection;
   /** The connections of failing tenants, whose requests may hang and would take all the others. */
   readonly #failingConnection: ReceiverConnection;
-  /** The tenants whose requests are failing, with the monotonic times of the first and the last failure. */
-  readonly #failing = new Map<
-    string,
-    { readonly sinceMillis: number; readonly lastMillis: number; givenUp?: Delivery }
-  >();
+  /** The tenants whose requests are failing, with the monotonic time of the last failure. */
+  readonly #failing = new Map<string, number>();
   readonly #protocol: ProtocolChoice;
   /** The last request with samples that was accepted. */
   #accepted: Outgoing | undefined;
@@ -118,11 +115,10 @@ export class RequestSender {
     isPart: boolean = false,
   ): Promise<Delivery> {
     const { random, timers, clock } = this.#dependencies;
-    // Room must be made faster than a failing receiver responds.
-    const { givenUp } = this.#failing.get(request.tenant) ?? {};
-    if (givenUp !== undefined && isInTheWay?.() === true) return givenUp;
     const beganMillis = clock.monotonicMillis();
     for (let attempt = 0; ; attempt += 1) {
+      // Room must be made faster than the receiver responds.
+      if (isInTheWay?.() === true) return this.#giveUp(request);
       const [first, protocol] = await this.#attempt(request, attempt, signal, !isPart);
       let outcome = first;
       if (outcome.kind === "rejected") {
@@ -139,22 +135,6 @@ export class RequestSender {
       if (outcome.kind === "accepted")
         return { protocol, rejected: undefined, isCopy: outcome.isCopy };
       if (outcome.kind === "rejected") return { protocol, rejected: outcome };
-      const failing = this.#failing.get(request.tenant);
-      if (
-        failing &&
-        failing.lastMillis - failing.sinceMillis >= patienceMillis &&
-        isInTheWay?.() === true
-      ) {
-        const reason = `the queue is nearly full, and ${outcome.reason}`;
-        const rejected = {
-          ...outcome,
-          kind: "rejected",
-          cause: "queue-full",
-          scope: "all",
-          reason,
-        } as const;
-        return (failing.givenUp = { protocol, rejected });
-      }
       this.#retries += 1;
       const atLeast = outcome.kind === "failed" ? outcome.waitMillis : 0;
       const millis = backoffMillis(
@@ -192,6 +172,15 @@ export class RequestSender {
   close(): void {
     this.#connection.close();
     this.#failingConnection.close();
+  }
+
+  #giveUp({ tenant }: Outgoing): Delivery {
+    const problem = this.#failing.has(tenant) ? this.#lastError?.reason : undefined;
+    const reason = `the queue is nearly full, and ${problem ?? "the receiver is too slow"}`;
+    return {
+      protocol: this.#protocol.current ?? "1.0",
+      rejected: { kind: "rejected", status: undefined, cause: "queue-full", scope: "all", reason },
+    };
   }
 
   /**
@@ -362,11 +351,9 @@ export class RequestSender {
       return;
     }
     this.#forgetSilentTenants();
-    const lastMillis = clock.monotonicMillis();
-    const sinceMillis = this.#failing.get(tenant)?.sinceMillis;
-    if (sinceMillis === undefined)
+    if (!this.#failing.has(tenant))
       logger.warn("Cannot send results; trying again", { ...fields, reason: outcome.reason });
-    this.#failing.set(tenant, { sinceMillis: sinceMillis ?? lastMillis, lastMillis });
+    this.#failing.set(tenant, clock.monotonicMillis());
   }
 
   #noteError(tenant: string, reason: string): void {
@@ -379,7 +366,7 @@ export class RequestSender {
 
   #forgetSilentTenants(): void {
     const nowMillis = this.#dependencies.clock.monotonicMillis();
-    for (const [tenant, { lastMillis }] of this.#failing) {
+    for (const [tenant, lastMillis] of this.#failing) {
       if (nowMillis - lastMillis > silentMillis) this.#failing.delete(tenant);
     }
   }

@@ -14,7 +14,7 @@ import type { ReceiverResponse } from "./receiver-connection.ts";
  * - `out-of-bounds`: it no longer accepts that timestamp for any series.
  * - `too-old`: the sample is older than its out-of-order window.
  * - `limit`: the tenant or the metric has too many series there.
- * - `queue-full`: it kept failing, until other tenants or receivers needed the room in the queue.
+ * - `queue-full`: it failed or was too slow, until other tenants or receivers needed the room in the queue.
  * - `other`: any other reason, which the writer's status shows.
  */
 export type RefusalCause =

@@ -75,6 +75,14 @@ export interface DeliveryDependencies {
 /** Sends what is due. @returns False if there was nothing. */
 type Step = () => Promise<boolean>;
 
+interface ActiveLane {
+  readonly lane: Lane;
+  readonly step: Step;
+  readonly usedMillis: number;
+  /** The end of the newest flush of which the receiver has accepted a sample. */
+  acceptedMillis?: number;
+}
+
 /** How often lanes look for work. A pass-through sample waits for that twice, within the second of the stated delay. */
 const dispatchMillis = 100;
 
@@ -87,14 +95,12 @@ export class Delivery {
   /** The flushes that are on their way, until the log says that they have arrived. */
   readonly #underWay = new Set<Promise<unknown>>();
   /** The lanes that have had work lately, and the tasks of those that have some now, by `progressId`. */
-  readonly #lanes = new Map<string, { lane: Lane; step: Step; usedMillis: number }>();
+  readonly #lanes = new Map<string, ActiveLane>();
   readonly #running = new Map<string, Promise<unknown>>();
   /** What each receiver gets of a flush of results, so that its lanes ask former owners only once. */
   readonly #fitted = new WeakMap<Flush, Map<string, Promise<Flush>>>();
   /** The end up to which the previous leader has queued results, by window length. */
   readonly #left: ReadonlyMap<number, number>;
-  /** The end of the newest flush of which any receiver has accepted a sample. */
-  #acceptedMillis = -Infinity;
   #isPaused = false;
 
   constructor(options: DeliveryOptions, dependencies: DeliveryDependencies) {
@@ -320,8 +326,9 @@ export class Delivery {
       const isInTheWay = (): boolean => this.#isInTheWay(lane);
       const result = await receiver.send(flush, term.signal, { ...options, isInTheWay });
       if (result !== undefined) this.freshness.note(lane, newestOf(flush), result);
-      if (result !== undefined && result.accepted > 0)
-        this.#acceptedMillis = Math.max(this.#acceptedMillis, flush.endMillis);
+      const active = this.#lanes.get(progressId(windowMillis, lane.name));
+      if (active && result !== undefined && result.accepted > 0)
+        active.acceptedMillis = flush.endMillis;
       if (progress !== undefined)
         term.append({ kind: "sent", receiver: lane.name, windowMillis, ...progress });
     });
@@ -330,12 +337,16 @@ export class Delivery {
   }
 
   /**
-   * Whether a lane holds the older half of a queue that is nearly full, while another one delivers the newer half.
-   * If all lanes fail, none is in the way: the queue fills, and senders keep their samples.
+   * Whether a lane holds the older half of a queue that is nearly full, while another tenant or receiver gets the
+   * newer half. If all fail or are slow, none is in the way: the queue fills, and senders keep their samples.
    */
   #isInTheWay(lane: Lane): boolean {
-    const { crowdedMillis = -Infinity } = this.#dependencies.log.queue;
-    return lane.nextEndMillis() <= crowdedMillis && crowdedMillis < this.#acceptedMillis;
+    const { crowdedMillis } = this.#dependencies.log.queue;
+    if (crowdedMillis === undefined || lane.nextEndMillis() > crowdedMillis) return false;
+    return [...this.#lanes.values()].some(
+      ({ lane: other, acceptedMillis = 0 }) =>
+        other.name !== lane.name && acceptedMillis > crowdedMillis,
+    );
   }
 
   async #whilePaused(): Promise<void> {

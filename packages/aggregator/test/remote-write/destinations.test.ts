@@ -116,21 +116,20 @@ test("the tenant label is inserted in sorted order, and no series can pose as an
   ]);
 });
 
-test("a failing tenant's samples wait until they are in the way, and are then counted", async (t) => {
-  let [nowMillis, status] = [0, 429];
-  const { got, url } = await listen(t, () => ((nowMillis += 20_000), status));
-  const clock = { monotonicMillis: () => nowMillis, wallMillis: () => end };
-  const writer = new RemoteWriter({ url }, { ...dependencies(), clock });
+test("samples that fail or wait for a slow receiver are counted once they are in the way", async (t) => {
+  let [requests, status] = [0, 204];
+  const { got, url } = await listen(t, () => ((requests += 1), status));
+  const writer = new RemoteWriter({ url }, dependencies());
   const send = async (isInTheWay: () => boolean) => {
     const { refused } = await writer.send(flushTo({ a: to("gone") }), never, { isInTheWay });
-    return [refused["queue-full"], nowMillis];
+    return [refused["queue-full"], requests];
   };
-  assert.deepEqual(await send(() => true), [1, 80_000], "a short failure loses nothing");
-  assert.deepEqual(await send(() => true), [1, 80_000], "room is made without requests");
-  assert.deepEqual(await send(() => nowMillis >= 900_000), [1, 900_000]);
+  assert.deepEqual(await send(() => true), [1, 0], "room is made without requests");
+  status = 429;
+  assert.deepEqual(await send(() => requests >= 3), [1, 3]);
   assert.match(writer.status.lastError?.reason ?? "", /429 \(X-Scope-OrgID gone\)$/);
   status = 204;
-  await send(() => false);
+  assert.deepEqual(await send(() => false), [0, 4]);
   assert.deepEqual(got, ["gone: a"]);
 });
 
