@@ -37,6 +37,8 @@ export function createGrpcJsChannel(
 class GrpcJsChannel implements Channel {
   readonly #createClient: () => grpc.Client;
   readonly #clock: Clock;
+  /** Aborts when the channel is closed and its last call has ended. */
+  readonly #ended = new AbortController();
   #client: grpc.Client;
   /** When `#client` was first seen to be refused. */
   #refusedMillis: number | undefined;
@@ -48,7 +50,9 @@ class GrpcJsChannel implements Channel {
     const address = parseEndpoint(endpoint);
     if (address === undefined) throw new Error(`Cannot use endpoint "${endpoint}": malformed`);
     const secure = address.secure ?? options.tls !== undefined;
-    const credentials = secure ? tlsCredentials(options) : grpc.credentials.createInsecure();
+    const credentials = secure
+      ? tlsCredentials(options, this.#ended.signal)
+      : grpc.credentials.createInsecure();
     this.#clock = clock;
     this.#createClient = () =>
       new grpc.Client(address.target, credentials, channelOptions(options));
@@ -156,7 +160,9 @@ class GrpcJsChannel implements Channel {
 
   close(): void {
     this.#isClosed = true;
-    if (this.#openCalls === 0) this.#client.close();
+    if (this.#openCalls > 0) return;
+    this.#client.close();
+    this.#ended.abort();
   }
 
   /** grpc-js cannot ping once it is closed, and would then drop the open calls. So closing waits for them. */
@@ -280,8 +286,12 @@ function stateChange(
   });
 }
 
-/** grpc-js keeps one connector for all reconnections, which would outlive a renewed certificate. */
-function tlsCredentials(options: ResolvedOptions): grpc.ChannelCredentials {
+/**
+ * grpc-js keeps one connector for all reconnections, which would outlive a renewed certificate.
+ *
+ * @param ended - Ends the handshakes that are under way. grpc-js would leave them to a silent server, and they keep the process alive.
+ */
+function tlsCredentials(options: ResolvedOptions, ended: AbortSignal): grpc.ChannelCredentials {
   const current = followingTls(options.tls, fixedCredentials);
   // This context trusts nobody, and no connection uses it.
   const credentials = grpc.credentials.createFromSecureContext(createSecureContext({ ca: [] }));
@@ -290,7 +300,9 @@ function tlsCredentials(options: ResolvedOptions): grpc.ChannelCredentials {
       connect: (socket: Socket) => {
         const connector = current()._createSecureConnector(...args);
         dropAddressAsName(Reflect.get(connector, "connectionOptions"));
-        return connector.connect(socket);
+        const handshake = connector.connect(socket);
+        if (ended.aborted) socket.destroy();
+        return handshake.finally(onAbort(ended, () => socket.destroy()));
       },
     });
   return credentials;

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createSecureServer } from "node:http2";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import type { TLSSocket } from "node:tls";
-import { connectToStore, createHttp2Channel } from "@quorate/client";
+import { connect, connectToStore, createHttp2Channel } from "@quorate/client";
 import { issue, save } from "../../../test/support/certificates.ts";
 import { until } from "../../../test/support/deadline.ts";
 
@@ -53,4 +53,23 @@ for (const [channel, runtime] of Object.entries(runtimes))
     assert.equal(await nextName(), "old");
     save(folder, { ...renewed, name: "old" });
     assert.equal(await nextName("old"), "renewed");
+  });
+
+for (const [channel, runtime] of Object.entries(runtimes))
+  test(`close ends a TLS handshake with a silent server, on ${channel}`, async (context) => {
+    const server = createServer();
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    context.after(() => server.close());
+    const endpoints = [`https://127.0.0.1:${(server.address() as AddressInfo).port}`];
+    const client = connect({ endpoints, runtime });
+    const call = client.get("a").catch(() => undefined);
+    const [socket] = (await once(server, "connection")) as [Socket];
+    context.after(() => socket.destroy());
+    await once(
+      socket.on("error", () => undefined),
+      "data",
+    );
+    client.close();
+    await call;
+    await until(20_000, "the end of the connection", () => socket.closed || undefined);
   });
