@@ -262,4 +262,5 @@ export class Sequencer {
   }
 }
 
-const unconfirmed = "the leader waits for its disk or for a follower to confirm earlier samples";
+const unconfirmed =
+  "the leader waits for its disk or a follower to confirm earlier samples; it can go on without a follower only while the store responds";

@@ -175,7 +175,7 @@ function checkReceivers(
       code: "receiver-failing",
       severity: "critical",
       summary:
-        "A receiver takes no results. When the queue is full, its oldest are dropped if others are served; otherwise senders must retry.",
+        "A receiver accepts no results, of one tenant or of all. When the queue is full, its oldest are dropped if others are served; otherwise senders must retry.",
       steps: [
         step(
           "Repair the receiver, or correct the aggregators' --remote-write-url. Then see the queue shrink:",
