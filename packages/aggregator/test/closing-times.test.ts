@@ -59,6 +59,16 @@ test("no window waits for a backlog of closed windows, and its sender is named",
   }
 });
 
+test("a late sender is named for half a minute, also if others with its address are on time", () => {
+  const { run, times } = createTimes();
+  run(20, sound);
+  times.received("a", times.nowMillis - 60_000);
+  run(30, sound);
+  assert.deepEqual(times.lateSenders, [{ sender: "a", behindSeconds: 60 }]);
+  run(1, sound);
+  assert.deepEqual(times.lateSenders, []);
+});
+
 const held = { source: "a", oldestMillis: (start + 20) * 1_000 };
 
 test("windows wait for a request that a router holds, and for its retry if the router dies", () => {

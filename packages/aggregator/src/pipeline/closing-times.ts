@@ -36,6 +36,8 @@ export class ClosingTimes {
   readonly #clock: Clock;
   readonly #rhythm: Rhythm;
   readonly #behind = new Map<string, Sender>();
+  /** The last late batch from each address, for the status. Senders that are on time may share the address. */
+  readonly #lastLate = new Map<string, Pick<Sender, "seenMillis" | "lagMillis">>();
   /** The clock of the sender that is furthest ahead, as an offset from the monotonic clock. */
   #senderBaseMillis = -Infinity;
   /** The monotonic time at which the last batch arrived. */
@@ -77,15 +79,12 @@ export class ClosingTimes {
     return ourMillis - theirMillis > this.#latenessMillis / 5 ? theirMillis : ourMillis;
   }
 
-  /** The senders whose samples are later than the lateness, the latest first. */
+  /** The senders that have lately sent samples later than the lateness, the latest first. */
   get lateSenders(): readonly { readonly sender: string; readonly behindSeconds: number }[] {
-    const [now, wallMillis] = [this.#clock.monotonicMillis(), this.#clock.wallMillis()];
-    return [...this.#behind]
+    const now = this.#clock.monotonicMillis();
+    return [...this.#lastLate]
       .filter(([, { seenMillis }]) => now - seenMillis <= goneMillis)
-      .map(([sender, { newestMillis }]) => ({
-        sender,
-        behindSeconds: Math.round((wallMillis - newestMillis) / 1_000),
-      }))
+      .map(([sender, { lagMillis }]) => ({ sender, behindSeconds: Math.round(lagMillis / 1_000) }))
       .sort((one, other) => other.behindSeconds - one.behindSeconds)
       .slice(0, 10);
   }
@@ -117,6 +116,8 @@ export class ClosingTimes {
       this.#behind.delete(source);
       return;
     }
+    if (this.#lastLate.size >= maxSenders) this.#lastLate.clear();
+    this.#lastLate.set(source, { seenMillis: now, lagMillis });
     if (known === undefined || now - known.seenMillis > goneMillis) {
       const sender = {
         sinceMillis: now,
