@@ -32,7 +32,7 @@ import { newest, policyWarnings } from "./remote-write/policy-warnings.ts";
 import { latestContentType, renderLatest } from "./remote-write/render-latest.ts";
 import { RemoteWriter } from "./remote-write/remote-writer.ts";
 import type { ResultReceiver } from "./replication/delivery.ts";
-import { httpPeers, peerRoutes } from "./replication/http-peers.ts";
+import { httpPeers, peerAccess, peerRoutes } from "./replication/http-peers.ts";
 import type { StateQuery } from "./replication/peers.ts";
 import { keepPresent } from "./replication/presence.ts";
 import { Replica } from "./replication/replica.ts";
@@ -214,6 +214,7 @@ export class AggregatorProcess {
     const { client } = this.#dependencies;
     const { credentials, taps } = this.#inputs;
     const writer = shardSetWriter(client, () => this.#shardSetPrefix());
+    const peer = peerAccess(client, writer, this.#replica.watch, this.#kept("admitted-tickets"));
     const describe = programReporter(versionText, this.#options);
     const stateRoute = (
       path: string,
@@ -222,7 +223,7 @@ export class AggregatorProcess {
       route({
         methods: ["GET"],
         path,
-        access: writer,
+        access: path === placesPath ? peer : writer,
         handle: ({ response, query }) => this.#serveState(response, parse(query)),
       });
     return [
@@ -257,12 +258,7 @@ export class AggregatorProcess {
       }),
       ...this.counting.routes(credentials),
       taps.route(sendersOrTicket(credentials, writer), () => otherEntrances(client, this.#options)),
-      ...peerRoutes(
-        client,
-        () => this.#shardSetPrefix(),
-        this.#replica,
-        this.#kept("admitted-tickets"),
-      ),
+      ...peerRoutes(peer, this.#replica),
       route({
         methods: ["POST"],
         path: "/resign",

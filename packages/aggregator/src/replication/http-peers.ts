@@ -15,7 +15,7 @@ import { pipeline } from "node:stream/promises";
 import type { ConnectionOptions } from "node:tls";
 import type { Client } from "@quorate/client";
 import { type Access, type Call, HttpError, type Route, route } from "@quorate/http";
-import { createTicket, shardSetPrefix, shardSetWriter } from "@quorate/placement";
+import { createTicket, shardSetPrefix } from "@quorate/placement";
 import { messageOf, parseFields } from "@quorate/platform";
 import { NotReadyError } from "../model/not-ready-error.ts";
 import type { Receipt, Refusal, RoutedPart } from "../model/routed-part.ts";
@@ -62,6 +62,7 @@ export function httpPeers(
     peer: Peer,
     path: string,
     signal: AbortSignal,
+    method = "POST",
   ): ReturnType<typeof openRequest> => {
     await loaded;
     const key = peer.url;
@@ -69,7 +70,8 @@ export function httpPeers(
     const authorization = known ?? (await ticketFor(peer, signal));
     tickets.set(key, authorization);
     if (known === undefined) await file?.write(Object.fromEntries(tickets));
-    const options = { signal, authorization, tls: await tls(), method: "POST", isOpenEnded: true };
+    const isOpenEnded = method === "POST";
+    const options = { signal, authorization, tls: await tls(), method, isOpenEnded };
     try {
       return await openRequest(new URL(path, peer.url), options);
     } catch (error) {
@@ -78,7 +80,7 @@ export function httpPeers(
       if (error.status !== 401) throw error;
       tickets.delete(key);
       if (known === undefined) throw error;
-      return await open(peer, path, signal);
+      return await open(peer, path, signal, method);
     }
   };
   return {
@@ -94,8 +96,15 @@ export function httpPeers(
     },
     async *fetch(peer, query, signal) {
       const url = new URL(pathOf(query), peer.url);
-      const options = { signal, authorization: await ticketFor(peer, signal), tls: await tls() };
-      const { response } = await openRequest(url, options);
+      const once = async (): ReturnType<typeof openRequest> =>
+        openRequest(url, {
+          signal,
+          authorization: await ticketFor(peer, signal),
+          tls: await tls(),
+        });
+      // Places are copied again and again until shards move, with or without the store.
+      const isRepeated = query.kind === "places";
+      const { response } = await (isRepeated ? open(peer, pathOf(query), signal, "GET") : once());
       if (yield* decodeTransfer(response)) return;
       throw new Error(`Cannot take over the state of ${url.origin}: the response was cut`);
     },
@@ -171,25 +180,24 @@ async function* readLeader(
 
 /** What an instance does with the calls of its peers. */
 export interface PeerService {
-  readonly watch: { readonly isSilent: boolean };
   /** Must begin to ingest a part before it returns, so that parts keep their order. */
   writePart(part: RoutedPart): Promise<Receipt>;
   serveLog(messages: AsyncIterable<FollowerMessage>): AsyncIterable<readonly LeaderMessage[]>;
 }
 
-/**
- * The routes at which an instance accepts parts, and streams its log.
- *
- * @param prefix - Returns the key prefix of the instance's shard set.
- * @param file - Keeps the hashes of the admitted tickets through a restart.
- */
-export function peerRoutes(
-  client: Client,
-  prefix: () => string,
-  service: PeerService,
-  file: KeptFields,
-): readonly Route[] {
-  const access = ticketAccess(client, prefix, service, file);
+/** The routes at which an instance accepts parts, and streams its log. @param peer - From {@link peerAccess}. */
+export function peerRoutes(peer: Access<unknown>, service: PeerService): readonly Route[] {
+  // Only tickets are admitted: parts skip the checks of a sender's credentials and of its labels.
+  const access: Access<unknown> = {
+    name: "router",
+    admit: async (request, serve) => {
+      if (isTicket(request.headers.authorization)) return await peer.admit(request, serve);
+      throw new HttpError(
+        401,
+        "Only routers and replicas call here; senders write to /api/v1/write",
+      );
+    },
+  };
   return [
     route({
       methods: ["POST"],
@@ -257,28 +265,27 @@ function frameOf(...chunks: readonly Uint8Array[]): readonly Uint8Array[] {
   return [lengthOf(chunks.reduce((sum, { length }) => sum + length, 0)), ...chunks];
 }
 
-/** Admits only tickets: parts skip the checks of a sender's credentials and of its labels. */
-function ticketAccess(
+/**
+ * Admits those whom `writer` admits, and a ticket that it has admitted before without asking the store again.
+ *
+ * @param file - Keeps the hashes of the admitted tickets through a restart.
+ */
+export function peerAccess(
   client: Client,
-  prefix: () => string,
-  { watch }: PeerService,
+  writer: Access<unknown>,
+  watch: { readonly isSilent: boolean },
   file: KeptFields,
 ): Access<unknown> {
-  const writer = shardSetWriter(client, prefix);
   /** The monotonic time at which each ticket was last used, by its hash. */
   const used = new Map<string, number>();
   const loaded = file.read().then((fields) => {
     for (const hash of Object.keys(fields)) used.set(hash, client.runtime.clock.monotonicMillis());
   });
   return {
-    name: "router",
+    name: writer.name,
     admit: async (request, serve) => {
       const { authorization = "" } = request.headers;
-      if (!/^Ticket \w+$/.test(authorization))
-        throw new HttpError(
-          401,
-          "Only routers and replicas call here; senders write to /api/v1/write",
-        );
+      if (!isTicket(authorization)) return await writer.admit(request, serve);
       await loaded;
       const nowMillis = client.runtime.clock.monotonicMillis();
       for (const [each, millis] of used)
@@ -294,6 +301,10 @@ function ticketAccess(
       await (isKnown ? admitted() : writer.admit(request, admitted));
     },
   };
+}
+
+function isTicket(authorization = ""): boolean {
+  return /^Ticket \w+$/.test(authorization);
 }
 
 function toHead(fields: object): Omit<RoutedPart, "compressed"> {

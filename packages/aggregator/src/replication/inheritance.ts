@@ -8,11 +8,12 @@
  */
 import type { Client } from "@quorate/client";
 import { shardSetPrefix } from "@quorate/placement";
-import { type Logger, messageOf, sleep } from "@quorate/platform";
+import { type Logger, messageOf, sleep, within } from "@quorate/platform";
 import { exceededMillis } from "../budgets/budgets.ts";
 import { kinds } from "../budgets/places.ts";
 import type { Pool } from "../budgets/pool.ts";
 import type { SavedPlaces } from "../model/saved-places.ts";
+import { tickMillis } from "../model/times.ts";
 import type { Log } from "../pipeline/log.ts";
 import type { Term } from "../pipeline/term.ts";
 import { candidateUrls } from "./in-sync.ts";
@@ -35,8 +36,10 @@ const afterMoveMillis = 30_000;
 export class Inheritance {
   readonly #prefix: string;
   readonly #dependencies: InheritanceDependencies;
-  /** When places were last copied from each other shard set, for a move and for direct series. */
-  readonly #inherited = new Map<number, number>();
+  /** When places were last copied, for each move and for direct series. */
+  readonly #inherited = new Map<string, number>();
+  /** The URL of each other shard set's leader, as the store has last given it. */
+  readonly #leaders = new Map<number, string | undefined>();
   #directMillis = -Infinity;
   #problem: string | undefined;
 
@@ -81,13 +84,15 @@ export class Inheritance {
     const { ledger, nowMillis } = budgets;
     const copies = ownership.formerOwners.map(async ({ shardSet, cutoverMillis }) => {
       const leftMillis = cutoverMillis - nowMillis;
-      if (leftMillis < -afterMoveMillis || leftMillis > exceededMillis) return;
+      const move = `${shardSet} ${cutoverMillis}`;
+      if (leftMillis < -afterMoveMillis) return void this.#inherited.delete(move);
+      if (leftMillis > exceededMillis) return;
       const isUrgent = Math.abs(leftMillis) < 2 * roundMillis;
-      if (nowMillis - (this.#inherited.get(shardSet) ?? 0) < pauseMillis && !isUrgent) return;
+      if (nowMillis - (this.#inherited.get(move) ?? 0) < pauseMillis && !isUrgent) return;
       const parts = await this.#fetch(shardSet, "all", signal);
       if (parts === undefined) return;
       ledger.adopt(parts, (_, kind, spread) => kind !== kinds.direct && ledger.held.has(spread));
-      this.#inherited.set(shardSet, nowMillis);
+      this.#inherited.set(move, nowMillis);
     });
     await Promise.all(copies);
   }
@@ -98,8 +103,8 @@ export class Inheritance {
     places: "all" | "direct",
     signal: AbortSignal,
   ): Promise<readonly SavedPlaces[] | undefined> {
-    const { client, peers, log, term } = this.#dependencies;
-    const [url] = await candidateUrls(client, shardSetPrefix(this.#prefix, shardSet), signal);
+    const { peers, log, term } = this.#dependencies;
+    const url = await this.#leaderOf(shardSet, signal);
     if (url === undefined) return undefined;
     const parts: SavedPlaces[] = [];
     for await (const part of peers.fetch({ url, shardSet }, { kind: "places", places }, signal))
@@ -111,5 +116,16 @@ export class Inheritance {
         if (news.length > 0) term.append({ kind: "types", types: [...types.exceptions, ...news] });
       }
     return signal.aborted ? undefined : parts;
+  }
+
+  /** Shards move even while the store is away. No leader changes meanwhile, so the last one is asked. */
+  async #leaderOf(shardSet: number, signal: AbortSignal): Promise<string | undefined> {
+    const { client } = this.#dependencies;
+    const read = candidateUrls(client, shardSetPrefix(this.#prefix, shardSet), signal).then(
+      ([url]) => void this.#leaders.set(shardSet, url),
+    );
+    if (this.#leaders.get(shardSet) === undefined) await read;
+    else await within(client.runtime.timers, tickMillis, Promise.allSettled([read]), signal);
+    return this.#leaders.get(shardSet);
   }
 }
