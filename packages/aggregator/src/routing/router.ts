@@ -163,6 +163,8 @@ export class Router {
     const waiting = { source, oldestMillis, sinceMillis: this.#clock.monotonicMillis() };
     // Senders write to the workers of every machine.
     const isSingle = this.#options.fixedPlacement === undefined;
+    // A leader without the store must not accept parts that were split by a placement which it lacks.
+    const { revisions } = this.watch;
     try {
       const splits = this.#split(batch, canRepeat, receivedMillis);
       this.#dependencies.taps?.offer(tenant, batch, this.#types);
@@ -172,7 +174,7 @@ export class Router {
         const samples = { ...share, tenant, source, canRepeat, isPlain };
         if (this.#isDropped(shardSet)) return Promise.resolve(undefined);
         const confirmed = this.#setOf(shardSet).send(
-          { shardSet, samples, compressed, isSingle },
+          { shardSet, samples, compressed, isSingle, revisions },
           count,
         );
         if (this.#isNeeded(split)) return confirmed;
