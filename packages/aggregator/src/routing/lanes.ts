@@ -28,6 +28,15 @@ export class Lane {
     this.samples += samples;
     this.isUsed = true;
   }
+
+  /** Takes over the series of another lane, in the order of the batch. A series in both counts twice in `samples`. */
+  absorb(other: Lane): void {
+    const all = [this, other].flatMap(({ indexes, count }) => [...indexes.subarray(0, count)]);
+    this.indexes = Int32Array.from(new Set(all)).sort();
+    this.count = this.indexes.length;
+    this.samples += other.samples;
+    other.isUsed = false;
+  }
 }
 
 /** The lanes of a table's shards. They are used for one batch after the other. */

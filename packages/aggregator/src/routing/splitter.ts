@@ -68,10 +68,9 @@ export class Splitter {
   split(batch: SeriesBatch, canRepeat: boolean, receivedMillis: number): readonly Split[] {
     if (this.#finder.selector.sizeBytes > maxCacheBytes)
       this.#finder = new ShardFinder(this.#rules);
-    const splits: Split[] = [];
-    let isCopied = false;
-    for (const lanes of this.#tablesOf(batch, receivedMillis)) {
-      const { fromMillis, untilMillis, owners } = lanes.table;
+    const tables = this.#tablesOf(batch, receivedMillis);
+    for (const lanes of tables) {
+      const { fromMillis, untilMillis } = lanes.table;
       lanes.clear();
       this.#assign(batch, lanes, canRepeat, receivedMillis);
       const isNow = fromMillis <= receivedMillis && receivedMillis < untilMillis;
@@ -82,14 +81,29 @@ export class Splitter {
         const passesAny = lanes.all.some(({ use, isUsed }) => use === "originals" && isUsed);
         if (this.passesOriginals && !passesAny && first !== undefined) first.isUsed = true;
       }
+    }
+    const splits: Split[] = [];
+    let isCopied = false;
+    for (const [at, lanes] of tables.entries()) {
+      const { fromMillis, untilMillis, owners } = lanes.table;
       for (const lane of lanes.all) {
         if (!lane.isUsed) continue;
+        let isEarly = !owners.has(lane.shardSet);
+        // Of two parts, the later could arrive first, and so hide a counter's reset.
+        for (const { all, table } of lane.use === "results" ? tables.slice(at + 1) : []) {
+          const later = all.find(
+            ({ use, shardSet }) => use === lane.use && shardSet === lane.shardSet,
+          );
+          if (later?.isUsed !== true) continue;
+          lane.absorb(later);
+          isEarly &&= !table.owners.has(lane.shardSet);
+        }
         const isWhole = lane.count === batch.seriesCount;
         if (!isWhole && !isCopied) this.#copyToWork(batch.bytes);
         isCopied ||= !isWhole;
         splits.push({
           shardSet: lane.shardSet,
-          isEarly: !owners.has(lane.shardSet),
+          isEarly,
           use: lane.use,
           fromMillis: Number.isFinite(fromMillis) ? fromMillis : undefined,
           untilMillis: Number.isFinite(untilMillis) ? untilMillis : undefined,

@@ -61,7 +61,10 @@ fuzz(
       );
       const arrival = { tenant: "", receivedMillis: 1_000 * (at + 16), canRepeat: true };
       for (const each of [...direct, alone]) each.add(samples);
-      for (const part of splitter.split(batchOf(samples), true, arrival.receivedMillis))
+      const parts = splitter.split(batchOf(samples), true, arrival.receivedMillis);
+      const sets = parts.filter(({ use }) => use === "results").map(({ shardSet }) => shardSet);
+      assert.deepEqual(sets, [...new Set(sets)], "two parts could overtake each other");
+      for (const part of parts)
         routed[part.shardSet - 1]?.ingest(rereadBatch(uncompress(part.compressed)), arrival, part);
       assert.deepEqual(
         routed.map((each) => resultsOf(each, at)),
