@@ -253,6 +253,12 @@ async function checkReplicas(programs: Programs): Promise<void> {
     401,
     "a ticket is good once",
   );
+  const kept = await createTicket(programs.client, "quorate-aggregator/shard-sets/0/");
+  for (const time of ["once", "again, when the store no longer has it"]) {
+    const again = { ...proof, headers: { authorization: kept } };
+    const status = (await ask(`${url}/api/v1/state/budgets`, "GET", again))?.status;
+    assert.equal(status, 200, `a ticket copies admitted series ${time}`);
+  }
   const candidates = (count: number) =>
     until(120_000, `${count} candidates`, async () => {
       const { kvs } = await programs.client.range({
