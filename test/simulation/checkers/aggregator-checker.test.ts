@@ -60,7 +60,7 @@ function receiverOf(requests: readonly (readonly Sample[])[]): ReceiverHistory {
 function judge(
   is: RuleVersion["is"],
   samples: readonly Sample[],
-  { isStalling = false, cutovers = [0] } = {},
+  { isStalling = false, cutovers = [0], repeated = [] as readonly Sample[], repeater = "a2" } = {},
 ): Coverage {
   const value = cutovers.map((cutoverMillis) => ({
     metric: "m",
@@ -76,7 +76,9 @@ function judge(
     false,
   );
   const [inputs, coverage] = [inputSeriesOf(sendersWith(isStalling), timing), new Coverage()];
-  checkResults({ inputs, results, timing, receiver: receiverOf([samples]) }, coverage);
+  const { arrivals, ...rest } = receiverOf([samples, repeated]);
+  const senders = arrivals.map((each, at) => (at === 0 ? each : { ...each, sender: repeater }));
+  checkResults({ inputs, results, timing, receiver: { ...rest, arrivals: senders } }, coverage);
   return coverage;
 }
 
@@ -139,6 +141,16 @@ test("checkResults lets late samples count once or not at all, and no others", (
   assert.throws(() => judge("Total", shifted(20, 0)), { promise: "R8" });
   assert.throws(() => judge("Total", shifted(21, 0), { isStalling: true }), { promise: "R8" });
   assert.throws(() => judge("Total", shifted(0, 20), { isStalling: true }), { promise: "R8" });
+});
+
+test("checkResults lets only a successor add a 0 to a window, and only a needless one", () => {
+  const fallen = changed((value, at) => (at < middleMillis ? value : value - 240))(right.Total);
+  const [cutovers, zero] = [[0, 14_000], { labels, atMillis: 14_001, value: 0 }];
+  judge("Total", fallen, { cutovers, repeated: [zero] });
+  for (const wrong of [{ repeated: [zero], repeater: "a1" }, { repeated: [{ ...zero, value: 1 }] }])
+    assert.throws(() => judge("Total", fallen, { cutovers, ...wrong }), { promise: "R6" });
+  const repeated = right.Total.slice(0, 1);
+  assert.throws(() => judge("Total", right.Total.slice(1), { repeated }), { promise: "R7" });
 });
 
 test("checkResults lets a total restart at a cut-over, and nowhere else", () => {

@@ -51,6 +51,8 @@ export function checkResults(history: AggregatorHistory, coverage: Coverage): vo
   const { results, receiver, timing } = history;
   const names = new Map(results.map((result) => [`${result.name} ${result.service}`, result]));
   const arrivals = new Map<string, number>();
+  /** Who first sent a sample of each window of each result. */
+  const firstSenders = new Map<string, string>();
   for (const { sender, samples, atMillis: arrivedMillis } of receiver.arrivals) {
     for (const sample of samples) {
       const { atMillis, value } = sample;
@@ -59,8 +61,14 @@ export function checkResults(history: AggregatorHistory, coverage: Coverage): vo
       const firstMillis =
         (names.get(name)?.windows[0]?.endMillis ?? Infinity) - timing.windowMillis;
       check(atMillis > firstMillis, "R6", () => `no rule makes "${name}" at ${atMillis}`);
+      const window = `${name} ${Math.ceil(atMillis / timing.windowMillis)}`;
+      const firstSender = firstSenders.get(window) ?? sender;
+      firstSenders.set(window, firstSender);
       // Whoever sends a result, however often, sends the same value, and in time.
       const found = receiver.stored.get(name)?.get(atMillis);
+      // A successor that cannot ask the former owner repeats a total's first window with its 0. R7 judges whether that was needed.
+      const isStart = value === 0 && atMillis % timing.windowMillis === 1;
+      if (isStart && found === undefined && firstSender !== sender) continue;
       check(Object.is(found, value), "R6", () => {
         return `${sender} sends ${value} for "${name}" at ${atMillis}, the receiver has ${found ?? "nothing"}`;
       });
