@@ -71,5 +71,5 @@ for (const [channel, runtime] of Object.entries(runtimes))
     );
     client.close();
     await call;
-    await until(20_000, "the end of the connection", () => socket.closed || undefined);
+    await until(20_000, "the end of the connection", async () => socket.closed || undefined);
   });
