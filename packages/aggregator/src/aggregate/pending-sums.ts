@@ -8,7 +8,8 @@
  * binding 7    from 12:01   until 12:02   increase 41 in 3 samples, the newest at 12:01:35
  * ```
  *
- * The first sample of a series adds nothing, and takes the same shortcut. A slot is settled, which adds it to the windows, before those are closed or saved.
+ * The first sample of a series adds nothing, and takes the same shortcut. A slot is settled, which adds it to the
+ * windows, before those are closed or saved.
  */
 import { roomFor } from "../series/interner.ts";
 import { lookbackMillis } from "./counter.ts";
