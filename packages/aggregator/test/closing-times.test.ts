@@ -69,6 +69,18 @@ test("a late sender is named for half a minute, also if others with its address 
   assert.deepEqual(times.lateSenders, []);
 });
 
+test("no window closes early that ends after the last sample of senders that are cut off", () => {
+  const { run, times } = createTimes();
+  for (let second = 0; second < 70; second++) {
+    run(1, sound);
+    times.observeDelay(times.nowMillis - 1_000);
+  }
+  const lastMillis = times.nowMillis;
+  assert.equal(times.earlyMillis(), lastMillis - 1_700);
+  run(4, {});
+  assert.equal(times.earlyMillis(), lastMillis);
+});
+
 const held = { source: "a", oldestMillis: (start + 20) * 1_000 };
 
 test("windows wait for a request that a router holds, and for its retry if the router dies", () => {

@@ -263,7 +263,9 @@ export class ClosingTimes {
     if (this.#behind.size > 0 || now - sinceMillis < 4 * this.#latenessMillis) return -Infinity;
     const { presentMillis, previousMillis } = this.#delays;
     const marginMillis = this.#latenessMillis / 20;
-    return this.nowMillis - 1.2 * Math.max(presentMillis, previousMillis) - marginMillis;
+    const millis = this.nowMillis - 1.2 * Math.max(presentMillis, previousMillis) - marginMillis;
+    // Time says nothing of new series unless senders still deliver.
+    return Math.min(millis, this.#rhythm.newestMillis);
   }
 
   #holdsAt(now: number): readonly Hold[] {

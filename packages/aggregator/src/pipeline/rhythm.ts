@@ -15,6 +15,11 @@ export class Rhythm {
     this.#latenessMillis = latenessMillis;
   }
 
+  /** The newest timestamp in any request. */
+  get newestMillis(): number {
+    return this.#newestMillis;
+  }
+
   /** Reports a request, with its newest timestamp. `nowMillis` is monotonic, here and below. */
   note(nowMillis: number, newestMillis: number): void {
     // An outage lengthens the usual pause only a little, and a slower sender does so step by step.
