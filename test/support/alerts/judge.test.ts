@@ -58,6 +58,12 @@ describe("judgeTotals", () => {
   const removed = { withoutRule: [{ beginMillis: 100_000, endMillis: 150_000 }] };
   const busy = { marginMillis: 20_000 };
   const away = { other: except(pod, 110, 130, none) };
+  // The second pod is away when the rule returns, and has its next sample in the window that ends at 180.
+  const awayAtReturn = { ...removed, other: except(pod, 140, 170, none) };
+  const afterReturn = (rest: Series): Series => {
+    const alone: Series = (second) => second - 150;
+    return then(total, 110, then(none, 160, then(alone, 190, rest)));
+  };
   const zeroAt = (second: number) => ({ extra: [second * 1_000 + 1, 0] as const });
   type Case = readonly [
     Series,
@@ -102,6 +108,10 @@ describe("judgeTotals", () => {
         then(total, 110, then(none, 160, plus(-100))),
         removed,
       ],
+      "an input that counts from its first sample under the rule": [
+        afterReturn(since(165)),
+        awayAtReturn,
+      ],
       "a gap's whole increase": [except(total, 110, 130, (second) => second + 80), away],
       "a total that trails within the margin": [except(total, 100, 100, plus(-20)), busy],
     },
@@ -129,6 +139,14 @@ describe("judgeTotals", () => {
           then(none, 160, (second) => 4 * (second - 150)),
         ),
         removed,
+      ],
+      "an input that does not count after its first sample under the rule": [
+        afterReturn((second) => second - 150),
+        awayAtReturn,
+      ],
+      "an input that counts only from its second sample under the rule": [
+        afterReturn(since(170)),
+        awayAtReturn,
       ],
       "none of a gap's increase": [
         then(

@@ -4,6 +4,7 @@
  *
  * - A total begins at 0, and its first window may lack the increase up to the first sample of each input in it.
  * - It has no results while its rule is removed. When that returns, it begins anew, at 0 or at its last value.
+ *   Each input counts from its first sample after that, even if it has missed the first windows.
  * - It may restart from 0 when shards move.
  * - An input that has missed scrapes adds at least the share of its increase since the total's last result.
  */
@@ -100,7 +101,7 @@ function riseOf(
   inputs: readonly Points[],
   { beginMillis, endMillis }: Span,
   resultMillis: number | undefined,
-  { scrapeMillis }: TotalsOptions,
+  { scrapeMillis, withoutRule }: TotalsOptions,
 ) {
   const rise = { least: 0, most: 0, newestMillis: -Infinity };
   for (const points of inputs) {
@@ -109,6 +110,7 @@ function riseOf(
       const [from, before] = points[index - 1] ?? [at, value];
       let share = 1;
       if (resultMillis === undefined) share = from < beginMillis ? 0 : 1;
+      else if (withoutRule.some((each) => from < each.endMillis && each.endMillis <= at)) share = 0;
       else if (at - from > 1.5 * scrapeMillis)
         share = Math.min(1, (at - resultMillis) / (at - from));
       rise.least += share * (value - before);
