@@ -177,6 +177,13 @@ test("while all senders are silent, windows wait for twenty latenesses", () => {
   assert.equal(run(1, {}).at(-1), 10);
 });
 
+test("after a silence, windows wait for a retried request that is a little older than the last one", () => {
+  const { run, times } = createTimes();
+  run(70, sound);
+  run(50, {});
+  assert.deepEqual([run(1, { a: () => -53 }), times.reason], [[63, 63], "a catches up"]);
+});
+
 test("a sender with a wrong clock neither delays windows nor closes them early", () => {
   const { run } = createTimes();
   run(20, sound);

@@ -211,7 +211,8 @@ export class ClosingTimes {
     };
     if (this.#isWaking(now)) limit(-Infinity, "senders get time to retry after an interruption");
     if (this.#areRoutersSilent(now)) limit(-Infinity, "all routers are silent");
-    limit(this.#rhythm.limitMillis(now), "all senders are silent");
+    const silentMillis = this.#rhythm.limitMillis(now);
+    limit(silentMillis, "all senders are silent");
     for (const { source, oldestMillis, sinceMillis, hasTime } of this.#holdsAt(now))
       if (!hasTime && now - sinceMillis < patienceMillis)
         limit(
@@ -226,8 +227,10 @@ export class ClosingTimes {
       else if (now - gainedMillis < goneMillis && now - sinceMillis < patienceMillis)
         limit(untilMillis, `${source} catches up`);
     }
+    // The first request after a silence may be a little older than the last one before it.
+    const passedMillis = Math.min(closableMillis, silentMillis - this.#latenessMillis);
     if (hasWindows || this.#observedMillis > -Infinity)
-      this.#closedMillis = Math.max(this.#closedMillis, closableMillis);
+      this.#closedMillis = Math.max(this.#closedMillis, passedMillis);
     return closableMillis;
   }
 
