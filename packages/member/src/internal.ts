@@ -1,4 +1,5 @@
 // For other packages and for tests. These names may change or go in any release.
+export { LastCopyError } from "./consensus/last-copy-error.ts";
 export { StaleDirectoryError } from "./consensus/stale-data-check.ts";
 export { Admission } from "./joining/admission.ts";
 export type { AskPeer, JoinRequest, JoinResponse } from "./joining/join-messages.ts";
