@@ -1,4 +1,4 @@
-# The output of deploy/helm (4d51fa004a9f); test/README.md says how to renew it.
+# The output of deploy/helm (e5e3ebad74b7); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/members.yaml
 apiVersion: policy/v1
@@ -93,6 +93,7 @@ spec:
             - "--peer-key-file=/etc/quorate/peer/tls.key"
             - "--peer-skip-client-san-verification=true"
             - "--peer-trusted-ca-file=/etc/quorate/peer/ca.crt"
+            - "--require-users=true"
             - "--trusted-ca-file=/etc/quorate/tls/ca.crt"
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }

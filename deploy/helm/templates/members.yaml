@@ -19,6 +19,7 @@ cert-file: /etc/quorate/tls/tls.crt
 key-file: /etc/quorate/tls/tls.key
 trusted-ca-file: /etc/quorate/tls/ca.crt
 client-cert-auth: true
+require-users: true
 peer-cert-file: /etc/quorate/peer/tls.crt
 peer-key-file: /etc/quorate/peer/tls.key
 peer-trusted-ca-file: /etc/quorate/peer/ca.crt

@@ -83,6 +83,47 @@ test("nobody who has not signed in gets further than to a few methods", async ()
   }
 });
 
+test("with require-users, only root's certificate is served until authentication is enabled", async () => {
+  const { cluster, member } = await ServiceSetting.start();
+  const access = {
+    jwt: undefined,
+    tokenTtlMillis: 1_000,
+    bcryptCost: 4,
+    hasCertificateUsers: true,
+  };
+  const setting = new ServiceSetting(cluster, member, {
+    access: { ...access, requiresUsers: true },
+  });
+  const statusOf = async (
+    method: { kind: string; path: string },
+    name?: string,
+    request: Uint8Array = empty,
+  ) => {
+    const stream =
+      method.kind === "bidi-stream"
+        ? setting.open(method, {}, name)
+        : setting.call(method, request, {}, name);
+    await cluster.advance(100);
+    return stream.status === "ok" ? "ok" : stream.status?.message;
+  };
+  for (const method of setting.methods) {
+    // Proclaim and Resign check their arguments first.
+    if (/Health|ServerReflection|\/(Proclaim|Resign)$/.test(method.path)) continue;
+    for (const name of [undefined, "ann"])
+      assert.match((await statusOf(method, name)) ?? "", /init FILE --users/, method.path);
+  }
+  assert.equal(await statusOf(services.health.check), "ok");
+  assert.equal(await statusOf(kv.put, "root", kv.put.encodeRequest({ key: Buffer.of(1) })), "ok");
+  assert.equal(await statusOf(services.auth.userList, "root"), "ok");
+  await change(
+    setting,
+    { method: "userAdd", request: { name: "root", ...noPassword } },
+    { method: "userGrantRole", request: { user: "root", role: "root" } },
+    { method: "authEnable", request: {} },
+  );
+  assert.equal(await statusOf(services.maintenance.status, "ann"), "ok");
+});
+
 test("a new token is good at a follower that has not heard of it yet", async () => {
   const setting = await startWithUsers();
   const { cluster } = setting;

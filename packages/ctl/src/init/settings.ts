@@ -53,6 +53,7 @@ function defaultsOf(cluster: Cluster, host: Host, role: Role): ProgramSettings {
       "key-file": file("tls.key"),
       "trusted-ca-file": file("ca.crt"),
       "client-cert-auth": true,
+      "require-users": true,
       "peer-cert-file": file("peer.crt"),
       "peer-key-file": file("peer.key"),
       "peer-trusted-ca-file": file("peer-ca.crt"),

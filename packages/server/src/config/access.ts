@@ -5,7 +5,7 @@ import type { AccessOptions } from "../services/auth/access.ts";
 import { jwtMethods, JwtTokens } from "../services/auth/jwt.ts";
 import type { TextReader } from "./text-reader.ts";
 
-/** Reads the flags `auth-token`, `auth-token-ttl`, `bcrypt-cost` and `client-cert-auth`. */
+/** Reads the flags `auth-token`, `auth-token-ttl`, `bcrypt-cost`, `client-cert-auth` and `require-users`. */
 export function readAccess(reader: TextReader): AccessOptions {
   const [provider = "", ...options] = reader.list("auth-token");
   const bcryptCost = reader.integer("bcrypt-cost", 4);
@@ -13,11 +13,19 @@ export function readAccess(reader: TextReader): AccessOptions {
   const isSimple = provider === "simple" && options.length === 0;
   if (!isSimple && provider !== "jwt")
     reader.refuse("auth-token", "expected simple, or jwt with its options");
+  const hasCertificateUsers = reader.boolean("client-cert-auth");
+  const requiresUsers = reader.boolean("require-users");
+  if (requiresUsers && !hasCertificateUsers)
+    reader.refuse(
+      "require-users",
+      "nobody could create users; expected --client-cert-auth as well",
+    );
   return {
     jwt: provider === "jwt" ? readJwt(options, reader) : undefined,
     tokenTtlMillis: reader.integer("auth-token-ttl", 1) * 1_000,
     bcryptCost,
-    hasCertificateUsers: reader.boolean("client-cert-auth"),
+    hasCertificateUsers,
+    requiresUsers,
   };
 }
 

@@ -177,6 +177,12 @@ const groups: Readonly<Record<string, readonly Flag[]>> = {
       "simple",
       "simple, or jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=5m for signed tokens.",
     ),
+    flag(
+      "require-users",
+      "boolean",
+      "false",
+      "While authentication is not enabled, serve only the client certificate of root.",
+    ),
     flag("auth-token-ttl", "integer", "300", "Seconds until an unused token expires."),
     flag("bcrypt-cost", "integer", "10", "Cost of password hashes, 4 to 31."),
     flag("self-signed-cert-validity", "integer", "1", "Years, with --auto-tls."),

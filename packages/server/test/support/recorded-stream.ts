@@ -3,7 +3,7 @@ import type { BidiStream, RpcStatus, UnaryCall } from "@quorate/grpc";
 /** A call that records what the server does with it. */
 export class RecordedStream implements BidiStream, UnaryCall {
   readonly peer: string = "test";
-  readonly peerCommonName: string | undefined = undefined;
+  readonly peerCommonName: string | undefined;
   isCancelled = false;
   readonly #onCancel: (() => void)[] = [];
   /** What the transport says that it still holds. */
@@ -20,8 +20,9 @@ export class RecordedStream implements BidiStream, UnaryCall {
   #onMessage: (message: Uint8Array) => void = () => undefined;
   #onDrain: () => void = () => undefined;
 
-  constructor(headers: Readonly<Record<string, string>> = {}) {
+  constructor(headers: Readonly<Record<string, string>> = {}, commonName?: string) {
     this.#headers = headers;
+    this.peerCommonName = commonName;
   }
 
   header(name: string): string | undefined {

@@ -3,7 +3,7 @@ import type { RpcMethod } from "@quorate/grpc";
 import { noopLogger } from "@quorate/platform";
 import { SimClock, SimTimers } from "@quorate/platform/sim";
 import type { Member } from "../../../member/src/member.ts";
-import { Access } from "../../src/services/auth/access.ts";
+import { Access, type AccessOptions } from "../../src/services/auth/access.ts";
 import { createMethods } from "../../src/services/methods.ts";
 import { OpenStreams } from "../../src/services/open-streams.ts";
 import { createHeaderEncoder, type ServiceContext } from "../../src/services/service-context.ts";
@@ -22,7 +22,15 @@ export class ServiceSetting {
   constructor(
     cluster: SimCluster,
     member: Member,
-    { slices, quotaBytes }: { readonly slices?: SliceScheduler; readonly quotaBytes?: number } = {},
+    {
+      slices,
+      quotaBytes,
+      access,
+    }: {
+      readonly slices?: SliceScheduler;
+      readonly quotaBytes?: number;
+      readonly access?: AccessOptions;
+    } = {},
   ) {
     this.cluster = cluster;
     this.member = member;
@@ -36,7 +44,7 @@ export class ServiceSetting {
       random,
       logger: noopLogger,
       headers: createHeaderEncoder(member),
-      access: new Access(member, { clock, random }),
+      access: new Access(member, { clock, random }, access),
       slices: slices ?? new SliceScheduler(clock, timers),
       options: {
         requestBytesMax: 1_572_864,
@@ -64,8 +72,9 @@ export class ServiceSetting {
     { path }: { readonly path: string },
     request: Uint8Array,
     headers: Readonly<Record<string, string>> = {},
+    commonName?: string,
   ): RecordedStream {
-    const stream = new RecordedStream(headers);
+    const stream = new RecordedStream(headers, commonName);
     const method = this.methods.find((each) => each.path === path);
     assert.ok(method?.kind === "unary" || method?.kind === "server-stream", path);
     method.handle(request, stream);
@@ -76,8 +85,9 @@ export class ServiceSetting {
   open(
     { path }: { readonly path: string },
     headers: Readonly<Record<string, string>> = {},
+    commonName?: string,
   ): RecordedStream {
-    const stream = new RecordedStream(headers);
+    const stream = new RecordedStream(headers, commonName);
     const method = this.methods.find((each) => each.path === path);
     assert.ok(method?.kind === "bidi-stream", path);
     method.handle(stream);

@@ -55,11 +55,10 @@ function guardMethod(access: Access, method: RpcMethod): RpcMethod {
   const rule = rules.get(method.path);
   if (rule === "anyone") return method;
   const refusalOf = (call: RpcCall): RpcStatus | undefined => {
-    if (!access.isEnabled) return undefined;
     try {
-      if (rule === undefined) throw new ServiceError("permission-denied");
+      if (rule === undefined && access.isEnabled) throw new ServiceError("permission-denied");
       if (rule === "root") access.checkRoot(call);
-      else access.identify(call);
+      else access.identityOf(call);
       return undefined;
     } catch (error) {
       return toStatus(error);
@@ -67,11 +66,13 @@ function guardMethod(access: Access, method: RpcMethod): RpcMethod {
   };
   // Users may have been enabled, or the caller have signed in, at another member a moment ago.
   const isSure = (call: RpcCall): boolean =>
-    access.isEnabled ? refusalOf(call) === undefined : rule !== "root" && !access.hasToken(call);
+    access.isEnabled
+      ? refusalOf(call) === undefined
+      : rule !== "root" && !access.hasToken(call) && !access.mustAwaitUsers(call);
   const checkAgain = (call: RpcCall, serve: () => void): void => {
     access.catchUp(() => {
       if (call.isCancelled) return;
-      const refusal = rule === "own" ? undefined : refusalOf(call);
+      const refusal = rule === "own" && !access.mustAwaitUsers(call) ? undefined : refusalOf(call);
       try {
         if (refusal === undefined) serve();
         else call.fail(refusal);

@@ -8,7 +8,7 @@
  * ```
  */
 import type { AuthenticateRequest, TxnRequest } from "@quorate/api";
-import type { RpcCall } from "@quorate/grpc";
+import { type RpcCall, StatusCode } from "@quorate/grpc";
 import type { Member } from "@quorate/member";
 import type { Key } from "@quorate/mvcc";
 import type { Clock, Random } from "@quorate/platform";
@@ -17,6 +17,7 @@ import {
   checkRangeAccess,
   checkRoot,
   checkTxnAccess,
+  rootName,
   type AuthListener,
   type KeyAccess,
 } from "@quorate/state-machine";
@@ -34,6 +35,18 @@ export interface AccessOptions {
   readonly bcryptCost: number;
   /** Whether the common name of a client's certificate names its user. */
   readonly hasCertificateUsers: boolean;
+  /** Whether only root's certificate is served while authentication is not enabled. @default false */
+  readonly requiresUsers?: boolean;
+}
+
+/** The refusal of a call that {@link Access.mustAwaitUsers}. */
+export function usersMissing(): ServiceError {
+  return new ServiceError("permission-denied", {
+    code: StatusCode.PERMISSION_DENIED,
+    message:
+      "etcdserver: permission denied: this cluster serves only root's certificate until it has users; " +
+      'run "quoratectl init FILE --users"',
+  });
 }
 
 /** What counts when nothing is set. */
@@ -95,6 +108,13 @@ export class Access implements AuthListener {
     else this.#member.readIndex(listener);
   }
 
+  /** Whether a call is refused because users are required, and authentication is not enabled yet. */
+  mustAwaitUsers(call: RpcCall): boolean {
+    return (
+      !this.isEnabled && this.#options.requiresUsers === true && call.peerCommonName !== rootName
+    );
+  }
+
   /** Whether a call carries a token, valid or not. */
   hasToken(call: RpcCall): boolean {
     return Boolean(call.header("token") ?? call.header("authorization"));
@@ -140,14 +160,21 @@ export class Access implements AuthListener {
     return { token, announcement: undefined };
   }
 
-  /** Calls {@link Access.identify}, or returns undefined while nobody needs to sign in. */
+  /**
+   * Calls {@link Access.identify}, or returns undefined while nobody needs to sign in.
+   *
+   * @throws ServiceError, also if {@link Access.mustAwaitUsers}.
+   */
   identityOf(call: RpcCall): Identity | undefined {
-    return this.isEnabled ? this.identify(call) : undefined;
+    if (this.isEnabled) return this.identify(call);
+    if (this.mustAwaitUsers(call)) throw usersMissing();
+    return undefined;
   }
 
   /** @throws ServiceError, RequestError unless the caller may do everything. */
   checkRoot(call: RpcCall): void {
-    if (this.isEnabled) checkRoot(this.#member.state, this.identify(call).user);
+    const identity = this.identityOf(call);
+    if (identity !== undefined) checkRoot(this.#member.state, identity.user);
   }
 
   /** @throws ServiceError, RequestError unless the caller may read the range. */

@@ -16,6 +16,7 @@ import { propose, unary, whenLinearizable, type Reply } from "../calls.ts";
 import { whenSupported } from "../cluster/features.ts";
 import { headerOf, type ServiceContext } from "../service-context.ts";
 import { ServiceError } from "../status.ts";
+import { usersMissing } from "./access.ts";
 
 /** How often signing in is tried again because users or roles were changed meanwhile. */
 const signInAttempts = 5;
@@ -30,6 +31,7 @@ export function authMethods(context: ServiceContext): readonly RpcMethod[] {
       const begin = (): void => {
         if (context.access.isEnabled)
           signIn(context, request, reply, signInAttempts).catch(reply.fail);
+        else if (context.access.mustAwaitUsers(reply.call)) reply.fail(usersMissing());
         else reply.fail(new ServiceError("auth-not-enabled"));
       };
       // Clients that are told that there are no users go on without a token.
