@@ -8,6 +8,9 @@ tests:
     input_series:
       - { series: 'up{job="quorate", instance="one"}', values: "1x120" }
       - { series: 'up{job="quorate", instance="two"}', values: "0x120" }
+      - { series: 'quorate_standing_by{instance="three", reason="other-cluster"}', values: "1x120" }
+      - { series: 'quorate_standing_by{instance="four", reason="joining"}', values: "1x120" }
+      - { series: 'quorate_standing_by{instance="five", reason="joining"}', values: "_x110 1x10" }
       - { series: 'etcd_server_has_leader{instance="one"}', values: "1x120" }
       - { series: 'etcd_server_has_leader{instance="two"}', values: "0x120" }
       - {
@@ -145,6 +148,8 @@ tests:
         exp_samples:
           - { labels: '{alertname="QuorateMemberDown", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateMemberCorrupt", instance="two"}', value: 1 }
+          - { labels: '{alertname="QuorateTwoClusters", instance="three"}', value: 1 }
+          - { labels: '{alertname="QuorateMemberStandingBy", instance="four"}', value: 1 }
           - { labels: '{alertname="QuorateNoLeader", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateDiskSlow", instance="two"}', value: 1 }
           - { labels: '{alertname="QuorateDatabaseNearQuota", instance="two"}', value: 1 }

@@ -16,6 +16,20 @@ groups:
         annotations:
           summary: "Member {{ $labels.instance }} has no leader"
           description: It refuses writes. Either a majority is down, or it cannot reach the others.
+      - alert: QuorateTwoClusters
+        expr: quorate_standing_by{reason="other-cluster"} == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "Member {{ $labels.instance }} is in another cluster than its peers"
+          description: It serves no clients. quoratectl recover shows both clusters, and keeps one.
+      - alert: QuorateMemberStandingBy
+        expr: quorate_standing_by{reason!="other-cluster"} == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Member {{ $labels.instance }} stands by: {{ $labels.reason }}"
+          description: It serves no clients. quoratectl doctor says why, and whether to run quoratectl recover.
       - alert: QuorateMemberCorrupt
         expr: etcd_debugging_server_alarms{alarm_type="CORRUPT"} == 1
         labels: { severity: critical }

@@ -11,6 +11,7 @@ import {
   type Route,
   route,
   type Router,
+  type RouteTable,
 } from "@quorate/http";
 import type { Logger } from "@quorate/platform";
 import {
@@ -61,6 +62,8 @@ export interface GatewayDependencies {
    * matches gets the request, after the Host check and with the common headers set.
    */
   readonly mounts?: readonly GatewayMount[];
+  /** Further routes. @default none */
+  readonly tables?: readonly RouteTable[];
 }
 
 /** A handler for all paths with a prefix: an entry of {@link GatewayDependencies.mounts}. */
@@ -132,7 +135,7 @@ export function createGateway(
     );
   }
   for (const { prefix, handle } of mounts) routes.push(mounted(`${prefix}*`, byRpc, handle));
-  return createRouter([{ routes }], { guard: settings, logger });
+  return createRouter([{ routes }, ...(dependencies.tables ?? [])], { guard: settings, logger });
 }
 
 /** The handler makes RPCs with the caller's credentials, and each of those is checked. */

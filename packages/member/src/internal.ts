@@ -12,3 +12,15 @@ export {
   isUnusableData,
   moveDataAside,
 } from "./joining/rebuild.ts";
+export { toCommitted } from "./apply/applier.ts";
+export { writeGeneration } from "./recovery/generation-file.ts";
+export type { Plan, Wish } from "./recovery/plan.ts";
+export { Recovery, StandbyError, surveyIntervalMillis } from "./recovery/recovery.ts";
+export {
+  type BackupReport,
+  type Order,
+  type Report,
+  type Standby,
+  standbyReasons,
+} from "./recovery/report.ts";
+export { recoverySocketName } from "./storage.ts";

@@ -6,6 +6,9 @@
  * <data-dir>/member/wal/…         the log: what the member has promised
  * <data-dir>/member/snap/db       the state: LMDB, follows the log
  * <data-dir>/member/snap/*.snap.db  a received state that the log has recorded, not yet in place
+ * <data-dir>/member/generation    which recovery has made the cluster
+ * <data-dir>/recovery.sock        where `quoratectl recover` reaches the process
+ * <data-dir>/recovering/…         where a recovery builds `member`; gone when it has finished
  * <data-dir>/joining              the id of a member that has no log yet
  * <data-dir>/old-SECONDS/…        data that a rebuild has moved aside
  * <data-dir>/restoring/…          where a restore builds `member`; gone when it has finished
@@ -141,6 +144,9 @@ export async function openStorage(
 
 /** The directory, inside a data directory, in which a restore builds the member. */
 export const restoringName = "restoring";
+
+/** The socket in a data directory at which its process takes the requests of `quoratectl recover`. */
+export const recoverySocketName = "recovery.sock";
 
 /** A member that started on what a restore has left would begin an empty cluster. */
 async function checkNoRestore(dataDirectory: string, fileSystem: FileSystem): Promise<void> {

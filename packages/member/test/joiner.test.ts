@@ -53,6 +53,8 @@ test("Joiner founds a cluster of all listed members, and records it first", asyn
 
 for (const [change, reason] of [
   [{ name: "a" }, /both named "a"/],
+  [{ evidence: "a backup" }, /"b" has a backup, so no new cluster is founded/],
+  [{ kind: "standby" }, /is not empty/],
   [{ joinUrls: [b] }, /expected the same list/],
   [{ peerUrls: ["http://localhost:2380"] }, /expected its URL in --join/],
 ] as const) {

@@ -1,8 +1,7 @@
 /** The ports for clients, and the servers behind them. */
 import {
   Http2RpcServer,
-  PortServer,
-  type ListenAddress,
+  type PortServer,
   type PortServerDependencies,
   type RefusedReason,
   type RpcMethod,
@@ -16,7 +15,7 @@ import type { ServerOptions } from "./config/options.ts";
 import { ConsoleProcess } from "./console-process.ts";
 import { HeldConnections } from "./held-connections.ts";
 import { createHttpServer } from "./http.ts";
-import { listenAddresses } from "./listen-address.ts";
+import { openPorts } from "./listen-address.ts";
 import { LastHour, readingOf } from "./node/last-hour.ts";
 import { logSlowCalls } from "./node/slow-calls.ts";
 import type { NodeRuntime } from "./node/node-runtime.ts";
@@ -71,6 +70,7 @@ export async function openClientListeners(
     settings: plainSettings({ ...options.cluster, ...options.member }),
     client: new EmbeddedClient(methods, context.logger),
     lastHour,
+    recoveryRoutes: runtime.host?.routes,
     serveConsole: hasConsole === true ? pages.handle.bind(pages) : undefined,
   });
   registry.onCollect(() => {
@@ -78,36 +78,15 @@ export async function openClientListeners(
     instruments.quorate_watch_buffered_bytes.set(streams.watchBufferedBytes);
   });
   const onRefused = createRefusalListener(runtime);
-  const maxConnections = runtime.maxConnections;
+  const { certificates, maxConnections } = runtime;
   if (member.hasJoined) held.open();
   else void member.joined.then(() => held.open());
   const ports: PortServer[] = [];
-  const listen = async (
+  const listen = (
     urls: readonly string[],
     handlers: PortServerDependencies,
-  ): Promise<readonly string[]> => {
-    const served: string[] = [];
-    for (const { address, isSecure, isPlain } of listenAddresses(urls)) {
-      const tls = isSecure ? runtime.certificates : undefined;
-      const port = new PortServer(
-        {
-          address,
-          maxConnections,
-          allowPlain: isPlain,
-          ...(tls === undefined
-            ? {}
-            : { tls: tls.server, checkClient: (certificate) => tls.check(certificate) }),
-        },
-        { ...handlers, onRefused },
-      );
-      tls?.onChange((changed) => port.setSecureContext(changed));
-      const bound = await port.listen();
-      ports.push(port);
-      if (isPlain) served.push(urlOf(bound, "http"));
-      if (isSecure) served.push(urlOf(bound, "https"));
-    }
-    return served;
-  };
+  ): Promise<readonly string[]> =>
+    openPorts(urls, { certificates, maxConnections }, { ...handlers, onRefused }, ports);
   let clientUrls: readonly string[];
   try {
     const { listenClientUrls, listenClientHttpUrls = [], listenMetricsUrls } = options.member;
@@ -207,10 +186,4 @@ async function createRpcServer(
 /** The transport takes somewhat more than the log, so that a larger request gets etcd's error. */
 function maxRequestBytesOf({ cluster }: ServerOptions): number {
   return cluster.requestBytesMax + 512 * 1024;
-}
-
-function urlOf(address: ListenAddress, scheme: "http" | "https"): string {
-  if (address.kind === "unix") return `unix://${address.path}`;
-  const host = address.host.includes(":") ? `[${address.host}]` : address.host;
-  return `${scheme}://${host}:${address.port}`;
 }

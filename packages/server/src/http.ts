@@ -11,6 +11,7 @@ import {
   type AlarmName,
   type MemberHealth,
 } from "@quorate/gateway";
+import type { RouteTable } from "@quorate/http";
 import type { Member } from "@quorate/member";
 import type { PlainSettings } from "@quorate/platform/internal";
 import { debugVariables } from "./node/debug-variables.ts";
@@ -33,6 +34,8 @@ export interface HttpOptions {
   readonly lastHour: LastHour;
   /** Serves `/console/`. @default there is no console */
   readonly serveConsole?: RequestListener | undefined;
+  /** @default none, as without `--join` */
+  readonly recoveryRoutes?: RouteTable | undefined;
 }
 
 /** The server, and the WebSockets that its clients have opened. */
@@ -55,6 +58,7 @@ export function createHttpServer(
     client,
     lastHour,
     serveConsole,
+    recoveryRoutes,
     settings: shownSettings,
   }: HttpOptions,
 ): HttpServer {
@@ -83,6 +87,7 @@ export function createHttpServer(
     variables: () => ({ ...debugVariables(member), "quorate.settings": shownSettings }),
     lastHour: () => lastHour.report(),
     ...(serveConsole !== undefined && { console: serveConsole }),
+    tables: recoveryRoutes === undefined ? [] : [recoveryRoutes],
     mounts: hasJsonGateway
       ? [
           ...jsonPrefixes.map((prefix) => ({ prefix, handle: jsonGateway })),

@@ -33,7 +33,9 @@ import type { MemberOptions, ServerOptions } from "./config/options.ts";
 import { requestClusterDescription } from "./peer/cluster-request.ts";
 import { createAsk, createResponder } from "./peer/join-frames.ts";
 import { JoinListener } from "./peer/join-listener.ts";
+import { ownPeerUrlsOf } from "./peer/own-address.ts";
 import { PeerSockets } from "./peer/peer-sockets.ts";
+import type { RecoveryHost } from "./recovery/recovery-host.ts";
 
 /** What {@link identify} needs. */
 export interface JoinDependencies {
@@ -41,6 +43,8 @@ export interface JoinDependencies {
   readonly logger: Logger;
   /** @default without certificates */
   readonly peerSockets?: PeerSockets;
+  /** @default none, as in an embedded server */
+  readonly host?: RecoveryHost | undefined;
 }
 
 /** What a data directory says about its member. */
@@ -125,7 +129,7 @@ export async function identify(
     );
   }
   if (member.join !== undefined) {
-    return isNew ? runJoiner(member, member.join, dependencies) : identityInLog;
+    return isNew ? runJoiner({ cluster, member }, member.join, dependencies) : identityInLog;
   }
   checkInitialCluster({ cluster, member });
   const others = [...cluster.initialCluster]
@@ -141,35 +145,40 @@ export async function identify(
 /** The bootstrap of a log without entries: the log's own ids count, and the entries come from the leader. */
 const identityInLog: Bootstrap = { memberId: 1n, clusterId: 0n, initialCluster: undefined };
 
-/** Listens on the peer URLs as a newcomer, until a cluster has this process as a member. */
+/**
+ * Stands by as a newcomer, until a cluster has this process as a member.
+ *
+ * @throws StandbyError if an operator orders a recovery meanwhile.
+ */
 async function runJoiner(
-  { name, dataDirectory, advertisePeerUrls, listenPeerUrls }: MemberOptions,
+  { member, cluster }: ServerOptions,
   { urls: joinUrls, token }: JoinOptions,
-  { timers, logger, peerSockets = new PeerSockets() }: JoinDependencies,
+  { timers, logger, host, peerSockets = new PeerSockets() }: JoinDependencies,
 ): Promise<Bootstrap> {
+  const { name, dataDirectory } = member;
+  const recovery = host?.recovery;
   const [clock, random] = [new NodeClock(), new NodeRandom()];
-  const peerUrls = normalizePeerUrls(advertisePeerUrls.map((url) => url.replace(/\/$/, "")));
   const record = new JoinRecord(new NodeFileSystem(), dataDirectory);
   const ask = createAsk(token, peerSockets, timers);
   const drawId = (): bigint => random.nextBigUint64() || 1n;
+  const evidence = await recovery?.beginEmpty(cluster.initialClusterState === "existing");
   const joiner = new Joiner(
-    { name, peerUrls, joinUrls },
-    { clock, timers, logger, record, ask, drawId },
+    { name, peerUrls: ownPeerUrlsOf(member), joinUrls, evidence },
+    { clock, timers, logger, record, ask, drawId, onWaiting: (reason) => recovery?.wait(reason) },
   );
-  const listener = new JoinListener({
+  using _peers = await JoinListener.open(member.listenPeerUrls, {
     clock,
     timers,
     logger,
     peerSockets,
-    respondToJoin: createResponder(token, (request) => joiner.respond(request)),
+    respondToJoin: createResponder(token, (request) => {
+      const response = joiner.respond(request);
+      return recovery?.respond(request, response) ?? response;
+    }),
     onDialled: (urls) => joiner.handleDialled(urls),
   });
-  try {
-    for (const url of listenPeerUrls) await listener.listen(url);
-    return await joiner.run();
-  } finally {
-    listener.close();
-  }
+  await using _clients = await host?.listen();
+  return await joiner.run();
 }
 
 /** The members as a quorum confirms them now; undefined if none of the URLs leads to a quorum. */

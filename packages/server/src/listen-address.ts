@@ -1,4 +1,5 @@
-import { PortServer, type ListenAddress } from "@quorate/grpc";
+import { PortServer, type ListenAddress, type PortServerDependencies } from "@quorate/grpc";
+import type { Certificates } from "@quorate/platform/tls";
 import { addressOf } from "@quorate/program";
 import { listenHost } from "./peer/peer-url.ts";
 
@@ -49,4 +50,45 @@ export async function tryToListen(urls: readonly string[]): Promise<void> {
   } finally {
     await Promise.all(ports.map((port) => port.close()));
   }
+}
+
+/**
+ * Listens on the URLs of a setting.
+ *
+ * @param opened - Receives each port that is open, also if a later one fails.
+ * @returns The URLs, with the ports in use.
+ * @throws ListenError
+ */
+export async function openPorts(
+  urls: readonly string[],
+  options: { readonly certificates: Certificates | undefined; readonly maxConnections?: number },
+  handlers: PortServerDependencies,
+  opened: PortServer[],
+): Promise<readonly string[]> {
+  const { certificates, ...limits } = options;
+  const served: string[] = [];
+  for (const { address, isSecure, isPlain } of listenAddresses(urls)) {
+    const tls = isSecure ? certificates : undefined;
+    const port = new PortServer(
+      {
+        ...limits,
+        address,
+        allowPlain: isPlain,
+        ...(tls && { tls: tls.server, checkClient: (certificate) => tls.check(certificate) }),
+      },
+      handlers,
+    );
+    tls?.onChange((changed) => port.setSecureContext(changed));
+    const bound = await port.listen();
+    opened.push(port);
+    if (isPlain) served.push(urlOf(bound, "http"));
+    if (isSecure) served.push(urlOf(bound, "https"));
+  }
+  return served;
+}
+
+function urlOf(address: ListenAddress, scheme: "http" | "https"): string {
+  if (address.kind === "unix") return `unix://${address.path}`;
+  const host = address.host.includes(":") ? `[${address.host}]` : address.host;
+  return `${scheme}://${host}:${address.port}`;
 }

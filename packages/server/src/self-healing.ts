@@ -1,11 +1,13 @@
 /**
- * Runs a server, and starts it again as a new member when its data cannot be used any more.
+ * Runs a server, and decides what follows when its member cannot go on.
  *
- * | the data are             | with `--join`                | without                          |
- * | ------------------------ | ---------------------------- | -------------------------------- |
- * | damaged, or too old      | rebuilt                      | rebuilt after `member replace`   |
- * | overruled by a majority  | rebuilt                      | quarantined until it is replaced |
- * | those of a removed member| rebuilt if it has a successor| the same                         |
+ * | the data are                   | with `--join`                 | without                          |
+ * | ------------------------------ | ----------------------------- | -------------------------------- |
+ * | damaged, or too old            | stands by, and is rebuilt     | rebuilt after `member replace`   |
+ * | overruled by a majority        | rebuilt                       | quarantined until it is replaced |
+ * | those of a removed member      | rebuilt if it has a successor | the same                         |
+ * | the last copy of writes        | stands by                     | the process ends                 |
+ * | those of a second cluster      | stands by, or rejoins         | not noticed                      |
  *
  * A successor is another member with this one's peer URL. Without one, a removal is final.
  */
@@ -17,16 +19,20 @@ import {
   isRebuildDue,
   isUnusableData,
   JoinRecord,
+  LastCopyError,
   moveDataAside,
   StaleDirectoryError,
+  type Standby,
+  StandbyError,
+  surveyIntervalMillis,
 } from "@quorate/member/internal";
 import {
+  deferred,
   messageOf,
   NodeClock,
   NodeFileSystem,
   NodeTimers,
   sleep,
-  type Timer,
 } from "@quorate/platform";
 import type { ServerOptions } from "./config/options.ts";
 import {
@@ -36,6 +42,7 @@ import {
   requestFreshDescription,
 } from "./join.ts";
 import { PeerSockets } from "./peer/peer-sockets.ts";
+import { RecoveryHost } from "./recovery/recovery-host.ts";
 import { type RunningServer, type ServerEvents, type ServerLogger, startServer } from "./server.ts";
 import { openCertificates } from "./tls/member-certificates.ts";
 
@@ -47,12 +54,21 @@ interface Cause {
   readonly known: KnownCluster | undefined;
 }
 
+/** Why a member has ended, or has not started. */
+interface End {
+  readonly error: unknown;
+  readonly known: KnownCluster | undefined;
+}
+
+/** A majority has found the member's data wrong. */
+class OverruledError extends Error {}
+
 /** How long the other members are asked for a place. */
 interface Patience {
   /** The time to wait for a successor while a majority responds. @default 0 */
   readonly successorMillis?: number;
-  /** The time to wait for a majority that responds. */
-  readonly majorityMillis: number;
+  /** The time to wait for a majority that responds. @default 0 */
+  readonly majorityMillis?: number;
 }
 
 /** Events of a {@link SelfHealingServer}. */
@@ -61,13 +77,14 @@ export interface SelfHealingEvents extends ServerEvents {
   onStarted(server: RunningServer): void;
 }
 
-const checkMillis = 1_000;
 /** A rebuild that was not possible is tried again after this time. */
 const retryMillis = 60_000;
-/** A member that would otherwise end waits this long for an election or a restart of the others. */
+/** A removed member waits this long for an election or a restart of the others. */
 const majorityMillis = 60_000;
 /** Interval at which the log repeats that the member waits for a majority. */
 const reminderMillis = 10_000;
+
+const removal = new Error("this member was removed from the cluster");
 
 /** One member after another on the same data directory, for the lifetime of a process. */
 export class SelfHealingServer {
@@ -77,111 +94,140 @@ export class SelfHealingServer {
   readonly #clock = new NodeClock();
   readonly #timers = new NodeTimers();
   readonly #files = new NodeFileSystem();
+  readonly #closed = new AbortController();
+  readonly #host: RecoveryHost | undefined;
   #server: RunningServer | undefined;
-  #timer: Timer | undefined;
-  #isClosed = false;
+  /** The monotonic time before which a quarantined member does not try to rebuild itself. */
+  #retryAtMillis = 0;
 
+  /** @throws CertificateError */
   constructor(options: ServerOptions, logger: ServerLogger, events: SelfHealingEvents) {
+    const { join } = options.member;
     this.#options = options;
     this.#logger = logger;
     this.#events = events;
+    this.#host = join && new RecoveryHost(options, join, logger);
   }
 
-  /** Starts the first server. @throws the errors of {@link startServer} */
+  /** Starts the first server, however long the process stands by before. @throws the errors of {@link startServer} */
   async start(): Promise<void> {
-    try {
-      await this.#startServer(checkMillis);
-    } catch (error) {
-      const isRemoved = error instanceof RemovedMemberError;
-      if (!isRemoved && !isUnusableData(error)) throw error;
-      const known = isRemoved ? error.known : undefined;
-      const cause = { isRemoved, reason: messageOf(error), known };
-      // Without `--join` an operator has to act, and needs the error at once.
-      const patience = { majorityMillis: this.#options.member.join ? majorityMillis : 0 };
-      if (!(await this.#rebuild(cause, patience))) throw error;
-      await this.#startServer(checkMillis);
-    }
+    await this.#host?.open();
+    const started = deferred();
+    await Promise.race([started.promise, this.#run(started.resolve)]);
   }
 
   /** Closes the server that runs. A start that is under way may be interrupted at any point. */
   async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#timer?.cancel();
+    this.#closed.abort();
     await this.#server?.close();
+    await this.#host?.close();
   }
 
-  async #startServer(firstCheckMillis: number): Promise<void> {
-    let isEnding = false;
-    // Events that come while the server starts are handled once it runs.
-    const end = (handle: (server: RunningServer) => Promise<void>): void => {
-      if (isEnding || this.#isClosed) return;
-      isEnding = true;
-      this.#timer?.cancel();
-      starting.then(handle, () => undefined).catch((error: unknown) => this.#events.onFatal(error));
-    };
-    const starting = startServer(this.#options, this.#logger, {
-      onRemoved: () => end((server) => this.#handleRemoval(server)),
-      onFatal: (error) => {
-        const isCurable = error instanceof StaleDirectoryError && this.#options.member.join;
-        if (isCurable) end((server) => this.#handleStale(server, error));
-        else this.#events.onFatal(error);
-      },
-    });
-    const server = await starting;
-    this.#server = server;
-    this.#events.onStarted(server);
-    const check = (): void => {
-      if (isRebuildDue(server.member)) end(() => this.#handleOverruled(server));
-      else if (!isEnding) this.#timer = this.#timers.setTimer(checkMillis, check);
-    };
-    if (this.#options.member.join) this.#timer = this.#timers.setTimer(firstCheckMillis, check);
-  }
-
-  async #handleRemoval(server: RunningServer): Promise<void> {
-    const reason = "this member was removed from the cluster";
-    const known = knownClusterOf(server.member);
-    await server.close();
-    // `quoratectl member replace` adds the successor right after the removal.
-    const successorMillis = 2_000 + 2 * this.#options.cluster.electionTimeoutMillis;
-    if (
-      await this.#rebuild({ isRemoved: true, reason, known }, { successorMillis, majorityMillis })
-    ) {
-      await this.#startServer(checkMillis);
-    } else {
-      this.#events.onRemoved();
+  /** @throws What ends the process before its first server has started. Later errors go to `onFatal`. */
+  async #run(onStarted: () => void): Promise<void> {
+    try {
+      while (!this.#closed.signal.aborted) {
+        await this.#host?.completeRecovery();
+        const end = await this.#serve(onStarted).catch((error: unknown) => {
+          return { error, known: error instanceof RemovedMemberError ? error.known : undefined };
+        });
+        if (end === undefined || !(await this.#handleEnd(end))) return;
+      }
+    } catch (error) {
+      if (this.#server === undefined) throw error;
+      this.#events.onFatal(error);
     }
   }
 
-  async #handleStale(server: RunningServer, error: Error): Promise<void> {
-    const known = knownClusterOf(server.member);
-    // First, so that the member sends nothing more while its clients are disconnected.
-    await server.member.close();
+  /** Runs one member, and closes it. @returns Why; undefined if the process ends. */
+  async #serve(onStarted: () => void): Promise<End | undefined> {
+    const ended = deferred<{ readonly error: unknown }>();
+    const events: ServerEvents = {
+      onRemoved: () => ended.resolve({ error: removal }),
+      onFatal: (error) => {
+        const isCurable = error instanceof StaleDirectoryError || error instanceof LastCopyError;
+        if (isCurable && this.#host !== undefined) ended.resolve({ error });
+        else this.#events.onFatal(error);
+      },
+    };
+    const server = await startServer(this.#options, this.#logger, events, this.#host);
+    const { member } = server;
+    this.#server = server;
+    this.#events.onStarted(server);
+    onStarted();
+    const stopped = new AbortController();
+    this.#watch(server, stopped.signal).catch((error: unknown) => ended.resolve({ error }));
+    const { error } = await ended.promise;
+    stopped.abort();
+    if (this.#closed.signal.aborted) return undefined;
+    const known = knownClusterOf(member);
+    this.#host?.recovery.release(standbyFor(error));
+    // First, so that the member acknowledges nothing more while its clients are disconnected.
+    if (error !== removal && !(error instanceof OverruledError)) await member.close();
     await server.close();
-    const cause = { isRemoved: false, reason: error.message, known };
-    if (!(await this.#rebuild(cause, { majorityMillis }))) throw error;
-    await this.#startServer(checkMillis);
+    return { error, known };
   }
 
-  async #handleOverruled(server: RunningServer): Promise<void> {
-    const reason = "its data differ from those of the majority";
-    const known = knownClusterOf(server.member);
-    await server.close();
-    // No waiting: the others may lack a majority because this member has stopped voting.
-    await this.#rebuild({ isRemoved: false, reason, known }, { majorityMillis: 0 });
-    // If the data are still in place, the member stays quarantined and keeps voting.
-    await this.#startServer(retryMillis);
+  /** Looks after a member with `--join`. @throws Why it must stop. */
+  async #watch({ member }: RunningServer, stopped: AbortSignal): Promise<void> {
+    const recovery = this.#host?.recovery;
+    const signal = AbortSignal.any([stopped, this.#closed.signal]);
+    while (recovery !== undefined && (await sleep(this.#timers, surveyIntervalMillis, signal))) {
+      if (this.#clock.monotonicMillis() >= this.#retryAtMillis && isRebuildDue(member))
+        throw new OverruledError("its data differ from those of the majority");
+      const standby = await recovery.check(member);
+      if (standby !== undefined) throw new StandbyError(standby);
+    }
+  }
+
+  /** @returns Whether to start a member again. @throws The error, if nothing helps. */
+  async #handleEnd({ error, known }: End): Promise<boolean> {
+    const host = this.#host;
+    const cause = { isRemoved: false, reason: messageOf(error), known };
+    if (error === removal) {
+      // `quoratectl member replace` adds the successor right after the removal.
+      const successorMillis = 2_000 + 2 * this.#options.cluster.electionTimeoutMillis;
+      if (await this.#rebuild({ ...cause, isRemoved: true }, { successorMillis, majorityMillis }))
+        return true;
+      this.#events.onRemoved();
+      return false;
+    }
+    if (error instanceof OverruledError) {
+      // No waiting: the others may lack a majority because this member has stopped voting. If the data
+      // stay in place, the member stays quarantined and keeps voting.
+      await this.#rebuild(cause, {});
+      this.#retryAtMillis = this.#clock.monotonicMillis() + retryMillis;
+      return true;
+    }
+    if (error instanceof RemovedMemberError) {
+      // Without `--join` an operator has to act, and needs the error at once.
+      const patience = host === undefined ? {} : { majorityMillis };
+      if (await this.#rebuild({ ...cause, isRemoved: true }, patience)) return true;
+    } else if (host === undefined) {
+      if (isUnusableData(error) && (await this.#rebuild(cause, {}))) return true;
+    } else if (
+      error instanceof StandbyError ||
+      error instanceof LastCopyError ||
+      isUnusableData(error)
+    ) {
+      host.recovery.release(standbyFor(error));
+      await host.standBy(() => this.#rebuild(cause, {}), this.#closed.signal);
+      return true;
+    }
+    throw error;
   }
 
   /** Moves the data aside if the cluster has a place for a new member. @returns Whether it did */
   async #rebuild(cause: Cause, patience: Patience): Promise<boolean> {
     const { dataDirectory, walDirectory, join } = this.#options.member;
     const place = await this.#findPlace(cause, patience);
-    if (place === undefined || this.#isClosed) return false;
+    if (place === undefined || this.#closed.signal.aborted) return false;
     try {
       await checkRoomAside(this.#files, dataDirectory);
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
-      this.#logger.error(error.message);
+      if (join === undefined || cause.isRemoved) this.#logger.error(error.message);
+      else this.#host?.recovery.release({ reason: "unusable-data", message: error.message });
       return false;
     }
     if (join === undefined) {
@@ -202,7 +248,7 @@ export class SelfHealingServer {
   /** Asks the others. The member is not running, so a quorum that confirms is one without it. */
   async #findPlace(
     cause: Cause,
-    { successorMillis = 0, majorityMillis }: Patience,
+    { successorMillis = 0, majorityMillis: waitMillis = 0 }: Patience,
   ): Promise<{ readonly clusterId: bigint; readonly memberId: bigint } | undefined> {
     const { cluster, member } = this.#options;
     const all = [
@@ -215,11 +261,11 @@ export class SelfHealingServer {
     const certificates = member.peerTls && openCertificates(member.peerTls, logger);
     const peerSockets = new PeerSockets(certificates);
     const dependencies = { timers: this.#timers, logger, peerSockets };
-    const endMillis = this.#clock.monotonicMillis() + Math.max(successorMillis, majorityMillis);
+    const endMillis = this.#clock.monotonicMillis() + Math.max(successorMillis, waitMillis);
     let successorEndMillis: number | undefined;
     let reminderAtMillis = 0;
     try {
-      while (urls.length > 0 && !this.#isClosed) {
+      while (urls.length > 0 && !this.#closed.signal.aborted) {
         const found = await requestFreshDescription(urls, dependencies);
         const nowMillis = this.#clock.monotonicMillis();
         if (found !== undefined) {
@@ -228,7 +274,7 @@ export class SelfHealingServer {
           successorEndMillis ??= nowMillis + successorMillis;
           if (nowMillis >= successorEndMillis) break;
         } else if (nowMillis >= endMillis) {
-          if (member.join)
+          if (waitMillis > 0)
             logger.warn("the data stay in place: no majority of the other members responds");
           break;
         } else if (nowMillis >= reminderAtMillis) {
@@ -259,4 +305,12 @@ export class SelfHealingServer {
     const removedId = isRemoved ? known?.memberId : undefined;
     return (findSuccessor(description, removedId, advertisePeerUrls) ?? namesake)?.id;
   }
+}
+
+function standbyFor(error: unknown): Standby {
+  if (error instanceof StandbyError) return error.standby;
+  if (error instanceof LastCopyError) return { reason: "last-copy", message: error.message };
+  const advice = 'with a place for it, or for "quoratectl recover"';
+  const message = `${messageOf(error)}; waiting for a majority of the other members ${advice}`;
+  return { reason: "unusable-data", message };
 }

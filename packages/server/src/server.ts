@@ -3,7 +3,6 @@ import { services } from "@quorate/api";
 import type { RpcMethodName } from "@quorate/telemetry";
 import {
   AutoCompactor,
-  forceNewCluster,
   Member,
   type MemberTiming,
   type OpenedStorage,
@@ -29,19 +28,15 @@ import { historyOf, warnOfGrowingHistory } from "./node/history-warning.ts";
 import { collectMember, countLostLines, createNodeMetrics } from "./node/node-metrics.ts";
 import { maxConnectionsOf } from "./node/open-files.ts";
 import type { NodeRuntime } from "./node/node-runtime.ts";
-import {
-  checkMajorityIsLost,
-  checkNotCopied,
-  identify,
-  knownClusterOf,
-  RemovedMemberError,
-} from "./join.ts";
+import { checkNotCopied, identify, knownClusterOf, RemovedMemberError } from "./join.ts";
+import { forceOnce } from "./force-once.ts";
 import { tryToListen } from "./listen-address.ts";
 import { createAsk, createResponder } from "./peer/join-frames.ts";
 import { findOwnAddress } from "./peer/own-address.ts";
 import { PeerSockets } from "./peer/peer-sockets.ts";
 import { SocketPeerTransport } from "./peer/socket-peer-transport.ts";
 import { Publisher } from "./publish.ts";
+import type { RecoveryHost } from "./recovery/recovery-host.ts";
 import { Access } from "./services/auth/access.ts";
 import { compactThroughLog } from "./services/kv/compaction.ts";
 import { createHeaderEncoder, type ServiceContext } from "./services/service-context.ts";
@@ -75,11 +70,17 @@ export interface ServerLogger extends Logger {
   status?(): { readonly droppedLines: number };
 }
 
-/** Starts a server. @throws errors whose message says what the operator must change. */
+/**
+ * Starts a server.
+ *
+ * @param host - Lets a member with `--join` take part in recoveries.
+ * @throws errors whose message says what the operator must change.
+ */
 export async function startServer(
   options: ServerOptions,
   logger: ServerLogger,
   events: ServerEvents,
+  host?: RecoveryHost,
 ): Promise<RunningServer> {
   const { listenClientUrls, listenClientHttpUrls = [] } = options.member;
   const httpUrls = [...listenClientHttpUrls, ...options.member.listenMetricsUrls];
@@ -88,6 +89,7 @@ export async function startServer(
   const peerCertificates = peerTls && openCertificates(peerTls, logger);
   const clock = new NodeClock();
   const runtime: NodeRuntime = {
+    host,
     certificates,
     peerSockets: new PeerSockets(peerCertificates, peerTls?.isAddressChecked),
     clock,
@@ -105,9 +107,12 @@ export async function startServer(
     storage = await openOwnStorage(options, runtime, events);
     checkNotRemoved(storage, options.member.dataDirectory);
     checkNotCopied(storage, options.member);
-    const { isNewClusterForced } = options.member;
-    const own = isNewClusterForced === true ? await removeOtherMembers(storage, runtime) : storage;
-    return await startOn(own, options, runtime, events);
+    return await startOn(
+      await forceOnce(storage, options.member, runtime),
+      options,
+      runtime,
+      events,
+    );
   } catch (error) {
     await storage?.close();
     await closeRuntime(runtime);
@@ -157,8 +162,13 @@ async function startOn(
     storage.state.members.get(memberId)?.peerUrls;
   let findPeerUrls = (): readonly string[] => advertisePeerUrls;
   let transport: SocketPeerTransport | undefined;
+  const recovery = runtime.host?.recovery;
   const respondToJoin =
-    joining && createResponder(joining.token, (request) => admission?.respond(request));
+    joining &&
+    createResponder(joining.token, (request) => {
+      const response = admission?.respond(request);
+      return recovery?.respond(request, response) ?? response;
+    });
   const audit = await AuditLog.open(options.member.auditLogPath, storage.state, runtime);
   const member = new Member(timingOf(options), {
     ...runtime,
@@ -187,7 +197,15 @@ async function startOn(
   });
   const ask = createAsk(joining?.token, runtime.peerSockets, timers);
   const admission: Admission | undefined = joining && new Admission(member, { ...runtime, ask });
-  for (const url of options.member.listenPeerUrls) await transport?.listen(url);
+  try {
+    for (const url of options.member.listenPeerUrls) await transport?.listen(url);
+    await recovery?.admit(member);
+  } catch (error) {
+    admission?.close();
+    await member.close();
+    await audit?.close();
+    throw error;
+  }
   const identity = { clusterId, memberId };
   const address = await findOwnAddress(
     knownPeerUrls(),
@@ -322,21 +340,6 @@ function timingOf({ cluster, member }: ServerOptions): MemberTiming {
     corruptionCheck: member.corruptionCheck,
     leaseCheckpointMillis: member.leaseCheckpointMillis,
   };
-}
-
-/** Removes all other members for `--force-new-cluster`. */
-async function removeOtherMembers(
-  storage: OpenedStorage,
-  runtime: NodeRuntime,
-): Promise<OpenedStorage> {
-  const { clusterId, memberId, state } = storage;
-  const others = state.members.members.filter(({ id }) => id !== memberId);
-  await checkMajorityIsLost(clusterId, others, runtime);
-  runtime.logger.warn(
-    "--force-new-cluster removes all other members; start without it from the next time on, and " +
-      "move the data directories of the others aside before you add them again",
-  );
-  return forceNewCluster(storage);
 }
 
 /** Refuses to start a removed member: its id can never be used again. */

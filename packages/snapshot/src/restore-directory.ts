@@ -14,6 +14,7 @@ import {
   type OpenedStorage,
   type StorageOptions,
 } from "@quorate/member";
+import { recoverySocketName } from "@quorate/member/internal";
 import { MvccError } from "@quorate/mvcc";
 import { FileSystemError, type FileSystem, type Timers } from "@quorate/platform";
 import { BoltError, BoltReader } from "./bolt-reader.ts";
@@ -84,8 +85,8 @@ async function checkEmpty(target: Directories, fileSystem: FileSystem): Promise<
     if (names?.every((name) => allowed.includes(name)) !== true)
       throw new RestoreError(`Cannot restore to "${path}": expected an empty directory`);
   };
-  // A new volume has lost+found, and a restore that was killed has left its directory.
-  const allowed = ["lost+found", restoringName];
+  // A new volume has lost+found. A restore, or a member that waited to join, has left files when it was killed.
+  const allowed = ["lost+found", restoringName, recoverySocketName];
   if (target.walDirectory !== undefined) {
     await check(target.walDirectory, []);
     // The log and its lock may be inside the data directory.

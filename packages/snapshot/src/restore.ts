@@ -18,6 +18,7 @@ import {
   type NodeStorageOptions,
   openNodeStorage,
 } from "@quorate/member";
+import { writeGeneration } from "@quorate/member/internal";
 import { NodeClock, NodeFileSystem, NodeRandom, NodeTimers, noopLogger } from "@quorate/platform";
 import type { Restored } from "./etcd-import.ts";
 import {
@@ -45,19 +46,23 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   const bootstrap = bootstrapOf(options.server);
   // A new log is renamed to its place, which must not be a link.
   const walDirectory = givenLog && (await realpath(givenLog).catch(() => givenLog));
-  const timers = new NodeTimers();
+  const [timers, fileSystem] = [new NodeTimers(), new NodeFileSystem()];
   const runtime = { clock: new NodeClock(), timers, random: new NodeRandom(), logger: noopLogger };
   try {
     return await restoreDirectory(
       options,
       { dataDirectory, walDirectory },
       {
-        fileSystem: new NodeFileSystem(),
+        fileSystem,
         timers,
         // After a failure the next write or flush is rejected, which reports it.
         openStorage: (staged) =>
           openNodeStorage({ ...member, ...staged }, bootstrap, runtime, () => undefined),
-        onBuilt: (staged) => handOver(staged, { dataDirectory, walDirectory }),
+        onBuilt: async (staged) => {
+          const generation = { generation: runtime.clock.wallMillis(), isUnstarted: true };
+          await writeGeneration(fileSystem, staged.dataDirectory, generation);
+          await handOver(staged, { dataDirectory, walDirectory });
+        },
       },
     );
   } catch (cause) {

@@ -28,13 +28,20 @@ import type {
   Timer,
   Timers,
 } from "@quorate/platform";
-import { readText, replaceFile } from "@quorate/platform/internal";
 import {
   BackupCommand,
   type BackupCommandMeter,
   type BackupCommandOptions,
   pendingSuffix,
 } from "./backup-command.ts";
+import {
+  type BackupFile,
+  listBackupFiles,
+  nameOfTime,
+  readLast,
+  type Saved,
+  writeLast,
+} from "./backup-files.ts";
 import { streamEtcdSnapshot, writeAt, type SnapshotSource } from "./etcd-database.ts";
 
 /** Where to, how often, and how many are kept. */
@@ -70,13 +77,6 @@ export interface BackupRuntime {
 type BackupSource = SnapshotSource &
   Pick<Member, "hasJoined" | "isQuarantined" | "readIndex"> &
   Partial<Pick<Member, "clusterId">>;
-
-interface BackupFile {
-  readonly path: string;
-  readonly atMillis: number;
-  /** What follows the backup's name in the file's name; empty for a backup itself. */
-  readonly suffix: string;
-}
 
 /** Follows the name of a backup that is being written. */
 const partSuffix = ".part";
@@ -118,6 +118,10 @@ export class ScheduledBackups {
     await Promise.all([this.#saving, this.#command?.close()]);
   }
 
+  get #clusterId(): string {
+    return (this.#member.clusterId ?? 0n).toString(16);
+  }
+
   #wait(millis: number): void {
     if (this.#closed.signal.aborted) return;
     const { timers, logger, meter } = this.#runtime;
@@ -147,16 +151,18 @@ export class ScheduledBackups {
     const left = last === undefined ? 0 : last.atMillis + intervalMillis - now;
     const hasUsers = this.#member.state.auth.isEnabled;
     this.#isLastOpen ||= this.#member.hasJoined && !hasUsers;
-    // Restoring such a backup would open the store to everybody, so another one is due at once.
-    if (left > 0 && !(this.#isLastOpen && hasUsers)) return left;
+    const before = await readLast(fileSystem, directory, this.#name);
+    const isForeign = before !== undefined && before.clusterId !== this.#clusterId;
+    // A recovered cluster needs a backup of its own at once, and so does one whose last backup lacks its users.
+    if (left > 0 && !isForeign && !(this.#isLastOpen && hasUsers)) return left;
     // One that is still joining has nothing to save.
     if (!this.#member.hasJoined || this.#member.isRestoring) return 1_000;
     for (const { path } of finished.slice(earlier.length))
       logger.warn("a backup is dated in the future; check the clock, or delete the file", { path });
-    await this.#save(join(directory, `${this.#name}-${nameOfTime(now)}.db`));
+    const saved = await this.#save(join(directory, `${this.#name}-${nameOfTime(now)}.db`));
     this.#isLastOpen = !hasUsers;
     meter.lastSuccessSeconds.set(Math.floor(now / 1000));
-    const own = (await this.#keepForeign(earlier, now)) ? [] : earlier;
+    const own = (await this.#keepForeign(earlier, saved, now)) ? [] : earlier;
     const surplus = own.slice(0, Math.max(0, own.length + 1 - count));
     for (const { path } of surplus) {
       // One that the command is reading is deleted after a later backup.
@@ -168,14 +174,16 @@ export class ScheduledBackups {
   }
 
   /** Moves earlier backups aside if they are of other data. @returns Whether it did. */
-  async #keepForeign(earlier: readonly BackupFile[], nowMillis: number): Promise<boolean> {
+  async #keepForeign(
+    earlier: readonly BackupFile[],
+    saved: Saved,
+    nowMillis: number,
+  ): Promise<boolean> {
     const { fileSystem, logger } = this.#runtime;
     const { directory } = this.#options;
-    const marker = join(directory, `.${this.#name}.last`);
-    const [lastCluster, lastRevision] = (await readText(fileSystem, marker))?.split(" ") ?? [];
-    const cluster = (this.#member.clusterId ?? 0n).toString(16);
-    const revision = this.#member.state.store.currentRevision;
-    const isOther = (lastCluster ?? cluster) !== cluster || revision < Number(lastRevision);
+    const last = await readLast(fileSystem, directory, this.#name);
+    const isOther =
+      last !== undefined && (last.clusterId !== saved.clusterId || saved.revision < last.revision);
     if (isOther && earlier.length > 0) {
       const aside = join(directory, `before-${nameOfTime(nowMillis)}`);
       await fileSystem.makeDirectory(aside);
@@ -188,13 +196,17 @@ export class ScheduledBackups {
         path: aside,
       });
     }
-    await replaceFile(fileSystem, marker, `${cluster} ${revision}`);
+    await writeLast(fileSystem, directory, this.#name, saved);
     return isOther;
   }
 
   /** Deletes what a failure has left, and resumes the command. @returns The backups, oldest first. */
   async #tidy(): Promise<readonly BackupFile[]> {
-    const files = await this.#list();
+    const files = await listBackupFiles(
+      this.#runtime.fileSystem,
+      this.#options.directory,
+      this.#name,
+    );
     const backups = files.filter(({ suffix }) => suffix === "");
     const markers = new Map(backups.map(({ path }) => [path + pendingSuffix, path]));
     for (const { path, suffix } of files) {
@@ -205,7 +217,8 @@ export class ScheduledBackups {
     return backups;
   }
 
-  async #save(path: string): Promise<void> {
+  /** @returns What the backup holds at least. */
+  async #save(path: string): Promise<Saved> {
     const { fileSystem, logger } = this.#runtime;
     const { signal } = this.#closed;
     const member = this.#member;
@@ -213,6 +226,8 @@ export class ScheduledBackups {
     if (member.isQuarantined)
       throw new Error("Cannot write a snapshot: the data of this member differ from the others'");
     await whenCurrent(member, signal);
+    const { appliedIndex, store } = member.state;
+    const saved = { clusterId: this.#clusterId, revision: store.currentRevision, appliedIndex };
     const unfinished = path + partSuffix;
     const file = await fileSystem.open(unfinished, "create");
     try {
@@ -226,6 +241,7 @@ export class ScheduledBackups {
       // Older backups are deleted next, so this one must not lose its name in a power cut.
       await fileSystem.syncDirectory(this.#options.directory);
       logger.info("saved a backup", { path, sizeBytes: size });
+      return saved;
     } finally {
       await file.close();
       await fileSystem.remove(unfinished);
@@ -250,29 +266,6 @@ export class ScheduledBackups {
       position += bytes.length;
     });
   }
-
-  /** The files of this member, oldest first. */
-  async #list(): Promise<readonly BackupFile[]> {
-    const { directory } = this.#options;
-    const names = await this.#runtime.fileSystem.list(directory);
-    return names
-      .filter((name) => name.startsWith(`${this.#name}-`))
-      .flatMap((name) => {
-        const time = name.slice(this.#name.length + 1);
-        const [, day = "", clock = "", suffix = ""] = namePattern.exec(time) ?? [];
-        const atMillis = Date.parse(`${day}T${clock.replaceAll("-", ":")}Z`);
-        if (Number.isNaN(atMillis)) return [];
-        return [{ path: join(directory, name), atMillis, suffix }];
-      })
-      .toSorted((one, other) => one.atMillis - other.atMillis);
-  }
-}
-
-const namePattern = /^(\d{4}-\d\d-\d\d)T(\d\d-\d\d-\d\d)Z\.db(\.part|\.pending)?$/;
-
-/** `2026-12-20T03-00-00Z`: no file system objects to it. */
-function nameOfTime(millis: number): string {
-  return `${new Date(millis).toISOString().slice(0, 19).replaceAll(":", "-")}Z`;
 }
 
 async function isOnDiskOf(path: string, others: readonly string[]): Promise<boolean> {

@@ -95,13 +95,14 @@ test("one more backup is saved when authentication is enabled", async () => {
   assert.deepEqual(listed(fileSystem), [nameAt(0), "one-2030-01-01T00-02-00Z.db"]);
 });
 
-test("the backups of a new cluster do not displace those of the lost one", async () => {
+test("the backups of a new cluster begin at once, and do not displace those of the lost one", async () => {
   const { fileSystem, member, pass } = await startBackups([]);
   await pass(1.5 * hour);
   Object.assign(member, { clusterId: 7n });
   await pass(3 * hour);
-  const aside = "before-2030-01-01T02-00-00Z";
-  assert.deepEqual(listed(fileSystem), [aside, nameAt(3), nameAt(4)]);
+  const aside = "before-2030-01-01T01-31-00Z";
+  const own = ["one-2030-01-01T02-31-00Z.db", "one-2030-01-01T03-31-00Z.db"];
+  assert.deepEqual(listed(fileSystem), [aside, ...own]);
   assert.deepEqual(fileSystem.names(`/backups/${aside}`), [nameAt(0), nameAt(1)]);
 });
 

@@ -1,4 +1,5 @@
 /** The requests and responses by which a process with an empty data directory becomes a member. */
+import type { Order, Report } from "../recovery/report.ts";
 
 /** A process that has an id, and no log yet. */
 export interface Newcomer {
@@ -14,6 +15,8 @@ export interface JoinRequest extends Newcomer {
   readonly clusterId: bigint | undefined;
   /** Whether the sender replaces a learner, and is therefore not promoted. */
   readonly isLearner: boolean;
+  /** What `quoratectl recover` wants the process to do. @default nothing */
+  readonly order?: Order | undefined;
 }
 
 /** The response of a process that has no log either. */
@@ -21,8 +24,10 @@ export interface EmptyResponse extends Newcomer {
   readonly kind: "empty";
   /** The URLs of the responding process' `--join`, sorted. */
   readonly joinUrls: readonly string[];
-  /** Whether it has listened for a while without being dialled by a member of any cluster. */
+  /** Whether it has listened for a while without being dialled by a member, and has no evidence of a cluster. */
   readonly isUnclaimed: boolean;
+  /** What shows that there has been a cluster. @default nothing */
+  readonly evidence?: string | undefined;
 }
 
 /** The response of a member. */
@@ -41,8 +46,11 @@ export interface MemberResponse {
   readonly problem: string;
 }
 
-/** The response to a {@link JoinRequest}. */
-export type JoinResponse = EmptyResponse | MemberResponse;
+/** The response to a {@link JoinRequest}. `standby` is that of a process that has data, and runs no member. */
+export type JoinResponse = (EmptyResponse | MemberResponse | { readonly kind: "standby" }) & {
+  /** The state of the responding process; absent in responses of 0.2.0. */
+  readonly report?: Report | undefined;
+};
 
 /**
  * Sends a request to a peer URL.

@@ -7,6 +7,7 @@ import { dirname } from "node:path";
 import { type FileSystem, parseFields, toFields } from "@quorate/platform";
 import { replaceFile } from "@quorate/platform/internal";
 import type { InitialCluster } from "@quorate/state-machine";
+import { writeGeneration } from "../recovery/generation-file.ts";
 
 /** An id, or the whole identity once the cluster is known. */
 export type JoinState =
@@ -47,6 +48,12 @@ export class JoinRecord {
       typeof value === "bigint" ? `0x${value.toString(16)}` : value,
     );
     await replaceFile(this.#files, this.#path, text);
+  }
+
+  /** Records the generation of the cluster that the member joins. */
+  async writeGeneration(generation: number): Promise<void> {
+    if (generation === 0) return;
+    await writeGeneration(this.#files, dirname(this.#path), { generation, isUnstarted: false });
   }
 
   /** Removes the file durably, if there is one. */

@@ -6,8 +6,8 @@
  * ```
  * a member knows this id ─────────────────────────► start as that member
  * a member responds, and knows a leader ──────────► ask the leader for admission
- * all URLs respond that they are empty, and the
- * first of them leads to this process ────────────► found a cluster of all of them
+ * all URLs respond that they are empty and have no
+ * evidence of a cluster; the first is this one ───► found a cluster of all of them
  * anything else, such as one silent URL ──────────► wait
  * ```
  *
@@ -40,6 +40,8 @@ import type { JoinRecord } from "./join-record.ts";
 export interface JoinerOptions extends Omit<Newcomer, "id"> {
   /** The peer URLs of `--join`, sorted. */
   readonly joinUrls: readonly string[];
+  /** What shows that there has been a cluster, such as a backup. Then none is founded. @default nothing */
+  readonly evidence?: string | undefined;
 }
 
 /** What a {@link Joiner} works with. */
@@ -51,6 +53,8 @@ export interface JoinerDependencies {
   readonly ask: AskPeer;
   /** Draws a random member id, which is not 0. */
   readonly drawId: () => bigint;
+  /** Gets the reason why the process waits. */
+  readonly onWaiting?: (reason: string) => void;
 }
 
 /** A response, or the reason why there is none. */
@@ -89,7 +93,11 @@ export class Joiner {
     this.#unclaimedFromMillis = dependencies.clock.monotonicMillis() + unclaimedMillis;
   }
 
-  /** Waits for as long as it takes, and logs why. The result is durable in the record. */
+  /**
+   * Waits for as long as it takes, and logs why. The result is durable in the record.
+   *
+   * @throws What `onWaiting` throws.
+   */
   async run(): Promise<Bootstrap> {
     const { record, timers } = this.#dependencies;
     let id = (await record.read())?.memberId ?? (await this.#drawId());
@@ -97,11 +105,15 @@ export class Joiner {
       this.#id = id;
       this.#hasNewAsker = false;
       const outcomes = await this.#askAll(id);
-      const members = outcomes.filter((each) => each.kind === "member");
+      // The members of a cluster that a recovery has replaced are about to leave it.
+      const latest = Math.max(...outcomes.map(generationOf));
+      const members = outcomes.flatMap((each) =>
+        each.kind === "member" && generationOf(each) === latest ? each : [],
+      );
       if (members.some(({ standing }) => standing === "removed")) id = await this.#drawId();
       else {
         const next = members.length > 0 ? this.#choose(id, members) : this.#found(id, outcomes);
-        if (typeof next === "object") return this.#adopt(next);
+        if (typeof next === "object") return this.#adopt(next, members);
         this.#logWaiting(next ?? (await this.#askLeader(id, members)));
       }
       await sleep(timers, retryMillis);
@@ -114,7 +126,8 @@ export class Joiner {
     if (id === undefined) return undefined;
     if (!this.#askers.has(asker)) this.#hasNewAsker = true;
     remember(this.#askers, asker);
-    const isUnclaimed = this.#dependencies.clock.monotonicMillis() >= this.#unclaimedFromMillis;
+    const isQuiet = this.#dependencies.clock.monotonicMillis() >= this.#unclaimedFromMillis;
+    const isUnclaimed = isQuiet && !this.#options.evidence;
     return { kind: "empty", id, ...this.#options, isUnclaimed };
   }
 
@@ -182,7 +195,17 @@ export class Joiner {
         `no response from ${silent.join(", ")}`
       );
     }
+    const holder = outcomes.find(({ kind }) => kind === "standby" || kind === "member");
+    if (holder !== undefined)
+      return `${holder.url} is not empty, and has no leader; ${recoverAdvice} if that lasts`;
     const empty = listed.filter((each) => each.kind === "empty");
+    const witness = empty.find(({ evidence }) => evidence);
+    if (witness !== undefined) {
+      return (
+        `all members are empty, but "${witness.name}" has ${witness.evidence}, so no new ` +
+        `cluster is founded; mount their volumes and restart them, or ${recoverAdvice}`
+      );
+    }
     const problem = foundingProblem(empty, joinUrls);
     if (problem !== undefined) return problem;
     if (!empty.every(({ isUnclaimed }) => isUnclaimed)) {
@@ -200,7 +223,7 @@ export class Joiner {
     if (first === undefined) {
       return (
         "the cluster has no leader, and an empty member cannot help to elect one; start a majority " +
-        'of its members, or, if they are lost for good, start a survivor with "--force-new-cluster"'
+        `of its members, or, if they are lost for good, ${recoverAdvice}`
       );
     }
     if (led.some(({ clusterId }) => clusterId !== first.clusterId)) {
@@ -211,14 +234,15 @@ export class Joiner {
     for (const url of new Set(led.flatMap(({ leaderUrls }) => leaderUrls))) {
       const outcome = await this.#ask(url, id, first.clusterId);
       if (outcome.kind === "member") return outcome.problem || admittingReason;
-      cause = `${url} (${outcome.kind === "silent" ? outcome.cause : "it is empty"})`;
+      cause = `${url} (${outcome.kind === "silent" ? outcome.cause : "it runs no member"})`;
     }
     return `only the leader admits members; no response from ${cause}`;
   }
 
-  async #adopt(bootstrap: Bootstrap): Promise<Bootstrap> {
+  async #adopt(bootstrap: Bootstrap, members: readonly Outcome[]): Promise<Bootstrap> {
     const { record, logger } = this.#dependencies;
     this.#id = undefined;
+    await record.writeGeneration(Math.max(0, ...members.map(generationOf)));
     await record.write(bootstrap);
     const isFounder = bootstrap.initialCluster !== undefined;
     logger.info(isFounder ? "founding a new cluster" : "joining the cluster", {
@@ -229,7 +253,8 @@ export class Joiner {
   }
 
   #logWaiting(reason: string): void {
-    const { clock, logger } = this.#dependencies;
+    const { clock, logger, onWaiting } = this.#dependencies;
+    onWaiting?.(reason);
     const atMillis = clock.monotonicMillis();
     const isLasting = reason === this.#logged.reason;
     if (isLasting && atMillis - this.#logged.atMillis < reminderMillis) return;
@@ -239,6 +264,13 @@ export class Joiner {
 }
 
 const admittingReason = "the leader is adding this member";
+const recoverAdvice = 'run "quoratectl recover"';
+
+/** Data that were restored by hand and have not served do not count: they give way to a working cluster. */
+function generationOf(outcome: Outcome): number {
+  const data = outcome.kind === "silent" ? undefined : outcome.report?.data;
+  return data?.isUnstarted === false ? data.generation : 0;
+}
 
 /** The setting that keeps empty processes from being one cluster; undefined if none does. */
 function foundingProblem(

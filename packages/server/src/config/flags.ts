@@ -124,7 +124,12 @@ const groups: Readonly<Record<string, readonly Flag[]>> = {
       "",
       "Secret of all members, if --join has no peer certificates.",
     ),
-    flag("initial-cluster-state", "text", "new", "new or existing."),
+    flag(
+      "initial-cluster-state",
+      "text",
+      "new",
+      "new or existing. With --join, existing never founds a cluster.",
+    ),
     flag(
       "initial-cluster-token",
       "text",

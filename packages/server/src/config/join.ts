@@ -27,7 +27,7 @@ export function readJoin(
     if (tokenFile !== "") reader.refuse("join-token-file", "expected --join as well");
     return undefined;
   }
-  const replaced = ["initial-cluster", "initial-cluster-state", "initial-cluster-token"];
+  const replaced = ["initial-cluster", "initial-cluster-token"];
   for (const name of replaced.filter((each) => settings.get(each)?.origin !== "default")) {
     reader.refuse(name, "--join takes its place; remove one of the two");
   }

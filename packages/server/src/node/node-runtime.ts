@@ -1,6 +1,7 @@
 import type { Runtime } from "@quorate/platform";
 import type { Certificates } from "@quorate/platform/tls";
 import type { PeerSockets } from "../peer/peer-sockets.ts";
+import type { RecoveryHost } from "../recovery/recovery-host.ts";
 import type { OtlpTracing } from "../tracing/otlp.ts";
 import type { NodeMetrics } from "./node-metrics.ts";
 
@@ -14,4 +15,6 @@ export interface NodeRuntime extends Runtime {
   /** The certificates for serving clients; undefined without any. */
   readonly certificates: Certificates | undefined;
   readonly peerSockets: PeerSockets;
+  /** What outlives the member in a process with `--join`. */
+  readonly host?: RecoveryHost | undefined;
 }

@@ -17,6 +17,7 @@ import { requestFrame } from "./conversation.ts";
 import { decodeRefusal, encodePayload, encodeRefusal, parseHex, toTexts } from "./handshake.ts";
 import { describeFailure } from "./peer-link.ts";
 import type { PeerSockets } from "./peer-sockets.ts";
+import { toOrder, toReport } from "./recovery-frames.ts";
 
 /** Turns the payload of a request into the frame of its response; undefined closes the connection. */
 export type JoinResponder = (payload: Uint8Array) => readonly [FrameKind, Uint8Array] | undefined;
@@ -94,15 +95,19 @@ function macOf(json: Uint8Array, token: string | undefined, requestMac: Uint8Arr
 function toRequest(fields: Fields): JoinRequest | undefined {
   const newcomer = toNewcomer(fields);
   const clusterId = parseHex(fields["clusterId"]);
-  return newcomer && { ...newcomer, clusterId, isLearner: fields["isLearner"] === true };
+  const isLearner = fields["isLearner"] === true;
+  return newcomer && { ...newcomer, clusterId, isLearner, order: toOrder(fields["order"]) };
 }
 
 function toResponse(fields: Fields): JoinResponse | undefined {
   const { kind, standing, problem } = fields;
+  const report = toReport(fields["report"]);
+  if (kind === "standby") return { kind, report };
   if (kind === "empty") {
     const newcomer = toNewcomer(fields);
-    const isUnclaimed = fields["isUnclaimed"] === true;
-    return newcomer && { kind, ...newcomer, joinUrls: toTexts(fields["joinUrls"]), isUnclaimed };
+    const [isUnclaimed, joinUrls] = [fields["isUnclaimed"] === true, toTexts(fields["joinUrls"])];
+    const [evidence] = toTexts([fields["evidence"]]);
+    return newcomer && { kind, ...newcomer, joinUrls, isUnclaimed, evidence, report };
   }
   const clusterId = parseHex(fields["clusterId"]);
   const listed: unknown = fields["founders"];
@@ -113,7 +118,7 @@ function toResponse(fields: Fields): JoinResponse | undefined {
     return undefined;
   const leaderUrls = toPeerUrls(fields["leaderUrls"]);
   const isLearner = fields["isLearner"] === true;
-  return { kind, clusterId, standing, founders, leaderUrls, isLearner, problem };
+  return { kind, clusterId, standing, founders, leaderUrls, isLearner, problem, report };
 }
 
 function toNewcomer(fields: Fields): Pick<JoinRequest, "id" | "name" | "peerUrls"> | undefined {

@@ -1,4 +1,4 @@
-/** Listens on the peer URLs of a process that is not a member yet. Each connection gets one response. */
+/** Listens on the peer URLs of a process that runs no member. Each connection gets one response. */
 import type { Server, Socket } from "node:net";
 import { FrameKind } from "@quorate/member";
 import type { Runtime } from "@quorate/platform";
@@ -27,13 +27,27 @@ export class JoinListener {
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
 
-  constructor(dependencies: JoinListenerDependencies) {
+  private constructor(dependencies: JoinListenerDependencies) {
     this.#dependencies = dependencies;
     this.#reports = new PeerReports({ ...dependencies, nameOf: () => undefined });
   }
 
-  /** Starts to listen on a URL. */
-  async listen(url: string): Promise<void> {
+  /** Listens on all URLs. */
+  static async open(
+    urls: readonly string[],
+    dependencies: JoinListenerDependencies,
+  ): Promise<JoinListener> {
+    const listener = new JoinListener(dependencies);
+    try {
+      for (const url of urls) await listener.#listen(url);
+      return listener;
+    } catch (error) {
+      listener[Symbol.dispose]();
+      throw error;
+    }
+  }
+
+  async #listen(url: string): Promise<void> {
     const { peerSockets, logger } = this.#dependencies;
     const server = peerSockets.createServer(url, this.#reports, (socket) => this.#accept(socket));
     server.maxConnections = maxConnections;
@@ -42,7 +56,7 @@ export class JoinListener {
   }
 
   /** Frees the addresses at once, without waiting for handshakes that are under way. */
-  close(): void {
+  [Symbol.dispose](): void {
     for (const server of this.#servers) server.close();
     for (const socket of this.#sockets) socket.destroy();
   }
@@ -78,7 +92,7 @@ export class JoinListener {
     const hello = kind === FrameKind.hello ? decodeHello(payload) : undefined;
     if (hello === undefined) return undefined;
     this.#dependencies.onDialled(toPeerUrls(hello.peerUrls));
-    const message = "The process here has an empty data directory, and waits to join";
+    const message = "The process here runs no member: it stands by, or waits to join";
     return [FrameKind.refusal, encodeRefusal({ reason: "unknown-member", message })];
   }
 }

@@ -1,3 +1,4 @@
+import { normalizePeerUrls } from "@quorate/state-machine";
 import { FrameKind } from "@quorate/member";
 import type { Timers } from "@quorate/platform";
 import type { MemberId } from "@quorate/raft";
@@ -87,4 +88,11 @@ async function isWelcomed(
   } catch {
     return false;
   }
+}
+
+/** A member's peer URLs, as the cluster records them. */
+export function ownPeerUrlsOf(member: {
+  readonly advertisePeerUrls: readonly string[];
+}): readonly string[] {
+  return normalizePeerUrls(member.advertisePeerUrls.map((url) => url.replace(/\/$/, "")));
 }

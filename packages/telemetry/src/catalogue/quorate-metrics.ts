@@ -132,6 +132,11 @@ export const quorateMetrics = {
     type: "gauge",
     help: "1 if the member serves no clients because its data differ from the others', otherwise 0.",
   },
+  quorate_standing_by: {
+    type: "gauge",
+    help: "1 while a process with --join runs no member, with the reason. It then reports nothing else but etcd_server_has_leader.",
+    labels: { reason: ["joining", "unusable-data", "other-cluster", "last-copy", "recovering"] },
+  },
   quorate_awaited_voters: {
     type: "gauge",
     help: "1 for each member that was added as a voter and has no vote until it has caught up.",

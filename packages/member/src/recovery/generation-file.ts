@@ -1,0 +1,23 @@
+/** The file `member/generation` has a member's {@link Generation}. A cluster that was never recovered has none. */
+import { type FileSystem, parseFields } from "@quorate/platform";
+import { readText, replaceFile } from "@quorate/platform/internal";
+import type { Generation } from "./report.ts";
+
+/** Reads the generation of a data directory. */
+export async function readGeneration(files: FileSystem, directory: string): Promise<Generation> {
+  const text = await readText(files, `${directory}/member/generation`);
+  const { generation, isUnstarted } = parseFields(text ?? "");
+  return {
+    generation: typeof generation === "number" ? generation : 0,
+    isUnstarted: isUnstarted === true,
+  };
+}
+
+/** Replaces the generation of a data directory, durably. */
+export function writeGeneration(
+  files: FileSystem,
+  directory: string,
+  generation: Generation,
+): Promise<void> {
+  return replaceFile(files, `${directory}/member/generation`, JSON.stringify(generation));
+}

@@ -1,0 +1,342 @@
+/**
+ * The part of a process with `--join` that outlives its members. It knows the state of the process, asks the others
+ * for theirs, keeps the member from serving beside another cluster, and carries out the orders of `quoratectl recover`.
+ */
+import { type FileSystem, messageOf, type Runtime, sleep, within } from "@quorate/platform";
+import { toMemberId } from "@quorate/raft";
+import type { AskPeer, JoinRequest, JoinResponse } from "../joining/join-messages.ts";
+import { moveDataAside } from "../joining/rebuild.ts";
+import type { Member } from "../member.ts";
+import { readGeneration, writeGeneration } from "./generation-file.ts";
+import { type Plan, planRecovery, type Survey, type Wish } from "./plan.ts";
+import {
+  type BackupReport,
+  type DataReport,
+  type Generation,
+  type Order,
+  type Report,
+  type Standby,
+} from "./report.ts";
+import { findObjection, type Objection, sidesOf } from "./rivals.ts";
+
+/** The settings of a process. */
+export interface RecoveryOptions {
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+  readonly joinUrls: readonly string[];
+  readonly dataDirectory: string;
+  readonly walDirectory: string | undefined;
+  /** How long a member waits for the reports of the others before it starts without them. */
+  readonly surveyMillis: number;
+}
+
+/** What a {@link Recovery} works with. */
+export interface RecoveryDependencies extends Pick<Runtime, "clock" | "timers" | "logger"> {
+  readonly files: FileSystem;
+  readonly ask: AskPeer;
+  readonly findBackup: () => Promise<BackupReport | undefined>;
+  /** Replaces the data of the stopped member. If it fails, they are as they were. */
+  readonly carryOut: (order: Order) => Promise<void>;
+}
+
+/** The member must not start, or must stop. */
+export class StandbyError extends Error {
+  override readonly name = "StandbyError";
+  readonly standby: Standby;
+
+  constructor(standby: Standby) {
+    super(standby.message);
+    this.standby = standby;
+  }
+}
+
+/** Interval at which a process asks the listed URLs that are not its member's peers. */
+export const surveyIntervalMillis = 1_000;
+/** How long a plan waits for the reports. */
+const planMillis = 5_000;
+/** Interval at which the log repeats why the process stands by. */
+const reminderMillis = 30_000;
+const founded: Generation = { generation: 0, isUnstarted: false };
+const starting: Standby = { reason: "joining", message: "it is starting" };
+const recovering: Standby = { reason: "recovering", message: "it is making a new cluster" };
+
+/** The state of one process, and what it knows of the others. */
+export class Recovery {
+  /** Why no member serves; undefined while one does. */
+  standby: Standby | undefined = starting;
+  readonly #options: RecoveryOptions;
+  readonly #dependencies: RecoveryDependencies;
+  /** The last report from each URL, or why there was none. */
+  readonly #heard = new Map<string, Report | string>();
+  readonly #running = new Map<string, Promise<void>>();
+  #member: Member | undefined;
+  /** The data as the last member left them. */
+  #data: DataReport | undefined;
+  #generation = founded;
+  #backup: BackupReport | undefined;
+  #order: Order | undefined;
+  #orderedGeneration = 0;
+  #failure = "";
+
+  constructor(options: RecoveryOptions, dependencies: RecoveryDependencies) {
+    this.#options = options;
+    this.#dependencies = dependencies;
+  }
+
+  /** Whether an order waits for {@link Recovery.standBy}. */
+  get isOrdered(): boolean {
+    return this.#order !== undefined;
+  }
+
+  /** The state of this process. */
+  get report(): Report {
+    const data = this.#member ? describeData(this.#member, this.#generation) : this.#data;
+    return {
+      name: this.#options.name,
+      standby: this.isOrdered && this.#order?.kind !== "prevail" ? recovering : this.standby,
+      data: data && { ...data, ...this.#generation },
+      backup: this.#backup,
+      failure: this.#failure,
+    };
+  }
+
+  /** Responds to a peer: with this process' report, and with the response of its joiner or member, if it has one. */
+  respond({ order }: JoinRequest, own: JoinResponse | undefined): JoinResponse {
+    if (order !== undefined) this.#accept(order);
+    return { ...(own ?? { kind: "standby" }), report: this.report };
+  }
+
+  /**
+   * Notes that the data directory is empty.
+   *
+   * @param isExisting - Whether the settings say that the cluster has been founded.
+   * @returns What shows that there has been a cluster; empty if nothing does.
+   */
+  async beginEmpty(isExisting: boolean): Promise<string> {
+    const { dataDirectory } = this.#options;
+    [this.#data, this.#generation, this.standby] = [undefined, founded, starting];
+    await this.#readBackup();
+    if (this.#backup !== undefined) return `the backup ${this.#backup.file}`;
+    const names = await this.#dependencies.files.list(dataDirectory);
+    const old = names.find((name) => /^old-\d+$/.test(name));
+    if (old !== undefined) return `earlier data in ${dataDirectory}/${old}`;
+    return isExisting ? "the setting --initial-cluster-state=existing" : "";
+  }
+
+  /** Notes why the joiner waits. @throws {@link StandbyError} if it must give way to a recovery. */
+  wait(message: string): void {
+    if (this.isOrdered) throw new StandbyError(recovering);
+    this.standby = { reason: "joining", message };
+  }
+
+  /**
+   * Asks the others whether a member may start. It must listen for peers already, so that of two clusters which start
+   * at once, at least one sees the other.
+   *
+   * @throws {@link StandbyError}
+   */
+  async admit(member: Member): Promise<void> {
+    const { files, clock } = this.#dependencies;
+    this.#generation = await readGeneration(files, this.#options.dataDirectory);
+    [this.#member, this.standby] = [member, undefined];
+    this.#heard.clear();
+    const objection = await this.#findObjection(true);
+    if (objection !== undefined) throw new StandbyError(objection);
+    if (!this.#generation.isUnstarted) return;
+    const seen = sidesOf(this.#survey().reports).map(({ generation }) => generation + 1);
+    await this.#raise(Math.max(clock.wallMillis(), ...seen));
+  }
+
+  /** Why the running member must stop; undefined if it may go on. Call it every {@link surveyIntervalMillis}. */
+  async check(member: Member): Promise<Standby | undefined> {
+    if (this.#order?.kind === "prevail") await this.#carryOut(this.#order);
+    if (this.isOrdered) return recovering;
+    const peers = member.state.members.members.flatMap(({ id, peerUrls }) =>
+      member.connectedSince(toMemberId(id)) === undefined ? [] : peerUrls,
+    );
+    const isWhole = this.#urls().every((url) => peers.includes(url));
+    return isWhole && member.leader !== undefined ? undefined : this.#findObjection(false);
+  }
+
+  /** Notes the data of a member that is about to be closed. */
+  release(standby: Standby): void {
+    const { data } = this.report;
+    this.#data = data && { ...data, hasLeader: false };
+    [this.#member, this.standby] = [undefined, standby];
+  }
+
+  /**
+   * Waits until it is time to start a member again, on the same data or on others.
+   *
+   * @param rebuild - Moves unusable data aside if a majority can do without them, and says whether it did.
+   */
+  async standBy(rebuild: () => Promise<boolean>, signal: AbortSignal): Promise<void> {
+    const { files, clock, timers, logger } = this.#dependencies;
+    const { reason } = this.standby ?? {};
+    this.#generation = await readGeneration(files, this.#options.dataDirectory);
+    let logged = { message: "", atMillis: 0 };
+    do {
+      if (this.#order !== undefined) return await this.#carryOut(this.#order);
+      const objection = await this.#findObjection(true);
+      if (this.isOrdered) continue;
+      if (objection?.mustRejoin === true) return await this.#moveAside(objection);
+      if (reason === "other-cluster" && objection === undefined) return;
+      if (reason === "other-cluster") this.standby = objection;
+      if (reason === "unusable-data" && (await rebuild())) return;
+      const [message, atMillis] = [this.standby?.message ?? "", clock.monotonicMillis()];
+      if (message === logged.message && atMillis - logged.atMillis < reminderMillis) continue;
+      logged = { message, atMillis };
+      logger.error("standing by: this member serves no clients", { reason: message });
+    } while (await sleep(timers, surveyIntervalMillis / 2, signal));
+  }
+
+  /** Asks all processes, and says what a recovery would do. */
+  async plan(wish: Wish): Promise<Plan> {
+    await Promise.all([this.#askAll(planMillis), this.#readBackup()]);
+    return planRecovery(this.#survey(), wish);
+  }
+
+  /** Gives the order of a plan to its targets. @throws Error if one of them does not confirm it. */
+  async execute({ order, targets }: Plan): Promise<void> {
+    if (order === undefined) return;
+    if (targets.includes(this.#options.name)) this.#accept(order);
+    const sent = [...this.#heard].flatMap(([url, report]) =>
+      typeof report === "object" && targets.includes(report.name) ? this.#ask(url, order) : [],
+    );
+    await Promise.all(sent);
+  }
+
+  #accept(order: Order): void {
+    // An order is carried out once, however often it arrives.
+    if (this.isOrdered || order.generation <= this.#orderedGeneration) return;
+    if (order.generation <= this.#generation.generation) return;
+    [this.#order, this.#orderedGeneration, this.#failure] = [order, order.generation, ""];
+    this.#dependencies.logger.warn("an operator has ordered a recovery", { ...order });
+  }
+
+  async #carryOut(order: Order): Promise<void> {
+    const { carryOut, logger } = this.#dependencies;
+    try {
+      await (order.kind === "prevail" ? this.#raise(order.generation) : carryOut(order));
+    } catch (error) {
+      this.#failure = messageOf(error);
+      logger.error("the recovery has failed; the data are as they were", { error: this.#failure });
+    }
+    this.#order = undefined;
+  }
+
+  async #moveAside({ message }: Objection): Promise<void> {
+    const { files, clock, logger } = this.#dependencies;
+    const path = await moveDataAside(files, this.#options, clock.wallMillis());
+    logger.warn("moved the data aside; starting as a new member", {
+      reason: message,
+      "old-data": path,
+    });
+  }
+
+  async #raise(generation: number): Promise<void> {
+    const raised = { generation, isUnstarted: false };
+    await writeGeneration(this.#dependencies.files, this.#options.dataDirectory, raised);
+    this.#generation = raised;
+  }
+
+  async #findObjection(isStarting: boolean): Promise<Objection | undefined> {
+    // The disk of the backups may hang, and must not hold up a member.
+    void this.#readBackup();
+    await this.#askAll(isStarting ? this.#options.surveyMillis : surveyIntervalMillis / 2);
+    const { reports } = this.#survey();
+    const sides = sidesOf(reports);
+    const own = sides.find(({ members }) => members[0]?.name === reports[0]?.name);
+    // A member may have missed the order by which its cluster prevails.
+    if (own?.isUnstarted === false && own.generation > this.#generation.generation)
+      await this.#raise(own.generation);
+    // The holder of a last copy stops nobody. It gives way once the rest of its cluster prevails.
+    const rivals = sides.filter(({ clusterId, hasLeader }) => {
+      return clusterId !== own?.clusterId || (hasLeader && this.standby?.reason === "last-copy");
+    });
+    return findObjection(this.#generation, rivals, isStarting);
+  }
+
+  #survey(): Survey {
+    const heard = this.#urls().map((url) => [url, this.#heard.get(url) ?? "no response"] as const);
+    const own = this.report;
+    const others = heard.flatMap(([, each]) => (typeof each === "object" ? each : []));
+    return {
+      // A process may be listed under several URLs.
+      reports: [...new Map([own, ...others, own].map((each) => [each.name, each])).values()],
+      silent: heard.flatMap(([url, cause]) => (typeof cause === "string" ? { url, cause } : [])),
+      nowMillis: this.#dependencies.clock.wallMillis(),
+    };
+  }
+
+  #urls(): readonly string[] {
+    return this.#options.joinUrls.filter((url) => !this.#options.peerUrls.includes(url));
+  }
+
+  /** A response that comes after the time is up counts for the next survey. */
+  async #askAll(millis: number): Promise<void> {
+    const asked = this.#urls().map((url) =>
+      this.#once(url, async () => {
+        this.#heard.set(url, await this.#ask(url, undefined).catch(messageOf));
+      }),
+    );
+    await within(this.#dependencies.timers, millis, Promise.all(asked));
+  }
+
+  async #ask(url: string, order: Order | undefined): Promise<Report> {
+    const { name, peerUrls } = this.#options;
+    const request = { id: 1n, name, peerUrls, clusterId: undefined, isLearner: false, order };
+    const response = await this.#dependencies.ask(url, request);
+    return response.report ?? reportOfOldRelease(url, response);
+  }
+
+  #readBackup(): Promise<void> {
+    return this.#once("backup", async () => {
+      this.#backup = await this.#dependencies.findBackup().catch(() => undefined);
+    });
+  }
+
+  /** Runs a task, unless one with the same key is running. */
+  #once(key: string, task: () => Promise<void>): Promise<void> {
+    const running = this.#running.get(key) ?? task().finally(() => this.#running.delete(key));
+    this.#running.set(key, running);
+    return running;
+  }
+}
+
+/** Members of 0.2.0 send no report, and take no orders. They say only whether they have a leader. */
+function reportOfOldRelease(url: string, response: JoinResponse): Report {
+  if (response.kind !== "member" || response.leaderUrls.length === 0)
+    throw new Error("it runs an earlier release, and knows no leader");
+  const data = {
+    generation: 0,
+    isUnstarted: false,
+    clusterId: response.clusterId.toString(16),
+    voters: 0,
+    isVoter: false,
+    hasLeader: true,
+    isQuarantined: false,
+    lastTerm: 0,
+    lastIndex: 1,
+    revision: 0,
+    appliedIndex: 0,
+  };
+  return { name: url, standby: undefined, data, backup: undefined, failure: "" };
+}
+
+/** Describes the data of a member, which need not be running. */
+function describeData(member: Member, generation: Generation): DataReport {
+  const { configuration, log } = member.status();
+  return {
+    ...generation,
+    clusterId: member.clusterId.toString(16),
+    voters: configuration.voters.length,
+    isVoter: configuration.voters.includes(member.memberId),
+    hasLeader: member.leader !== undefined,
+    isQuarantined: member.isQuarantined,
+    lastTerm: log.lastTerm,
+    lastIndex: log.lastIndex,
+    revision: member.isRestoring ? 0 : member.state.store.currentRevision,
+    appliedIndex: log.appliedIndex,
+  };
+}

@@ -1,0 +1,72 @@
+/** What the processes of one `--join` list tell each other about their data. All ids are hexadecimal. */
+
+/** Why a process serves no clients. */
+export const standbyReasons = [
+  "joining",
+  "unusable-data",
+  "other-cluster",
+  "last-copy",
+  "recovering",
+] as const;
+
+/** The state of a process that serves no clients, with a sentence for the operator. */
+export interface Standby {
+  readonly reason: (typeof standbyReasons)[number];
+  readonly message: string;
+}
+
+/** Orders clusters by the recoveries that made them. */
+export interface Generation {
+  /** 0 for a cluster that was founded; otherwise the Unix time of its recovery in milliseconds, or more. */
+  readonly generation: number;
+  /** Whether `snapshot restore` has made these data, and they have not served yet. */
+  readonly isUnstarted: boolean;
+}
+
+/** The data of a member. */
+export interface DataReport extends Generation {
+  readonly clusterId: string;
+  readonly voters: number;
+  readonly isVoter: boolean;
+  readonly hasLeader: boolean;
+  readonly isQuarantined: boolean;
+  readonly lastTerm: number;
+  readonly lastIndex: number;
+  /** The revision of the applied entries. The log may have more. */
+  readonly revision: number;
+  readonly appliedIndex: number;
+}
+
+/** The newest scheduled backup of a member. */
+export interface BackupReport {
+  /** The name of the file in the member's `--backup-dir`. */
+  readonly file: string;
+  readonly atMillis: number;
+  /** The cluster's id; empty, and the numbers 0, if the member has not recorded them. */
+  readonly clusterId: string;
+  readonly revision: number;
+  readonly appliedIndex: number;
+}
+
+/** The state of one process. */
+export interface Report {
+  readonly name: string;
+  /** The reason why it serves no clients; undefined while its member runs. */
+  readonly standby: Standby | undefined;
+  /** The data of its member; undefined if there are none that can be read. */
+  readonly data: DataReport | undefined;
+  readonly backup: BackupReport | undefined;
+  /** Why its last recovery failed; empty if none did. */
+  readonly failure: string;
+}
+
+/** What `quoratectl recover` asks of one process. */
+export interface Order {
+  /** `prevail` keeps the process' cluster. The others make a new one, from its data, from a backup, or from nothing. */
+  readonly kind: "prevail" | "continue" | "restore" | "empty";
+  readonly generation: number;
+  /** The highest revision that any process has reported. */
+  readonly revision: number;
+  /** A name in `--backup-dir`; empty for the file that was uploaded to this process. */
+  readonly file: string;
+}

@@ -1,0 +1,97 @@
+/**
+ * Decides which of two clusters in one `--join` list may serve. Every member decides for itself, from the same reports.
+ *
+ * ```text
+ * the other cluster                               this member
+ * comes from a later recovery                     stands by, and joins it once it has a leader
+ * is of the same generation, and has a majority   stands by until `quoratectl recover` has chosen
+ * is older, or lacks a majority                   serves; the other one's members stand by
+ * ```
+ *
+ * A member that stands by still counts for its cluster's majority, so two equal clusters do not take turns.
+ */
+import type { DataReport, Report, Standby } from "./report.ts";
+
+/** A process with data. */
+export type Holder = Report & { readonly data: DataReport };
+
+/** The processes that have the same history. */
+export interface Side {
+  readonly members: readonly Holder[];
+  readonly clusterId: string;
+  readonly generation: number;
+  readonly isUnstarted: boolean;
+  readonly hasLeader: boolean;
+  /** Whether it serves, or would do so if there were no other cluster. */
+  readonly hasMajority: boolean;
+  readonly revision: number;
+}
+
+/** Groups reports by cluster. A member with the last copy of writes has a history of its own. */
+export function sidesOf(reports: readonly Report[]): readonly Side[] {
+  const groups = new Map<string, Holder[]>();
+  for (const { data, ...report } of reports) {
+    if (data === undefined) continue;
+    const key = `${data.clusterId} ${report.standby?.reason === "last-copy"}`;
+    groups.set(key, [...(groups.get(key) ?? []), { ...report, data }]);
+  }
+  return [...groups.values()].map((members) => {
+    const all = members.map(({ data }) => data);
+    const sound = members.filter(({ standby, data }) => {
+      return !data.isQuarantined && (standby?.reason ?? "other-cluster") === "other-cluster";
+    });
+    const hasLeader = sound.some(({ data }) => data.hasLeader);
+    const voters = Math.max(...all.map((each) => each.voters));
+    return {
+      members,
+      clusterId: all[0]?.clusterId ?? "",
+      generation: Math.max(...all.map((each) => each.generation)),
+      isUnstarted: all.every((each) => each.isUnstarted),
+      hasLeader,
+      hasMajority: hasLeader || sound.filter(({ data }) => data.isVoter).length > voters / 2,
+      revision: Math.max(...all.map((each) => each.revision)),
+    };
+  });
+}
+
+/** The names of a side's members, as in `"one", "two"`. */
+export function namesOf({ members }: Pick<Side, "members">): string {
+  return members.map(({ name }) => JSON.stringify(name)).join(", ");
+}
+
+/** What keeps a member from serving. */
+export interface Objection extends Standby {
+  /** Whether it should move its data aside, and join the other cluster. */
+  readonly mustRejoin: boolean;
+}
+
+/**
+ * Finds the cluster that keeps a member from serving.
+ *
+ * @param rivals - The sides other than the member's own.
+ * @param isStarting - A member that has not begun to serve also waits until an older cluster has stopped.
+ */
+export function findObjection(
+  own: Pick<Side, "generation" | "isUnstarted">,
+  rivals: readonly Side[],
+  isStarting: boolean,
+): Objection | undefined {
+  const object = (message: string, mustRejoin = false): Objection => {
+    return { reason: "other-cluster", message, mustRejoin };
+  };
+  // A restore beside a working cluster is more often a mistake than a wish to roll it back.
+  const started = rivals.filter(({ isUnstarted }) => !isUnstarted);
+  const [latest] = started.toSorted((one, other) => other.generation - one.generation);
+  if (latest !== undefined && latest.generation > own.generation) {
+    const message = `a later recovery has made another cluster, of ${namesOf(latest)}; this member joins it once it has a leader`;
+    return object(message, latest.hasLeader);
+  }
+  for (const rival of started.filter(({ hasMajority }) => hasMajority)) {
+    const says = `--join also leads to another cluster, of ${namesOf(rival)}`;
+    if (own.isUnstarted || rival.generation === own.generation)
+      return object(`${says}; run "quoratectl recover" to choose one`);
+    if (isStarting && rival.members.some(({ standby }) => standby === undefined))
+      return object(`${says}; it is older, and must stop first`);
+  }
+  return undefined;
+}

@@ -1,0 +1,79 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { planRecovery, type Wish } from "../src/recovery/plan.ts";
+import type { DataReport, Report, Standby } from "../src/recovery/report.ts";
+import { findObjection, sidesOf } from "../src/recovery/rivals.ts";
+
+const hour = 3_600_000;
+
+function holder(name: string, data: Partial<DataReport> = {}, reason?: Standby["reason"]): Report {
+  return {
+    ...{ name, standby: reason && { reason, message: "" }, backup: undefined, failure: "" },
+    data: {
+      ...{ clusterId: "a", generation: 0, isUnstarted: false, voters: 3, isVoter: true },
+      ...{ hasLeader: false, isQuarantined: false, lastTerm: 2, lastIndex: 50, appliedIndex: 50 },
+      ...{ revision: 8_113, ...data },
+    },
+  };
+}
+
+function empty(name: string, backup?: Partial<Report["backup"]>): Report {
+  const saved = {
+    file: "y-1970-01-01T03-00-00Z.db",
+    atMillis: 3 * hour,
+    clusterId: "a",
+    revision: 9,
+    appliedIndex: 9,
+  };
+  const standby = { reason: "joining", message: "" } as const;
+  return { name, standby, data: undefined, backup: backup && { ...saved, ...backup }, failure: "" };
+}
+
+const led = { hasLeader: true };
+const other = { clusterId: "b", revision: 5 };
+
+// prettier-ignore
+const plans: readonly (readonly [string, readonly Report[], RegExp, Wish?])[] = [
+  ["a majority that elects", [holder("x"), holder("y")], /^well/],
+  ["the log that Raft would elect", [holder("x", { voters: 5, lastIndex: 90 }), holder("y", { voters: 5, lastTerm: 3 })], /^continue Continue with "y", revision 8,113\./],
+  ["sound data before newer ones", [holder("x", { isQuarantined: true, lastIndex: 90 }), holder("y")], /Continue with "y"/],
+  ["a survivor whose log reaches the backup", [holder("x", { appliedIndex: 40, revision: 7 }), empty("y", { appliedIndex: 50 })], /Continue with "x", revision 7, and the last 10 entries/],
+  ["a backup that is newer than a disk image", [holder("x"), empty("y", { appliedIndex: 51 })], /^restore Restore the backup of 1970-01-01 03:00:00 UTC, which "y" has.*up to 4 hours/],
+  ["the backup with the highest revision", [empty("x", { atMillis: 5 * hour }), empty("y", { revision: 10 })], /which "y" has/],
+  ["nothing", [empty("x"), holder("y", { lastIndex: 0 })], /^stuck .*--backup FILE/],
+  ["the cluster with more writes", [holder("x", { ...other, voters: 1 }, "other-cluster"), holder("y", {}, "other-cluster"), holder("z", {}, "other-cluster")], /^prevail Keep the cluster of "y", "z".*only on "x".*--from x/],
+  ["the cluster that serves, over a last copy", [holder("x", { revision: 9_000 }, "last-copy"), holder("y", led), holder("z", led)], /^prevail Keep the cluster of "y", "z".*--from x/],
+  ["a last copy that is asked for", [holder("x", {}, "last-copy"), holder("y", led), holder("z", led)], /^continue Continue with "x".*only on "y", "z"/, { source: "member", name: "x" }],
+  ["no second recovery beside one", [holder("x", {}, "recovering"), empty("y", {})], /^stuck "x" is recovering/],
+];
+for (const [name, reports, expected, wish = { source: "best" } as const] of plans) {
+  test(`planRecovery finds ${name}`, () => {
+    const plan = planRecovery({ reports, silent: [], nowMillis: 7 * hour }, wish);
+    assert.match([plan.kind, plan.action, ...plan.losses, ...plan.advice].join(" "), expected);
+  });
+}
+
+test("planRecovery outbids the generation of a recovery whose clock was ahead", () => {
+  const reports = [holder("x", { generation: 9 * hour }), empty("y", { revision: 9_000 })];
+  const { order } = planRecovery({ reports, silent: [], nowMillis: hour }, { source: "best" });
+  assert.deepEqual([order?.generation, order?.revision], [9 * hour + 1, 9_000]);
+});
+
+const [founded, recovered] = [0, 5].map((generation) => ({ generation, isUnstarted: false }));
+// prettier-ignore
+const objections = [
+  ["serves beside a stray member", founded, [holder("x", other)], true, "serve"],
+  ["waits beside a majority, even one that stands by", founded, [holder("x", other, "other-cluster"), holder("y", other, "other-cluster")], false, "wait"],
+  ["waits for a later recovery", founded, [holder("x", { ...other, generation: 5 })], false, "wait"],
+  ["joins it once it has a leader", founded, [holder("x", { ...other, ...led, generation: 5 })], false, "rejoin"],
+  ["ignores a restore that has not served", founded, [holder("x", { ...other, voters: 1, generation: 5, isUnstarted: true })], false, "serve"],
+  ["does not start on a restore beside a working cluster", { generation: 5, isUnstarted: true }, [holder("x", led)], true, "wait"],
+  ["starts only when an older cluster has stopped", recovered, [holder("x", led)], true, "wait"],
+  ["does not stop for an older cluster", recovered, [holder("x", led)], false, "serve"],
+] as const;
+for (const [name, own, others, isStarting, expected] of objections) {
+  test(`a member ${name}`, () => {
+    const found = findObjection(own ?? assert.fail(), sidesOf(others), isStarting);
+    assert.equal(found === undefined ? "serve" : found.mustRejoin ? "rejoin" : "wait", expected);
+  });
+}

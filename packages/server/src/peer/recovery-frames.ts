@@ -1,0 +1,66 @@
+/** Reads the reports and orders in the frames of `--join`. A field that is missing counts as 0, empty or false. */
+import { type Order, type Report, standbyReasons } from "@quorate/member/internal";
+import { toFields } from "@quorate/platform";
+
+/** Reads an order; undefined if there is none. */
+export function toOrder(value: unknown): Order | undefined {
+  const { fields, text, number } = readerOf(value);
+  const kinds = ["prevail", "continue", "restore", "empty"] as const;
+  const kind = kinds.find((each) => each === fields["kind"]);
+  const [generation, revision] = [number("generation"), number("revision")];
+  return kind && { kind, generation, revision, file: text("file") };
+}
+
+/** Reads a report; undefined if there is none. */
+export function toReport(value: unknown): Report | undefined {
+  if (value === undefined) return undefined;
+  const { fields, text } = readerOf(value);
+  const standby = readerOf(fields["standby"]);
+  const reason = standbyReasons.find((each) => each === standby.text("reason"));
+  const [data, backup] = [readerOf(fields["data"]), readerOf(fields["backup"])];
+  const positionOf = ({ text: textOf, number }: typeof data): Position => ({
+    clusterId: textOf("clusterId"),
+    revision: number("revision"),
+    appliedIndex: number("appliedIndex"),
+  });
+  return {
+    name: text("name"),
+    failure: text("failure"),
+    standby: reason && { reason, message: standby.text("message") },
+    backup:
+      fields["backup"] === undefined
+        ? undefined
+        : { ...positionOf(backup), file: backup.text("file"), atMillis: backup.number("atMillis") },
+    data:
+      fields["data"] === undefined
+        ? undefined
+        : {
+            ...positionOf(data),
+            generation: data.number("generation"),
+            voters: data.number("voters"),
+            lastTerm: data.number("lastTerm"),
+            lastIndex: data.number("lastIndex"),
+            isUnstarted: data.flag("isUnstarted"),
+            isVoter: data.flag("isVoter"),
+            hasLeader: data.flag("hasLeader"),
+            isQuarantined: data.flag("isQuarantined"),
+          },
+  };
+}
+
+type Position = Pick<NonNullable<Report["data"]>, "clusterId" | "revision" | "appliedIndex">;
+
+function readerOf(value: unknown): {
+  readonly fields: ReturnType<typeof toFields>;
+  readonly text: (name: string) => string;
+  readonly number: (name: string) => number;
+  readonly flag: (name: string) => boolean;
+} {
+  const fields = toFields(value);
+  return {
+    fields,
+    text: (name) => (typeof fields[name] === "string" ? fields[name] : ""),
+    number: (name) => (typeof fields[name] === "number" ? fields[name] : 0),
+    flag: (name) => fields[name] === true,
+  };
+}
