@@ -227,25 +227,37 @@ test("a member is replaced", async () => {
   await assertAllVoteAndHaveTheData();
 });
 
+test("a removed member is added again", async () => {
+  await succeed("quoratectl member remove two");
+  await two.ended();
+  await follow("Adding a member again 1");
+  await assertAllVoteAndHaveTheData();
+});
+
 test("the majority is dead", async () => {
   await succeed("quoratectl move-leader two");
   await Promise.all([two.kill(), three.kill()]);
   // It waits so long for a read. If a busy machine needs longer, it is asked again.
   const impatient = `${doctorLine} --command-timeout 2s`;
-  assert.match(await doctorSays("The cluster has no quorum", impatient), /start "one" \S+ once/);
+  assert.match(await doctorSays("The cluster has no quorum", impatient), /\$ quoratectl recover$/m);
+  const own = "--cert /etc/quorate/member/tls.crt --key /etc/quorate/member/tls.key";
+  assert.match((await shell(`quoratectl recover --yes ${own}`, one)).stderr, /root's certificate/);
+  // The survivor may not have noticed yet that its leader is gone.
+  await doctorUntil((plan) => plan.includes('Continue with "one"'), "quoratectl recover --dry-run");
   await follow("The majority is dead 1");
-  assert.doesNotMatch(readFileSync(settingsFileOf("one"), "utf8"), /force/);
-  await follow("Adding a member again 1");
-  await follow("Adding a member again 1", { two: "three", "10.0.0.2": "10.0.0.3" });
+  await Promise.all([two.start(), three.start()]);
+  await findsNothing();
   await assertAllVoteAndHaveTheData();
 });
 
-test("a backup is restored", async () => {
+test("all data are lost, and a backup is restored", async () => {
   await succeed("quoratectl snapshot save backup.db");
   await client.put("kept", "until the restore");
-  for (const { name } of hosts) await follow("Restoring a backup 1", { two: name });
-  await follow("Restoring a backup 2");
-  for (const host of [two, three]) await host.start();
+  await Promise.all(hosts.map((host) => host.kill()));
+  for (const host of hosts) await succeed("find /var/lib/quorate/ -mindepth 1 -delete", host);
+  for (const host of hosts) host.launch();
+  await doctorSays("No member serves", `${doctorLine} --command-timeout 2s`);
+  await follow("Restoring a backup 1");
   await findsNothing();
   await assertAllVoteAndHaveTheData();
 });

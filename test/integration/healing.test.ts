@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { cp, readdir, rm, truncate, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { test, type TestContext } from "node:test";
+import { test } from "node:test";
 import { connect } from "@quorate/client";
 import { LmdbBackend } from "@quorate/mvcc";
 import { NodeTimers } from "@quorate/platform";
@@ -10,19 +10,9 @@ import { quoratectl } from "../../packages/ctl/test/host.ts";
 import { ClusterProcesses } from "../support/cluster-processes.ts";
 import { until } from "../support/deadline.ts";
 import type { MemberProcess } from "../support/member-process.ts";
+import { stepsOf } from "../support/steps.ts";
 
 const waitMillis = 120_000;
-
-/** Runs subtests that share a cluster. After a failure it may be broken, so the rest are skipped. */
-function stepsOf(t: TestContext): (name: string, body: () => Promise<void>) => Promise<void> {
-  let skip: string | false = false;
-  return (name, body) =>
-    t.test(name, { skip }, async () => {
-      skip = `"${name}" failed`;
-      await body();
-      skip = false;
-    });
-}
 
 async function use<Result>(
   member: MemberProcess,

@@ -11,6 +11,7 @@ import { lockCommands } from "./lock/commands.ts";
 import { maintenanceCommands } from "./maintenance/commands.ts";
 import { memberCommands } from "./member/commands.ts";
 import { statusCommands } from "./status/commands.ts";
+import { recoverCommand } from "./recover/commands.ts";
 import { rulesCommands } from "./rules/commands.ts";
 import { runCommand } from "./run/commands.ts";
 import { servicesCommands } from "./services/commands.ts";
@@ -61,6 +62,7 @@ export const program: Group<Context> = {
     ...under("Maintaining the store", [
       ...memberCommands,
       snapshotCommands,
+      recoverCommand,
       ...maintenanceCommands,
     ]),
     ...under("Access", authCommands),

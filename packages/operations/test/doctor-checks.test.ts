@@ -50,6 +50,10 @@ function silent(id: string, facts: Partial<MemberFacts> = {}): MemberFacts {
 const cluster = (...members: MemberFacts[]): Partial<Facts> => ({
   cluster: { members, unreachableEndpoints: [] },
 });
+const standing = (reason: string, host = "a"): Partial<Facts> => {
+  const standbys = [{ url: `https://${host}:2379`, reason, message: "it waits" }];
+  return { cluster: { members: [], unreachableEndpoints: [], standbys }, hasQuorum: false };
+};
 const one = (lines: string, facts: Partial<MemberFacts> = {}) =>
   cluster(member("a", lines, facts), member("b"), member("c"));
 const offsets = (...millis: number[]) =>
@@ -202,6 +206,11 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["a member cut off", one("etcd_server_has_leader 0"), "member-cut-off no-fault-tolerance"],
   ["no leader", { ...cluster(...leaderless), hasQuorum: false }, "no-leader"],
   ["etcd 3.4 without a majority", cluster(member("a", "", { metrics: { ...earlier, version: "etcd 3.4.23", hasLeader: false } }), silent("b"), silent("c")), "no-quorum"],
+  ["no data, seen by root", { ...standing("joining"), isRoot: true }, "no-data", /"quoratectl recover"/],
+  ["no data, on hosts", standing("joining"), "no-data", /sudo quoratectl recover --data-dir \/var\/lib\/quorate/],
+  ["two clusters, in pods", standing("other-cluster", "q-1.q-members.ns.svc"), "different-clusters", /kubectl -n ns exec -it q-1 -- quoratectl recover/],
+  ["a pod down", cluster(silent("a"), member("b"), member("c", "", { clientUrls: ["https://q-2.q-members.ns.svc:2379"] })), "member-down no-fault-tolerance", /^(?!.*systemctl).*kubectl -n ns logs -l app.kubernetes.io\/name=q /],
+  ["the last copy of writes", standing("last-copy"), "last-copy"],
   ["members that hang", { hasQuorum: false }, "reads-time-out"],
   ["lag", one("", { lagEntries: 6_000 }), "member-lagging no-fault-tolerance", /6000 log entries/],
   ["a learner", cluster(member("a", "", { isLearner: true }), member("b")), "learner", /member promote a/],

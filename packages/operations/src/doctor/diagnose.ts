@@ -16,6 +16,7 @@ import { checkRuleChanges } from "./checks/rule-changes.ts";
 import { checkSettings } from "./checks/settings.ts";
 import { type DoctorOptions, type Facts, gatherFacts } from "./facts/gather.ts";
 import type { Diagnosis, Finding } from "./finding.ts";
+import { commandFor } from "./place.ts";
 
 const checks: readonly ((facts: Facts) => readonly Finding[])[] = [
   checkMembers,
@@ -58,7 +59,10 @@ export function checkFacts(facts: Facts): Diagnosis {
       severity,
       summary: oneLine(summary),
       details: details.map(oneLine),
-      steps: steps.map(({ text, commands }) => ({ text: oneLine(text), commands })),
+      steps: steps.map(({ text, commands }) => ({
+        text: oneLine(text),
+        commands: commands.flatMap((command) => commandFor(facts, command) ?? []),
+      })),
     }))
     .sort((one, other) => severities.indexOf(one.severity) - severities.indexOf(other.severity));
   const { checked, unchecked } = coverageOf(facts);

@@ -52,12 +52,24 @@ export interface ClusterFacts {
   readonly unreachableEndpoints: readonly { readonly url: string; readonly error: string }[];
   /** Endpoints that belong to another cluster: they know none of the listed members. @default none */
   readonly foreignEndpoints?: readonly string[];
+  /** The processes that run no member, and wait. @default none */
+  readonly standbys?: readonly StandbyFacts[];
+}
+
+/** A process with `--join` that runs no member. */
+export interface StandbyFacts {
+  readonly url: string;
+  /** The label of `quorate_standing_by`. */
+  readonly reason: string;
+  /** Why, in the process' own words. */
+  readonly message: string;
 }
 
 type Listed = Pick<MemberFacts, "id" | "name" | "clientUrls" | "peerUrls" | "isLearner">;
 
 interface Scrape extends Pick<MemberFacts, "metrics" | "clock" | "error"> {
   readonly url: string;
+  readonly standby?: StandbyFacts;
 }
 
 interface MemberList {
@@ -97,7 +109,9 @@ export async function readMemberFacts(
       ? redactUrl(url)
       : [],
   );
+  const standbys = scrapes.flatMap(({ standby }) => standby ?? []);
   return {
+    ...(standbys.length > 0 && { standbys }),
     ...(foreignEndpoints.length > 0 && { foreignEndpoints }),
     members: listed
       .map((member) => toFacts(member, listed, scrapes, list.senderId))
@@ -156,7 +170,14 @@ async function scrape(url: string, options: RequestOptions): Promise<Scrape> {
     const beginMillis = now();
     const { status, body } = await requestPath(url, "metrics", options);
     const endMillis = now();
-    const metrics = status === 200 ? toMemberMetrics(new MetricsPage(body)) : undefined;
+    const page = new MetricsPage(status === 200 ? body : "");
+    const [reason] = page.labels("quorate_standing_by", "reason");
+    if (reason !== undefined) {
+      const message = (await requestPath(url, "readyz", options)).body.trim();
+      const standby = { url: redactUrl(url), reason, message };
+      return { url, standby, error: `${standby.url} stands by: ${message}` };
+    }
+    const metrics = toMemberMetrics(page);
     if (metrics === undefined)
       return { url, error: `${redactUrl(url)}/metrics responds with ${status}, not as a member` };
     if (metrics.nowMillis === undefined) return { url, metrics };

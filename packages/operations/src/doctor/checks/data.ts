@@ -7,6 +7,7 @@ import { counted, sizeText, shellWord } from "../../text/index.ts";
 import type { DeletionFacts } from "../facts/deletions.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, type Step, step, findingIfAny } from "../finding.ts";
+import { recoverCommand } from "../place.ts";
 import { nameOf, roughDuration, timeOf } from "../wording.ts";
 import { type ScrapedMember, scrapedMembers } from "./scraped-members.ts";
 
@@ -51,7 +52,7 @@ function checkCorruption(members: readonly MemberFacts[]): readonly Finding[] {
             ...corrupt.map((member) => replaceCommand(member, members)),
           )
         : step(
-            "No majority agrees. Stop all members, and copy every data directory. Start the one with the right data once with --force-new-cluster, then:",
+            "No majority agrees. With --join, run quoratectl recover --from NAME for the member with the right data. Otherwise stop all members, and copy every data directory. Start the one with the right data once with --force-new-cluster, then:",
             disarm,
           ),
     ],
@@ -163,7 +164,8 @@ function undelete({ revision, isInHistory, range }: DeletionFacts): readonly Ste
   if (!isInHistory)
     return [
       step(
-        "If that was a mistake, restore a backup from before it; the history is compacted:",
+        "If that was a mistake, restore a backup from before it; the history is compacted. With --join the first command does that, and otherwise the second:",
+        `${recoverCommand} --backup FILE`,
         "quoratectl snapshot restore --help",
       ),
     ];

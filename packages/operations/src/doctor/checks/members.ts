@@ -6,12 +6,16 @@ import { maxLagEntries } from "../../members/tolerance.ts";
 import { counted } from "../../text/index.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, type Step, step } from "../finding.ts";
+import { recoverCommand } from "../place.ts";
 import { nameOf } from "../wording.ts";
+import { checkStandbys } from "./standbys.ts";
 
 /** Findings about members and their quorum. */
 export function checkMembers(facts: Facts): readonly Finding[] {
   const { members, unreachableEndpoints, listError, foreignEndpoints = [] } = facts.cluster;
   const errors = unreachableEndpoints.map(({ error }) => error);
+  const waiting = checkStandbys(facts);
+  if (waiting !== undefined) return [waiting];
   if (members.length === 0)
     return [
       facts.hasQuorum === false ? unreachable(errors) : refused([listError ?? "", ...errors]),
@@ -57,8 +61,8 @@ function twoClusters(foreign: readonly string[], members: readonly MemberFacts[]
     details: [`One has ${running.join(", ")}`, `Another responds at ${foreign.join(", ")}`],
     steps: [
       step(
-        "Correct the endpoints. If only some members were restored from a backup, decide which data " +
-          "are right, stop the other cluster's members, and move their data directories aside.",
+        "Correct the endpoints. If they are right, choose one cluster; this first shows what would be lost:",
+        recoverCommand,
       ),
     ],
   };
@@ -118,9 +122,12 @@ function noQuorum(voters: readonly MemberFacts[], running: readonly MemberFacts[
     steps: [
       start("Start them again; then nothing is lost."),
       step(
-        `Only if they are lost for good: stop all members, copy every data directory that is left, start ${survivor} once with ` +
-          "--force-new-cluster (in its configuration file, if it has one), and add the others again with new data directories. Writes that " +
-          "it has not received are lost.",
+        "If they or their data are lost for good, go on without them; this first shows what would be lost:",
+        recoverCommand,
+      ),
+      step(
+        `That needs --join, which init and the chart set. Otherwise stop all members, copy every data directory that is left, start ${survivor} once with ` +
+          "--force-new-cluster, and add the others again with new data directories.",
       ),
     ],
   };

@@ -59,6 +59,8 @@ export interface Facts {
     | undefined;
   /** When the caller's own client certificate expires. */
   readonly ownExpiresAtMillis: number | undefined;
+  /** Whether that certificate names root. @default false */
+  readonly isRoot?: boolean;
 }
 
 /** Reads all facts about a cluster. @throws Only the reason of `options.signal`. */
@@ -87,7 +89,7 @@ export async function gatherFacts(client: Client, options: DoctorOptions): Promi
     ],
   );
   options.signal?.throwIfAborted();
-  const ownExpiresAtMillis = expiryOf(options.tls?.cert);
+  const own = readCertificate(options.tls?.cert);
   return {
     nowMillis,
     cluster,
@@ -99,7 +101,8 @@ export async function gatherFacts(client: Client, options: DoctorOptions): Promi
     aggregators,
     ruleChanges,
     localDisk,
-    ownExpiresAtMillis,
+    ownExpiresAtMillis: own && Date.parse(own.validTo),
+    isRoot: /^CN=root$/m.test(own?.subject ?? ""),
   };
 }
 
@@ -121,10 +124,10 @@ async function readDisk(path: string): Promise<Facts["localDisk"]> {
   return { path, freeBytes: await new NodeFileSystem().freeBytes(path) };
 }
 
-function expiryOf(certificate: unknown): number | undefined {
+function readCertificate(certificate: unknown): X509Certificate | undefined {
   if (typeof certificate !== "string" && !Buffer.isBuffer(certificate)) return undefined;
   try {
-    return Date.parse(new X509Certificate(certificate).validTo);
+    return new X509Certificate(certificate);
   } catch {
     // An invalid certificate has already failed each connection with a better message.
     return undefined;

@@ -1,0 +1,140 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { counted } from "@quorate/operations/text";
+import { messageOf } from "@quorate/platform";
+import { CommandLineError } from "@quorate/program";
+import type { Plan } from "@quorate/snapshot/internal";
+import { confirm } from "../program/confirm.ts";
+import type { Context } from "../program/context.ts";
+import { Failure } from "../program/failure.ts";
+import { inspectFile } from "../snapshot/status.ts";
+import { requestPlan, type Way, waysOf } from "./recovery-api.ts";
+
+/** Flags of `quoratectl recover`. */
+export interface RecoverFlags {
+  readonly from: string | undefined;
+  readonly backup: string | undefined;
+  readonly empty: boolean;
+  readonly "data-dir": string | undefined;
+  readonly "dry-run": boolean;
+  readonly yes: boolean;
+}
+
+/** How long the command waits for each step, apart from the restore itself. */
+const patienceMillis = 60_000;
+
+/** Shows the plan of a recovery, and carries it out once it is confirmed. */
+export async function recover(context: Context, flags: RecoverFlags): Promise<void> {
+  const { output, signal } = context;
+  const wish = wishOf(flags);
+  const file = flags.backup === undefined ? [] : [await describeFile(context, flags.backup)];
+  const { way, plan } = await findMember(await waysOf(context, flags["data-dir"]), wish, signal);
+  const { kind, members, summary, action, losses } = plan;
+  const lines = [
+    summary,
+    ...members.map((line) => `  - ${line}`),
+    ...file,
+    ...(kind === "stuck" ? [] : [action]),
+    ...(losses.length === 0 ? [] : ["What is lost:", ...losses.map((line) => `  - ${line}`)]),
+    ...plan.advice,
+  ];
+  await output.print({ kind, summary, members, action, losses }, () => `${lines.join("\n")}\n`);
+  if (kind === "stuck") throw new Failure("error", action);
+  if (kind === "well" || flags["dry-run"]) return;
+  await confirm(context, flags, {
+    needsYes: true,
+    describe: () => "The other members move their data aside, and join by themselves.",
+  });
+  const ordered = await output.withProgress(
+    () => "Sending the order",
+    () => requestPlan(way, { ...wish, plan: plan.id }, signal, flags.backup),
+  );
+  await awaitCluster(context, way, ordered);
+}
+
+function wishOf({ from, backup, empty }: RecoverFlags): Readonly<Record<string, string>> {
+  if ([from !== undefined, backup !== undefined, empty].filter(Boolean).length > 1)
+    throw new CommandLineError(["expected only one of --from, --backup and --empty"]);
+  if (from !== undefined) return { source: "member", name: from };
+  return { source: backup === undefined ? (empty ? "empty" : "best") : "upload" };
+}
+
+async function describeFile(context: Context, path: string): Promise<string> {
+  const { revision, keys, hasChecksum } = await inspectFile(context, path);
+  if (hasChecksum) return `"${path}" has ${counted(keys, "key")} at revision ${revision}.`;
+  throw new Failure(
+    "invalidInput",
+    `Cannot use "${path}": it has no checksum; expected a file of quoratectl snapshot save, or a scheduled backup`,
+  );
+}
+
+/** Asks by all ways at once, since most members may be down. */
+async function findMember(
+  ways: readonly Way[],
+  wish: Readonly<Record<string, string>>,
+  signal: AbortSignal,
+): Promise<{ readonly way: Way; readonly plan: Plan }> {
+  const done = new AbortController();
+  const either = AbortSignal.any([signal, done.signal]);
+  try {
+    return await Promise.any(
+      ways.map(async (way) => ({ way, plan: await requestPlan(way, wish, either) })),
+    );
+  } catch (error) {
+    signal.throwIfAborted();
+    const reasons = error instanceof AggregateError ? error.errors.map(messageOf) : [];
+    const advice = "Start a member, even with an empty disk, and run this again.";
+    const isDown = reasons.every((reason) => reason.startsWith("Cannot reach"));
+    throw new Failure("badConnection", [...reasons, ...(isDown ? [advice] : [])].join("\n"));
+  } finally {
+    done.abort();
+  }
+}
+
+/** Waits until the ordered cluster serves, and then until all members that respond are in it. */
+async function awaitCluster(
+  { output, signal, now }: Context,
+  way: Way,
+  ordered: Plan,
+): Promise<void> {
+  const generation = ordered.order?.generation ?? 0;
+  let state = "Recovering";
+  await output.withProgress(
+    () => state,
+    async () => {
+      for (let endMillis = now() + patienceMillis, last = ordered; ;) {
+        await delay(500, undefined, { signal });
+        // The member closes its ports for a moment at each change.
+        last = await requestPlan(way, {}, signal).catch(() => last);
+        const { progress, members } = last;
+        const failure = progress.failures.find(({ name }) => ordered.targets.includes(name));
+        if (failure !== undefined && last !== ordered && !progress.isBusy) {
+          const advice = "Its data are as they were. Run this again to see what else there is.";
+          throw new Failure(
+            "error",
+            `"${failure.name}" could not recover: ${failure.cause}\n${advice}`,
+          );
+        }
+        const isServing = progress.servingGeneration >= generation;
+        if (isServing && progress.voters === progress.responding) {
+          return output.note(
+            `The cluster serves, with ${counted(progress.voters, "voting member")}.`,
+          );
+        }
+        if (progress.isBusy) endMillis = now() + patienceMillis;
+        if (isServing)
+          state = `The cluster serves; ${progress.voters} of ${progress.responding} members vote`;
+        if (now() <= endMillis) continue;
+        const lines = members.map((line) => `  - ${line}`).join("\n");
+        if (isServing) return output.note(`${state}. The others go on joining:\n${lines}`);
+        throw new Failure(
+          "error",
+          `The cluster does not serve yet; see quoratectl doctor:\n${lines}`,
+        );
+      }
+    },
+  );
+  if (ordered.kind === "restore" || ordered.kind === "empty")
+    output.note(
+      "Users that are newer than these data are gone. If init has made the cluster, run it with --users.",
+    );
+}

@@ -1,0 +1,134 @@
+/** Real members with `--join` meet one disaster after the other, and `quoratectl recover` brings them back. */
+import assert from "node:assert/strict";
+import { readdir, rename, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { test } from "node:test";
+import { connect } from "@quorate/client";
+import { quoratectl } from "../../packages/ctl/test/host.ts";
+import { ClusterProcesses } from "../support/cluster-processes.ts";
+import { until } from "../support/deadline.ts";
+import type { MemberProcess } from "../support/member-process.ts";
+import { stepsOf } from "../support/steps.ts";
+
+const waitMillis = 120_000;
+
+function fetchFrom({ endpoint }: MemberProcess, path: string): Promise<Response | undefined> {
+  return fetch(`http://${endpoint}${path}`).catch(() => undefined);
+}
+
+/** Waits until a process stands by, and its reason matches. */
+function standsBy(member: MemberProcess, reason: RegExp): Promise<unknown> {
+  return until(waitMillis, `${member.name} to stand by with ${reason}`, async () => {
+    return reason.test((await (await fetchFrom(member, "/readyz"))?.text()) ?? "") || undefined;
+  });
+}
+
+test("quoratectl recover", async (t) => {
+  const step = stepsOf(t);
+  await using cluster = await ClusterProcesses.create(3, { isJoining: true });
+  const { members, directory } = cluster;
+  const [first, second, third] = [cluster.member(0), cluster.member(1), cluster.member(2)];
+  const backups = join(directory, "backups");
+  const launch = (member: MemberProcess): void => {
+    // The second member has its log elsewhere.
+    const log = member === second ? ["--wal-dir", join(directory, "log")] : [];
+    member.launch({ flags: ["--backup-dir", backups, ...log] });
+  };
+  const lose = async (member: MemberProcess): Promise<void> => {
+    await member.kill();
+    await rm(member.dataDirectory, { recursive: true });
+    if (member === second) await rm(join(directory, "log"), { recursive: true });
+  };
+  const recover = (at: MemberProcess, ...words: string[]): ReturnType<typeof quoratectl> =>
+    quoratectl(["recover", "--data-dir", at.dataDirectory, ...words]);
+  /** Writes a key through a member, and returns all keys and the revision. */
+  const write = async (member: MemberProcess, key: string) => {
+    await using client = connect({ endpoints: [member.endpoint], defaultDeadlineMillis: 5_000 });
+    const put = () => client.put(key, "").catch(() => undefined);
+    const { header } = await until(waitMillis, `${member.name} to serve`, put);
+    const found = await Promise.all([..."abcdefgh"].map((each) => client.get(each)));
+    return {
+      keys: found.map((each) => Buffer.from(each?.key ?? []).toString()).join(""),
+      ...header,
+    };
+  };
+  members.forEach(launch);
+  for (const member of members) await write(member, "a");
+
+  await step(
+    "changes nothing in a cluster that works, and takes no orders from clients",
+    async () => {
+      assert.match((await recover(first, "--yes")).stdout, /There is nothing to recover/);
+      assert.equal((await fetchFrom(first, "/recovery"))?.status, 403);
+    },
+  );
+
+  await step(
+    "continues with a survivor, and the old majority gives way when it returns",
+    async () => {
+      const before = await write(second, "b");
+      await Promise.all([first.kill(), third.kill()]);
+      await until(waitMillis, "no leader", async () => {
+        return /lost its majority/.test((await recover(second, "--dry-run")).stdout) || undefined;
+      });
+      const asked = await recover(second);
+      assert.match(asked.stdout, /Continue with "m1", revision 5\./);
+      assert.match(asked.stderr, /add --yes/);
+      assert.match((await recover(second, "--yes")).stderr, /serves, with 1 voting member/);
+      [first, third].forEach(launch);
+      for (const member of [first, third]) {
+        const { keys, clusterId, revision } = await write(member, "c");
+        assert.equal(keys, "abc");
+        assert.notEqual(clusterId, before.clusterId);
+        assert.ok(revision > before.revision + 1e9);
+        assert.ok((await readdir(member.dataDirectory)).some((name) => name.startsWith("old-")));
+      }
+    },
+  );
+
+  await step("founds no cluster beside backups, and restores the newest sound one", async () => {
+    // Each member saves one as soon as it is in the recovered cluster.
+    await until(waitMillis, "backups", async () => {
+      const aside = (await readdir(backups)).filter((name) => name.startsWith("before-"));
+      const moved = await Promise.all(aside.map((name) => readdir(join(backups, name))));
+      return moved.flat().length === 3 || undefined;
+    });
+    const before = await write(first, "d");
+    for (const member of members) await lose(member);
+    members.forEach(launch);
+    await standsBy(first, /has the backup m\d-.*quoratectl recover/);
+    const { stdout } = await recover(third, "--dry-run");
+    const [, holder] = /Restore the backup of .* which "(m\d)" has/.exec(stdout) ?? [];
+    const file = (await readdir(backups)).find((name) => name.startsWith(`${holder}-`));
+    await writeFile(join(backups, file ?? ""), "damaged");
+    assert.match((await recover(third, "--yes")).stderr, /could not recover: Cannot restore/);
+    assert.match((await recover(third, "--yes")).stderr, /serves, with 3 voting members/);
+    const after = await write(second, "e");
+    assert.match(after.keys, /^abc?e$/);
+    assert.ok(after.revision > before.revision);
+  });
+
+  await step("keeps a member that was restored beside a working cluster out of it", async () => {
+    const file = join(directory, "copy.db");
+    await quoratectl(["snapshot", "save", file, "--endpoints", first.endpoint]);
+    await write(first, "f");
+    await third.kill();
+    await rename(third.dataDirectory, `${third.dataDirectory}-before`);
+    const place = [
+      "--name",
+      "m2",
+      "--initial-advertise-peer-urls",
+      `http://${third.host}:${third.peerPort}`,
+    ];
+    await quoratectl(["snapshot", "restore", file, "--data-dir", third.dataDirectory, ...place]);
+    launch(third);
+    await standsBy(third, /another cluster, of "m0", "m1"/);
+    const { stdout } = await quoratectl(["doctor", "--endpoints", cluster.endpoints.join()]);
+    assert.match(stdout, /different clusters[^]*quoratectl recover/);
+    assert.match((await recover(third, "--yes")).stdout, /Keep the cluster of .*add --from m2/s);
+    assert.match((await write(third, "g")).keys, /efg$/);
+
+    assert.equal((await recover(first, "--backup", file, "--yes")).code, 0);
+    assert.match((await write(third, "h")).keys, /eh$/);
+  });
+});
