@@ -15,6 +15,7 @@ export const FrameKind = {
   snapshotEnd: 13,
   clusterRequest: 14,
   clusterDescription: 15,
+  /** What the receiver has acknowledged or, with any other size, the sender's term history. */
   acknowledgedState: 16,
   joinRequest: 17,
   joinResponse: 18,

@@ -32,6 +32,7 @@ import { EntryDispatcher } from "./apply/entry-dispatcher.ts";
 import { CorruptionCheck } from "./comparison/corruption-check.ts";
 import { ReportExchange, type Feature } from "./comparison/report-exchange.ts";
 import { createRaft } from "./consensus/create-raft.ts";
+import { DivergenceCheck } from "./consensus/divergence-check.ts";
 import { LeaderHealth } from "./consensus/leader-health.ts";
 import { LeaderState } from "./consensus/leader-state.ts";
 import { RaftDriver, type RaftDriverEvents } from "./consensus/raft-driver.ts";
@@ -68,6 +69,7 @@ export class Member {
   readonly #context: MemberContext;
   readonly #schedule: FlushSchedule;
   readonly #directory: PeerDirectory;
+  readonly #divergenceCheck: DivergenceCheck;
   readonly #driver: RaftDriver;
   readonly #ticker: Ticker;
   readonly #leaderState: LeaderState;
@@ -119,6 +121,7 @@ export class Member {
 
     this.#spans = dependencies.tracing && new RequestSpans(dependencies.tracing, context);
     this.#directory = new PeerDirectory(context);
+    this.#divergenceCheck = new DivergenceCheck(context);
     this.#driver = this.#createDriver();
     this.#ticker = new Ticker(timing.tickMillis, {
       timers,
@@ -145,7 +148,7 @@ export class Member {
     this.#joining = new Joining(memberId, state, (listener) => this.readIndex(listener));
     const lessor = this.#createLessor();
     this.leases = new LeaseRouter(lessor, leaderRequests, context);
-    this.#logCompactor = new LogCompactor(context);
+    this.#logCompactor = new LogCompactor(context, this.#divergenceCheck);
     const dispatcher = new EntryDispatcher(context, {
       all: () => this.#parts,
       proposals: this.#proposals,
@@ -179,7 +182,8 @@ export class Member {
       this.#logCompactor,
       this.#directory,
       this.#joining,
-      // Before the router: a new connection begins with what the peer has promised.
+      // Before the router: a new connection begins with the history, then what the peer has promised.
+      this.#divergenceCheck,
       staleDataCheck,
       this.#router,
       new LeaderHealth(context),
@@ -194,6 +198,7 @@ export class Member {
       all: this.#parts,
       applier: this.#applier,
       directory: this.#directory,
+      divergenceCheck: this.#divergenceCheck,
       driver: this.#driver,
       leaderRequests,
       logCompactor: this.#logCompactor,
@@ -456,6 +461,7 @@ export class Member {
   #createDriver(): RaftDriver {
     const { raft, storage, transport, onFatal } = this.#context;
     const events: RaftDriverEvents = {
+      onReady: (ready) => this.#divergenceCheck.handleReady(ready),
       onSoftState: (softState) => {
         for (const part of this.#parts) part.handleLeader?.(softState, this.term);
         this.#schedule.request();

@@ -1,7 +1,8 @@
 import type { MemberId } from "@quorate/raft";
 import type { Applier } from "./apply/applier.ts";
+import type { DivergenceCheck } from "./consensus/divergence-check.ts";
 import type { RaftDriver } from "./consensus/raft-driver.ts";
-import type { StaleDataCheck } from "./consensus/stale-data-check.ts";
+import { acknowledgedStateBytes, type StaleDataCheck } from "./consensus/stale-data-check.ts";
 import { FrameKind } from "./frame-kind.ts";
 import type { LeaderRequests } from "./leader-requests.ts";
 import type { LogCompactor } from "./log/log-compactor.ts";
@@ -18,6 +19,7 @@ export interface ReceivingParts {
   readonly all: readonly MemberPart[];
   readonly applier: Applier;
   readonly directory: PeerDirectory;
+  readonly divergenceCheck: DivergenceCheck;
   readonly driver: RaftDriver;
   readonly leaderRequests: LeaderRequests;
   readonly logCompactor: LogCompactor;
@@ -36,10 +38,20 @@ export class PeerReceiver implements PeerHandler, MemberPart {
   #isClosed = false;
   /** This member has found out that its disk lost something: it does no more harm until it ends. */
   #isStale = false;
+  /** What peers have done while the term history is being read: without it, nobody can be judged. */
+  #held: (() => void)[] | undefined;
 
   /** Starts to receive. */
   open(parts: ReceivingParts): void {
     this.#parts = parts;
+    const { loading } = parts.divergenceCheck;
+    if (loading === undefined) return;
+    const held: (() => void)[] = (this.#held = []);
+    const release = (): void => {
+      this.#held = undefined;
+      for (const handle of held) handle();
+    };
+    loading.then(release).catch(parts.context.onFatal);
   }
 
   close(): void {
@@ -56,12 +68,22 @@ export class PeerReceiver implements PeerHandler, MemberPart {
   }
 
   onFrame(from: MemberId, kind: number, payload: Uint8Array): void {
+    if (this.#held !== undefined) {
+      this.#held.push(this.onFrame.bind(this, from, kind, Buffer.from(payload)));
+      return;
+    }
     const parts = this.#openParts();
     if (this.#isStale || parts?.directory.accepts(from) !== true) return;
-    const { context, staleDataCheck } = parts;
+    const { context, divergenceCheck, staleDataCheck } = parts;
+    if (kind === FrameKind.acknowledgedState && payload.length !== acknowledgedStateBytes) {
+      divergenceCheck.handleHistory(from, payload);
+      return;
+    }
+    if (divergenceCheck.ignores(from)) return;
     try {
       dispatchFrame(parts, from, kind, payload);
     } catch (error) {
+      if (divergenceCheck.stopsFor(from, error)) return;
       const stale = staleDataCheck.toStale(from, error);
       if (stale === undefined) throw error;
       this.#isStale = true;
@@ -72,6 +94,10 @@ export class PeerReceiver implements PeerHandler, MemberPart {
   }
 
   onConnected(peer: MemberId): void {
+    if (this.#held !== undefined) {
+      this.#held.push(() => this.onConnected(peer));
+      return;
+    }
     const parts = this.#openParts();
     if (parts === undefined) return;
     for (const part of parts.all) part.handleConnected?.(peer);
@@ -79,6 +105,10 @@ export class PeerReceiver implements PeerHandler, MemberPart {
   }
 
   onDisconnected(peer: MemberId): void {
+    if (this.#held !== undefined) {
+      this.#held.push(() => this.onDisconnected(peer));
+      return;
+    }
     for (const part of this.#openParts()?.all ?? []) part.handleDisconnected?.(peer);
   }
 
@@ -90,6 +120,7 @@ export class PeerReceiver implements PeerHandler, MemberPart {
     const parts = this.#openParts();
     // The file of a snapshot that waits to be installed would be removed with the next one's.
     if (parts === undefined || parts.applier.hasSnapshot) return undefined;
+    if (this.#held !== undefined || parts.divergenceCheck.ignores(from)) return undefined;
     return parts.logCompactor.openIncoming(from);
   }
 

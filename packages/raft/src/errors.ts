@@ -1,3 +1,5 @@
+import { AssertionError } from "@quorate/encoding";
+
 /** Base of the errors with outside causes; bugs are reported as `AssertionError`. */
 export abstract class RaftError extends Error {
   abstract readonly code: string;
@@ -27,6 +29,9 @@ export class RaftForgottenError extends RaftError {
   override readonly name = "RaftForgottenError";
   override readonly code = "forgotten-promise";
 }
+
+/** The leader's log contradicts an entry that is committed here, so a majority has lost entries. */
+export class RaftDivergedError extends AssertionError {}
 
 /** The state read from the disk contradicts itself: the member must not start. */
 export class RaftStateError extends RaftError {

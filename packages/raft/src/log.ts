@@ -29,6 +29,7 @@ import {
   type Term,
 } from "./entry.ts";
 import { EntryWindow } from "./entry-window.ts";
+import { RaftDivergedError } from "./errors.ts";
 import { WriteTracker, type LogWrite } from "./write-tracker.ts";
 
 /** What an append message did to the log. */
@@ -214,14 +215,15 @@ export class RaftLog {
    * Entries that are already here stay. The first one that conflicts is replaced, with everything
    * after it. So a late or repeated message with entries 5 and 6 does not remove entry 7.
    *
-   * @throws AssertionError when a committed entry would be replaced.
+   * @throws RaftDivergedError when a committed entry would be replaced.
    */
   appendFromLeader(previous: LogPosition, entries: readonly Entry[]): AppendOutcome {
     if (this.termAt(previous.index) !== previous.term) return { kind: "mismatch" };
     const conflict = entries.findIndex((entry) => this.termAt(entry.index) !== entry.term);
     if (conflict >= 0) {
       const index = previous.index + 1 + conflict;
-      assert(index > this.#commitIndex, "an entry conflicts with a committed entry");
+      if (index <= this.#commitIndex)
+        throw new RaftDivergedError("an entry conflicts with a committed entry");
       if (index <= this.lastIndex) this.#truncateFrom(index);
       this.#appendToWindow(entries.slice(conflict));
     }

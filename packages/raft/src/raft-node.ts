@@ -25,7 +25,7 @@ import type { ConfigurationChange, SnapshotMark } from "./configuration.ts";
 import { Election } from "./election.ts";
 import { toLogIndex, toTerm } from "./entry.ts";
 import type { HardState, LogIndex, MemberId, Term } from "./entry.ts";
-import { RaftForgottenError } from "./errors.ts";
+import { RaftDivergedError, RaftForgottenError } from "./errors.ts";
 import { initialLog, type RaftInitialState } from "./initial-state.ts";
 import { Leadership } from "./leadership.ts";
 import type { RaftLog } from "./log.ts";
@@ -721,7 +721,9 @@ export class RaftNode {
       this.#acceptAppend(from, toLogIndex(Math.max(outcome.lastIndex, this.#log.commitIndex)));
       return;
     }
-    assert(previousIndex > this.#log.commitIndex, "the leader's log lacks a committed entry");
+    if (previousIndex <= this.#log.commitIndex) {
+      throw new RaftDivergedError("the leader's log lacks a committed entry");
+    }
     const hint = this.#log.findAgreement(previousIndex, previousTerm);
     this.#rejectAppend(from, previousIndex, hint.index, hint.term);
   }

@@ -10,6 +10,7 @@ import { consensusMutants } from "./consensus-mutants.ts";
 import { discoveryMutants } from "./discovery-mutants.ts";
 import type { Mutant, Order, Play, Played } from "./mutant.ts";
 import { joinMutants } from "./join-mutants.ts";
+import { rollbackMutants } from "./rollback-mutants.ts";
 import { serviceMutants } from "./service-mutants.ts";
 import { storageMutants } from "./storage-mutants.ts";
 
@@ -38,6 +39,7 @@ const mutants: readonly Mutant[] = [
   ...serviceMutants,
   ...discoveryMutants,
   ...joinMutants,
+  ...rollbackMutants,
 ];
 
 /** Each schedule is played with so many different chances. */

@@ -5,6 +5,7 @@ import { discoverySchedules } from "./discovery-schedules.ts";
 import { joinSchedules } from "./join-schedules.ts";
 import type { Schedule } from "./schedule.ts";
 import { recoverySchedules } from "./recovery-schedules.ts";
+import { rollbackSchedules } from "./rollback-schedules.ts";
 import { serviceSchedules } from "./service-schedules.ts";
 import { storageSchedules } from "./storage-schedules.ts";
 import { watchSchedules } from "./watch-schedules.ts";
@@ -20,4 +21,5 @@ export const schedules: readonly Schedule[] = [
   ...discoverySchedules,
   ...consulSchedules,
   ...joinSchedules,
+  ...rollbackSchedules,
 ];

@@ -31,6 +31,8 @@ export class Machine {
   readonly clock: SimClock;
   /** Whether its disk has lost or changed something, so that its member may refuse to go on. */
   isDoubtful = false;
+  /** Whether it holds writes that a majority has lost, so that its member may stop to keep them. */
+  isLastCopy = false;
   /** Removed from the cluster: it never starts again, though its process may run on. */
   isRetired = false;
   /** Why its member refuses to go on with this disk: names of errors, the outermost first. */
@@ -199,7 +201,8 @@ export class Machine {
     this.#world.trace(`${this.name} ends: ${describeError(error)}`);
     this.crash("kill");
     const names = namesOf(error);
-    if (this.isDoubtful && names.some((name) => refusals.test(name))) {
+    const isKeeping = this.isLastCopy && names.includes("LastCopyError");
+    if (isKeeping || (this.isDoubtful && names.some((name) => refusals.test(name)))) {
       this.refusal = names.join(": ");
     } else this.#world.processEnded(this, error);
   }

@@ -30,6 +30,8 @@ import type { PeerTransport } from "../peer-transport.ts";
 
 /** What the driver passes on. Called during `drain`, or when a log write has become durable. */
 export interface RaftDriverEvents {
+  /** Sees each Ready before any of its messages is sent. @default nobody does */
+  onReady?(ready: Ready): void;
   onSoftState(softState: SoftState): void;
   /** Entries come in order, each once. */
   onCommitted(entries: readonly Entry[]): void;
@@ -129,6 +131,7 @@ export class RaftDriver implements MemberPart {
   drain(): void {
     while (this.raft.hasReady()) {
       const ready = this.raft.ready();
+      this.#events.onReady?.(ready);
       this.#send(ready.messages);
       const durable = this.#persist(ready);
       if (ready.softState !== undefined) this.#events.onSoftState(ready.softState);

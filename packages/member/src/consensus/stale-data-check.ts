@@ -5,7 +5,7 @@
  * Say B acknowledged entry 7 to the leader A, and an operator then replaced B's disk by yesterday's
  * copy. B no longer has entry 7, but A counted B when it answered the client. If B took part in
  * elections now, it could help to elect a leader without the entry, or vote twice in a term. So the
- * first frame on each connection reports what the other side has acknowledged, as far as the sender
+ * first frames on each connection report what the other side has acknowledged, as far as the sender
  * remembers. A reports entry 7, B finds that it is missing, and ends its process.
  *
  * How long a restarted member waits for such reports before it takes part in elections is up to
@@ -25,11 +25,13 @@ import type { PeerTransport } from "../peer-transport.ts";
 
 const numbers = 8;
 const numberBytes = 8;
+/** The size of a report. A frame of the same kind with another size holds a term history. */
+export const acknowledgedStateBytes: number = numbers * numberBytes;
 
 /** Encodes what a member has acknowledged. */
 export function encodeAcknowledgedState(state: AcknowledgedState): Uint8Array {
   const { term, votedTerm, acceptedTerm, acceptedIndex, committedIndex, witness } = state;
-  const payload = Buffer.allocUnsafe(numbers * numberBytes);
+  const payload = Buffer.allocUnsafe(acknowledgedStateBytes);
   const own = [term, votedTerm, acceptedTerm, acceptedIndex, committedIndex];
   const all = [...own, witness.term, witness.last.term, witness.last.index];
   for (const [at, each] of all.entries()) {
@@ -40,7 +42,7 @@ export function encodeAcknowledgedState(state: AcknowledgedState): Uint8Array {
 
 /** Decodes it; undefined when it is malformed. */
 export function decodeAcknowledgedState(payload: Uint8Array): AcknowledgedState | undefined {
-  if (payload.length !== numbers * numberBytes) return undefined;
+  if (payload.length !== acknowledgedStateBytes) return undefined;
   const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
   const read = Array.from({ length: numbers }, (_, at) => view.getFloat64(at * numberBytes, true));
   if (!read.every((each) => Number.isSafeInteger(each) && each >= 0)) return undefined;
@@ -85,7 +87,7 @@ export class StaleDataCheck implements MemberPart {
     this.#transport = transport;
   }
 
-  /** Reports to a peer what it has acknowledged to this member, before anything else is sent. */
+  /** Reports to a peer what it has acknowledged to this member, before any message of consensus. */
   handleConnected(peer: MemberId): void {
     const state = encodeAcknowledgedState(this.#raft.acknowledgedStateOf(peer));
     this.#transport.send(peer, FrameKind.acknowledgedState, [state]);

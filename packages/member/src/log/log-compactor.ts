@@ -17,6 +17,7 @@ import { type FileSystem, backoffMillis, sleep } from "@quorate/platform";
 import type { MemberId, RaftNode, SnapshotMark, SnapshotMessage, SoftState } from "@quorate/raft";
 import { toLogIndex } from "@quorate/raft";
 import { cleanSnapshots, snapshotName } from "@quorate/wal";
+import type { DivergenceCheck } from "../consensus/divergence-check.ts";
 import type { MemberContext } from "../member-context.ts";
 import type { MemberPart } from "../member-part.ts";
 import type { IncomingSnapshot } from "../peer-transport.ts";
@@ -55,6 +56,7 @@ export class LogCompactor implements MemberPart {
   readonly #storage: OpenedStorage;
   readonly #fileSystem: FileSystem;
   readonly #dependencies: Dependencies;
+  readonly #divergenceCheck: DivergenceCheck;
   readonly #sending = new Map<MemberId, Promise<void>>();
   /** Failed attempts in a row. */
   readonly #failures = new Map<MemberId, number>();
@@ -65,7 +67,8 @@ export class LogCompactor implements MemberPart {
   /** Where the log was compacted in memory but not yet on disk, ascending. */
   #marks: SnapshotMark[] = [];
 
-  constructor(dependencies: Dependencies) {
+  constructor(dependencies: Dependencies, divergenceCheck: DivergenceCheck) {
+    this.#divergenceCheck = divergenceCheck;
     this.#dependencies = dependencies;
     this.#raft = dependencies.raft;
     this.#storage = dependencies.storage;
@@ -81,7 +84,7 @@ export class LogCompactor implements MemberPart {
     this.#lastCheck = applied;
     const { durableIndex } = this.#storage.state;
     this.#compactInMemory(applied, durableIndex);
-    this.#compactOnDisk(durableIndex);
+    if (this.#divergenceCheck.isSaved) this.#compactOnDisk(durableIndex);
   }
 
   /** Streams the state to a follower whose next entry is gone, and reports the end to consensus. */
@@ -178,6 +181,8 @@ export class LogCompactor implements MemberPart {
 
   /** @returns Whether the received snapshot will be installed. */
   #step(message: SnapshotMessage): boolean {
+    // The sender's history may have arrived while its state did.
+    if (this.#divergenceCheck.ignores(message.from)) return false;
     try {
       this.#raft.step(message);
       return this.#raft.status().isInstallingSnapshot;
@@ -240,6 +245,7 @@ export class LogCompactor implements MemberPart {
     try {
       if (transport.connectedSince(message.to) === undefined) throw new Error("not connected");
       if (this.#dependencies.isQuarantined()) throw new Error("this member is quarantined");
+      if (this.#divergenceCheck.ignores(message.to)) throw new Error("its log has diverged");
       await sendState(message, { state: this.#storage.state, transport, timers, signal });
       isOk = true;
     } catch (error) {

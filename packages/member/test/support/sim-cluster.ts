@@ -43,6 +43,7 @@ export class SimCluster {
   readonly nodes: SimNode[];
   readonly #writes: SimWrite[] = [];
   readonly #fatal: unknown[] = [];
+  readonly #ended: string[] = [];
   readonly #world: SimWorld;
 
   constructor(seed: number, timing: Partial<MemberTiming> = {}) {
@@ -58,6 +59,7 @@ export class SimCluster {
       cluster: { clusterId: computeClusterId(ids), members },
       timing: { ...simTiming, ...timing },
       onFatal: (node: SimNode, error: unknown) => {
+        this.#ended.push(`${node.id} ${error instanceof Error ? error.name : String(error)}`);
         this.#fatal.push(
           new Error(`member ${node.id} at ${this.scheduler.nowMillis} ms`, {
             cause: error,
@@ -104,6 +106,11 @@ export class SimCluster {
   async advance(millis: number): Promise<void> {
     await this.scheduler.advanceAndDrain(millis);
     if (this.#fatal.length > 0) throw this.#fatal[0];
+  }
+
+  /** The members whose process would have ended, each as its id and the name of the error. */
+  ended(): readonly string[] {
+    return this.#ended.toSorted();
   }
 
   /** Starts the members that are down; waiting for disks takes virtual time. */
