@@ -41,7 +41,7 @@ const firstTerm = 1;
 
 /** The outline of one log. */
 export class TermHistory {
-  /** By ascending term. */
+  /** The spans, by ascending term. */
   #spans: Span[] = [];
   #samples: Sample[] = [];
 
