@@ -192,7 +192,9 @@ export class Router {
     } catch (error) {
       this.tally.retriedRequests += 1;
       // The sender holds back the samples of all shard sets now, so their windows must wait for it.
-      if (canRepeat && oldestMillis < Infinity) this.#notifyAll({ held: { source, oldestMillis } });
+      // Samples of any age may wait behind a request that has only metadata.
+      const held = { source, oldestMillis: oldestMillis < Infinity ? oldestMillis : 0 };
+      if (canRepeat) this.#notifyAll({ held });
       throw error;
     } finally {
       this.#waiting.delete(waiting);
