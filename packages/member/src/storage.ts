@@ -6,6 +6,7 @@
  * <data-dir>/member/wal/…         the log: what the member has promised
  * <data-dir>/member/snap/db       the state: LMDB, follows the log
  * <data-dir>/member/snap/*.snap.db  a received state that the log has recorded, not yet in place
+ * <data-dir>/member/term-history  where each recent term began and ended
  * <data-dir>/member/generation    which recovery has made the cluster
  * <data-dir>/recovery.sock        where `quoratectl recover` reaches the process
  * <data-dir>/recovering/…         where a recovery builds `member`; gone when it has finished
