@@ -173,6 +173,57 @@ test("a follower that has not heard that users are enabled catches up first", as
   );
 });
 
+test("a change of one user fails no write of another and keeps their order; a new password fails the user's own", async () => {
+  const { cluster, member, context } = await startWithUsers();
+  const jwt = new JwtTokens({
+    method: "HS256",
+    privateKey: Buffer.from("secret"),
+    publicKey: undefined,
+    ttlMillis: 60_000,
+  });
+  const options = { jwt, tokenTtlMillis: 0, bcryptCost: 4, hasCertificateUsers: true };
+  const setting = new ServiceSetting(cluster, member, { access: options });
+  const follower = new ServiceSetting(cluster, cluster.roles().follower, { access: options });
+  await change(
+    setting,
+    { method: "userAdd", request: { name: "bob", ...noPassword } },
+    { method: "userGrantRole", request: { user: "bob", role: "root" } },
+  );
+  const token =
+    jwt.issue(
+      { user: "bob", authRevision: member.state.auth.revision },
+      context.clock.wallMillis(),
+    ) ?? "";
+  const put = (value: string) =>
+    follower.call(
+      kv.put,
+      kv.put.encodeRequest({ key: Buffer.from("a"), value: Buffer.from(value) }),
+      { token },
+    );
+  /** Writes at a follower every millisecond, before and after it learns of a change. */
+  const putDuring = async (message: AuthChange) => {
+    await cluster.advance(200);
+    await change(setting, message);
+    const calls = [];
+    for (let count = 0; count < 20; count += 1) {
+      calls.push(put(String(count)));
+      await cluster.advance(1);
+    }
+    await cluster.advance(200);
+    return calls;
+  };
+  const calls = await putDuring({ method: "userDelete", request: { name: "ann" } });
+  assert.deepEqual(new Set(calls.map(({ status }) => status)), new Set(["ok"]));
+  const revisions = calls.map(({ messages }) => decoded(kv.put, messages[0]).header?.revision ?? 0);
+  assert.deepEqual(
+    revisions,
+    revisions.toSorted((one, other) => one - other),
+  );
+  const request = { name: "bob", password: "", hashedPassword: "new" };
+  for (const { status } of await putDuring({ method: "userChangePassword", request }))
+    assert.deepEqual(status, wireErrors["auth-revision-old"]);
+});
+
 test("a name that is too long for a row is refused, also if it is in the log", async () => {
   const setting = await ServiceSetting.start();
   const request = { name: "r".repeat(1_979) };

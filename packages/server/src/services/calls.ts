@@ -6,7 +6,7 @@ import type { RpcCall, RpcMethod, UnaryCall } from "@quorate/grpc";
 import { ListenedRead, type ReadListener, toProposal } from "@quorate/member";
 import { keyFromBytes } from "@quorate/mvcc";
 import type { DecodedRequest, RequestOutcome, ResponseMessages } from "@quorate/state-machine";
-import { asUser } from "./auth/user-proposal.ts";
+import { proposeAs } from "./auth/user-proposal.ts";
 import type { Identity } from "./auth/tokens.ts";
 import { failureError, internalStatus, learnerError, ServiceError, toStatus } from "./status.ts";
 import type { ServiceContext } from "./service-context.ts";
@@ -160,9 +160,10 @@ export interface ProposeRequest<Kind extends keyof ResponseMessages> {
  * @throws ServiceError `request-too-large`.
  */
 export function propose<Kind extends keyof ResponseMessages>(
-  { member, options, logger, audit }: ServiceContext,
+  context: ServiceContext,
   { call, identity, decoded, bytes, onResponse, onError }: ProposeRequest<Kind>,
 ): void {
+  const { member, options, logger } = context;
   if (bytes.length > options.requestBytesMax) throw new ServiceError("request-too-large");
   const proposal = toProposal(decoded, member.detachFromBuffer(bytes), (outcome, failure) => {
     if (outcome === undefined) {
@@ -179,9 +180,7 @@ export function propose<Kind extends keyof ResponseMessages>(
       }
     }
   });
-  const signed = asUser(identity, proposal);
-  if (call !== undefined) audit?.noteCaller(signed, call);
-  member.propose(signed, call);
+  proposeAs(context, identity, proposal, call);
 }
 
 /** The message of the response. An outcome of another kind is a bug. */

@@ -4,7 +4,7 @@
  * ```text
  * call ──► guard: does anybody need to be signed in?     access-rules.ts
  *            ├─ read ───► permission when it is served    checkRange, checkKeys
- *            └─ write ──► asUser ──► log ──► permission when it is applied
+ *            └─ write ──► proposeAs ──► log ──► permission when it is applied
  * ```
  */
 import type { AuthenticateRequest, TxnRequest } from "@quorate/api";
@@ -25,6 +25,10 @@ import type { JwtTokens } from "./jwt.ts";
 import { Passwords } from "./passwords.ts";
 import { ServiceError } from "../status.ts";
 import { hashOfToken, SimpleTokens, type Identity } from "./tokens.ts";
+import { anyAuthRevision, type UserLine } from "./user-proposal.ts";
+
+/** Beyond this many users whose tokens are void, all must sign in again. */
+const maxSignedOut = 10_000;
 
 /** How users are known. */
 export interface AccessOptions {
@@ -59,11 +63,17 @@ const defaultAccessOptions: AccessOptions = {
 
 export class Access implements AuthListener {
   readonly passwords: Passwords;
+  /** The requests under way, by their user. */
+  readonly lines: Map<string, UserLine> = new Map();
   readonly #member: Member;
   readonly #clock: Clock;
   readonly #options: AccessOptions;
   readonly #tokens: SimpleTokens;
   readonly #onChange: (() => void)[] = [];
+  /** For users with a new password, and deleted ones: the first auth revision at which a sign-in counts. */
+  readonly #validFrom = new Map<string, number>();
+  /** The same for all: this member does not know what has changed before. */
+  #allValidFrom: number;
   /** Whether users must sign in. Hot: asked for every call. */
   isEnabled: boolean;
 
@@ -78,6 +88,7 @@ export class Access implements AuthListener {
     this.passwords = new Passwords(random, options.bcryptCost);
     this.#tokens = new SimpleTokens(clock, random, options.tokenTtlMillis);
     this.isEnabled = member.state.auth.isEnabled;
+    this.#allValidFrom = member.state.auth.revision;
     member.state.auth.listen(this);
   }
 
@@ -87,6 +98,22 @@ export class Access implements AuthListener {
 
   signedOut(user: string | undefined): void {
     this.#tokens.remove(user);
+    // The change of one user is told before the revision grows.
+    const validFrom = this.#member.state.auth.revision + (user === undefined ? 0 : 1);
+    if (user !== undefined && this.#validFrom.size < maxSignedOut) {
+      this.#validFrom.set(user, validFrom);
+    } else {
+      this.#validFrom.clear();
+      this.#allValidFrom = validFrom;
+    }
+  }
+
+  /** An identity as of now; undefined if its user may have been deleted or got a new password since. */
+  renew(identity: Identity): Identity | undefined {
+    const [{ user, authRevision }, { revision }] = [identity, this.#member.state.auth];
+    if (authRevision >= revision) return identity;
+    const isValid = authRevision >= (this.#validFrom.get(user) ?? this.#allValidFrom);
+    return isValid ? { user, authRevision: revision } : undefined;
   }
 
   changed(): void {
@@ -133,12 +160,13 @@ export class Access implements AuthListener {
           ? this.#options.jwt?.identify(token, this.#clock.wallMillis())
           : { user, authRevision: revision };
       if (identity === undefined) throw new ServiceError("invalid-auth-token");
-      if (identity.authRevision < revision) throw new ServiceError("auth-revision-old");
-      return identity;
+      const current = this.renew(identity);
+      if (current === undefined) throw new ServiceError("auth-revision-old");
+      return current;
     }
     const name = this.#options.hasCertificateUsers ? call.peerCommonName : undefined;
     if (!name) throw new ServiceError("user-empty");
-    return { user: name, authRevision: revision };
+    return { user: name, authRevision: anyAuthRevision };
   }
 
   /**

@@ -5,7 +5,7 @@ import type { Clock, Random } from "@quorate/platform";
 /** Who makes a call. */
 export interface Identity {
   readonly user: string;
-  /** The auth revision at which the identity was confirmed; any later change of users or roles voids it. */
+  /** The auth revision at which the identity was confirmed; see `Access.renew` for what voids it. */
   readonly authRevision: number;
 }
 

@@ -21,7 +21,7 @@ import { rangeStreamMethod } from "./range-stream.ts";
 import { postponeRead } from "./read-turn.ts";
 import { headerOf, type ServiceContext } from "../service-context.ts";
 import { responseTooLarge, ServiceError, toStatus } from "../status.ts";
-import { asUser } from "../auth/user-proposal.ts";
+import { proposeAs } from "../auth/user-proposal.ts";
 import { composeTxnResponse } from "./write-response.ts";
 
 /** The methods of the service. */
@@ -59,9 +59,7 @@ export function kvMethods(context: ServiceContext): readonly RpcMethod[] {
 }
 
 function submit(context: ServiceContext, call: UnaryCall, write: MemberProposal): void {
-  const proposal = asUser(context.access.identityOf(call), write);
-  context.audit?.noteCaller(proposal, call);
-  context.member.propose(proposal, call);
+  proposeAs(context, context.access.identityOf(call), write, call);
 }
 
 function checkSize({ options }: ServiceContext, bytes: Uint8Array): void {
