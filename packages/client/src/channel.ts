@@ -78,6 +78,8 @@ export interface Channel {
    * Why the last {@link Channel.connect} returned false, such as `connection refused`, if known.
    */
   readonly connectFailure?: string | undefined;
+  /** Changes before each new connection, which may lead to another server. */
+  readonly connections?: number;
   /**
    * A call with one response.
    *

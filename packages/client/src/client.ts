@@ -2,6 +2,7 @@ import { services } from "@quorate/api";
 import { NodeClock, NodeRandom, NodeTimers } from "@quorate/platform";
 
 import { concatBytes, toBytes, type Bytes } from "./bytes.ts";
+import type { ClusterChoice } from "./cluster-choice.ts";
 import type { AuthOptions } from "./credentials.ts";
 import { createGrpcJsChannel } from "./grpc-js-channel.ts";
 import { keepEndpointsInSync, syncEndpoints } from "./endpoint-sync.ts";
@@ -115,10 +116,14 @@ export class Client implements AsyncDisposable {
   /** Leases and their renewal. */
   readonly lease: LeaseClient;
 
-  /** @param core - Shared parts when this is a namespace of another client. @internal */
-  constructor(options: ClientOptions, core?: Core) {
+  /**
+   * @param core - Shared parts when this is a namespace of another client.
+   * @param clusterChoice - That of another client, with whose cluster this one stays.
+   * @internal
+   */
+  constructor(options: ClientOptions, core?: Core, clusterChoice?: ClusterChoice) {
     this.#isRoot = core === undefined;
-    this.#core = core ?? openCore(options);
+    this.#core = core ?? openCore(options, clusterChoice);
     this.#namespace = toBytes(options.namespace ?? "");
     const { transport, keeper } = this.#core;
     this.lease = new LeaseClient(transport, keeper, this.#namespace.length);
@@ -157,6 +162,11 @@ export class Client implements AsyncDisposable {
   /** Time and randomness of this client, for packages built on it. @internal */
   get runtime(): Runtime {
     return this.#core.transport.runtime;
+  }
+
+  /** Which cluster the client is with. @internal */
+  get clusterChoice(): ClusterChoice {
+    return this.#core.transport.clusterChoice;
   }
 
   /** The endpoints in use: those given, or those found by the last synchronisation. */
@@ -402,12 +412,7 @@ export class Client implements AsyncDisposable {
    */
   withToken(token: string | undefined): Client {
     const { auth: _auth, token: _token, endpointSyncMillis: _sync, ...kept } = this.#core.options;
-    return new Client({
-      ...kept,
-      endpoints: this.endpoints,
-      namespace: this.#namespace,
-      ...(token !== undefined && { token }),
-    });
+    return this.#derive({ ...kept, ...(token !== undefined && { token }) });
   }
 
   /**
@@ -416,7 +421,12 @@ export class Client implements AsyncDisposable {
    */
   withUser(auth: AuthOptions): Client {
     const { token: _token, endpointSyncMillis: _sync, ...kept } = this.#core.options;
-    return new Client({ ...kept, endpoints: this.endpoints, namespace: this.#namespace, auth });
+    return this.#derive({ ...kept, auth });
+  }
+
+  #derive(options: ClientOptions): Client {
+    const own = { endpoints: this.endpoints, namespace: this.#namespace };
+    return new Client({ ...options, ...own }, undefined, this.clusterChoice);
   }
 
   /**
@@ -451,7 +461,7 @@ function callOptions(options: CallOptions, requireLeader = true): TransportCallO
   return { ...callOptionsOf(options), requireLeader };
 }
 
-function openCore(options: ClientOptions): Core {
+function openCore(options: ClientOptions, clusterChoice: ClusterChoice | undefined): Core {
   const resolved = resolveOptions(options);
   const runtime: Runtime = {
     clock: options.runtime?.clock ?? new NodeClock(),
@@ -461,7 +471,7 @@ function openCore(options: ClientOptions): Core {
     logger: options.logger,
     tracer: options.tracer,
   };
-  const transport = new Transport(resolved, runtime, tokenFetcherOf(options));
+  const transport = new Transport(resolved, runtime, tokenFetcherOf(options), clusterChoice);
   if (resolved.endpointSyncMillis > 0) {
     void keepEndpointsInSync(transport, resolved.endpointSyncMillis);
   }

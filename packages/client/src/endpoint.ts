@@ -56,6 +56,14 @@ export class Endpoint {
   #penaltyUntilMillis = 0;
   #failures = 0;
   #isClosed = false;
+  /** The connection whose cluster was last found to be the right one, and the epoch of that finding. */
+  #checked:
+    | {
+        readonly channel: Channel;
+        readonly connections: number | undefined;
+        readonly epoch: number;
+      }
+    | undefined;
 
   constructor(name: string, options: ResolvedOptions, runtime: Runtime) {
     this.name = name;
@@ -92,6 +100,31 @@ export class Endpoint {
   /** End of the penalty on the monotonic clock; in the past if there is none. */
   get penaltyUntilMillis(): number {
     return this.#penaltyUntilMillis;
+  }
+
+  /** Whether the present connection is known to lead to the client's cluster; see `ClusterChoice`. */
+  isCheckedIn(epoch: number): boolean {
+    const [checked, channel] = [this.#checked, this.#channel];
+    return (
+      checked?.epoch === epoch &&
+      checked.channel === channel &&
+      checked.connections === channel.connections
+    );
+  }
+
+  /** @param epoch - Undefined if the connection leads to another cluster. */
+  noteChecked(epoch: number | undefined): void {
+    const channel = this.#channel;
+    if (epoch === undefined) this.#checked = undefined;
+    else if (!this.isCheckedIn(epoch))
+      this.#checked = { channel, connections: channel.connections, epoch };
+  }
+
+  /** Gives new calls a new connection. Open calls keep the old one. */
+  reconnect(): void {
+    if (this.#isClosed) return;
+    if (this.#spare === undefined) this.#dialSpare();
+    this.#promoteSpare();
   }
 
   noteSuccess(): void {
@@ -249,7 +282,7 @@ export class Endpoint {
     this.#spare = undefined;
     this.#doubt = undefined;
     this.#isEstablished = false;
-    this.#runtime.logger?.debug("Connection given up: no response", { endpoint: this.name });
+    this.#runtime.logger?.debug("Connection given up", { endpoint: this.name });
   }
 
   /** Any response will do, also a late one. A server that does not know the health check is alive, too. */

@@ -35,6 +35,7 @@ export function createGrpcJsChannel(
 }
 
 class GrpcJsChannel implements Channel {
+  connections = 0;
   readonly #createClient: () => grpc.Client;
   readonly #clock: Clock;
   /** Aborts when the channel is closed and its last call has ended. */
@@ -72,6 +73,7 @@ class GrpcJsChannel implements Channel {
       const channel = this.#client.getChannel();
       const state = channel.getConnectivityState(true);
       if (state === grpc.connectivityState.READY) return true;
+      this.connections += 1;
       if (state === grpc.connectivityState.TRANSIENT_FAILURE) {
         this.#refusedMillis ??= this.#clock.monotonicMillis();
         this.#connectFailure = await this.#whyNot();

@@ -6,3 +6,4 @@ export { callOptionNames } from "./options.ts";
 export { isCertificateRefusal } from "./connect-failure.ts";
 export { type ProgramReport, programReporter } from "./program-report.ts";
 export { RefusalAnnouncer } from "./refusal-announcer.ts";
+export { askAuthRevision, StoreGuard } from "./store-guard.ts";

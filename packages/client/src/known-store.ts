@@ -20,11 +20,11 @@ export class KnownStore {
     return this.#state;
   }
 
-  /** Records the header of a response, if it has one. */
-  note(response: unknown): void {
-    if (!hasHeader(response) || response.header === undefined) return;
-    const { clusterId, revision } = response.header;
+  /** Records the header of a response, unless that is of another cluster. */
+  note(header: StoreState | undefined): void {
     const known = this.#state;
+    if (header === undefined || isOtherCluster(header, known)) return;
+    const { clusterId, revision } = header;
     if (revision <= known.revision && known.clusterId !== 0n) return;
     this.#state = {
       clusterId: known.clusterId === 0n ? clusterId : known.clusterId,
@@ -41,6 +41,19 @@ export class KnownStore {
 /** Whether two responses certainly come from different clusters. */
 export function isOtherCluster(one: StoreState, other: StoreState): boolean {
   return one.clusterId !== 0n && other.clusterId !== 0n && one.clusterId !== other.clusterId;
+}
+
+/**
+ * Whether a cluster may be a recovery of another. A recovery raises the revision by 10^9 above that of its
+ * backup, which the lost cluster may have passed since.
+ */
+export function isRecoveryOf(later: StoreState, earlier: StoreState): boolean {
+  return later.revision - earlier.revision >= 500_000_000;
+}
+
+/** The header of a response, if it has one. */
+export function headerOf(response: unknown): StoreState | undefined {
+  return hasHeader(response) ? response.header : undefined;
 }
 
 function hasHeader(response: unknown): response is { readonly header: ResponseHeader | undefined } {

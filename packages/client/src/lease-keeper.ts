@@ -73,6 +73,12 @@ export class LeaseKeeper {
     this.#transport = transport;
     this.#backoff = new RoundBackoff(reconnectBounds, transport.runtime.random);
     transport.maxPauseMillis = () => this.#shareOfRest(1 / 8);
+    transport.clusterChoice.listen((isReplaced) => {
+      // Another cluster may have a lease with the same id, but not what its holder has done since.
+      for (const { lease } of isReplaced ? [...this.#entries.values()] : []) lease.expired();
+      this.#keepOnly(undefined);
+      void this.#reopen();
+    }, transport.closedSignal);
   }
 
   /** @param grantedMillis - When the request that led to the current TTL was sent. */

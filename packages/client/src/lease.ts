@@ -199,7 +199,7 @@ export class LeaseClient {
     let sentMillis = 0;
     const onSent = (millis: number): number => (sentMillis = millis);
     const call = { ...options, requireLeader: true, onSent };
-    const ttls = await this.#transport.call(renewalsOf(ids), call, (granted) => granted);
+    const { ttls } = await this.#transport.call(renewalsOf(ids), call, (granted) => granted);
     return { ttls, sentMillis };
   }
 
@@ -222,7 +222,9 @@ export class LeaseClient {
 }
 
 /** Renewals on a stream of their own. Its result has the granted seconds of each lease. */
-function renewalsOf(ids: readonly bigint[]): Outgoing<ReadonlyMap<bigint, number>> {
+function renewalsOf(
+  ids: readonly bigint[],
+): Outgoing<{ readonly ttls: ReadonlyMap<bigint, number>; readonly header: unknown }> {
   return {
     path: keepAlive.path,
     safety: "read",
@@ -230,7 +232,8 @@ function renewalsOf(ids: readonly bigint[]): Outgoing<ReadonlyMap<bigint, number
     send: (channel, settings, onOutcome) => {
       const ttls = new Map<bigint, number>();
       let [responses, hasEnded] = [0, false];
-      const end = (outcome: CallError | typeof ttls): void => {
+      let header: unknown;
+      const end = (outcome: Parameters<typeof onOutcome>[0]): void => {
         if (hasEnded) return;
         hasEnded = true;
         onOutcome(outcome);
@@ -240,11 +243,13 @@ function renewalsOf(ids: readonly bigint[]): Outgoing<ReadonlyMap<bigint, number
         onMessage: (bytes) => {
           try {
             // Responses come in the order of the requests.
-            ttls.set(ids[responses++] ?? 0n, Math.max(keepAlive.decodeResponse(bytes).ttl, 0));
+            const response = keepAlive.decodeResponse(bytes);
+            ttls.set(ids[responses++] ?? 0n, Math.max(response.ttl, 0));
+            header = response.header;
           } catch {
             end(new CallError(statusCode.internal, "the response is malformed"));
           }
-          if (responses === ids.length) end(ttls);
+          if (responses === ids.length) end({ ttls, header });
         },
         onEnd: (error) => end(error ?? new CallError(statusCode.unavailable, "the stream ended")),
       });

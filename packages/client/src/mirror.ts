@@ -273,7 +273,10 @@ export class Mirror<Row> implements AsyncIterable<MirrorUpdate<Row>>, Disposable
     const askedMillis = clock.monotonicMillis();
     const update = await this.#read();
     const { revision } = update;
+    const { epoch } = this.#client.clusterChoice;
     yield update;
+    // The client may have changed over to a cluster in which this revision means something else.
+    if (epoch !== this.#client.clusterChoice.epoch) return;
     const watching = { startRevision: revision + 1, progress: true, signal };
     await using watcher = this.#client.watch(this.#range, watching);
     this.#watcher = watcher;

@@ -9,9 +9,11 @@
  *   RangeStream  from "m\0" at revision 70      -> n..t, then the connection breaks
  *   Range        from "t\0" at revision 70      -> u..z, no more
  */
-import { services, type RangeRequestInit, type RangeResponse } from "@quorate/api";
+import { services, wireErrors, type RangeRequestInit, type RangeResponse } from "@quorate/api";
 
 import { keyAfter, type WireRange } from "./key-range.ts";
+import { toError } from "./classify-error.ts";
+import { isOtherCluster } from "./known-store.ts";
 import { KeyValue } from "./key-value.ts";
 import { ServerError, TransportError } from "./errors.ts";
 import { checkOptions, type OptionNames } from "./option-names.ts";
@@ -69,10 +71,14 @@ export async function* readPages(
     options.revision !== undefined && options.revision > 0
       ? options.revision
       : (first.header?.revision ?? 0);
-  const pageOf: PageOf = (kvs) => ({
-    revision,
-    kvs: kvs.map((kv) => new KeyValue(kv, namespaceLength)),
-  });
+  const pageOf: PageOf = (kvs) => {
+    if (first.header !== undefined && isOtherCluster(first.header, transport.store.state)) {
+      const { code: grpcCode, message: details } = wireErrors.compacted;
+      const method = services.kv.range.path;
+      throw toError({ grpcCode, details, method, safety: "read", endpoint: "" });
+    }
+    return { revision, kvs: kvs.map((kv) => new KeyValue(kv, namespaceLength)) };
+  };
   yield pageOf(first.kvs);
   let lastKey = first.kvs.at(-1)?.key;
   let hasMore = first.more;

@@ -68,6 +68,8 @@ export class RenewalStream {
       this.cancel();
       return;
     }
+    if (!this.#transport.clusterChoice.accepts(response.header, this.endpoint))
+      return this.cancel();
     this.heardMillis = this.#transport.runtime.clock.monotonicMillis();
     const open = this.#open.get(response.id);
     const sentMillis = open?.shift();

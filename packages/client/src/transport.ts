@@ -6,11 +6,12 @@ import { setMaxListeners } from "node:events";
 import { onAbort, Backoff, deferred, sleep, within } from "@quorate/platform";
 
 import { CallError, type CallSettings, type Channel, type ChannelCall } from "./channel.ts";
+import { ClusterChoice } from "./cluster-choice.ts";
 import { restMillis } from "./connect-failure.ts";
 import type { Endpoint } from "./endpoint.ts";
 import { EndpointSet } from "./endpoint-set.ts";
 import { ClientClosedError, InvalidArgumentError, TransportError, EtcdError } from "./errors.ts";
-import { KnownStore } from "./known-store.ts";
+import { headerOf, KnownStore, type StoreState } from "./known-store.ts";
 import { LateAttempts } from "./late-attempts.ts";
 import { checkDeadline, type CallOptions } from "./options.ts";
 import type { ResolvedOptions } from "./resolved-options.ts";
@@ -113,6 +114,7 @@ export class Transport {
   readonly options: ResolvedOptions;
   /** What the responses reveal about the store. */
   readonly store: KnownStore = new KnownStore();
+  readonly clusterChoice: ClusterChoice;
   readonly responseTimes: ResponseTimes = new ResponseTimes();
   /** The longest pause that the held leases allow. A login obeys it, because renewals wait for that. */
   maxPauseMillis: () => number = () => Infinity;
@@ -122,11 +124,15 @@ export class Transport {
   /** Whether any endpoint has ever been reached. */
   #hasConnected = false;
 
-  /** @param authenticate - Fetches a token; undefined for a client without a user. */
+  /**
+   * @param authenticate - Fetches a token; undefined for a client without a user.
+   * @param clusterChoice - That of the client from which this one is made.
+   */
   constructor(
     options: ResolvedOptions,
     runtime: Runtime,
     authenticate: ((transport: Transport) => Promise<string | undefined>) | undefined,
+    clusterChoice?: ClusterChoice,
   ) {
     this.options = options;
     this.runtime = runtime;
@@ -135,6 +141,15 @@ export class Transport {
     setMaxListeners(0, this.#closed.signal);
     this.#tokens =
       authenticate === undefined ? undefined : new TokenSource(() => authenticate(this));
+    this.clusterChoice = clusterChoice ?? new ClusterChoice(this);
+    this.clusterChoice.listen((isReplaced) => {
+      if (isReplaced) this.store.replace(this.clusterChoice.known.state);
+    }, this.closedSignal);
+  }
+
+  /** The token, if the client has signed in. */
+  get token(): string | undefined {
+    return this.#tokens?.known?.token;
   }
 
   get isClosed(): boolean {
@@ -169,11 +184,9 @@ export class Transport {
       safety,
       send: (channel, settings, onOutcome) => channel.unary(path, bytes, settings, onOutcome),
     };
-    return await this.call(outgoing, options, (result, endpoint) => {
-      const response = this.#decode(method, result, endpoint, safety);
-      this.store.note(response);
-      return response;
-    });
+    return await this.call(outgoing, options, (result, endpoint) =>
+      this.#decode(method, result, endpoint, safety),
+    );
   }
 
   /**
@@ -209,7 +222,7 @@ export class Transport {
       late: undefined,
     };
     try {
-      const response = toResponse(await this.#repeat(call), used.endpoint);
+      const response = await this.#repeat(call, toResponse);
       if (span !== undefined) endCallSpan(span, undefined, used.endpoint);
       return response;
     } catch (error) {
@@ -223,12 +236,16 @@ export class Transport {
   /**
    * Chooses an endpoint for a stream and connects to it, in a single attempt.
    *
-   * @param options - `waitMillis` is how long connecting may take; `connectMillis` by default.
+   * @param options - `waitMillis` is how long connecting may take; `connectMillis` by default. `isBlind`
+   *   says that the responses do not name their cluster.
    * @throws {@link TransportError} if the endpoint cannot be reached. Back off, then try again.
    */
   async prepareStream(
     path: string,
-    options: Pick<TransportCallOptions, "signal" | "endpoint"> & { waitMillis?: number } = {},
+    options: Pick<TransportCallOptions, "signal" | "endpoint"> & {
+      waitMillis?: number;
+      isBlind?: boolean;
+    } = {},
   ): Promise<OpenStream> {
     this.#assertOpen();
     const { signal, waitMillis = this.options.connectMillis } = options;
@@ -242,6 +259,16 @@ export class Transport {
       throw notConnected(path, "read", picked);
     }
     const token = await this.#tokens?.current();
+    if (
+      options.endpoint === undefined &&
+      this.clusterChoice.mustCheck(endpoint, options.isBlind === true)
+    ) {
+      const refusal = await this.#check(endpoint, waitMillis, signal);
+      if (refusal !== undefined) {
+        if (signal?.aborted !== true) this.endpoints.fail(endpoint);
+        throw unusable(path, "read", endpoint, refusal);
+      }
+    }
     this.#assertOpen();
     return { endpoint, token, headers: new Map(token === undefined ? [] : [["token", token]]) };
   }
@@ -273,6 +300,7 @@ export class Transport {
       endpoint: wanted,
       // Nothing repeats this attempt.
       waitMillis: handshakes * this.options.connectMillis,
+      isBlind: true,
     });
     const call = open.endpoint.channel.serverStream(method.path, bytes, {
       headers: open.headers,
@@ -334,7 +362,10 @@ export class Transport {
     this.endpoints.close();
   }
 
-  async #repeat<Result>(call: Call<Result>): Promise<Result> {
+  async #repeat<Result, Response>(
+    call: Call<Result>,
+    toResponse: (result: Result, endpoint: string) => Response,
+  ): Promise<Response> {
     const { clock, timers, random } = this.runtime;
     const backoff = new Backoff(retryBounds, random);
     let refreshes = 0;
@@ -346,15 +377,28 @@ export class Transport {
       if (outcome.kind === "ended-here") throw outcome.error;
       const { endpoint } = outcome;
       call.used.endpoint = endpoint.name;
+      let errorClass: CallErrorClass | undefined;
       if (outcome.kind === "response") {
-        if (outcome !== own && call.options.endpoint === undefined) this.endpoints.prefer(endpoint);
-        call.options.onSent?.(outcome.sentMillis);
-        return outcome.result;
-      }
-      const { error, retry, isEndpointAtFault } = outcome.errorClass;
+        const response = toResponse(outcome.result, endpoint.name);
+        const header = headerOf(response);
+        // A call about one member may be about any cluster.
+        if (call.options.endpoint === undefined) {
+          if (!this.clusterChoice.accepts(header, endpoint))
+            errorClass = await this.#meetOther(call, endpoint, header);
+          else if (outcome !== own) this.endpoints.prefer(endpoint);
+          if (errorClass === undefined) this.store.note(header);
+        }
+        if (errorClass === undefined) {
+          call.options.onSent?.(outcome.sentMillis);
+          return response;
+        }
+      } else errorClass = outcome.errorClass;
+      const { error, retry, isEndpointAtFault } = errorClass;
       if (isEndpointAtFault) this.endpoints.fail(endpoint);
       if (retry === "no") throw error;
-      if (retry === "refresh-token") {
+      // etcd refuses a certificate's request that has met the change of any user. It had no effect.
+      const isOvertaken = !this.hasUser && error.code === "auth-revision-old";
+      if (outcome.kind === "failed" && retry === "refresh-token" && !isOvertaken) {
         refreshes += 1;
         if (this.#tokens === undefined || refreshes > maxTokenRefreshes) throw error;
         this.#tokens.invalidate(outcome.token);
@@ -376,6 +420,40 @@ export class Transport {
         await sleep(timers, pauseMillis, signal);
       }
     }
+  }
+
+  /** Waits for the decision between two clusters. @returns Undefined if the response is of the one chosen. */
+  async #meetOther(
+    { outgoing: { path, safety }, options, untilMillis }: Call<unknown>,
+    endpoint: Endpoint,
+    header: StoreState | undefined,
+  ): Promise<CallErrorClass | undefined> {
+    const { clusterChoice: choice, runtime } = this;
+    const leftMillis = Math.min(untilMillis - runtime.clock.monotonicMillis(), maxTimerMillis);
+    const decided = choice.refusalOf(endpoint, header);
+    const refusal = await within(runtime.timers, Math.max(leftMillis, 0), decided, options.signal);
+    if (header?.clusterId === choice.known.state.clusterId) return undefined;
+    const error = unusable(path, safety, endpoint, refusal ?? "The response is of another cluster");
+    return { error, retry: safety === "write" ? "no" : "elsewhere", isEndpointAtFault: true };
+  }
+
+  /** Waits for the check of a connection. @returns Why it must not be used; undefined if it may. */
+  async #check(
+    endpoint: Endpoint,
+    waitMillis: number,
+    signal: AbortSignal | undefined,
+  ): Promise<string | undefined> {
+    const { clusterChoice: choice, runtime } = this;
+    const askedMillis = runtime.clock.monotonicMillis();
+    const refusal = await within(
+      runtime.timers,
+      Math.max(waitMillis, 0),
+      choice.refusalOf(endpoint),
+      signal,
+    );
+    if (endpoint.isCheckedIn(choice.epoch)) return undefined;
+    if (refusal === undefined && !isAborted(signal)) endpoint.noteSilence(askedMillis);
+    return refusal ?? `No response from ${endpoint.name} about its cluster`;
   }
 
   #pauseMillis({ outgoing, options, untilMillis }: Call<unknown>, backoff: Backoff): number {
@@ -420,8 +498,20 @@ export class Transport {
     );
     if (this.isClosed) return { kind: "ended-here", error: new ClientClosedError() };
     if (isAborted(signal)) return endedByCaller(outgoing, picked.name, signal, false);
-    if (endpoint !== undefined) return this.#send(call, endpoint, token, signal);
-    return failedAt(picked, notConnected(outgoing.path, outgoing.safety, picked), true);
+    if (endpoint === undefined)
+      return failedAt(picked, notConnected(outgoing.path, outgoing.safety, picked), true);
+    if (
+      options.endpoint === undefined &&
+      this.clusterChoice.mustCheck(endpoint, outgoing.safety === "write")
+    ) {
+      const checkMillis = Math.min(call.patienceMillis, call.untilMillis - clock.monotonicMillis());
+      const refusal = await this.#check(endpoint, checkMillis, signal);
+      this.#assertOpen();
+      if (isAborted(signal)) return endedByCaller(outgoing, endpoint.name, signal, false);
+      if (refusal !== undefined)
+        return failedAt(endpoint, unusable(outgoing.path, "read", endpoint, refusal), true);
+    }
+    return this.#send(call, endpoint, token, signal);
   }
 
   /**
@@ -586,6 +676,16 @@ function notConnected(path: string, safety: "read" | "write", endpoint: Endpoint
   const details = `No connection established to ${name}${why}`;
   const call = { grpcCode: statusCode.unavailable, details, method: path, safety };
   return toError({ ...call, endpoint: name });
+}
+
+/** @param safety - `write` if it was sent, and may have taken effect in the other cluster. */
+function unusable(
+  method: string,
+  safety: MethodSafety,
+  { name }: Endpoint,
+  details: string,
+): EtcdError {
+  return toError({ grpcCode: statusCode.unavailable, details, method, safety, endpoint: name });
 }
 
 function noResponse(method: string, { name }: Endpoint): EtcdError {

@@ -34,7 +34,7 @@ import {
   WatchCanceledError,
   WatchCompactedError,
 } from "./errors.ts";
-import { isOtherCluster, type StoreState } from "./known-store.ts";
+import type { StoreState } from "./known-store.ts";
 import { statusCode } from "./status-code.ts";
 import type { OpenStream, Transport } from "./transport.ts";
 import { classifyError } from "./classify-error.ts";
@@ -109,6 +109,12 @@ export class WatchHub {
   constructor(transport: Transport) {
     this.#transport = transport;
     this.#backoff = new RoundBackoff(reconnectBounds, transport.runtime.random);
+    transport.clusterChoice.listen((isReplaced) => {
+      this.#stream?.giveUp("The store has to be checked again");
+      const { revision } = transport.store.state;
+      for (const subscriber of isReplaced ? this.#dependent() : [])
+        subscriber.ended(new StoreReplacedError(revision, subscriber.nextRevision));
+    }, transport.closedSignal);
   }
 
   /** Starts a watcher, or resumes it after {@link WatchHub.park}. */
@@ -267,9 +273,11 @@ export class WatchHub {
 
   #onResponse(response: WatchResponse, stream: WatchStream): void {
     if (stream.isTokenRefused) return;
+    if (!this.#transport.clusterChoice.accepts(response.header, stream.open.endpoint))
+      return stream.giveUp("The response is of another cluster");
     this.#cancelStallTimer();
     if (response.events.length > 0) this.#stalledStreams = 0;
-    this.#transport.store.note(response);
+    this.#transport.store.note(response.header);
     if (response.created) {
       this.#onCreated(response, stream);
       return;
@@ -329,15 +337,15 @@ export class WatchHub {
   #compareStore({ header }: WatchResponse, stream: WatchStream): void {
     const { known } = stream;
     stream.known = undefined;
-    if (known === undefined || header === undefined) return;
-    const isOther = isOtherCluster(header, known);
-    if (!isOther && header.revision >= known.revision) return;
-    // Watchers that start from now on do not depend on the past.
-    const dependent = [...this.#registrations.keys(), ...this.#parked].filter(
-      ({ nextRevision }) => nextRevision > 0,
-    );
-    if (isOther) this.#replaceStore(header, known, dependent);
-    else if (dependent.length > 0) void this.#checkStore(stream, known, dependent);
+    if (known === undefined || header === undefined || header.revision >= known.revision) return;
+    const dependent = this.#dependent();
+    if (dependent.length > 0) void this.#checkStore(stream, known, dependent);
+  }
+
+  /** Watchers that start from now on do not depend on the past. */
+  #dependent(): readonly WatchSubscriber[] {
+    const all = [...this.#registrations.keys(), ...this.#parked];
+    return all.filter(({ nextRevision }) => nextRevision > 0);
   }
 
   async #checkStore(

@@ -19,6 +19,7 @@ export class WatchStream {
   known: StoreState | undefined;
   /** No watcher is left, so we are closing the stream. */
   isClosing = false;
+  #isGivenUp = false;
 
   constructor(open: OpenStream, known: StoreState, onResponse: (response: WatchResponse) => void) {
     this.open = open;
@@ -29,6 +30,7 @@ export class WatchStream {
     const { channel } = open.endpoint;
     this.call = channel.bidiStream(services.watch.watch.path, open, {
       onMessage: (bytes) => {
+        if (this.#isGivenUp) return;
         try {
           const response = services.watch.watch.decodeResponse(bytes);
           this.hasResponded = true;
@@ -45,6 +47,7 @@ export class WatchStream {
 
   /** Ends the stream as if it had failed. */
   giveUp(details: string): void {
+    this.#isGivenUp = true;
     this.#end(new CallError(statusCode.unavailable, details));
     this.call.cancel();
   }

@@ -45,6 +45,7 @@ interface Dialer {
 
 class Http2Channel implements Channel {
   connectFailure: string | undefined;
+  connections = 0;
   readonly #dialer: Dialer;
   readonly #options: ResolvedOptions;
   readonly #runtime: Runtime;
@@ -132,6 +133,7 @@ class Http2Channel implements Channel {
   }
 
   async #open(): Promise<boolean> {
+    this.connections += 1;
     const { origin, dial } = this.#dialer;
     this.#connection?.retire();
     this.#connection = new Http2Connection(origin, dial(), this.#options, this.#runtime);

@@ -1,0 +1,270 @@
+/**
+ * Keeps a client with one cluster, although its endpoints may lead to several.
+ *
+ * Every response names its cluster. That is too late for a write, so a new connection is asked for its
+ * cluster first. When the client meets another cluster than its own:
+ *
+ *   the other's revision is higher by a recovery's bump    change over, and never return
+ *   some endpoint still serves the own cluster             refuse the other
+ *   none does                                              change over
+ */
+import { messageOf, onAbort, sleep } from "@quorate/platform";
+
+import type { Channel, ChannelCall } from "./channel.ts";
+import type { Endpoint } from "./endpoint.ts";
+import { EtcdError, ServerError } from "./errors.ts";
+import { isOtherCluster, isRecoveryOf, KnownStore, type StoreState } from "./known-store.ts";
+import { Probe } from "./probe.ts";
+import { statusCode } from "./status-code.ts";
+import type { Transport } from "./transport.ts";
+
+/** A program's own reasons against a store; see `StoreGuard`. @internal */
+export interface StoreJudge {
+  /** Resolves when the client knows the cluster from before the program's start. */
+  readonly recalled: Promise<void>;
+  /** Why a server must not be used; undefined if it may. */
+  objection(probe: Probe, found: StoreState): Promise<string | undefined>;
+}
+
+/** Connections to one endpoint that are asked for the own cluster: it may be a load balancer, or in an election. */
+const searchAttempts = 5;
+const electionMillis = 1_000;
+/** How long an endpoint that was refused is not asked again. */
+const refusalMillis = 1_000;
+
+/** The cluster of a client, and of the clients that it has made for other users. @internal */
+export class ClusterChoice {
+  readonly known: KnownStore = new KnownStore();
+  judge: StoreJudge | undefined;
+  /** Grows whenever all connections have to be checked again. */
+  epoch = 0;
+  /** Why the judge has refused a server, until a trusted one responds. */
+  problem: string | undefined;
+  /** Whether the endpoints led to several clusters when they were last compared. */
+  isSplit = false;
+  readonly #owner: Transport;
+  readonly #listeners = new Set<(isReplaced: boolean) => void>();
+  readonly #checks = new WeakMap<
+    Endpoint,
+    { refusal: Promise<string | undefined>; untilMillis: number }
+  >();
+  readonly #superseded = new Set<bigint>();
+  readonly #calls = new Set<ChannelCall>();
+  #hasMetOther = false;
+  #logged: string | undefined;
+
+  /** @param owner - Its endpoints are searched, and its credentials are used. */
+  constructor(owner: Transport) {
+    this.#owner = owner;
+    onAbort(owner.closedSignal, () => {
+      for (const call of this.#calls) call.cancel();
+    });
+  }
+
+  /** @param listener - Must leave its streams. With `isReplaced`, what it knows is of another cluster. */
+  listen(listener: (isReplaced: boolean) => void, closed: AbortSignal): void {
+    this.#listeners.add(listener);
+    onAbort(closed, () => this.#listeners.delete(listener));
+  }
+
+  /**
+   * Whether a call has to wait for {@link ClusterChoice.refusalOf}.
+   *
+   * @param isBlind - Whether it is too late, or impossible, to tell the cluster from the response.
+   */
+  mustCheck(endpoint: Endpoint, isBlind: boolean): boolean {
+    if (endpoint.isCheckedIn(this.epoch)) return false;
+    if (this.judge !== undefined || this.#hasMetOther) return true;
+    return isBlind && this.known.state.clusterId !== 0n;
+  }
+
+  /** Whether a response is of the own cluster. If not, this begins to decide between the two. */
+  accepts(header: StoreState | undefined, endpoint: Endpoint): boolean {
+    if (header === undefined) return true;
+    if (isOtherCluster(header, this.known.state)) {
+      this.#hasMetOther = true;
+      endpoint.noteChecked(undefined);
+      void this.refusalOf(endpoint, header);
+      return false;
+    }
+    this.known.note(header);
+    if (this.judge === undefined) endpoint.noteChecked(this.epoch);
+    else if (endpoint.isCheckedIn(this.epoch)) this.problem = undefined;
+    return true;
+  }
+
+  /**
+   * Checks the connection of an endpoint, and changes over to its cluster if that is due.
+   *
+   * @param seen - From a response on this connection.
+   * @returns Why it must not be used; undefined if it may.
+   */
+  refusalOf(endpoint: Endpoint, seen?: StoreState): Promise<string | undefined> {
+    const { clock } = this.#owner.runtime;
+    const last = this.#checks.get(endpoint);
+    if (last !== undefined && clock.monotonicMillis() < last.untilMillis) return last.refusal;
+    const [{ name, channel }, { connections }] = [endpoint, endpoint.channel];
+    const refusal = this.#decide(this.#probe(name, channel, false), seen).then(
+      (reason) => {
+        check.untilMillis = reason === undefined ? 0 : clock.monotonicMillis() + refusalMillis;
+        if (channel !== endpoint.channel || connections !== channel.connections) return reason;
+        if (reason === undefined) endpoint.noteChecked(this.epoch);
+        else this.#refuse(endpoint, reason);
+        return reason;
+      },
+      (error: unknown) => {
+        check.untilMillis = 0;
+        return messageOf(error);
+      },
+    );
+    const check = { refusal, untilMillis: Infinity };
+    this.#checks.set(endpoint, check);
+    return refusal;
+  }
+
+  /** Has all streams leave their connections, and each connection checked again. */
+  doubt(isReplaced: boolean = false): void {
+    this.epoch += 1;
+    for (const listener of [...this.#listeners]) listener(isReplaced);
+  }
+
+  /** Looks at all endpoints: for a second cluster, and for a recovery while the former cluster still serves. */
+  async survey(): Promise<void> {
+    const ids = new Set<bigint>();
+    const visit = async (probe: Probe, found: StoreState): Promise<void> => {
+      ids.add(found.clusterId);
+      const known = this.known.state;
+      if (isOtherCluster(found, known) && isRecoveryOf(found, known))
+        await this.#decide(probe, found);
+    };
+    await Promise.allSettled(this.#owner.endpoints.names.map((name) => this.#visit(name, visit)));
+    if (ids.size > 1 && !this.isSplit)
+      this.#owner.runtime.logger?.error(
+        'The endpoints lead to several clusters; correct them, or run "quoratectl recover"',
+        { clusters: [...ids].map(idOf).join(), used: idOf(this.known.state.clusterId) },
+      );
+    this.isSplit = ids.size > 1;
+    if (!this.isSplit && this.problem === undefined) this.#logged = undefined;
+  }
+
+  async #decide(probe: Probe, seen: StoreState | undefined): Promise<string | undefined> {
+    const { judge } = this;
+    await judge?.recalled;
+    let found: StoreState | undefined;
+    try {
+      // Some of etcd's responses have no revision.
+      found = seen !== undefined && seen.revision > 0 ? seen : await probe.identify();
+    } catch (error) {
+      if (!(error instanceof EtcdError) || error.isTransient) throw error;
+      // Only a store that still waits for its users denies an empty transaction.
+      const isClosed =
+        error instanceof ServerError && error.grpcCode === statusCode.permissionDenied;
+      if (isClosed && judge !== undefined) return this.#object(this.#closedProblem(error));
+    }
+    // The call will be refused too, and its own error says more.
+    if (found === undefined) return undefined;
+    const known = this.known.state;
+    const isOther = isOtherCluster(found, known);
+    this.#hasMetOther ||= isOther;
+    const [own, other] = [idOf(known.clusterId), idOf(found.clusterId)];
+    const objection = await judge?.objection(probe, found);
+    if (objection !== undefined) return this.#object(objection);
+    if (this.#superseded.has(found.clusterId))
+      return `The endpoint serves cluster ${other}, which a recovery has replaced with ${own}`;
+    const isRecovery = isRecoveryOf(found, known);
+    if (isOther && !isRecovery && (await this.#isServed(known))) {
+      this.isSplit = true;
+      return `The endpoint serves cluster ${other}, expected ${own}, which serves too; correct the endpoints, or run "quoratectl recover"`;
+    }
+    if (known.clusterId !== this.known.state.clusterId) return await this.#decide(probe, found);
+    if (!isOther) {
+      this.known.note(found);
+      return undefined;
+    }
+    if (isRecovery) this.#superseded.add(known.clusterId);
+    this.#owner.runtime.logger?.warn("Changing over to another cluster", {
+      from: own,
+      to: other,
+      isRecovery,
+    });
+    this.known.replace(found);
+    this.doubt(true);
+    return undefined;
+  }
+
+  #closedProblem({ message }: Error): string {
+    const { clusterId } = this.known.state;
+    const advice = `. If cluster ${idOf(clusterId)} has lost its data, run "quoratectl recover" instead`;
+    return `The store does not admit this program yet: ${message}${clusterId === 0n ? "" : advice}`;
+  }
+
+  #object(problem: string): string {
+    this.problem = problem;
+    return problem;
+  }
+
+  #refuse(endpoint: Endpoint, reason: string): void {
+    if (reason !== this.#logged)
+      this.#owner.runtime.logger?.error("An endpoint is not used", {
+        endpoint: endpoint.name,
+        reason,
+      });
+    this.#logged = reason;
+    // A load balancer may lead the next connection to the right cluster.
+    endpoint.reconnect();
+  }
+
+  /** Whether any endpoint leads to a member of this cluster that has a leader. */
+  async #isServed({ clusterId }: StoreState): Promise<boolean> {
+    const { endpoints, runtime, closedSignal } = this.#owner;
+    let isServed = false;
+    const search = async (name: string): Promise<void> => {
+      for (let attempt = 0; attempt < searchAttempts && !isServed; attempt += 1) {
+        try {
+          await this.#visit(name, (_, found) => void (isServed ||= found.clusterId === clusterId));
+        } catch (error) {
+          if (!(error instanceof ServerError && error.code === "no-leader")) return;
+          await sleep(runtime.timers, electionMillis, closedSignal);
+        }
+      }
+    };
+    await Promise.all(endpoints.names.map(search));
+    return isServed;
+  }
+
+  /** Asks an endpoint for its cluster on a connection of its own. @throws If it does not say. */
+  async #visit(
+    name: string,
+    use: (probe: Probe, found: StoreState) => Promise<void> | void,
+  ): Promise<void> {
+    const { options, runtime, closedSignal, responseTimes } = this.#owner;
+    const channel = runtime.createChannel(name, options, runtime);
+    const waitMillis = options.connectMillis + 3 * responseTimes.usualMillis;
+    try {
+      const probe = this.#probe(name, channel, true);
+      const isUp = !closedSignal.aborted && (await channel.connect(waitMillis, closedSignal));
+      const found = isUp ? await probe.identify() : undefined;
+      if (found === undefined) throw new Error(`Cannot tell the cluster of ${name}`);
+      await use(probe, found);
+    } finally {
+      channel.close();
+    }
+  }
+
+  #probe(endpoint: string, channel: Channel, requireLeader: boolean): Probe {
+    const { token, options } = this.#owner;
+    return new Probe({
+      endpoint,
+      channel,
+      token,
+      login: options.auth,
+      requireLeader,
+      calls: this.#calls,
+    });
+  }
+}
+
+/** A cluster id as the tools print it. @internal */
+export function idOf(clusterId: bigint): string {
+  return clusterId.toString(16);
+}

@@ -1,0 +1,91 @@
+import { services } from "@quorate/api";
+import { deferred } from "@quorate/platform";
+
+import { CallError, type Channel, type ChannelCall } from "./channel.ts";
+import { classifyError, toError } from "./classify-error.ts";
+import type { AuthOptions } from "./credentials.ts";
+import { maxDialMillis } from "./endpoint.ts";
+import { EtcdError, ServerError } from "./errors.ts";
+import type { StoreState } from "./known-store.ts";
+import type { CallableMethod } from "./method-safety.ts";
+
+const { auth, kv } = services;
+
+/** How a {@link Probe} reaches a server, and signs in. @internal */
+export interface ProbeOptions {
+  readonly endpoint: string;
+  readonly channel: Channel;
+  readonly token: string | undefined;
+  readonly login: AuthOptions | undefined;
+  readonly requireLeader: boolean;
+  /** Gets the calls while they are open, so that closing the client ends them. */
+  readonly calls: Set<ChannelCall>;
+}
+
+/** Asks the server behind one connection, which may be of any cluster. It tries nowhere else. @internal */
+export class Probe {
+  readonly #options: ProbeOptions;
+  #token: string | undefined;
+
+  constructor(options: ProbeOptions) {
+    this.#options = options;
+    this.#token = options.token;
+  }
+
+  /**
+   * The server's cluster and revision. Every user may run an empty transaction, and Quorate tells
+   * anybody whether it has users. Only etcd makes a stranger sign in.
+   */
+  async identify(): Promise<StoreState | undefined> {
+    const orElse =
+      <Response>(next: () => Promise<Response>) =>
+      (error: unknown): Promise<Response> =>
+        error instanceof EtcdError && error.isTransient ? Promise.reject(error) : next();
+    const { header } = await this.#send(kv.txn, {}, this.#token)
+      .catch(orElse(() => this.#send(auth.authStatus, {}, undefined)))
+      .catch(orElse(() => this.ask(kv.txn, {})));
+    return header;
+  }
+
+  /** Makes a call that changes nothing, and signs in if this server does not know the token. */
+  async ask<Request, Response>(
+    method: CallableMethod<Request, Response>,
+    request: Request,
+  ): Promise<Response> {
+    try {
+      return await this.#send(method, request, this.#token);
+    } catch (error) {
+      const { login } = this.#options;
+      if (login === undefined || !isAboutToken(error)) throw error;
+      const signIn = { name: login.user, password: login.password };
+      this.#token = (await this.#send(auth.authenticate, signIn, undefined)).token;
+      return await this.#send(method, request, this.#token);
+    }
+  }
+
+  async #send<Request, Response>(
+    { path, encodeRequest, decodeResponse }: CallableMethod<Request, Response>,
+    request: Request,
+    token: string | undefined,
+  ): Promise<Response> {
+    const { endpoint, channel, requireLeader, calls } = this.#options;
+    const headers = new Map(token === undefined ? [] : [["token", token]]);
+    if (requireLeader) headers.set("hasleader", "true");
+    const settings = { headers, deadlineMillis: maxDialMillis };
+    const { promise, resolve } = deferred<CallError | Uint8Array>();
+    const call = channel.unary(path, encodeRequest(request), settings, resolve);
+    calls.add(call);
+    const outcome = await promise;
+    calls.delete(call);
+    if (!(outcome instanceof CallError)) return decodeResponse(outcome);
+    const { grpcCode, details } = outcome;
+    throw toError({ grpcCode, details, method: path, safety: "read", endpoint });
+  }
+}
+
+function isAboutToken(error: unknown): boolean {
+  if (!(error instanceof ServerError)) return false;
+  const { grpcCode, message: details, method, endpoint } = error;
+  const { retry } = classifyError({ grpcCode, details, method, endpoint, safety: "read" });
+  return retry === "refresh-token";
+}
