@@ -74,6 +74,8 @@ test("the systemd unit starts the server, restarts it, and passes systemd's own 
 async function environmentOf(program: string): Promise<Readonly<Record<string, string>>> {
   assert.equal(await assertUnit(`quorate-${program}.service`), "");
   const unit = read(`deploy/quorate-${program}.service`).split("\n");
+  // Otherwise multi-user.target waits for it, and so for the store.
+  assert.ok(unit.includes("DefaultDependencies=no") && unit.includes("Conflicts=shutdown.target"));
   assert.ok(unit.includes(`EnvironmentFile=/etc/quorate/${program}.env`));
   const lines = read(`deploy/${program}.env`).matchAll(/^(\w+)=(.*)$/gm);
   return Object.fromEntries([...lines].map(([, name = "", value = ""]) => [name, value]));
