@@ -9,6 +9,7 @@ import {
   emptyProblem,
   type FileRules,
   isEmpty,
+  type OnBroken,
   parseServiceFiles,
   readServiceFiles,
 } from "./service-files.ts";
@@ -22,6 +23,9 @@ const pollMillis = 1_000;
  * An empty file counts with its last text. If it has been empty since the start, any registration
  * from before the start may be its own, and so all of those stay. A poll that first misses a file
  * changes nothing: an editor may be replacing it.
+ *
+ * A file that breaks keeps all files from being applied. But one that has been broken since the start
+ * is left out, like an empty one: the agent must come up, and the other files must be able to change.
  */
 export class FileRegistrations {
   /** Why the files are not in effect; undefined if they are. */
@@ -33,10 +37,14 @@ export class FileRegistrations {
   readonly #rules: FileRules;
   /** The texts that count, by their paths. */
   #files: ReadonlyMap<string, string> | undefined;
-  /** The paths that the last read found, and the first of them that was empty. */
+  /** The paths that the last read found, and what is wrong with the first of them that is empty. */
   #found: { readonly paths: ReadonlySet<string>; readonly empty?: string | undefined } = {
     paths: new Set(),
   };
+  /** What is wrong with the files that have been broken since the start, by their paths. */
+  #leftOut: ReadonlyMap<string, string> | undefined;
+  /** Those of them that cannot even be read. */
+  #unreadable: ReadonlyMap<string, string> | undefined;
   /** What has been read, but is not yet in the store. */
   #pending: Declared | undefined;
   #applied: Declared | undefined;
@@ -52,25 +60,35 @@ export class FileRegistrations {
   /**
    * Reads the files, and takes them if they have changed or this is a reload.
    *
-   * @throws If one is invalid; then none of them counts.
+   * @throws If one has become invalid; then none of them counts.
    */
   async read({ isReload = false }: { readonly isReload?: boolean } = {}): Promise<void> {
-    const found = await readServiceFiles(this.#directory);
+    const leftOut = new Map<string, string>();
+    const onBroken: OnBroken = (path, error) => {
+      const known = this.#leftOut;
+      if (known !== undefined && !known.has(path) && !known.has(this.#directory)) throw error;
+      leftOut.set(path, messageOf(error));
+    };
+    const found = await readServiceFiles(this.#directory, onBroken);
     const isAnyGone = [...this.#found.paths].some((path) => !found.has(path));
     const [empty] = [...found].find(([, text]) => isEmpty(text)) ?? [];
-    this.#found = { paths: new Set(found.keys()), empty };
+    this.#found = { paths: new Set(found.keys()), empty: empty && emptyProblem(empty) };
     if (isAnyGone && !isReload) return;
     const files = new Map(found);
     for (const [path, text] of found)
       if (isEmpty(text)) files.set(path, this.#files?.get(path) ?? text);
-    if (!isReload && isDeepStrictEqual(files, this.#files)) return;
-    const declared = parseServiceFiles(files, this.#rules);
+    const isUnchanged = isDeepStrictEqual([files, leftOut], [this.#files, this.#unreadable]);
+    if (!isReload && isUnchanged) return;
+    const unreadable = new Map(leftOut);
+    const declared = parseServiceFiles(files, this.#rules, onBroken);
+    [this.#leftOut, this.#unreadable] = [leftOut, unreadable];
     if (declared.ignored.length > 0)
       this.#local.catalog.client.runtime.logger?.warn("keys of service files are ignored", {
         keys: declared.ignored,
       });
     // A file that is new, and still empty, has never declared anything.
-    const isComplete = this.scripts.isComplete || ![...files.values()].some(isEmpty);
+    const isComplete =
+      this.scripts.isComplete || (leftOut.size === 0 && ![...files.values()].some(isEmpty));
     this.scripts = { byCheckId: declared.scripts, isComplete };
     this.#files = files;
     this.#pending = declared;
@@ -87,7 +105,7 @@ export class FileRegistrations {
     do {
       try {
         await this.#update(() => this.read());
-        if (this.#found.empty !== undefined) throw new Error(emptyProblem(this.#found.empty));
+        if (this.#omission !== undefined) throw new Error(this.#omission);
         failures.succeeded();
       } catch (error) {
         if (!signal.aborted) failures.failed(error);
@@ -99,14 +117,20 @@ export class FileRegistrations {
   /**
    * Applies the files even if they have not changed, which puts back what has been deregistered.
    *
-   * @throws HttpError 400 if one is invalid, or, after the others are applied, if one is empty.
+   * @throws HttpError 400 if one is invalid, or, after the others are applied, if one is empty or left out.
    */
   async reload(): Promise<void> {
     const refuse = (problem: unknown): never => {
       throw new HttpError(400, `Cannot apply the service files: ${messageOf(problem)}`);
     };
     await this.#update(() => this.read({ isReload: true }).catch(refuse));
-    if (this.#found.empty !== undefined) refuse(emptyProblem(this.#found.empty));
+    if (this.#omission !== undefined) refuse(this.#omission);
+  }
+
+  /** Why some files do not count, although the others do. */
+  get #omission(): string | undefined {
+    const problems = [...(this.#leftOut?.values() ?? [])].join("; ");
+    return problems === "" ? this.#found.empty : `${problems}; the other files are in effect`;
   }
 
   /** One at a time, so that older files never overwrite newer ones. */

@@ -81,7 +81,8 @@ export class SelfExamination {
       "agent-refuses-callers": api.problem,
       "node-name-taken": local.problem,
       "agent-not-in-sync": isStuck && !isStarting && "it cannot read or write the catalog",
-      "service-files-invalid": !this.#parts.areFilesApplied() && "a file is invalid or empty",
+      "service-files-invalid":
+        !this.#parts.areFilesApplied() && "a file is unreadable, invalid or empty",
       "agent-cannot-probe": this.#had("skipped-probe") && "it has skipped probes",
       "agent-drops-connections": this.#had("dropped-connection") && "it has reached a limit",
       "dns-refuses": isClosed && isDenying && "it has refused queries, and may read no service",

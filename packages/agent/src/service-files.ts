@@ -8,7 +8,7 @@ import {
   parseService,
   type ServiceRegistration,
 } from "@quorate/consul-api";
-import { decodeText, messageOf } from "@quorate/platform";
+import { codeOf, decodeText, messageOf } from "@quorate/platform";
 import type { CheckDefinition } from "@quorate/registry";
 import type { AllowedTargets } from "@quorate/registry/probes";
 import type { Script } from "./prober.ts";
@@ -32,15 +32,31 @@ export interface FileRules {
   readonly enableLocalScriptChecks?: boolean | undefined;
 }
 
-/** The text of each file that counts, by its path. @throws For one that cannot be read. */
-export async function readServiceFiles(directory: string): Promise<ReadonlyMap<string, string>> {
+/** Told of a file that cannot be read or is invalid. If it returns, that file is left out. */
+export type OnBroken = (path: string, error: unknown) => void;
+
+const rethrow: OnBroken = (_, error) => {
+  throw error;
+};
+
+/** The text of each file that counts, by its path. */
+export async function readServiceFiles(
+  directory: string,
+  onBroken: OnBroken = rethrow,
+): Promise<ReadonlyMap<string, string>> {
   const files = new Map<string, string>();
   // Editors and Kubernetes keep their own files under names that begin with a dot.
-  for (const name of (await readdir(directory))
-    .filter((each) => /^[^.#].*\.(json|hcl)$/i.test(each))
-    .sort()) {
+  const names = await readdir(directory).catch((error: unknown) => {
+    if (codeOf(error) !== "EACCES") throw error;
+    onBroken(directory, error);
+    return [];
+  });
+  for (const name of names.filter((each) => /^[^.#].*\.(json|hcl)$/i.test(each)).sort()) {
     const path = join(directory, name);
-    files.set(path, await readServiceFile(path));
+    await readServiceFile(path).then(
+      (text) => files.set(path, text),
+      (error: unknown) => onBroken(path, error),
+    );
   }
   return files;
 }
@@ -49,7 +65,10 @@ export async function readServiceFiles(directory: string): Promise<ReadonlyMap<s
 export async function readServiceFile(path: string): Promise<string> {
   if (/\.hcl$/i.test(path))
     throw new Error(`${path}: HCL is not supported; write the file in JSON`);
-  const decoded = decodeText(await readFile(path));
+  const bytes = await readFile(path).catch((cause: unknown) => {
+    throw new Error(`${path}: the file cannot be read (${String(codeOf(cause))})`, { cause });
+  });
+  const decoded = decodeText(bytes);
   if ("wrongLine" in decoded) throw new Error(`${path}: line ${decoded.wrongLine} is not UTF-8`);
   return decoded.text;
 }
@@ -67,9 +86,13 @@ export function emptyProblem(path: string): string {
 /**
  * Reads `service`, `services`, `check` and `checks` of each file.
  *
- * @throws An error that names the file.
+ * @param onBroken - Gets an error that names the file.
  */
-export function parseServiceFiles(files: ReadonlyMap<string, string>, rules: FileRules): Declared {
+export function parseServiceFiles(
+  files: ReadonlyMap<string, string>,
+  rules: FileRules,
+  onBroken: OnBroken = rethrow,
+): Declared {
   const services = new Map<string, ServiceRegistration>();
   const checks: CheckRegistration[] = [];
   const allChecks = new Map<string, CheckDefinition>();
@@ -111,7 +134,13 @@ export function parseServiceFiles(files: ReadonlyMap<string, string>, rules: Fil
         throw new Error("expected an object with service or services");
       for (const [key, value] of Object.entries(content)) declare(path, key, value);
     } catch (error) {
-      throw new Error(`${path}: ${messageOf(error)}`, { cause: error });
+      onBroken(path, new Error(`${path}: ${messageOf(error)}`, { cause: error }));
+      // From the beginning, because a part of this file may have been taken.
+      return parseServiceFiles(
+        new Map([...files].filter(([each]) => each !== path)),
+        rules,
+        onBroken,
+      );
     }
   }
   return { services: [...services.values()], checks, allChecks, scripts, ignored };

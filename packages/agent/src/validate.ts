@@ -13,7 +13,7 @@ import {
 } from "./service-files.ts";
 
 /**
- * Checks the settings and the service files as a start would, without a store or a port.
+ * Checks the settings and the service files, without a store or a port.
  *
  * @param words - Files and directories, by default `--config-dir`; then the agent's flags.
  * @returns The exit code: 1 for an invalid file, 2 for invalid settings.

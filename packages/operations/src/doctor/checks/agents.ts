@@ -47,7 +47,7 @@ const kinds: Readonly<Record<AgentProblemCode, Kind>> = {
   },
   "service-files-invalid": {
     severity: "warning",
-    summary: "Service files are not in effect, and an agent does not start with an invalid one.",
+    summary: "Service files are not in effect.",
     steps: [validate],
   },
   "agent-cannot-probe": {
