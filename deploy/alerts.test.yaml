@@ -292,6 +292,21 @@ tests:
           - { labels: '{alertname="QuorateAgentNotInSync", instance="fresh"}', value: 1 }
           - { labels: '{alertname="QuorateCatalogInvalidRows"}', value: 1 }
 
+  - name: a store that a program does not trust, or that is split, for more than a moment
+    interval: 15s
+    input_series:
+      - { series: 'quorate_agent_store_conflict{instance="a", kind="untrusted"}', values: "1x8" }
+      - { series: 'quorate_agent_store_conflict{instance="a", kind="split"}', values: "0x6 1x1" }
+      - { series: 'quorate_aggregator_store_conflict{instance="b", kind="split"}', values: "1x8" }
+      - { series: 'quorate_router_store_conflict{instance="c", kind="split"}', values: "1x8" }
+    promql_expr_test:
+      - expr: count by (instance, kind) (ALERTS{alertname="QuorateStoreConflict", alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - { labels: '{instance="a", kind="untrusted"}', value: 1 }
+          - { labels: '{instance="b", kind="split"}', value: 1 }
+          - { labels: '{instance="c", kind="split"}', value: 1 }
+
   - name: a warning, maintenance, and a new instance before its first check are no failure
     interval: 15s
     input_series:

@@ -321,7 +321,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The service files of {{ $labels.instance }} are not in effect"
-          description: Its log says why. Correct them now, because the agent does not start with an invalid file.
+          description: Its log says why. "quorate-agent validate", run as its user, checks them.
+      - alert: QuorateStoreConflict
+        expr: quorate_agent_store_conflict == 1 or quorate_aggregator_store_conflict == 1 or quorate_router_store_conflict == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} finds the store {{ $labels.kind }}"
+          description: Untrusted, it has lost its users or data. Split, the endpoints lead to several clusters. The program's log says which; run "quoratectl recover".
       - alert: QuorateCatalogInvalidRows
         expr: max(quorate_agent_catalog_invalid_rows) > 0
         for: 15m

@@ -45,6 +45,11 @@ export const agentCatalogue = {
     type: "gauge",
     help: "Time since the store last confirmed the agent's copy of the catalog.",
   },
+  quorate_agent_store_conflict: {
+    type: "gauge",
+    help: "1 while the store has lost its users or data and is not used (untrusted), or the endpoints lead to several clusters (split).",
+    labels: { kind: ["untrusted", "split"] },
+  },
   quorate_agent_catalog_invalid_rows: {
     type: "gauge",
     help: "Rows of the catalog that are skipped because they cannot be read.",

@@ -1,4 +1,5 @@
 import type { Client } from "@quorate/client";
+import { StoreGuard } from "@quorate/client/internal";
 import { ConsulApi, notServed } from "@quorate/consul-api";
 import { findsOn } from "@quorate/consul-api/internal";
 import { DnsServer } from "@quorate/dns";
@@ -12,7 +13,7 @@ import {
   type Route,
   route,
 } from "@quorate/http";
-import { type Logger, messageOf } from "@quorate/platform";
+import { type Logger, messageOf, NodeFileSystem } from "@quorate/platform";
 import type { Environment } from "@quorate/program";
 import {
   Catalog,
@@ -57,6 +58,7 @@ export class Agent {
   readonly routes: readonly Route[];
   readonly #options: AgentOptions;
   readonly #logger: Logger;
+  readonly #guard: StoreGuard;
   readonly #catalog: Catalog;
   readonly #local: LocalNode;
   readonly #history: HistoryRecorder;
@@ -84,6 +86,12 @@ export class Agent {
       allowedTargets.refusalOf(probe);
     this.#options = options;
     this.#logger = logger;
+    this.#guard = new StoreGuard(client, {
+      kept: directory && { files: new NodeFileSystem(), directory: directory.path },
+      ranges: [{ prefix: `${prefix}catalog/` }],
+      // An agent that checks no tokens gives nobody a new right, and writes its node again.
+      followsWipe: () => this.#api.anonymous.kind === "open",
+    });
     this.#catalog = new Catalog(client, {
       ...options,
       root: `${prefix}catalog/`,
@@ -137,14 +145,15 @@ export class Agent {
    * Listens at once, and resolves when it has read the catalog, however long the store is away.
    *
    * @returns The addresses in use.
-   * @throws For an invalid service file, an address that is taken, and a name that another host has.
+   * @throws For a missing `--config-dir`, an address that is taken, and a name that another host has.
    */
   async start(): Promise<{ readonly httpPort: number; readonly dnsPort: number }> {
+    this.#guard.start();
     this.#reporter.start();
     try {
       return await this.#start();
     } catch (error) {
-      await this.#reporter.fail(error);
+      await Promise.all([this.#reporter.fail(error), this.#guard.close()]);
       throw error;
     }
   }
@@ -185,6 +194,7 @@ export class Agent {
       });
     this.#closed.abort();
     this.#api.close();
+    await this.#guard.close();
     await Promise.all([
       this.#http.close(),
       this.#dns.close(),
@@ -285,7 +295,9 @@ export class Agent {
           serveInstanceSeries(this.#catalog, call, caller);
         },
       }),
-      ...healthRoutes(() => this.#api.problem ?? this.#problem ?? this.#local.problem),
+      ...healthRoutes(
+        () => this.#guard.problem ?? this.#api.problem ?? this.#problem ?? this.#local.problem,
+      ),
     ];
   }
 
@@ -303,6 +315,8 @@ export class Agent {
         instances.with({ service, state: stateOf(instance) }).shift(1);
       kept.with({ service }).set(each.protected.size);
     }
+    for (const [kind, value] of this.#guard.conflicts)
+      this.#instruments.quorate_agent_store_conflict.with({ kind }).set(value);
     this.#instruments.quorate_agent_catalog_age_seconds.set(this.#catalog.ageMillis / 1_000);
     this.#instruments.quorate_agent_catalog_invalid_rows.set(this.#catalog.invalid.size);
     this.#instruments.quorate_agent_service_files_applied.set(

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test, type TestContext } from "node:test";
@@ -189,28 +189,53 @@ test("validate judges files without a store", async (context) => {
   assert.match(invalid.stderr, /b\.json: the file is empty/);
 });
 
-test("an agent does not start with a service file that it cannot use", async (context) => {
-  const cases = [
-    ["a.hcl", "service {}", /a\.hcl: HCL is not supported/],
-    ["a.json", '{"services":[{"name":"a"},{"name":"a"}]}', /a\.json: the id \\"a\\" is used twice/],
-    [
-      "a.json",
-      '{"check":{"name":"a","args":["true"],"interval":"1s"}}',
-      /a\.json: .*a script needs --enable-local-script-checks/,
-    ],
-  ] as const;
+test("an agent starts without the service files that it cannot use, and keeps their services", async (context) => {
   await using cluster = await startTestCluster();
-  for (const [name, text, message] of cases) {
-    const flags = [
-      `--endpoints=${cluster.endpoints.join(",")}`,
-      `--config-dir=${directoryWith(context, name, text)}`,
-    ];
-    const { code, stderr } = await ChildProgram.run(process.execPath, [agentProgram, ...flags], {
-      timeoutMillis: 120_000,
-    });
-    assert.equal(code, 1);
-    assert.match(stderr, message);
+  const directory = directoryWith(context, "kept.json", '{"service":{"name":"kept"}}');
+  const write = (name: string, text: string) => writeFileSync(join(directory, name), text);
+  const services = "/v1/catalog/services?filter=ServiceName!=consul";
+  {
+    await using agent = await startAgent(cluster.endpoints, `--config-dir=${directory}`);
+    await untilText(agent, services, /kept/);
   }
+  write("kept.json", '{"service":');
+  write("a.hcl", "service {}");
+  write("b.json", '{"services":[{"name":"b"},{"name":"b"}]}');
+  write("c.json", '{"check":{"name":"c","args":["true"],"interval":"1s"}}');
+  mkdirSync(join(directory, "unreadable.json"));
+  write("good.json", '{"service":{"name":"good"}}');
+  await using agent = await startAgent(cluster.endpoints, `--config-dir=${directory}`);
+  const log = await agent.child.errorOutput(/cannot apply the service files.*\n/);
+  for (const message of [
+    /a\.hcl: HCL is not supported/,
+    /b\.json: the id \\"b\\" is used twice/,
+    /c\.json: .*a script needs --enable-local-script-checks/,
+    /unreadable\.json/,
+  ])
+    assert.match(log, message);
+  await untilText(agent, "/metrics", /service_files_applied 0/);
+  write("later.json", '{"service":{"name":"later"}}');
+  const text = await untilText(agent, services, /later/);
+  assert.deepEqual(Object.keys(JSON.parse(text) as object).sort(), ["good", "kept", "later"]);
+});
+
+test("an agent that has known users admits nobody new when they are gone, and says what to do", async (context) => {
+  await using cluster = await startTestCluster();
+  const auth = { user: "root", password: "secret" };
+  await using root = connect({ endpoints: cluster.endpoints, auth, defaultDeadlineMillis: 60_000 });
+  await root.auth.userAdd({ name: auth.user, password: auth.password });
+  await root.auth.userGrantRole({ user: auth.user, role: "root" });
+  await root.auth.authEnable({});
+  const directory = directoryWith(context, "password", auth.password);
+  const login = ["--user=root", `--password-file=${directory}/password`];
+  await using agent = await startAgent(cluster.endpoints, ...login, `--data-dir=${directory}`);
+  await root.auth.authDisable({});
+  await untilText(agent, "/readyz", /no users.*quoratectl recover.*known-store\.json/);
+  await untilText(agent, "/metrics", /store_conflict{kind="untrusted"} 1/);
+  const request = { method: "PUT", body: '{"name":"bank"}' };
+  assert.equal((await fetch(`${agent.url}/v1/agent/service/register`, request)).status, 403);
+  await root.auth.authEnable({});
+  await untilText(agent, "/metrics", /store_conflict{kind="untrusted"} 0/);
 });
 
 test("a URL in the registry gives the scheme and path of its scrape", async () => {

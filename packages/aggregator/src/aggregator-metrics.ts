@@ -210,6 +210,11 @@ export const aggregatorCatalogue = {
     type: "gauge",
     help: "Time since the store last confirmed that this instance's watch on the rules is working.",
   },
+  quorate_aggregator_store_conflict: {
+    type: "gauge",
+    help: "1 while the store has lost its users or data and is not used (untrusted), or the endpoints lead to several clusters (split).",
+    labels: { kind: ["untrusted", "split"] },
+  },
   quorate_aggregator_rules_are_lost: {
     type: "gauge",
     help: "1 while this instance uses rules that the store has lost, otherwise 0.",

@@ -1,6 +1,6 @@
 import type { ServerResponse } from "node:http";
 import { pipeline as pipe } from "node:stream/promises";
-import { programReporter } from "@quorate/client/internal";
+import { programReporter, type StoreGuard } from "@quorate/client/internal";
 import { versionText } from "@quorate/program";
 import { collectProcessMetrics, MetricRegistry } from "@quorate/telemetry";
 import { anyone, guardOf, HttpError, HttpListener, type Route, route } from "@quorate/http";
@@ -20,6 +20,7 @@ import type { ProgramOptions } from "./options.ts";
 import { Inputs } from "./input/inputs.ts";
 import { sendersOrTicket, trustedWriter } from "./input/sender-credentials.ts";
 import {
+  guardStore,
   instanceTls,
   listen,
   otherEntrances,
@@ -62,6 +63,7 @@ export class AggregatorProcess {
   readonly routes: readonly Route[];
   readonly registry: MetricRegistry = new MetricRegistry();
   readonly counting: Counting;
+  readonly storeGuard: StoreGuard;
   readonly #options: ProgramOptions;
   readonly #dependencies: ProcessDependencies;
   readonly #listener: HttpListener;
@@ -81,7 +83,12 @@ export class AggregatorProcess {
     const { clock, timers, random } = client.runtime;
     this.#options = options;
     this.#dependencies = dependencies;
+    this.storeGuard = guardStore(dependencies, options.prefix, options.dataDirectory);
     const instruments = this.registry.add(aggregatorCatalogue);
+    this.registry.onCollect(() => {
+      for (const [kind, value] of this.storeGuard.conflicts)
+        instruments.quorate_aggregator_store_conflict.with({ kind }).set(value);
+    });
     const inputs = new Inputs(options, {
       ...dependencies,
       write: (input) => this.#replica.write(input),
@@ -124,7 +131,8 @@ export class AggregatorProcess {
     const tables = routeTables(this.#ownRoutes(), options, {
       client,
       registry: this.registry,
-      problem: () => (this.#replica.isReady ? undefined : this.#status.state()),
+      problem: () =>
+        this.storeGuard.problem ?? (this.#replica.isReady ? undefined : this.#status.state()),
     });
     const hot = { routes: inputs.handler.routes() };
     const router = createApp(tables, { guard: guardOf(options), logger, notFound, hot });
@@ -141,6 +149,7 @@ export class AggregatorProcess {
   async start(): Promise<string> {
     const { endpoints, id, prefix } = this.#options;
     const url = await listen(this.#listener, this.#options);
+    this.storeGuard.start();
     await this.#inputs.otlpGrpc?.start();
     this.#warn();
     const { client, logger } = this.#dependencies;
@@ -160,6 +169,7 @@ export class AggregatorProcess {
   async close(): Promise<void> {
     this.#closed.abort();
     this.#layout.close();
+    await this.storeGuard.close();
     await this.counting.close();
     await this.#inputs.close();
     await this.#replica.close();
@@ -233,8 +243,9 @@ export class AggregatorProcess {
         access: anyone,
         handle: async ({ request, response }) => {
           const report = this.#status.report([...this.#warnings, ...this.counting.warnings]);
+          const storeProblem = this.storeGuard.problem ?? report.storeProblem;
           const explosions = this.counting.counts?.explosions;
-          const status = { ...report, explosions, program: await describe() };
+          const status = { ...report, storeProblem, explosions, program: await describe() };
           const isStoreSilent = this.#replica.watch.isSilent;
           const { timers } = client.runtime;
           const access = {

@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import type { ServerResponse } from "node:http";
 import type { ConnectionOptions } from "node:tls";
 import { type Client, EtcdError } from "@quorate/client";
+import { StoreGuard } from "@quorate/client/internal";
 import {
   anyone,
   healthRoutes,
@@ -17,7 +18,7 @@ import { aggregationRuleRoutes } from "@quorate/operations/api";
 import { PlacementStore } from "@quorate/placement";
 import { routerPrefix } from "@quorate/placement/internal";
 import { type Deferred, type FileSystem, type Logger, parseFields } from "@quorate/platform";
-import { ruleRoutes, RuleStore } from "@quorate/rule-store";
+import { m3Keys, ruleRoutes, RuleStore } from "@quorate/rule-store";
 import { createMetricsHandler, type MetricRegistry } from "@quorate/telemetry";
 import type { Counting } from "./counts/counting.ts";
 import type { SeriesTaps } from "./input/series-taps.ts";
@@ -41,6 +42,20 @@ export interface ProcessDependencies {
   readonly counting?: Counting;
   /** Carries the rules of a worker that starts without the store from its instance to its router. */
   readonly recalled?: Deferred<Config>;
+  /** A worker's router shares the guard of its instance, which starts and closes it. */
+  readonly storeGuard?: StoreGuard;
+}
+
+/** Keeps a process away from a store that has lost its users, or its rules and placement. */
+export function guardStore(
+  { client, files }: ProcessDependencies,
+  prefix: string,
+  directory: string | undefined,
+): StoreGuard {
+  return new StoreGuard(client, {
+    kept: directory === undefined ? undefined : { files, directory },
+    ranges: [m3Keys().namespaces, `${prefix}placement`],
+  });
 }
 
 /**

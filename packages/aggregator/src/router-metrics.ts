@@ -20,6 +20,11 @@ export const routerCatalogue = {
     type: "counter",
     help: "StatsD lines that arrived too fast, or in a batch of which some shard set did not get its part.",
   },
+  quorate_router_store_conflict: {
+    type: "gauge",
+    help: "1 while the store has lost its users or data and is not used (untrusted), or the endpoints lead to several clusters (split).",
+    labels: { kind: ["untrusted", "split"] },
+  },
   quorate_router_is_ready: {
     type: "gauge",
     help: "1 if the router has the rules and placement, and accepts samples.",

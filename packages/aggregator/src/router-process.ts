@@ -1,4 +1,4 @@
-import { programReporter } from "@quorate/client/internal";
+import { programReporter, type StoreGuard } from "@quorate/client/internal";
 import { anyone, guardOf, HttpListener, type Route, route } from "@quorate/http";
 import { createApp } from "@quorate/http/express";
 import { shardSetPrefix, shardSetWriter } from "@quorate/placement";
@@ -11,6 +11,7 @@ import { Inputs } from "./input/inputs.ts";
 import { sendersOrTicket } from "./input/sender-credentials.ts";
 import type { ProgramOptions } from "./options.ts";
 import {
+  guardStore,
   instanceTls,
   listen,
   otherEntrances,
@@ -36,6 +37,7 @@ export class RouterProcess {
   readonly #options: ProgramOptions;
   readonly #dependencies: ProcessDependencies;
   readonly #listener: HttpListener;
+  readonly #storeGuard: StoreGuard;
   readonly #matcher: Matcher;
   readonly #router: Router;
   readonly #inputs: Inputs;
@@ -54,6 +56,8 @@ export class RouterProcess {
     const tickets = recalled && new KeptFields(files, options.dataDirectory, "router-tickets");
     this.#options = options;
     this.#dependencies = dependencies;
+    this.#storeGuard =
+      dependencies.storeGuard ?? guardStore(dependencies, options.prefix, undefined);
     const { registry } = this;
     const instruments = registry.add(routerCatalogue);
     const inputs = new Inputs(options, {
@@ -79,6 +83,8 @@ export class RouterProcess {
     collectProcessMetrics(registry);
     registry.onCollect(() => {
       collectRouterMetrics(instruments, router);
+      for (const [kind, value] of this.#storeGuard.conflicts)
+        instruments.quorate_router_store_conflict.with({ kind }).set(value);
       instruments.quorate_router_dropped_statsd_lines_total.value =
         inputs.statsd?.droppedLines ?? 0;
     });
@@ -104,7 +110,8 @@ export class RouterProcess {
       client,
       registry: metrics ?? registry,
       // All routers would fail together for a shard set, so only workers report one: their machine has a replica.
-      problem: () => router.problem ?? (options.fixedPlacement && workersProblem()),
+      problem: () =>
+        this.#storeGuard.problem ?? router.problem ?? (options.fixedPlacement && workersProblem()),
     });
     const hot = { routes: inputs.handler.routes() };
     const app = createApp(tables, { guard: guardOf(options), logger, notFound, hot });
@@ -121,6 +128,7 @@ export class RouterProcess {
     const { endpoints, id, prefix } = this.#options;
     const { client, logger } = this.#dependencies;
     const url = await listen(this.#listener, this.#options);
+    if (this.#dependencies.storeGuard === undefined) this.#storeGuard.start();
     await this.#inputs.otlpGrpc?.start();
     const entry = { role: "router", prefix: routerPrefix(prefix), id, url } as const;
     // A worker is found as an instance.
@@ -137,6 +145,7 @@ export class RouterProcess {
 
   async close(): Promise<void> {
     this.#closed.abort();
+    await this.#storeGuard.close();
     await this.#ownCounting?.close();
     await this.#inputs.close();
     await this.#router.close();
@@ -156,7 +165,7 @@ export class RouterProcess {
       oldRulesSeconds: oldRulesMillis && Math.floor(oldRulesMillis / 1_000),
       samples: tally.samples,
       routes,
-      warnings: setProblems,
+      warnings: [...[this.#storeGuard.problem ?? []].flat(), ...setProblems],
     };
   }
 }

@@ -62,7 +62,8 @@ export class WorkerProcess {
       this.#instance.registry,
       this.#router.registry,
     ]);
-    this.#router = new RouterProcess(own, { ...parts, counting: this.#instance.counting }, metrics);
+    const { counting, storeGuard } = this.#instance;
+    this.#router = new RouterProcess(own, { ...parts, counting, storeGuard }, metrics);
   }
 
   /** @returns The URL that all workers share. */

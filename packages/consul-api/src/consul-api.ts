@@ -89,8 +89,11 @@ export class ConsulApi {
         sessionRoutes,
       ].flatMap((routesOf) => routesOf(context)),
       describe,
-      respondWithError: (response, { status, message }) =>
-        respondWithText(response, status, message),
+      respondWithError: (response, { status, message }) => {
+        // A store that the agent does not trust looks like one that is away.
+        const why = status === 503 ? catalog.client.clusterChoice.problem : undefined;
+        respondWithText(response, status, why === undefined ? message : `${message}. ${why}`);
+      },
     };
   }
 

@@ -10,7 +10,7 @@
 import { isUtf8 } from "node:buffer";
 import type { IncomingMessage } from "node:http";
 import { type AuthOptions, type Client, compare, EtcdError, op } from "@quorate/client";
-import { isCertificateRefusal } from "@quorate/client/internal";
+import { askAuthRevision, isCertificateRefusal } from "@quorate/client/internal";
 import { type Access, HttpError, targetOf } from "@quorate/http";
 import { messageOf, onAbort, sleep } from "@quorate/platform";
 import { FailureLog } from "@quorate/platform/internal";
@@ -151,7 +151,7 @@ export class Tokens {
 
   /** Asks the store now, for a request that must not act on older knowledge. @throws Errors of the store. */
   async refresh(signal?: AbortSignal): Promise<void> {
-    const revision = await this.#askRevision(signal);
+    const revision = await askAuthRevision(this.#client, signal);
     if (revision !== this.#revision) this.#users.clear();
     this.#revision = revision;
     // Whatever else fails, users close the agent.
@@ -257,25 +257,6 @@ export class Tokens {
       .catch((error: unknown) =>
         this.#warnings.failed(`cannot tell other agents the default policy: ${messageOf(error)}`),
       );
-  }
-
-  async #askRevision(signal: AbortSignal | undefined): Promise<number | undefined> {
-    const { auth, runtime } = this.#client;
-    const options = signal ? { signal } : {};
-    try {
-      const { enabled, authRevision } = await auth.authStatus({}, options);
-      return enabled ? authRevision : undefined;
-    } catch (error) {
-      if (!["unimplemented", "permission-denied", "user-empty"].includes(codeOf(error)))
-        throw error;
-    }
-    // etcd 3.4 has no status, and 3.5 tells it only to root. An attempt to sign in shows whether
-    // there are users, but no revision: roles are read every 30 s.
-    const code = await auth.authenticate({ name: "", password: "" }, options).catch(codeOf);
-    if (code === "auth-not-enabled") return undefined;
-    if (code !== "authentication-failed")
-      throw new Error("Cannot tell whether the store has users");
-    return Math.floor(runtime.clock.monotonicMillis() / 30_000);
   }
 
   /** The caller of one of Consul's tokens. It stays the same object while its permissions do. */

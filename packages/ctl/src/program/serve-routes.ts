@@ -1,3 +1,4 @@
+import { StoreGuard } from "@quorate/client/internal";
 import { once } from "node:events";
 import { HttpListener, type Router } from "@quorate/http";
 import { listenOn } from "@quorate/operations/io";
@@ -22,7 +23,7 @@ export interface ListenFlags {
  * @param path - For the URL that is printed.
  */
 export async function serveRoutes(
-  { output, signal }: Context,
+  { client, output, signal }: Context,
   flags: ListenFlags,
   router: Router,
   path: string,
@@ -33,8 +34,11 @@ export async function serveRoutes(
   } catch (error) {
     throw error instanceof CertificateError ? new Failure("io", error.message, error) : error;
   }
+  // The store decides what callers may do, so it must not lose its users unnoticed.
+  const storeGuard = new StoreGuard(await client());
   const address = await listenOn(server, flags.listen.host, flags.listen.port);
+  storeGuard.start();
   output.note(`Serving ${address}${path}. Ctrl-C ends it.`);
   if (!signal.aborted) await once(signal, "abort");
-  await server.close();
+  await Promise.all([server.close(), storeGuard.close()]);
 }
