@@ -43,7 +43,7 @@ export class FileRegistrations {
   };
   /** What is wrong with the files that have been broken since the start, by their paths. */
   #leftOut: ReadonlyMap<string, string> | undefined;
-  /** Those of them that cannot even be read. */
+  /** The part of `#leftOut` that cannot even be read. */
   #unreadable: ReadonlyMap<string, string> | undefined;
   /** What has been read, but is not yet in the store. */
   #pending: Declared | undefined;

@@ -12,11 +12,24 @@ import { messageOf, onAbort, sleep } from "@quorate/platform";
 
 import type { Channel, ChannelCall } from "./channel.ts";
 import type { Endpoint } from "./endpoint.ts";
+import type { EndpointSet } from "./endpoint-set.ts";
 import { EtcdError, ServerError } from "./errors.ts";
 import { isOtherCluster, isRecoveryOf, KnownStore, type StoreState } from "./known-store.ts";
 import { Probe } from "./probe.ts";
+import type { ResolvedOptions } from "./resolved-options.ts";
+import type { ResponseTimes } from "./response-times.ts";
+import type { Runtime } from "./runtime.ts";
 import { statusCode } from "./status-code.ts";
-import type { Transport } from "./transport.ts";
+
+/** The transport whose endpoints are searched, and whose credentials are used. */
+interface Owner {
+  readonly endpoints: EndpointSet;
+  readonly options: ResolvedOptions;
+  readonly runtime: Runtime;
+  readonly responseTimes: ResponseTimes;
+  readonly token: string | undefined;
+  readonly closedSignal: AbortSignal;
+}
 
 /** A program's own reasons against a store; see `StoreGuard`. @internal */
 export interface StoreJudge {
@@ -42,7 +55,7 @@ export class ClusterChoice {
   problem: string | undefined;
   /** Whether the endpoints led to several clusters when they were last compared. */
   isSplit = false;
-  readonly #owner: Transport;
+  readonly #owner: Owner;
   readonly #listeners = new Set<(isReplaced: boolean) => void>();
   readonly #checks = new WeakMap<
     Endpoint,
@@ -53,8 +66,7 @@ export class ClusterChoice {
   #hasMetOther = false;
   #logged: string | undefined;
 
-  /** @param owner - Its endpoints are searched, and its credentials are used. */
-  constructor(owner: Transport) {
+  constructor(owner: Owner) {
     this.#owner = owner;
     onAbort(owner.closedSignal, () => {
       for (const call of this.#calls) call.cancel();

@@ -70,7 +70,7 @@ export class Access implements AuthListener {
   readonly #options: AccessOptions;
   readonly #tokens: SimpleTokens;
   readonly #onChange: (() => void)[] = [];
-  /** For users with a new password, and deleted ones: the first auth revision at which a sign-in counts. */
+  /** The first auth revision at which a sign-in counts, for users that were deleted or have a new password. */
   readonly #validFrom = new Map<string, number>();
   /** The same for all: this member does not know what has changed before. */
   #allValidFrom: number;

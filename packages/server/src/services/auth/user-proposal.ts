@@ -6,21 +6,30 @@
  * proposes it again, unless the caller's own password has changed; permissions are checked when it is applied.
  */
 import type { RpcCall } from "@quorate/grpc";
-import { notQueued, type MemberProposal, type Proposal } from "@quorate/member";
+import { notQueued, type Member, type MemberProposal, type Proposal } from "@quorate/member";
 import {
   encodeUserRequest,
   type RequestMessages,
   type RequestOutcome,
 } from "@quorate/state-machine";
-import type { ServiceContext } from "../service-context.ts";
 import type { Identity } from "./tokens.ts";
 
 /** The auth revision of a caller that no change of users can void: a certificate names the user. */
 export const anyAuthRevision: number = Number.MAX_SAFE_INTEGER;
 
+/** The parts of a `ServiceContext` that proposing needs. */
+interface ProposalContext {
+  readonly member: Pick<Member, "propose">;
+  readonly audit?: { noteCaller(proposal: MemberProposal, call: RpcCall): void } | undefined;
+  readonly access: {
+    readonly lines: Map<string, UserLine>;
+    renew(identity: Identity): Identity | undefined;
+  };
+}
+
 /** Proposes a request, as one of a user if there is an identity. */
 export function proposeAs(
-  context: ServiceContext,
+  context: ProposalContext,
   identity: Identity | undefined,
   request: MemberProposal,
   call: RpcCall | undefined,
@@ -35,7 +44,7 @@ export function proposeAs(
   line.add(proposal);
 }
 
-function send(context: ServiceContext, proposal: MemberProposal, call: RpcCall | undefined): void {
+function send(context: ProposalContext, proposal: MemberProposal, call: RpcCall | undefined): void {
   if (call !== undefined) context.audit?.noteCaller(proposal, call);
   context.member.propose(proposal, call);
 }
@@ -45,14 +54,14 @@ function send(context: ServiceContext, proposal: MemberProposal, call: RpcCall |
  * they have ended, so that none overtakes a request that is proposed again.
  */
 export class UserLine {
-  readonly #context: ServiceContext;
+  readonly #context: ProposalContext;
   readonly #user: string;
   readonly #authRevision: number;
   readonly #refused: UserProposal[] = [];
   readonly #waiting: UserProposal[] = [];
   #openCount = 0;
 
-  constructor(context: ServiceContext, user: string, authRevision: number) {
+  constructor(context: ProposalContext, user: string, authRevision: number) {
     [this.#context, this.#user, this.#authRevision] = [context, user, authRevision];
   }
 
