@@ -66,8 +66,14 @@ test("a member is added, promoted and made the leader, and status reports each s
 
 test("status does not count a new voter before it has a vote", async () => {
   await using member = await startMemberInProcess();
-  const { ok } = atStore(() => member.endpoint);
-  await ok(`member add two --yes --peer-urls http://127.0.0.1:${(await freePorts(1))[0]}`);
+  const { run, ok } = atStore(() => member.endpoint);
+  const added = await run(
+    `member add two --yes --peer-urls http://127.0.0.1:${(await freePorts(1))[0]}`,
+  );
+  assert.match(
+    added.stderr,
+    /--join.* needs none of these variables.* settings file\nignores them/,
+  );
   const { members, tolerance } = JSON.parse(await ok("status -o json"));
   const { failures, voters, working, notCounted } = tolerance;
   assert.deepEqual([failures, voters, working, notCounted[0].why], [0, 1, 1, "unstarted"]);
@@ -106,6 +112,10 @@ test("a snapshot is saved from a member that responds, and status finds damage",
   assert.deepEqual((await readdir(member.directory)).sort(), ["backup.db", "data"]);
   const { revision, totalKey } = JSON.parse(await ok(`snapshot status ${file} -w json`));
   assert.deepEqual({ revision, totalKey }, { revision: 6, totalKey: 2 });
+  const restored = await run(
+    `snapshot restore ${file} --data-dir ${join(member.directory, "new")}`,
+  );
+  assert.match(restored.stderr, /^Authentication is not enabled in this backup/);
   await writeFile(file, (await readFile(file)).fill(1, 9000, 9001));
   const damaged = await run(`snapshot status ${file}`);
   assert.deepEqual(
@@ -129,4 +139,8 @@ test("a new password is typed twice, and auth disable asks first", async () => {
     await ok("auth status --user root", { typed: ["se cret"] }),
     /^Authentication Status: true\n/,
   );
+  const [file, data] = [join(member.directory, "backup.db"), join(member.directory, "new")];
+  await ok(`snapshot save ${file} --user root`, { typed: ["se cret"] });
+  const restored = await run(`snapshot restore ${file} --data-dir ${data}`);
+  assert.deepEqual([restored.code, restored.stderr], [0, ""]);
 });

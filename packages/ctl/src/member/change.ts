@@ -27,7 +27,13 @@ export async function add(
     "",
     ...settingsOf(name, { id, peerUrls }, response.members),
   ]);
+  context.output.note(settingsAdvice);
 }
+
+/** For whom the variables of {@link settingsOf} are not meant. */
+export const settingsAdvice: string =
+  "A member with --join, as quoratectl init makes it, needs none of these variables. One with a settings file\n" +
+  "ignores them: set name, initial-cluster, initial-advertise-peer-urls and initial-cluster-state in that file.";
 
 /** The environment variables to start a new member with. */
 export function settingsOf(

@@ -6,7 +6,7 @@ import { codeOf } from "@quorate/platform";
 import { confirm } from "../program/confirm.ts";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
-import { countVoters, settingsOf } from "./change.ts";
+import { countVoters, settingsAdvice, settingsOf } from "./change.ts";
 import { askMembers, failureText, findMember, listMembers, memberText } from "./members.ts";
 
 /** Flags of `quoratectl member replace`. */
@@ -63,6 +63,7 @@ export async function replace(
       `Removed ${memberText(old)}. If its process is not running, start it now, with the same settings.`,
       "A member at a new address, or one whose --initial-cluster names no other member, needs --join or:",
       ...settings.map((line) => `  ${line}`),
+      settingsAdvice,
     ].join("\n"),
   );
   const successor =

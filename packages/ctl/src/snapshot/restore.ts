@@ -1,4 +1,6 @@
+import { stat } from "node:fs/promises";
 import { counted } from "@quorate/operations/text";
+import { NodeFileSystem } from "@quorate/platform";
 import type { MemberFlag } from "@quorate/snapshot";
 import type { Context } from "../program/context.ts";
 import { Failure } from "../program/failure.ts";
@@ -45,9 +47,27 @@ export async function restore(
         `It goes on at revision ${revision}.\n`
       );
     });
+    if (!(await hasUsers(snapshotPath))) {
+      output.note(
+        "Authentication is not enabled in this backup, so a member serves it to everybody, unless it has " +
+          '--require-users. If the cluster had users, restore a later backup, or run "quoratectl init FILE --users".',
+      );
+    }
   } catch (error) {
     const isKnown =
       error instanceof RestoreError || (error instanceof Error && error.name === "JoinError");
     throw isKnown ? new Failure("invalidInput", error.message, error) : error;
+  }
+}
+
+/** Whether authentication is enabled in a snapshot that is known to be intact. */
+async function hasUsers(path: string): Promise<boolean> {
+  const { BoltReader } = await import("@quorate/snapshot");
+  const file = await new NodeFileSystem().open(path, "read");
+  try {
+    const rows = [...new BoltReader(file, (await stat(path)).size).rows("auth")];
+    return rows.some(([key, row]) => key.toString() === "authEnabled" && row[0] === 1);
+  } finally {
+    await file.close();
   }
 }
