@@ -5,6 +5,7 @@ import { consoleCommand } from "./console/commands.ts";
 import { consulCommands } from "./consul/commands.ts";
 import { doctorCommand } from "./doctor/commands.ts";
 import { initCommand } from "./init/commands.ts";
+import { installCommand } from "./install/commands.ts";
 import { keyCommands } from "./keys/commands.ts";
 import { leaseCommands } from "./lease/commands.ts";
 import { lockCommands } from "./lock/commands.ts";
@@ -51,6 +52,7 @@ export const program: Group<Context> = {
   commands: [
     ...under("Setting up and checking", [
       initCommand,
+      installCommand,
       doctorCommand,
       ...statusCommands,
       consoleCommand,

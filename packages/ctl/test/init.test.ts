@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
+import { once } from "node:events";
 import {
   existsSync,
   mkdtempSync,
@@ -9,9 +10,11 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
+import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { createServer } from "node:tls";
 import { parse } from "yaml";
 import { issue, save } from "../../../test/support/certificates.ts";
 import { readGlobals } from "../src/program/global-flags.ts";
@@ -99,6 +102,12 @@ hosts:
   ]);
 });
 
+test("a member on a loopback address may call itself from 127.0.0.1", async () => {
+  const { init, certificate } = workplace();
+  await init(one.replace("10.0.0.1", "127.0.0.2"));
+  assert.ok(certificate("hosts/one/member/peer.crt").checkIP("127.0.0.1"));
+});
+
 test("a new authority is trusted at once, and signs from the next renewal on", async () => {
   const { directory, init, read, certificate } = workplace();
   await init(one);
@@ -120,6 +129,50 @@ test("a new authority is trusted at once, and signs from the next renewal on", a
   assert.equal(renewed.validTo, new X509Certificate(own.cert).validTo);
 });
 
+test("an authority that has expired is replaced, by force since its members show nothing", async (context) => {
+  const { init, run, read, certificate } = workplace();
+  const member = createServer((socket) => socket.resume()).listen(0, "127.0.0.1");
+  context.after(() => member.close());
+  await once(member, "listening");
+  const { port } = member.address() as AddressInfo;
+  const list = `hosts: { one: { address: 127.0.0.1, roles: [member], ports: { client: ${port} } } }`;
+  const present = (): void => {
+    const [ca, cert, key] = ["ca.crt", "tls.crt", "tls.key"].map((name) =>
+      read(`hosts/one/member/${name}`),
+    );
+    member.setSecureContext({ ca, cert, key });
+  };
+  await init(list, [], Date.now() - 11 * 365 * 86_400_000);
+  present();
+  const token = read("prometheus/token");
+  assert.match((await run(list)).stderr, /it expired on .*--replace-authority/);
+  await init(list, ["--replace-authority"]);
+  assert.equal(read("prometheus/token"), token);
+  assert.match(
+    (await run(list, ["--replace-authority"])).stderr,
+    /cannot tell .* has expired.*--force/,
+  );
+  await init(list, ["--replace-authority", "--force"]);
+  present();
+  await init(list, ["--replace-authority"]);
+  assert.ok(certificate("admin/tls.crt").verify(certificate("authority/ca.crt").publicKey));
+  assert.equal(read("hosts/one/member/peer-ca.crt"), read("authority/peer-ca.crt"));
+  assert.notEqual(read("prometheus/token"), token);
+  assert.equal(read("authority/sender-tokens"), read("prometheus/token"));
+});
+
+test("a lost folder's successor needs the former authority, and says that it has a new one", async () => {
+  const [lost, { run, read }] = [workplace(), workplace()];
+  assert.equal(JSON.parse((await lost.run(one)).stdout).isAuthorityNew, true);
+  assert.equal(JSON.parse((await lost.run(one)).stdout).isAuthorityNew, false);
+  const replace = (name: string) =>
+    run(one, ["--replace-authority", "--former-ca", lost.path(name)]);
+  assert.match((await run(one, ["--replace-authority"])).stderr, /expected --former-ca/);
+  assert.match((await replace("admin/tls.crt")).stderr, /expected the ca\.crt of the cluster/);
+  assert.equal(JSON.parse((await replace("admin/ca.crt")).stdout).step, "trust");
+  assert.equal(read("admin/ca.crt"), read("authority/ca.crt") + lost.read("authority/ca.crt"));
+});
+
 test("a mistake is named with its line, and nothing is written", async () => {
   const { directory, path, run } = workplace();
   save(directory, issue("ca", { isCa: true }));
@@ -136,6 +189,11 @@ test("a mistake is named with its line, and nothing is written", async () => {
     [one.replace("member", "member, aggregator"), /receiver: expected the remote-write URL/],
     [one.replace("member", "member, router"), /expected an aggregator, too/],
     [`${one}  two: { address: 10.0.0.1, roles: [member] }`, /:3: hosts\.two: "one" has port 2379/],
+    [
+      `${one}  two: { address: localhost, roles: [agent] }`,
+      /:3: hosts\.two\.address: localhost leads/,
+    ],
+    [`${one}clients: { shop: { write: [shop/*] } }`, /:3: .*no wildcard: .* such as "shop\/"/],
     [`${one}clients: { root: {} }`, /:3: clients\.root: /],
     [
       `${one}settings: { member: { backup-dir: /a b } }`,

@@ -79,12 +79,20 @@ export class Hosts implements AsyncDisposable {
     });
   }
 
-  /** Starts the units that `systemctl` was told to. @returns Each as `HOST UNIT`. */
-  async startUnits(): Promise<readonly string[]> {
+  /**
+   * Starts the units that `systemctl` was told to. @returns Each as `HOST UNIT`.
+   *
+   * @param signal - Ends those that run.
+   */
+  async startUnits(signal: NodeJS.Signals = "SIGKILL"): Promise<readonly string[]> {
     const file = join(this.directory, "restarts");
     const units = existsSync(file) ? readFileSync(file, "utf8").trim().split("\n") : [];
     rmSync(file, { force: true });
-    for (const unit of units) await this.restart(unit);
+    for (const unit of units) {
+      this.#units.get(unit)?.signal(signal);
+      await this.#units.get(unit)?.end();
+      await this.restart(unit);
+    }
     return units;
   }
 

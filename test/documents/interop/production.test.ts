@@ -189,13 +189,23 @@ test("a member that the majority needs is not restarted", async () => {
   assert.deepEqual(await hosts.startUnits(), []);
 });
 
+test("a member is not restarted if nobody says whether the majority needs it", async () => {
+  const [gone] = await freePorts(1);
+  const script = `sed -i '/"url"/s/:[0-9]*"/:${gone}"/' three/three/host.json
+    echo 'log-level: warn' >>three/three/member/settings.yaml && ssh three three/install`;
+  await assert.rejects(succeed(script), /cannot tell whether the majority needs this member/);
+  assert.deepEqual(await hosts.startUnits(), []);
+});
+
 test("a host refuses the folder of another", async () => {
-  const script = "sed -i 's/^name=two/name=six/' two/two/install && ssh two two/install";
+  const script = `sed -i 's/"name": "two"/"name": "six"/' two/two/host.json && ssh two two/install`;
   assert.match((await hosts.shell(script)).stderr, /^Cannot install six .*: this host is two of/);
 });
 
 test("certificates are renewed without a restart", async () => {
+  const key = await succeed("cat one/etc/quorate/member/tls.key");
   await succeed(block("renew"));
+  assert.equal(await succeed("cat one/etc/quorate/replaced/*/member/tls.key"), key);
   assert.deepEqual(await hosts.startUnits(), []);
   const ports = {
     "one/member": hosts.portsOf("one").client,

@@ -18,6 +18,7 @@ import {
 } from "./certificates.ts";
 import type { GivenAuthority } from "./cluster-file.ts";
 import type { Folder } from "./folder.ts";
+import { certificatesIn } from "./replacement.ts";
 
 const authorityLifetimeMillis = 10 * 365 * 86_400_000;
 const signMillis = 120_000;
@@ -128,7 +129,7 @@ async function readOwn(
     throw new Failure(
       "invalidInput",
       `Cannot use the authority "${file}": its ${key === undefined ? "key" : "certificate"} is missing. ` +
-        "Put it back, or delete the other file, too, for a new authority.",
+        "Put it back, or replace the authority with --replace-authority.",
     );
   }
   // The time keeps the name apart from that of an authority which this one replaces.
@@ -137,11 +138,6 @@ async function readOwn(
   await folder.write(`${stem}.key`, made.key);
   await folder.write(`${stem}.crt`, made.cert);
   return { file, chain: made.cert, signer: { key: made.key } };
-}
-
-function certificatesIn(pem: string): readonly X509Certificate[] {
-  const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
-  return blocks.map((block) => new X509Certificate(block));
 }
 
 /** The first certificate of a chain. @throws Error if it cannot sign with this key now. */
@@ -153,7 +149,8 @@ function checkedAuthority(
   const [own] = certificatesIn(chain);
   if (own === undefined) throw new Error("expected a certificate in PEM");
   if (!own.ca) throw new Error("expected a certificate with CA:TRUE that may sign certificates");
-  if (Date.parse(own.validTo) <= nowMillis) throw new Error(`it expired on ${own.validTo}`);
+  if (Date.parse(own.validTo) <= nowMillis)
+    throw new Error(`it expired on ${own.validTo}; see --replace-authority`);
   if (key === undefined) return own;
   if (!key.includes("PRIVATE KEY") || key.includes("ENCRYPTED"))
     throw new Error("expected a key in PEM without a passphrase, or else a sign-command");

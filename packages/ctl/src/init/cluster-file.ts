@@ -93,6 +93,10 @@ function isAddress(text: string): boolean {
 const portError = { error: "expected a port from 1024 to 65535" };
 const port = z.int(portError).min(1_024, portError).max(65_535, portError).optional();
 const word = textLike((text) => text !== "", "a text");
+const prefix = word.refine((text) => !/\*(\/|$)/.test(text), {
+  error: ({ input }) =>
+    `"*" is no wildcard: expected the start of the keys, such as "${String(input).replace(/\*.*/s, "") || "shop/"}"`,
+});
 /** A path that a shell script and a systemd unit can name without quotes. */
 const path = textLike(
   (text) => /^(\/[\w.+@-]+)+\/?$/.test(text),
@@ -135,9 +139,9 @@ const schema = map({
     (text) => parseHttpUrl(text) !== undefined,
     "a URL such as http://10.0.0.9:9090/api/v1/write",
   ).optional(),
-  clients: named(map({ read: listOf(word).default([]), write: listOf(word).default([]) })).default(
-    {},
-  ),
+  clients: named(
+    map({ read: listOf(prefix).default([]), write: listOf(prefix).default([]) }),
+  ).default({}),
   authority: map({ cert: word, key: word.optional(), "sign-command": word.optional() }).optional(),
   "certificate-lifetime": textLike(
     (text) => (parseDuration(text) ?? 0) >= 3_600_000,
@@ -218,6 +222,12 @@ function* problemsOf(cluster: Cluster): Iterable<Problem> {
     yield { path: ["receiver"], message: "expected the remote-write URL that aggregators send to" };
   if (aggregators.length === 0 && hostsWith(cluster, "router").length > 0)
     yield { path: ["hosts"], message: "routers only forward: expected an aggregator, too" };
+  const isLocal = ({ address }: Host): boolean => /^(localhost|127\.[\d.]+|::1)$/i.test(address);
+  const remote = cluster.hosts.find((host) => !isLocal(host));
+  for (const { name, address } of remote ? cluster.hosts.filter(isLocal) : []) {
+    const message = `${address} leads "${remote?.name}" to itself: expected an address that the other hosts reach`;
+    yield { path: ["hosts", name, "address"], message };
+  }
   const listeners = new Map<string, string>();
   for (const { name, address, roles: own, ports } of cluster.hosts) {
     for (const role of own.filter((each) => each !== "agent")) {

@@ -14,11 +14,15 @@ export const initCommand: Command<Context> = command({
     a1: { address: 10.0.0.7, roles: [aggregator] }
 
 Each host gets a folder with a script that installs and starts its programs. After you have
-changed FILE, run the command again: it keeps the certificates and secrets that exist.`,
+changed FILE, run the command again: it keeps the certificates and secrets that exist.
+
+--replace-authority is for an authority that is lost, has leaked or expires. Each run takes one
+of three steps, and says what to install before the next.`,
   examples: [
     ["init cluster.yaml", "write the folder cluster"],
     ["init cluster.yaml --users", "once the members run: create the users, and turn them on"],
     ["init cluster.yaml --renew", "issue all certificates anew"],
+    ["init cluster.yaml --replace-authority --former-ca ca.crt", "go on after the folder was lost"],
   ],
   flags: {
     out: text({
@@ -26,8 +30,16 @@ changed FILE, run the command again: it keeps the certificates and secrets that 
       help: "the cluster's folder (default: FILE without its extension)",
     }),
     renew: toggle({ help: "replace all certificates and their keys, but keep the authorities" }),
+    replaceAuthority: toggle({
+      help: "take the next step to new authorities, tokens and passwords",
+    }),
+    formerCa: text({
+      placeholder: "FILE",
+      help: "with --replace-authority: a ca.crt of the running cluster, if its folder is lost",
+    }),
+    force: toggle({ help: "with --replace-authority: go on although hosts cannot be asked" }),
     users: toggle({
-      help: "write no files, but bring the store's users and roles in line with FILE, and enable authentication",
+      help: "bring the store's users and roles in line with FILE, and enable authentication",
     }),
   },
   load: async () => (await import("./init.ts")).init,

@@ -1,8 +1,10 @@
-import { chmod, mkdir, readdir, readFile } from "node:fs/promises";
+import { randomBytes } from "node:crypto";
+import { chmod, mkdir, readdir, readFile, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { Readable } from "node:stream";
 import { reasonOf } from "@quorate/operations/io";
 import { codeOf } from "@quorate/platform";
+import type { z } from "zod";
 import { Failure } from "../program/failure.ts";
 import { replaceFile } from "../program/replace-file.ts";
 
@@ -12,7 +14,8 @@ import { replaceFile } from "../program/replace-file.ts";
  */
 export class Folder {
   readonly path: string;
-  readonly #changes = new Map<string, string>();
+  /** The new text of each file; undefined for one that is to be removed. */
+  readonly #changes = new Map<string, string | undefined>();
 
   constructor(path: string) {
     this.path = path;
@@ -20,9 +23,8 @@ export class Folder {
 
   /** The text of a file, or undefined if it does not exist. */
   async read(name: string): Promise<string | undefined> {
-    return (
-      this.#changes.get(name) ?? (await this.#unlessMissing(name, (at) => readFile(at, "utf8")))
-    );
+    if (this.#changes.has(name)) return this.#changes.get(name);
+    return await this.#unlessMissing(name, (at) => readFile(at, "utf8"));
   }
 
   /** The names in a saved directory; none if it does not exist. */
@@ -32,6 +34,12 @@ export class Folder {
 
   async write(name: string, text: string): Promise<void> {
     if ((await this.read(name)) !== text) this.#changes.set(name, text);
+  }
+
+  /** Gives a file another name, if it exists. */
+  async move(from: string, to: string): Promise<void> {
+    const text = await this.read(from);
+    if (text !== undefined) this.#changes.set(to, text).set(from, undefined);
   }
 
   /** The one line of a file, which `create` supplies if the file is missing or empty. */
@@ -47,13 +55,19 @@ export class Folder {
   async save(): Promise<readonly string[]> {
     for (const [name, text] of this.#changes) {
       const path = join(this.path, name);
+      if (text === undefined) {
+        await rm(path);
+        continue;
+      }
       await mkdir(dirname(path), { recursive: true, mode: 0o700 }).catch((error: unknown) => {
         throw new Failure("io", `Cannot create "${dirname(path)}": ${reasonOf(error)}`, error);
       });
       await replaceFile(path, Readable.from([text]));
       if (text.startsWith("#!")) await chmod(path, 0o700);
     }
-    return [...this.#changes.keys()];
+    const names = [...this.#changes.keys()];
+    this.#changes.clear();
+    return names;
   }
 
   async #unlessMissing<Result>(
@@ -67,5 +81,21 @@ export class Folder {
       if (codeOf(error) === "ENOENT") return undefined;
       throw new Failure("io", `Cannot read "${path}": ${reasonOf(error)}`, error);
     }
+  }
+}
+
+/** A new password or token. */
+export function createSecret(): string {
+  return randomBytes(24).toString("hex");
+}
+
+/** Parses a file of JSON that `init` has written. @throws {@link Failure} if it is damaged. */
+export function parseRecord<Value>(file: string, text: string, schema: z.ZodType<Value>): Value {
+  try {
+    return schema.parse(JSON.parse(text));
+  } catch (error) {
+    const problem =
+      "it is damaged, or from a later release; expected it as quoratectl init wrote it";
+    throw new Failure("invalidInput", `Cannot use "${file}": ${problem}`, error);
   }
 }

@@ -9,15 +9,25 @@ import { Failure } from "../program/failure.ts";
 import { readGlobals } from "../program/global-flags.ts";
 import { readText } from "../program/text-file.ts";
 import { type Cluster, hostsWith, parseCluster } from "./cluster-file.ts";
-import { Folder } from "./folder.ts";
+import { createSecret, Folder } from "./folder.ts";
+import {
+  advance,
+  checkHostsAreReady,
+  readReplacement,
+  records,
+  type Replacement,
+} from "./replacement.ts";
 import { balancerOf } from "./settings.ts";
-import { applyUsers } from "./users.ts";
+import { applyUsers, isRootPassword } from "./users.ts";
 import { writeFolder } from "./write-folder.ts";
 
 /** Flags of `quoratectl init`. */
 export interface InitFlags {
   readonly out: string | undefined;
   readonly renew: boolean;
+  readonly replaceAuthority: boolean;
+  readonly formerCa: string | undefined;
+  readonly force: boolean;
   readonly users: boolean;
 }
 
@@ -29,59 +39,64 @@ export async function init(
 ): Promise<void> {
   const path = flags.out ?? file.slice(0, -extname(file).length);
   if (path === "") throw new CommandLineError([`"${file}" has no extension: expected --out`]);
-  if (flags.users && flags.renew)
-    throw new CommandLineError([
-      "--users writes no files: expected --renew in a command of its own",
-    ]);
+  if ([flags.users, flags.renew, flags.replaceAuthority].filter(Boolean).length > 1)
+    throw new CommandLineError(["expected only one of --users, --renew and --replace-authority"]);
+  if (!flags.replaceAuthority && (flags.force || flags.formerCa !== undefined))
+    throw new CommandLineError(["--former-ca and --force: expected --replace-authority as well"]);
   const { name, text } = await readText(file, context.input);
   const cluster = parseCluster(name, text);
   const folder = new Folder(path);
   const command = `quoratectl init ${file}${flags.out === undefined ? "" : ` --out ${path}`}`;
   if (flags.users) await createUsers(context, folder, cluster, command);
-  else await writeFiles(context, folder, cluster, { command, isRenewal: flags.renew });
+  else await writeFiles(context, folder, cluster, flags, command);
 }
 
 async function writeFiles(
   context: Context,
   folder: Folder,
   cluster: Cluster,
-  { command, isRenewal }: { readonly command: string; readonly isRenewal: boolean },
+  flags: InitFlags,
+  command: string,
 ): Promise<void> {
   const { output } = context;
-  const { changed, expiresMillis } = await output.withProgress(
+  const taken = flags.replaceAuthority ? await advance(context, folder, flags.formerCa) : undefined;
+  const expiresMillis = await output.withProgress(
     () => "Issuing certificates",
-    () => writeFolder(context, folder, cluster, isRenewal),
+    () => writeFolder(context, folder, cluster, flags.renew || taken === "switch"),
   );
+  if (taken === "switch" || taken === "distrust")
+    await checkHostsAreReady(context, folder, cluster, flags.force);
+  const changed = await folder.save();
+  const { step } = await readReplacement(folder);
   const folders = [...new Set(changed.flatMap((name) => copiedFolder.exec(name)?.[0] ?? []))];
-  const hosts = folders.filter((name) => name.startsWith("hosts/"));
+  const isAuthorityNew = changed.some((name) => /^authority\/(peer-)?ca\.key$/.test(name));
   const expires = new Date(expiresMillis).toISOString();
-  await output.print({ directory: folder.path, changed: folders, expires }, () => {
-    const lines = [
-      folders.length === 0
-        ? `Nothing has changed in "${folder.path}".`
-        : `Wrote to "${folder.path}", which holds secrets: ${folders.join(", ")}.`,
-      `The first certificate expires on ${expires.slice(0, 10)}; renew them with --renew.`,
-      ...(hosts.length === 0
-        ? []
-        : [
-            "",
-            "Copy each of these hosts its folder, and run the script in it, one host after the other:",
-            `  scp -r ${join(folder.path, "hosts/HOST")} HOST:`,
-            "  sudo HOST/install    # on HOST",
-          ]),
-      ...(folders.includes("prometheus")
-        ? ["", `Copy "${join(folder.path, "prometheus")}" to the Prometheus that scrapes.`]
-        : []),
-      ...(folders.length === 0 || isRenewal
-        ? []
-        : [
-            "",
-            "Then, if hosts, roles or clients are new or changed, create their users:",
-            `  ${command} --users`,
-          ]),
-    ];
-    return `${lines.join("\n")}\n`;
-  });
+  await output.print(
+    { directory: folder.path, changed: folders, expires, isAuthorityNew, step },
+    () => {
+      const lines = [
+        folders.length === 0
+          ? `Nothing has changed in "${folder.path}".`
+          : `Wrote to "${folder.path}", which holds secrets: ${folders.join(", ")}.`,
+        `The first certificate expires on ${expires.slice(0, 10)}; renew them with --renew.`,
+        ...(isAuthorityNew ? ["Made a new certificate authority, which no host trusts yet."] : []),
+        ...(changed.includes(records.id) && step === "done"
+          ? [
+              "If these hosts already run a cluster whose folder is lost, take one of its ca.crt, and first run:",
+              `  ${command} --replace-authority --former-ca ca.crt`,
+            ]
+          : []),
+        ...(step === "done"
+          ? adviceOn(folder, folders, flags.renew ? undefined : command)
+          : adviceOnStep(folder, step, command)),
+      ];
+      return `${lines.join("\n")}\n`;
+    },
+  );
+  if (taken === "trust" && cluster.authority !== undefined)
+    output.note(
+      'The list names your own authority: to replace that too, change "authority" now, and run init.',
+    );
   const members = hostsWith(cluster, "member").length;
   if (members < 3 || members % 2 === 0) {
     const tolerated = counted(Math.floor((members - 1) / 2), "failure");
@@ -103,6 +118,63 @@ async function writeFiles(
   }
 }
 
+function copyCommands({ path }: Folder): readonly string[] {
+  return [`  scp -r ${join(path, "hosts/HOST")} HOST:`, "  sudo HOST/install    # on HOST"];
+}
+
+/** What to do with the folders that have changed. Without a command, no users are due. */
+function adviceOn(folder: Folder, changed: readonly string[], command?: string): readonly string[] {
+  const lines: string[] = [];
+  if (changed.some((name) => name.startsWith("hosts/"))) {
+    const copy =
+      "Copy each of these hosts its folder, and run the script in it, one host after the other:";
+    lines.push("", copy, ...copyCommands(folder));
+  }
+  if (changed.includes("prometheus"))
+    lines.push("", `Copy "${join(folder.path, "prometheus")}" to the Prometheus that scrapes.`);
+  if (changed.length > 0 && command !== undefined) {
+    const then = "Then, if hosts, roles or clients are new or changed, create their users:";
+    lines.push("", then, `  ${command} --users`);
+  }
+  return lines;
+}
+
+function adviceOnStep(
+  folder: Folder,
+  step: Exclude<Replacement["step"], "done">,
+  command: string,
+): readonly string[] {
+  const install = [
+    "Install every host, also those with only an agent, one after the other:",
+    ...copyCommands(folder),
+  ];
+  const handOut = "Give Prometheus and each client its folder, and have them load it.";
+  const next = ["Then:", `  ${command} --replace-authority`];
+  return {
+    trust: [
+      "",
+      "Step 1 of 3: hosts trust the new authority beside the old one.",
+      ...install,
+      ...next,
+    ],
+    switch: [
+      "",
+      "Step 2 of 3: everybody changes to the new authority.",
+      `First: ${handOut} Other senders need "${join(folder.path, "prometheus")}/ca.crt" and "token".`,
+      ...install,
+      ...next,
+    ],
+    distrust: [
+      "",
+      "Step 3 of 3: the old authority and the old token stop working. Each program restarts.",
+      ...install,
+      handOut,
+      "Then give root a new password:",
+      `  ${command} --users`,
+    ],
+  }[step];
+}
+
 /** What an operator has to do about the folder of a client, a host or a role that has left the list. */
 function retirementOf(folder: string): string {
   const [kind, name, role] = folder.split("/");
@@ -119,7 +191,9 @@ async function unlistedFolders(folder: Folder, cluster: Cluster): Promise<readon
   const listed = new Map<string, readonly string[]>([
     ["hosts", cluster.hosts.map(({ name }) => name)],
     ["clients", Object.keys(cluster.clients)],
-    ...cluster.hosts.map(({ name, roles }) => [`hosts/${name}`, ["install", ...roles]] as const),
+    ...cluster.hosts.map(
+      ({ name, roles }) => [`hosts/${name}`, ["install", "host.json", ...roles]] as const,
+    ),
   ]);
   const unlisted: string[] = [];
   for (const [parent, names] of listed) {
@@ -140,7 +214,7 @@ async function createUsers(
   if ((await folder.read("admin/profile.yaml")) === undefined)
     throw new Failure("io", `Cannot find "${profile}": run "${command}" first`);
   const passwordFile = join(folder.path, "admin/root-password");
-  const password = decodeSecret(await readBytes(passwordFile));
+  let password = decodeSecret(await readBytes(passwordFile));
   if (password === "")
     throw new Failure("invalidInput", `Cannot use "${passwordFile}": it is empty`);
   // Only the folder's profile counts: flags and variables may be meant for another cluster.
@@ -150,11 +224,27 @@ async function createUsers(
   const connection = { ...globals, endpoints, cacert, cert, key };
   await using client = await connectTo(connection, () => Promise.resolve(undefined));
   const { added, unlisted } = await applyUsers(context, client, cluster, password);
-  await output.print({ added, unlisted }, () => {
+  const replacement = await readReplacement(folder);
+  if (replacement.step === "distrust") {
+    // The file comes first, so that the store never has a password that nobody knows.
+    password = createSecret();
+    await folder.write("admin/root-password", `${password}\n`);
+    await folder.save();
+    await client.auth.userChangePassword({ name: "root", password });
+    await folder.write(records.replacement, JSON.stringify({ ...replacement, step: "done" }));
+  }
+  await folder.save();
+  const isPasswordRight = await isRootPassword(client, password);
+  await output.print({ added, unlisted, isPasswordRight }, () => {
     const lines = [
       `Authentication is enabled. ${added.length === 0 ? "All users exist." : `New users: ${added.join(", ")}.`}`,
       ...unlisted.map((user) => `No longer in the list: quoratectl user delete ${user}`),
-      `The password of root, for the console and for agents, is in "${passwordFile}". To act as root:`,
+      ...(replacement.step === "distrust"
+        ? ["The authority is replaced, and root has a new password."]
+        : []),
+      isPasswordRight
+        ? `The password of root, for the console and for agents, is in "${passwordFile}". To act as root:`
+        : 'Root has a password that this folder lacks; "quoratectl user passwd root" sets another. To act as root:',
       `  export QUORATECTL_PROFILE=${resolve(profile)}`,
     ];
     return `${lines.join("\n")}\n`;

@@ -7,6 +7,7 @@ import {
   type ProgramSettings,
   type Role,
 } from "./cluster-file.ts";
+import type { Listener } from "./handshake.ts";
 
 /** The directory of a host that holds a folder for each of its roles. */
 export const settingsDirectory = "/etc/quorate";
@@ -24,9 +25,15 @@ function urlOf({ address, ports }: Host, port: keyof Host["ports"]): string {
   return `https://${isIPv6(address) ? `[${address}]` : address}:${ports[port]}`;
 }
 
+/** A port of each host that has it. */
+export function listenersOf(cluster: Cluster, port: keyof Host["ports"]): readonly Listener[] {
+  const hosts = hostsWith(cluster, port === "client" || port === "peer" ? "member" : port);
+  return hosts.map((host) => ({ host: host.name, url: urlOf(host, port) }));
+}
+
 /** The client URLs of all members. */
 export function endpointsOf(cluster: Cluster): readonly string[] {
-  return hostsWith(cluster, "member").map((host) => urlOf(host, "client"));
+  return listenersOf(cluster, "client").map(({ url }) => url);
 }
 
 /** The settings of one program. The operator removes a default by setting it to null. */
@@ -110,7 +117,7 @@ export function balancerOf(cluster: Cluster): string | undefined {
 export function prometheusSettingsOf(cluster: Cluster): ProgramSettings {
   const tls_config = { ca_file: "ca.crt", cert_file: "tls.crt", key_file: "tls.key" };
   const urlsOf = (role: "member" | "aggregator" | "router"): readonly string[] =>
-    hostsWith(cluster, role).map((host) => urlOf(host, role === "member" ? "client" : role));
+    listenersOf(cluster, role === "member" ? "client" : role).map(({ url }) => url);
   const routers = hostsWith(cluster, "router");
   const receivers = routers[0]
     ? [urlOf({ ...routers[0], address: balancerOf(cluster) ?? routers[0].address }, "router")]

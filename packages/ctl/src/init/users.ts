@@ -68,6 +68,18 @@ export async function applyUsers(
   };
 }
 
+/** Whether the store accepts a password for root. */
+export async function isRootPassword({ auth }: Client, password: string): Promise<boolean> {
+  try {
+    await auth.authenticate({ name: "root", password });
+    return true;
+  } catch (error) {
+    if (codeOf(error) === "authentication-failed" || codeOf(error) === "no-password-user")
+      return false;
+    throw error;
+  }
+}
+
 interface StoreRole {
   readonly name: string;
   readonly users: readonly string[];

@@ -7,44 +7,43 @@ import { Failure } from "../program/failure.ts";
 import { type Authority, openAuthority } from "./authority.ts";
 import type { Subject } from "./certificates.ts";
 import type { Cluster, ProgramSettings } from "./cluster-file.ts";
-import type { Folder } from "./folder.ts";
-import { installScriptOf } from "./install-script.ts";
-import { endpointsOf, prometheusSettingsOf, settingsOf } from "./settings.ts";
+import { createSecret, type Folder } from "./folder.ts";
+import { type HostRecord, installScript } from "./install-script.ts";
+import { readReplacement, records } from "./replacement.ts";
+import { endpointsOf, listenersOf, prometheusSettingsOf, settingsOf } from "./settings.ts";
 import { dropInOf } from "./systemd.ts";
 import { userOf } from "./users.ts";
 
-/** What {@link writeFolder} has done. */
-export interface Written {
-  /** The files that are new or different, relative to the folder. */
-  readonly changed: readonly string[];
-  /** When the first certificate expires, in Unix milliseconds. */
-  readonly expiresMillis: number;
-}
-
-const idFile = "authority/cluster-id";
-
-/** Writes the files of all hosts, of root, of Prometheus and of the clients. */
+/**
+ * Writes the files of all hosts, of root, of Prometheus and of the clients, but does not save them.
+ *
+ * @returns When the first certificate expires, in Unix milliseconds.
+ */
 export async function writeFolder(
   context: Context,
   folder: Folder,
   cluster: Cluster,
   isRenewal: boolean,
-): Promise<Written> {
-  if ((await folder.read(idFile)) === undefined && (await folder.list("")).length > 0) {
+): Promise<number> {
+  if ((await folder.read(records.id)) === undefined && (await folder.list("")).length > 0) {
     throw new Failure(
       "invalidInput",
-      `Cannot write to "${folder.path}": it is not empty, and lacks ${idFile}. ` +
+      `Cannot write to "${folder.path}": it is not empty, and lacks ${records.id}. ` +
         "Put the folder authority back, or name a new folder with --out.",
     );
   }
-  const id = await folder.keep(idFile, () => randomBytes(4).toString("hex"));
+  const id = await folder.keep(records.id, () => randomBytes(4).toString("hex"));
   await folder.keep(".gitignore", () => "*");
   const open = (stem: string, title: string, given?: Cluster["authority"]): Promise<Authority> =>
     openAuthority(context, folder, { stem, title, given, lifetimeMillis: cluster.lifetimeMillis });
   const authority = await open("authority/ca", `Quorate ${id}`, cluster.authority);
   // Whoever has a certificate of this authority can act as a member, so it is never the operator's.
   const peerAuthority = await open("authority/peer-ca", `Quorate ${id} peers`);
-  const tokens = await folder.keep("authority/sender-tokens", createSecret);
+  const tokens = await folder.keep(records.tokens, createSecret);
+  const latest = await readReplacement(folder);
+  // What follows the last step does not concern the hosts.
+  const replacement = latest.step === "distrust" ? { ...latest, step: "done" as const } : latest;
+  const members = { client: listenersOf(cluster, "client"), peer: listenersOf(cluster, "peer") };
 
   let expiresMillis = Infinity;
   const certify = async (at: string, subject: Subject, isPeer = false): Promise<void> => {
@@ -80,8 +79,8 @@ export async function writeFolder(
       const hosts = role === "agent" ? [] : [...new Set([host.address, ...host.names])];
       const subject = { commonName: userOf(role, host), hosts };
       await certify(at, subject);
-      // Debian resolves a host's own name to loopback, from where a joining member then calls itself.
-      const own = isIP(host.address) === 0 ? ["127.0.0.1"] : [];
+      // A call to any loopback address comes from 127.0.0.1, and Debian resolves a host's own name to one.
+      const own = isIP(host.address) === 0 || host.address.startsWith("127.") ? ["127.0.0.1"] : [];
       if (role === "member")
         await certify(at, { ...subject, hosts: [...new Set([...hosts, ...own])] }, true);
       else if (role !== "agent") await folder.write(`${at}/sender-tokens`, `${tokens}\n`);
@@ -89,18 +88,16 @@ export async function writeFolder(
       await folder.write(`${at}/settings.yaml`, yamlOf(settings));
       await folder.write(`${at}/unit.conf`, heading + dropInOf(role, settings));
     }
-    const script = installScriptOf(id, host, (role) => settingsOf(cluster, host, role));
-    await folder.write(`hosts/${host.name}/install`, script);
+    const { name, address, roles } = host;
+    const record: HostRecord = { name, cluster: id, address, roles, members, replacement };
+    await folder.write(`hosts/${name}/host.json`, `${JSON.stringify(record, null, 2)}\n`);
+    await folder.write(`hosts/${name}/install`, installScript);
   }
-  return { changed: await folder.save(), expiresMillis };
+  return expiresMillis;
 }
 
 const heading = "# quoratectl init overwrites this file. Make changes in the list of hosts.\n";
 
 function yamlOf(settings: ProgramSettings): string {
   return heading + stringify(settings, { aliasDuplicateObjects: false, lineWidth: 0 });
-}
-
-function createSecret(): string {
-  return randomBytes(24).toString("hex");
 }
