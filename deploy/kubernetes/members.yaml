@@ -1,4 +1,4 @@
-# The output of deploy/helm (e5e3ebad74b7); test/README.md says how to renew it.
+# The output of deploy/helm (10ab7287f0ff); test/README.md says how to renew it.
 ---
 # Source: quorate/templates/members.yaml
 apiVersion: policy/v1
@@ -9,6 +9,16 @@ spec:
   maxUnavailable: 1
   selector:
     matchLabels: { app.kubernetes.io/name: quorate }
+---
+# Source: quorate/templates/members.yaml
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: quorate-state
+  annotations: { helm.sh/resource-policy: keep }
+data:
+  # With "existing", members without data never found a cluster.
+  cluster: new
 ---
 # Source: quorate/templates/members.yaml
 apiVersion: v1
@@ -82,6 +92,7 @@ spec:
             - "--client-cert-auth=true"
             - "--data-dir=/var/lib/quorate/data"
             - "--initial-advertise-peer-urls=https://$(POD_NAME).quorate-members.quorate.svc:2380"
+            - "--initial-cluster-state=$(CLUSTER_STATE)"
             - "--join=https://quorate-0.quorate-members.quorate.svc:2380,https://quorate-1.quorate-members.quorate.svc:2380,https://quorate-2.quorate-members.quorate.svc:2380"
             - "--key-file=/etc/quorate/tls/tls.key"
             - "--listen-client-urls=https://0.0.0.0:2379"
@@ -97,6 +108,7 @@ spec:
             - "--trusted-ca-file=/etc/quorate/tls/ca.crt"
           env:
             - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: CLUSTER_STATE, valueFrom: { configMapKeyRef: { name: quorate-state, key: cluster } } }
             - { name: QUORATECTL_PROFILE, value: /etc/quorate/admin/profile.yaml }
           ports:
             - containerPort: 2379

@@ -79,6 +79,7 @@ describe("the chart", { skip }, () => {
       ["router.replicas=2", /set receiver, too/],
       ["agent.settings.prefix=/a/", /made for the default prefix/],
       ["member.settings.config-file=/a", /would ignore all/],
+      ["clients.shop.write={shop/*}", /no wildcard/],
       ["clients.root.read={a}", /are taken/],
     ] as const) {
       const { code, stderr } = await run("helm", "template", "quorate", chart, `--set=${values}`);
@@ -183,6 +184,7 @@ describe("an API server", { skip }, () => {
   });
 
   test("stores pods that serve with the chart's secrets, and grow to five members", checkPods);
+  test("records the cluster once a member was ready, for good and without a restart", checkRecord);
 });
 
 async function checkPlainManifests(): Promise<void> {
@@ -239,6 +241,23 @@ async function checkPods(): Promise<void> {
     findings.filter(({ code, severity }) => severity !== "notice" && code !== "disk-slow"),
     [],
   );
+}
+
+async function checkRecord(): Promise<void> {
+  const field = (resource: string, path: string): Promise<string> =>
+    output("kubectl", "get", resource, `--output=jsonpath={${path}}`);
+  const state = (): Promise<string> => field("configmap/quorate-state", ".data.cluster");
+  await output("helm", ...upgrade);
+  assert.equal(await state(), "new");
+  const pods = await field("statefulset/quorate", ".spec.template");
+  const ready = '--patch={"status": {"replicas": 3, "readyReplicas": 1}}';
+  await output("kubectl", "patch", "statefulset/quorate", "--subresource=status", ready);
+  await output("helm", ...upgrade);
+  assert.equal(await state(), "existing");
+  assert.equal(await field("statefulset/quorate", ".spec.template"), pods);
+  await output("helm", "uninstall", "quorate");
+  await output("helm", "install", "quorate", chart, values);
+  assert.equal(await state(), "existing");
 }
 
 async function checkSecrets(): Promise<void> {

@@ -109,7 +109,7 @@ export class Pods implements AsyncDisposable {
         this.#fill(path, volumes.find((each) => each.name === volume) ?? assert.fail(volume));
       return { mountPath, path };
     });
-    const variables = variablesOf(name, container);
+    const variables = variablesOf(name, container, (map) => this.#find("ConfigMap", map).data);
     const actual = (text: string): string => {
       const expanded = text
         .replaceAll(/\$\((\w+)\)/g, (all, key: string) => variables[key] ?? assert.fail(all))
@@ -242,17 +242,21 @@ export class Pods implements AsyncDisposable {
   }
 }
 
-function variablesOf(name: string, { env }: Container): Texts {
+function variablesOf(
+  name: string,
+  { env }: Container,
+  dataOf: (map: string) => Texts | undefined,
+): Texts {
   const fields: Texts = {
     "metadata.name": name,
     "spec.nodeName": "node-1",
     "status.hostIP": "127.0.0.1",
   };
   return Object.fromEntries(
-    env.map(({ name: key, value, valueFrom }) => [
-      key,
-      value ?? fields[valueFrom?.fieldRef.fieldPath ?? ""] ?? assert.fail(key),
-    ]),
+    env.map(({ name: key, value, valueFrom: { fieldRef, configMapKeyRef: map } = {} }) => {
+      const found = map ? dataOf(map.name)?.[map.key] : fields[fieldRef?.fieldPath ?? ""];
+      return [key, value ?? found ?? assert.fail(key)];
+    }),
   );
 }
 

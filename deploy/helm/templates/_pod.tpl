@@ -60,6 +60,9 @@ spec:
       args: {{- include "quorate.flags" . | trim | nindent 8 }}
       env:
         - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+        {{- if eq .role "member" }}
+        - { name: CLUSTER_STATE, valueFrom: { configMapKeyRef: { name: {{ .name }}-state, key: cluster } } }
+        {{- end }}
         {{- if eq .role "agent" }}
         - { name: NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
         - { name: NODE_IP, valueFrom: { fieldRef: { fieldPath: status.hostIP } } }

@@ -13,6 +13,13 @@
 {{- fail (printf "clients.%s: root and quorate-… are taken; expected another name" .) }}
 {{- end }}
 {{- end }}
+{{- range $name, $grants := .Values.clients }}
+{{- range concat ($grants.read | default list) ($grants.write | default list) }}
+{{- if regexMatch "\\*(/|$)" . }}
+{{- fail (printf "clients.%s: the * of %s is no wildcard; expected the start of the keys, such as shop/" $name .) }}
+{{- end }}
+{{- end }}
+{{- end }}
 {{- with (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name).spec }}
 {{- $isSecured := contains "--listen-peer-urls=https:" (toJson .template.spec.containers) }}
 {{- if ne $isSecured $.Values.security.enabled }}

@@ -17,6 +17,9 @@ import { after, test } from "node:test";
 import { createServer } from "node:tls";
 import { parse } from "yaml";
 import { issue, save } from "../../../test/support/certificates.ts";
+import { freePorts } from "../../../test/support/free-port.ts";
+import { startMemberInProcess } from "../../../test/support/member-in-process.ts";
+import { needsRestart } from "../src/install/change.ts";
 import { readGlobals } from "../src/program/global-flags.ts";
 import { quoratectl } from "./host.ts";
 
@@ -220,6 +223,61 @@ test("a folder whose authority is missing does not get a new one", async () => {
   assert.match((await run(one)).stderr, /its key is missing/);
   rmSync(path("authority"), { recursive: true });
   assert.match((await run(one)).stderr, /Put the folder authority back/);
+});
+
+test("--users records the cluster, trusts no other unless it is recovered, and names only a password that works", async () => {
+  const { directory, init, run, path, read } = workplace();
+  const [client, peer] = await freePorts(2);
+  const list = `settings: { member: { bcrypt-cost: 4, backup-dir: null } }
+hosts: { one: { address: 127.0.0.1, roles: [member], ports: { client: ${client}, peer: ${peer} } } }`;
+  await init(list);
+  const first = read("hosts/one/member/settings.yaml").replaceAll(
+    "/etc/quorate",
+    path("hosts/one"),
+  );
+  assert.doesNotMatch(first, /initial-cluster-state/);
+  const start = (data: string) => {
+    const file = join(directory, "settings.yaml");
+    writeFileSync(file, first.replace("/var/lib/quorate", join(directory, data)));
+    return startMemberInProcess([`--config-file=${file}`]);
+  };
+  const createUsers = () => run(list, ["--users", "--command-timeout=2m"]);
+  const asRoot = async (...words: readonly string[]): Promise<void> => {
+    const flags = [`--profile=${path("admin/profile.yaml")}`, "--command-timeout=2m"];
+    const { code, stderr } = await quoratectl([...words, ...flags]);
+    assert.equal(code, 0, stderr);
+  };
+  const backup = join(directory, "early.db");
+  {
+    await using _member = await start("first");
+    await asRoot("snapshot", "save", backup);
+    assert.equal(JSON.parse((await createUsers()).stdout).isPasswordRight, true);
+    writeFileSync(path("admin/root-password"), "another");
+    assert.equal(JSON.parse((await createUsers()).stdout).isPasswordRight, false);
+  }
+  assert.deepEqual(await init(list), ["hosts/one"]);
+  const [present, wanted] = [first, `${first}initial-cluster-state: existing\n`].map((text) => ({
+    "settings.yaml": text,
+  }));
+  assert.equal(parse(read("hosts/one/member/settings.yaml"))["initial-cluster-state"], "existing");
+  assert.ok(present && wanted && !needsRestart({ present, wanted }));
+  {
+    await using _member = await start("empty");
+    assert.match((await createUsers()).stderr, /are now another one.*"quoratectl recover"/);
+  }
+  const url = `https://127.0.0.1:${peer}`;
+  await asRoot(
+    ...[
+      "snapshot",
+      "restore",
+      backup,
+      `--data-dir=${join(directory, "recovered")}`,
+      "--bump-revision=1000000000",
+    ],
+    ...["--name=one", `--initial-advertise-peer-urls=${url}`, `--initial-cluster=one=${url}`],
+  );
+  await using _member = await start("recovered");
+  assert.equal((await createUsers()).code, 0);
 });
 
 test("a profile's paths are relative to it, and variables override it", async () => {

@@ -18,7 +18,7 @@ import {
   type Replacement,
 } from "./replacement.ts";
 import { balancerOf } from "./settings.ts";
-import { applyUsers, isRootPassword } from "./users.ts";
+import { applyUsers, awaitUsers, isRootPassword } from "./users.ts";
 import { writeFolder } from "./write-folder.ts";
 
 /** Flags of `quoratectl init`. */
@@ -30,6 +30,9 @@ export interface InitFlags {
   readonly force: boolean;
   readonly users: boolean;
 }
+
+/** A cluster that `quoratectl recover` has made begins at this revision or above. */
+const recoveredRevision = 1_000_000_000;
 
 /** Writes the folder of a cluster, or creates its users. */
 export async function init(
@@ -223,7 +226,23 @@ async function createUsers(
   });
   const connection = { ...globals, endpoints, cacert, cert, key };
   await using client = await connectTo(connection, () => Promise.resolve(undefined));
-  const { added, unlisted } = await applyUsers(context, client, cluster, password);
+  const present = await awaitUsers(context, client);
+  const recorded = (await folder.read(records.store))?.trim();
+  const { enabled, header } = await client.auth.authStatus({});
+  const storeId = (header?.clusterId ?? 0n).toString(16);
+  const isRecovered = (header?.revision ?? 0) >= recoveredRevision;
+  if (recorded !== undefined && recorded !== storeId && !enabled && !isRecovered) {
+    throw new Failure(
+      "error",
+      `Cannot create the users: this folder has set up the cluster ${recorded}, but the members are now ` +
+        `another one, ${storeId}, without users. If their data were lost, see "quoratectl recover". ` +
+        `If this cluster is the right one, delete "${join(folder.path, records.store)}".`,
+    );
+  }
+  const { added, unlisted } = await applyUsers(client, cluster, present, password);
+  // The Helm chart's folder has no authority, and cannot be written.
+  const isRecordable = (await folder.read(records.id)) !== undefined;
+  if (isRecordable) await folder.write(records.store, `${storeId}\n`);
   const replacement = await readReplacement(folder);
   if (replacement.step === "distrust") {
     // The file comes first, so that the store never has a password that nobody knows.
@@ -241,6 +260,11 @@ async function createUsers(
       ...unlisted.map((user) => `No longer in the list: quoratectl user delete ${user}`),
       ...(replacement.step === "distrust"
         ? ["The authority is replaced, and root has a new password."]
+        : []),
+      ...(isRecordable && recorded === undefined
+        ? [
+            `Members will never found another cluster once you have run "${command}" and installed them again.`,
+          ]
         : []),
       isPasswordRight
         ? `The password of root, for the console and for agents, is in "${passwordFile}". To act as root:`

@@ -36,9 +36,19 @@ export function endpointsOf(cluster: Cluster): readonly string[] {
   return listenersOf(cluster, "client").map(({ url }) => url);
 }
 
-/** The settings of one program. The operator removes a default by setting it to null. */
-export function settingsOf(cluster: Cluster, host: Host, role: Role): ProgramSettings {
-  const all = { ...defaultsOf(cluster, host, role), ...host.settings[role] };
+/**
+ * The settings of one program. The operator removes a default by setting it to null.
+ *
+ * @param isFounded - Whether the cluster exists, so that members without data must not found one.
+ */
+export function settingsOf(
+  cluster: Cluster,
+  host: Host,
+  role: Role,
+  isFounded = false,
+): ProgramSettings {
+  const state = role === "member" && isFounded ? { "initial-cluster-state": "existing" } : {};
+  const all = { ...defaultsOf(cluster, host, role), ...state, ...host.settings[role] };
   return Object.fromEntries(Object.entries(all).filter(([, value]) => (value ?? null) !== null));
 }
 

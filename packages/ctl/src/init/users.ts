@@ -33,16 +33,16 @@ export function userOf(role: Role, { name }: Host): string {
  * Creates the users that are missing, gives their roles exactly the permissions of the list, and
  * enables authentication. It can be repeated at any point.
  *
+ * @param present - The users that the store has.
  * @returns The users that it has added, and those of programs which the list no longer has.
  */
 export async function applyUsers(
-  context: Context,
   client: Client,
   cluster: Cluster,
+  present: readonly string[],
   rootPassword: string,
 ): Promise<{ readonly added: readonly string[]; readonly unlisted: readonly string[] }> {
   const { auth } = client;
-  const present = await awaitUsers(context, client);
   const presentRoles = (await auth.roleList({})).roles;
   const roles = rolesOf(cluster);
   for (const { name, users, grants } of roles) {
@@ -106,7 +106,10 @@ function rolesOf(cluster: Cluster): readonly StoreRole[] {
 }
 
 /** Lists the users, as soon as the store has a leader. */
-function awaitUsers({ output, now, signal }: Context, client: Client): Promise<readonly string[]> {
+export function awaitUsers(
+  { output, now, signal }: Context,
+  client: Client,
+): Promise<readonly string[]> {
   const endMillis = now() + startMillis;
   let reason = "no response yet";
   return output.withProgress(

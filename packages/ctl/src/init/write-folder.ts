@@ -43,6 +43,7 @@ export async function writeFolder(
   const latest = await readReplacement(folder);
   // What follows the last step does not concern the hosts.
   const replacement = latest.step === "distrust" ? { ...latest, step: "done" as const } : latest;
+  const isFounded = (await folder.read(records.store)) !== undefined;
   const members = { client: listenersOf(cluster, "client"), peer: listenersOf(cluster, "peer") };
 
   let expiresMillis = Infinity;
@@ -84,7 +85,7 @@ export async function writeFolder(
       if (role === "member")
         await certify(at, { ...subject, hosts: [...new Set([...hosts, ...own])] }, true);
       else if (role !== "agent") await folder.write(`${at}/sender-tokens`, `${tokens}\n`);
-      const settings = settingsOf(cluster, host, role);
+      const settings = settingsOf(cluster, host, role, isFounded);
       await folder.write(`${at}/settings.yaml`, yamlOf(settings));
       await folder.write(`${at}/unit.conf`, heading + dropInOf(role, settings));
     }
