@@ -251,20 +251,24 @@ class Installation {
   }
 
   /** @returns The exit code, which is undefined after the time limit, and the output. */
-  async #run(program: string, words: readonly string[], timeout = restartMillis) {
+  async #run(program: string, words: readonly string[], limitMillis = restartMillis) {
+    const [env, signal] = [this.#context.environment, AbortSignal.timeout(limitMillis)];
     // In a session of its own, a child outlasts a dropped connection, too.
     const child = spawn(program, words, {
-      env: this.#context.environment,
+      env,
+      signal,
       detached: true,
-      timeout,
+      stdio: ["ignore", "pipe", "pipe"],
     });
-    child.stdin.end();
-    const texts = Promise.all([textOf(child.stdout), textOf(child.stderr)]);
     try {
-      await once(child, "exit");
-      if (child.killed) return { code: undefined, text: "it did not end in time" };
-      return { code: child.exitCode ?? 1, text: (await texts).join("").trim() };
+      const [out, errors] = await Promise.all([
+        textOf(child.stdout),
+        textOf(child.stderr),
+        once(child, "exit"),
+      ]);
+      return { code: child.exitCode ?? 1, text: (out + errors).trim() };
     } catch (error) {
+      if (signal.aborted) return { code: undefined, text: "it did not end in time" };
       return { code: 1, text: messageOf(error) };
     }
   }

@@ -30,7 +30,7 @@ export async function add(
   context.output.note(settingsAdvice);
 }
 
-/** For whom the variables of {@link settingsOf} are not meant. */
+/** Says which members ignore the variables of {@link settingsOf}. */
 export const settingsAdvice: string =
   "A member with --join, as quoratectl init makes it, needs none of these variables. One with a settings file\n" +
   "ignores them: set name, initial-cluster, initial-advertise-peer-urls and initial-cluster-state in that file.";

@@ -64,8 +64,8 @@ async function runCommand(
   afterDashes: readonly string[],
   host: Host,
 ): Promise<void> {
-  // The variable may name the very profile that init is about to write.
-  const unset = given.path === "quoratectl init" && { QUORATECTL_PROFILE: undefined };
+  // The variable may name the very profile that init is about to write, and install needs none.
+  const unset = /^quoratectl (init|install)$/.test(given.path) && { QUORATECTL_PROFILE: undefined };
   const globals = await readGlobals(given.flags, { ...host.environment, ...unset });
   if (globals.output === "fields" && !withFields.includes(given.path)) {
     throw new CommandLineError(['--output is "fields": expected table, json, yaml']);
