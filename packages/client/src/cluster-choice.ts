@@ -116,7 +116,8 @@ export class ClusterChoice {
     const last = this.#checks.get(endpoint);
     if (last !== undefined && clock.monotonicMillis() < last.untilMillis) return last.refusal;
     const [{ name, channel }, { connections }] = [endpoint, endpoint.channel];
-    const refusal = this.#decide(this.#probe(name, channel, false), seen).then(
+    const onHeard = (): void => void (channel === endpoint.channel && endpoint.noteHeard());
+    const refusal = this.#decide(this.#probe(name, channel, false, onHeard), seen).then(
       (reason) => {
         check.untilMillis = reason === undefined ? 0 : clock.monotonicMillis() + refusalMillis;
         if (channel !== endpoint.channel || connections !== channel.connections) return reason;
@@ -173,9 +174,9 @@ export class ClusterChoice {
         error instanceof ServerError && error.grpcCode === statusCode.permissionDenied;
       if (isClosed && judge !== undefined) return this.#object(this.#closedProblem(error));
     }
-    // The call will be refused too, and its own error says more.
-    if (found === undefined) return undefined;
     const known = this.known.state;
+    // A server that does not tell will refuse the call too, or name its cluster in the response.
+    found ??= known;
     const isOther = isOtherCluster(found, known);
     this.#hasMetOther ||= isOther;
     const [own, other] = [idOf(known.clusterId), idOf(found.clusterId)];
@@ -263,7 +264,7 @@ export class ClusterChoice {
     }
   }
 
-  #probe(endpoint: string, channel: Channel, requireLeader: boolean): Probe {
+  #probe(endpoint: string, channel: Channel, requireLeader: boolean, onHeard?: () => void): Probe {
     const { token, options } = this.#owner;
     return new Probe({
       endpoint,
@@ -271,6 +272,7 @@ export class ClusterChoice {
       token,
       login: options.auth,
       requireLeader,
+      onHeard,
       calls: this.#calls,
     });
   }

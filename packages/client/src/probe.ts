@@ -1,5 +1,5 @@
 import { services } from "@quorate/api";
-import { deferred } from "@quorate/platform";
+import { codeOf, deferred } from "@quorate/platform";
 
 import { CallError, type Channel, type ChannelCall } from "./channel.ts";
 import { classifyError, toError } from "./classify-error.ts";
@@ -8,8 +8,11 @@ import { maxDialMillis } from "./endpoint.ts";
 import { EtcdError, ServerError } from "./errors.ts";
 import type { StoreState } from "./known-store.ts";
 import type { CallableMethod } from "./method-safety.ts";
+import { statusCode } from "./status-code.ts";
 
 const { auth, kv } = services;
+/** etcd holds a call until its log has reached the index in the token, which a new store may never do. */
+const formerTokenMillis = 1_000;
 
 /** How a {@link Probe} reaches a server, and signs in. @internal */
 export interface ProbeOptions {
@@ -18,6 +21,8 @@ export interface ProbeOptions {
   readonly token: string | undefined;
   readonly login: AuthOptions | undefined;
   readonly requireLeader: boolean;
+  /** Told of each response, so that a long check does not make the connection look dead. */
+  readonly onHeard: (() => void) | undefined;
   /** Gets the calls while they are open, so that closing the client ends them. */
   readonly calls: Set<ChannelCall>;
 }
@@ -58,28 +63,43 @@ export class Probe {
       const { login } = this.#options;
       if (login === undefined || !isAboutToken(error)) throw error;
       const signIn = { name: login.user, password: login.password };
-      this.#token = (await this.#send(auth.authenticate, signIn, undefined)).token;
+      // etcd 3.4 looks at a former token even when it has no users.
+      this.#token = await this.#send(auth.authenticate, signIn, undefined).then(
+        ({ token }) => token,
+        (refusal: unknown) =>
+          codeOf(refusal) === "auth-not-enabled" ? undefined : Promise.reject(refusal),
+      );
       return await this.#send(method, request, this.#token);
     }
   }
 
   async #send<Request, Response>(
-    { path, encodeRequest, decodeResponse }: CallableMethod<Request, Response>,
+    method: CallableMethod<Request, Response>,
     request: Request,
     token: string | undefined,
   ): Promise<Response> {
+    const { path, encodeRequest, decodeResponse } = method;
+    const isFormerToken = token !== undefined && token === this.#options.token;
     const { endpoint, channel, requireLeader, calls } = this.#options;
     const headers = new Map(token === undefined ? [] : [["token", token]]);
     if (requireLeader) headers.set("hasleader", "true");
-    const settings = { headers, deadlineMillis: maxDialMillis };
+    const settings = { headers, deadlineMillis: isFormerToken ? formerTokenMillis : maxDialMillis };
     const { promise, resolve } = deferred<CallError | Uint8Array>();
     const call = channel.unary(path, encodeRequest(request), settings, resolve);
     calls.add(call);
     const outcome = await promise;
     calls.delete(call);
-    if (!(outcome instanceof CallError)) return decodeResponse(outcome);
+    if (!(outcome instanceof CallError)) {
+      this.#options.onHeard?.();
+      return decodeResponse(outcome);
+    }
     const { grpcCode, details } = outcome;
-    throw toError({ grpcCode, details, method: path, safety: "read", endpoint });
+    if (isFormerToken && grpcCode === statusCode.deadlineExceeded)
+      return await this.#send(method, request, (this.#token = undefined));
+    const error = toError({ grpcCode, details, method: path, safety: "read", endpoint });
+    if (error instanceof ServerError) this.#options.onHeard?.();
+    if (isAboutToken(error) && token === this.#token) this.#token = undefined;
+    throw error;
   }
 }
 
