@@ -292,6 +292,8 @@ const cases: readonly (readonly [name: string, facts: Partial<Facts>, codes: str
   ["no comparisons", all("quorate_data_comparison_enabled 0"), "comparison-off"],
   ["plain HTTP", one("", { peerUrls: ["http://a:2380"] }), "no-tls", /http:..a:2380/],
   ["no users", { hasUsers: false }, "no-users"],
+  ["no users, which the members require", { ...all("quorate_users_required 1"), hasUsers: false }, "users-missing", /recover --backup FILE.*init FILE --users/],
+  ["users, which the members require", { ...all("quorate_users_required 1"), hasUsers: true }, ""],
   ["two shard sets without a router", sharded(["x", "y"]), "shards-without-router", /2 shard sets/],
   ["two shard sets behind a router", sharded(["x", "y"], [{ id: "r", role: "router", url: "http://r" }]), ""],
   ["two workers", sharded([]), ""],

@@ -34,6 +34,8 @@ export interface MemberMetrics {
   readonly isAutoCompacting: boolean | undefined;
   /** Whether the members' data are compared at intervals or after compactions. */
   readonly isComparingData: boolean | undefined;
+  /** Whether it has `--require-users`. */
+  readonly requiresUsers: boolean;
   readonly electionTimeoutMillis: number | undefined;
   /** The usual round trip to the farthest connected peer; 0 if it is unknown. */
   readonly roundTripMillis: number;
@@ -172,7 +174,11 @@ function upkeepOf(
   page: MetricsPage,
 ): Pick<
   MemberMetrics,
-  "isComparingData" | "electionTimeoutMillis" | "roundTripMillis" | "sentSnapshots"
+  | "isComparingData"
+  | "requiresUsers"
+  | "electionTimeoutMillis"
+  | "roundTripMillis"
+  | "sentSnapshots"
 > {
   const comparison = page.value("quorate_data_comparison_enabled");
   const roundTrips = page
@@ -180,6 +186,7 @@ function upkeepOf(
     .map((To) => page.value("quorate_peer_recent_round_trip_seconds", { To }) ?? 0);
   return {
     isComparingData: comparison === undefined ? undefined : comparison === 1,
+    requiresUsers: page.value("quorate_users_required") === 1,
     electionTimeoutMillis: millisOf(page.value("quorate_election_timeout_seconds")),
     roundTripMillis: Math.round(1_000 * Math.max(0, ...roundTrips)),
     sentSnapshots: page.value("grpc_server_started_total", { grpc_method: "Snapshot" }) ?? 0,

@@ -246,7 +246,7 @@ function createPeerMeter(i: MemberInstruments, local: string): PeerTransportMete
 export function collectMember(
   { registry, instruments: i }: NodeMetrics,
   member: Member,
-  { quotaBytes, corruptionCheck, autoCompaction, leaseCheckpointMillis }: MemberOptions,
+  { quotaBytes, corruptionCheck, autoCompaction, leaseCheckpointMillis, access }: MemberOptions,
 ): void {
   const local = member.memberId.toString(16);
   i.etcd_server_version.with({ server_version: protocolVersion }).set(1);
@@ -256,6 +256,7 @@ export function collectMember(
   i.quorate_auto_compaction_enabled.set(autoCompaction.mode === "off" ? 0 : 1);
   const { periodMillis = 0, afterCompactionMillis = 0 } = corruptionCheck ?? {};
   i.quorate_data_comparison_enabled.set(periodMillis + afterCompactionMillis > 0 ? 1 : 0);
+  i.quorate_users_required.set(access?.requiresUsers === true ? 1 : 0);
   const switched = new Map([
     ["InitialCorruptCheck", corruptionCheck?.isInitial === true],
     ["CompactHashCheck", afterCompactionMillis > 0],

@@ -128,6 +128,10 @@ export const quorateMetrics = {
     type: "gauge",
     help: "1 if the member has the members' data compared at intervals or after compactions, otherwise 0.",
   },
+  quorate_users_required: {
+    type: "gauge",
+    help: "1 if the member serves only root's certificate while authentication is disabled, otherwise 0.",
+  },
   quorate_quarantined: {
     type: "gauge",
     help: "1 if the member serves no clients because its data differ from the others', otherwise 0.",

@@ -1,6 +1,7 @@
 /** Checks for programs that cannot leave a key in the store, because it refuses them. */
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, type Step, step } from "../finding.ts";
+import { recoverCommand } from "../place.ts";
 import { scrapedMembers } from "./scraped-members.ts";
 
 /** The remedy for a program whose user lacks permissions. */
@@ -9,6 +10,11 @@ export const grantPermissions: Step = step(
     "That of an aggregator or router must read _kv/, and write its --prefix. On a cluster that init has made:",
   "quoratectl init FILE --users",
 );
+
+/** Whether members admit only root, because they require users and have none. */
+export function lacksRequiredUsers(facts: Facts): boolean {
+  return facts.hasUsers === false && scrapedMembers(facts).some((each) => each.requiresUsers);
+}
 
 /** Findings about the clients that members are refusing now. */
 export function checkRefusals(facts: Facts): readonly Finding[] {
@@ -22,6 +28,21 @@ export function checkRefusals(facts: Facts): readonly Finding[] {
     ),
   ];
   return [
+    ...findingIfAny(lacksRequiredUsers(facts) ? ["the members have --require-users"] : [], {
+      code: "users-missing",
+      severity: "critical",
+      summary: "The store has no users, so it serves nobody but root.",
+      steps: [
+        step(
+          "If the members have lost their data and backups, and have begun anew, restore a copy:",
+          `${recoverCommand} --backup FILE`,
+        ),
+        step(
+          "If the cluster is new, or a backup from before its users was restored:",
+          "quoratectl init FILE --users",
+        ),
+      ],
+    }),
     ...findingIfAny(casesOf("sign-in"), {
       code: "program-cannot-sign-in",
       severity: "warning",

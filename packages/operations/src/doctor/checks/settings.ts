@@ -3,6 +3,7 @@ import { counted } from "../../text/index.ts";
 import type { Facts } from "../facts/gather.ts";
 import { type Finding, findingIfAny, step } from "../finding.ts";
 import { nameOf } from "../wording.ts";
+import { lacksRequiredUsers } from "./refusals.ts";
 import { scrapedMembers } from "./scraped-members.ts";
 
 /** An election takes two round trips. The advice leaves room for jitter, as that in a member's log does. */
@@ -16,6 +17,7 @@ export function checkSettings(facts: Facts): readonly Finding[] {
     const urls = [...clientUrls, ...peerUrls].filter((url) => /^http:/.test(url) && !isLocal(url));
     return urls.length === 0 ? [] : `${nameOf(member)}: ${urls.join(", ")}`;
   });
+  const isOpen = facts.hasUsers === false && !lacksRequiredUsers(facts);
   return [
     ...checkDistances(facts),
     ...checkUpkeep(facts),
@@ -25,7 +27,7 @@ export function checkSettings(facts: Facts): readonly Finding[] {
       summary: "Members serve a network without TLS, so whoever is on it can read and change data.",
       steps: [step("To make certificates, users and settings:", "quoratectl init --help")],
     }),
-    ...findingIfAny(facts.hasUsers === false ? ["authentication is not enabled"] : [], {
+    ...findingIfAny(isOpen ? ["authentication is not enabled"] : [], {
       code: "no-users",
       severity: "notice",
       summary:
