@@ -97,6 +97,8 @@ export class WatchHub {
   #awaitingCreated: Registration[] = [];
   #stream: WatchStream | undefined;
   #isRunning = false;
+  /** Whether any watch has been accepted. */
+  #hasWatched = false;
   #tokenRefusals = 0;
   /** Streams in a row that were dropped for want of a first response. */
   #silentStreams = 0;
@@ -182,7 +184,8 @@ export class WatchHub {
       // If we closed the stream ourselves, nothing failed: watchers added since need not wait.
       isFirstTry = this.#stream?.isClosing === true;
       this.#dropStream();
-      if (error !== undefined) this.#endAll(error);
+      // For a client that has been served, a store that has lost its users is away until they are back.
+      if (error !== undefined && !(this.#hasWatched && isAwaitingUsers(error))) this.#endAll(error);
     }
     this.#isRunning = false;
     if (this.#transport.isClosed) this.#endAll(new ClientClosedError());
@@ -279,6 +282,7 @@ export class WatchHub {
     if (response.events.length > 0) this.#stalledStreams = 0;
     this.#transport.store.note(response.header);
     if (response.created) {
+      this.#hasWatched = true;
       this.#onCreated(response, stream);
       return;
     }
@@ -431,6 +435,11 @@ function endOf(response: WatchResponse, nextRevision: number): Error {
     return new WatchCompactedError(response.compactRevision, nextRevision);
   }
   return new WatchCanceledError(response.cancelReason);
+}
+
+/** Whether a member with `--require-users` has refused a call because there are none. */
+function isAwaitingUsers(error: Error): boolean {
+  return error instanceof ServerError && error.message.includes("until it has users");
 }
 
 /** Whether neither another endpoint nor a later attempt can succeed. */

@@ -188,6 +188,28 @@ test("A watch refused because of its token is created again with a new one", asy
   assert.equal(tokens.length, 2, "a permission that is missing is asked for once more");
 });
 
+test("A watch outlasts a store that waits for its users, and a first one is told why", async () => {
+  const closed = new Refusal({
+    ...wireErrors["permission-denied"],
+    message: "etcdserver: permission denied: this cluster serves only root until it has users",
+  });
+  let streams = 0;
+  await using server = await new ScriptedServer()
+    .onStream(watch, async (stream) => {
+      streams += 1;
+      if (streams === 1 || streams === 3) throw closed;
+      await create(stream);
+      if (streams === 2) throw new Refusal(wireErrors["no-leader"]);
+      stream.send({ watchId: 0n, events: [putAt(8)] });
+      await stream.next();
+    })
+    .start();
+  await using client = connectTo([server]);
+  await assert.rejects(client.watch("a").whenCreated(), /until it has users/);
+  const [event] = await take(client.watch("a")[Symbol.asyncIterator](), 1);
+  assert.equal(event?.kv.modRevision, 8);
+});
+
 test("A watch ends if the store was replaced, and continues if a member lags", async () => {
   const cases = [
     // The revisions reported by the new stream and then by the read. The store was at 30.
