@@ -66,8 +66,10 @@ export class Probe {
       // etcd 3.4 looks at a former token even when it has no users.
       this.#token = await this.#send(auth.authenticate, signIn, undefined).then(
         ({ token }) => token,
-        (refusal: unknown) =>
-          codeOf(refusal) === "auth-not-enabled" ? undefined : Promise.reject(refusal),
+        (refusal: unknown) => {
+          if (codeOf(refusal) === "auth-not-enabled") return undefined;
+          throw refusal;
+        },
       );
       return await this.#send(method, request, this.#token);
     }
