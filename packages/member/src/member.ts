@@ -267,6 +267,11 @@ export class Member {
     return this.#corruptionCheck.isOverruled;
   }
 
+  /** The peers that this member ignores, because their logs have diverged from its own. */
+  get divergedPeers(): ReadonlySet<bigint> {
+    return this.#divergenceCheck.diverged;
+  }
+
   /** Calls back whenever {@link Member.isQuarantined} becomes true. */
   onQuarantine(listener: () => void): void {
     this.#corruptionCheck.onQuarantine(listener);

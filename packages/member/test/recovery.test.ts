@@ -12,7 +12,7 @@ function holder(name: string, data: Partial<DataReport> = {}, reason?: Standby["
     data: {
       ...{ clusterId: "a", generation: 0, isUnstarted: false, voters: 3, isVoter: true },
       ...{ hasLeader: false, isQuarantined: false, lastTerm: 2, lastIndex: 50, appliedIndex: 50 },
-      ...{ revision: 8_113, ...data },
+      ...{ memberId: name, knownIds: ["x", "y", "z"], revision: 8_113, ...data },
     },
   };
 }
@@ -44,6 +44,10 @@ const plans: readonly (readonly [string, readonly Report[], RegExp, Wish?])[] = 
   ["the cluster with more writes", [holder("x", { ...other, voters: 1 }, "other-cluster"), holder("y", {}, "other-cluster"), holder("z", {}, "other-cluster")], /^prevail Keep the cluster of "y", "z".*only on "x".*--from x/],
   ["the cluster that serves, over a last copy", [holder("x", { revision: 9_000 }, "last-copy"), holder("y", led), holder("z", led)], /^prevail Keep the cluster of "y", "z".*--from x/],
   ["a last copy that is asked for", [holder("x", {}, "last-copy"), holder("y", led), holder("z", led)], /^continue Continue with "x".*only on "y", "z"/, { source: "member", name: "x" }],
+  ["the writes of a survivor that a backup overrules", [holder("x"), empty("y", { clusterId: "b", revision: 9_000 })], /^restore .*only on "x".*--from x/],
+  ["two majorities with one cluster id", [holder("x", { ...led, voters: 1, knownIds: ["x"], revision: 5 }), holder("y", led), holder("z", led)], /^prevail Keep the cluster of "y", "z".*only on "x"/],
+  ["a member that its cluster does not know", [holder("w", { knownIds: ["w"] }), holder("y", led), holder("z", led)], /^prevail .*only on "w"/],
+  ["a member that lags behind the list of members", [holder("x", { knownIds: ["x"], voters: 0, isVoter: false }), holder("y", led), holder("z", led)], /^well/],
   ["no second recovery beside one", [holder("x", {}, "recovering"), empty("y", {})], /^stuck "x" is recovering/],
 ];
 for (const [name, reports, expected, wish = { source: "best" } as const] of plans) {

@@ -189,6 +189,7 @@ export class SelfHealingServer {
       const successorMillis = 2_000 + 2 * this.#options.cluster.electionTimeoutMillis;
       if (await this.#rebuild({ ...cause, isRemoved: true }, { successorMillis, majorityMillis }))
         return true;
+      if (host?.recovery.isOrdered === true) return this.#standBy(host, cause);
       this.#events.onRemoved();
       return false;
     }
@@ -202,7 +203,9 @@ export class SelfHealingServer {
     if (error instanceof RemovedMemberError) {
       // Without `--join` an operator has to act, and needs the error at once.
       const patience = host === undefined ? {} : { majorityMillis };
+      host?.recovery.release(standbyFor(error));
       if (await this.#rebuild({ ...cause, isRemoved: true }, patience)) return true;
+      if (host?.recovery.isOrdered === true) return this.#standBy(host, cause);
     } else if (host === undefined) {
       if (isUnusableData(error) && (await this.#rebuild(cause, {}))) return true;
     } else if (
@@ -211,10 +214,14 @@ export class SelfHealingServer {
       isUnusableData(error)
     ) {
       host.recovery.release(standbyFor(error));
-      await host.standBy(() => this.#rebuild(cause, {}), this.#closed.signal);
-      return true;
+      return this.#standBy(host, cause);
     }
     throw error;
+  }
+
+  async #standBy(host: RecoveryHost, cause: Cause): Promise<true> {
+    await host.standBy(() => this.#rebuild(cause, {}), this.#closed.signal);
+    return true;
   }
 
   /** Moves the data aside if the cluster has a place for a new member. @returns Whether it did */
@@ -266,6 +273,7 @@ export class SelfHealingServer {
     let reminderAtMillis = 0;
     try {
       while (urls.length > 0 && !this.#closed.signal.aborted) {
+        if (this.#host?.recovery.isOrdered === true) break;
         const found = await requestFreshDescription(urls, dependencies);
         const nowMillis = this.#clock.monotonicMillis();
         if (found !== undefined) {

@@ -59,6 +59,11 @@ export class DivergenceCheck implements MemberPart {
     return !this.#isFileBehind && this.#fileWork === undefined;
   }
 
+  /** The peers whose history diverges from this member's. */
+  get diverged(): ReadonlySet<bigint> {
+    return this.#diverged;
+  }
+
   /** Whether no frame and no snapshot of a peer may be taken. */
   // Hot: once for each frame.
   ignores(peer: MemberId): boolean {

@@ -11,7 +11,12 @@ import { SnapshotCorruptError, WalCorruptError, WalForeignFileError } from "@quo
 import { StaleDirectoryError } from "../consensus/stale-data-check.ts";
 import type { Member } from "../member.ts";
 import type { ClusterDescription, DescribedMember } from "../peer-transport.ts";
-import { DirectoryInUseError, MismatchedDataError, StorageError } from "../storage.ts";
+import {
+  DirectoryInUseError,
+  MismatchedDataError,
+  restoringName,
+  StorageError,
+} from "../storage.ts";
 
 /** Whether an error says that the data are damaged or too old, and not that the disk or a setting is wrong. */
 export function isUnusableData(error: unknown): boolean {
@@ -84,6 +89,9 @@ export async function moveDataAside(
   const lock = await files.lock(`${dataDirectory}/member/lock`);
   if (lock === undefined) throw new DirectoryInUseError("data-dir", dataDirectory);
   try {
+    // What a finished restore has left after a crash would look like an unfinished one without `member`.
+    await files.removeDirectory(`${dataDirectory}/${restoringName}`);
+    await files.syncDirectory(dataDirectory);
     // The log goes first. After a crash the database alone is unusable, and follows at the next start.
     if (walDirectory !== undefined && (await files.stat(walDirectory)) !== undefined) {
       await files.rename(walDirectory, `${walDirectory}.old-${seconds}`);

@@ -125,7 +125,7 @@ function choose(survey: Survey, sides: readonly Side[], wish: Wish): Choice {
   const [survivor] = side?.members.filter(isWanted).toSorted(compareLogs) ?? [];
   const saved = name === undefined ? newestBackup(reports) : undefined;
   if (saved !== undefined && (survivor === undefined || isNewer(saved.backup, survivor)))
-    return restore(saved, survey);
+    return restore(saved, sides.filter(hasLog), survey);
   if (survivor !== undefined) return continueWith(survivor, others, survey);
   return without(
     "stuck",
@@ -169,15 +169,15 @@ function continueWith(survivor: Holder, others: readonly Side[], survey: Survey)
   };
 }
 
-function restore({ name, backup }: Saved, survey: Survey): Choice {
+function restore({ name, backup }: Saved, sides: readonly Side[], survey: Survey): Choice {
   const age = describeAge(survey.nowMillis - backup.atMillis);
   return {
     kind: "restore",
     data: backup.file,
     targets: [name],
     action: `Restore the backup of ${timeOf(backup)}, which ${JSON.stringify(name)} has.`,
-    losses: [`All writes since then: up to ${age}.`],
-    advice: hopesOf(survey),
+    losses: [`All writes since then: up to ${age}.`, ...sides.map(lossOf)],
+    advice: [...hopesOf(survey), ...sides.map(alternativeOf)],
   };
 }
 
@@ -192,6 +192,10 @@ function hopesOf({ silent, reports }: Survey): readonly string[] {
       ? ["If volumes are merely not mounted, mount them and restart those members instead."]
       : []),
   ];
+}
+
+function hasLog({ members }: Side): boolean {
+  return members.some(({ data }) => data.lastIndex > 0);
 }
 
 function lossOf(side: Side): string {
@@ -236,7 +240,8 @@ function isNewer(backup: BackupReport, { data }: Holder): boolean {
 function summaryOf(sides: readonly Side[]): string {
   const [first, ...others] = sides;
   if (first === undefined) return "No member that responds has data.";
-  if (others.some(({ clusterId }) => clusterId !== first.clusterId))
+  const isSplit = sides.filter(({ isLastCopy }) => !isLastCopy).length > 1;
+  if (isSplit || others.some(({ clusterId }) => clusterId !== first.clusterId))
     return "The members are in different clusters.";
   if (others.length > 0) return "Some members hold writes that the majority has lost.";
   if (first.hasLeader) return "The cluster has a leader.";

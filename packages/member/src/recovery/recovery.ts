@@ -50,25 +50,34 @@ export class StandbyError extends Error {
   }
 }
 
+/** The last report from a URL, or why there was none. */
+interface Heard {
+  readonly report: Report | string;
+  readonly askedAtMillis: number;
+  readonly atMillis: number;
+}
+
 /** Interval at which a process asks the listed URLs that are not its member's peers. */
 export const surveyIntervalMillis = 1_000;
+/** Interval at which a survey asks a silent URL again. */
+const repeatMillis = surveyIntervalMillis / 2;
 /** How long a plan waits for the reports. */
 const planMillis = 5_000;
 /** Interval at which the log repeats why the process stands by. */
 const reminderMillis = 30_000;
 const founded: Generation = { generation: 0, isUnstarted: false };
+const opening: Standby = { reason: "recovering", message: "it is opening its data" };
 const starting: Standby = { reason: "joining", message: "it is starting" };
 const recovering: Standby = { reason: "recovering", message: "it is making a new cluster" };
 
 /** The state of one process, and what it knows of the others. */
 export class Recovery {
   /** Why no member serves; undefined while one does. */
-  standby: Standby | undefined = starting;
+  standby: Standby | undefined = opening;
   readonly #options: RecoveryOptions;
   readonly #dependencies: RecoveryDependencies;
-  /** The last report from each URL, or why there was none. */
-  readonly #heard = new Map<string, Report | string>();
-  readonly #running = new Map<string, Promise<void>>();
+  readonly #heard = new Map<string, Heard>();
+  #readingBackup: Promise<void> | undefined;
   #member: Member | undefined;
   /** The data as the last member left them. */
   #data: DataReport | undefined;
@@ -139,12 +148,14 @@ export class Recovery {
     const { files, clock } = this.#dependencies;
     this.#generation = await readGeneration(files, this.#options.dataDirectory);
     [this.#member, this.standby] = [member, undefined];
-    this.#heard.clear();
-    const objection = await this.#findObjection(true);
+    const survey = await this.#survey(this.#options.surveyMillis);
+    const objection = await this.#findObjection(survey, true);
     if (objection !== undefined) throw new StandbyError(objection);
     if (!this.#generation.isUnstarted) return;
-    const seen = sidesOf(this.#survey().reports).map(({ generation }) => generation + 1);
+    const seen = sidesOf(survey.reports).map(({ generation }) => generation + 1);
     await this.#raise(Math.max(clock.wallMillis(), ...seen));
+    // Restored members that start at once have ignored each other so far.
+    await this.admit(member);
   }
 
   /** Why the running member must stop; undefined if it may go on. Call it every {@link surveyIntervalMillis}. */
@@ -152,10 +163,13 @@ export class Recovery {
     if (this.#order?.kind === "prevail") await this.#carryOut(this.#order);
     if (this.isOrdered) return recovering;
     const peers = member.state.members.members.flatMap(({ id, peerUrls }) =>
-      member.connectedSince(toMemberId(id)) === undefined ? [] : peerUrls,
+      member.connectedSince(toMemberId(id)) === undefined || member.divergedPeers.has(id)
+        ? []
+        : peerUrls,
     );
     const isWhole = this.#urls().every((url) => peers.includes(url));
-    return isWhole && member.leader !== undefined ? undefined : this.#findObjection(false);
+    if (isWhole && member.leader !== undefined) return undefined;
+    return this.#findObjection(await this.#survey(surveyIntervalMillis / 4), false);
   }
 
   /** Notes the data of a member that is about to be closed. */
@@ -177,7 +191,8 @@ export class Recovery {
     let logged = { message: "", atMillis: 0 };
     do {
       if (this.#order !== undefined) return await this.#carryOut(this.#order);
-      const objection = await this.#findObjection(true);
+      const survey = await this.#survey(this.#options.surveyMillis);
+      const objection = await this.#findObjection(survey, true);
       if (this.isOrdered) continue;
       if (objection?.mustRejoin === true) return await this.#moveAside(objection);
       if (reason === "other-cluster" && objection === undefined) return;
@@ -192,15 +207,15 @@ export class Recovery {
 
   /** Asks all processes, and says what a recovery would do. */
   async plan(wish: Wish): Promise<Plan> {
-    await Promise.all([this.#askAll(planMillis), this.#readBackup()]);
-    return planRecovery(this.#survey(), wish);
+    await this.#readBackup();
+    return planRecovery(await this.#survey(planMillis), wish);
   }
 
   /** Gives the order of a plan to its targets. @throws Error if one of them does not confirm it. */
   async execute({ order, targets }: Plan): Promise<void> {
     if (order === undefined) return;
     if (targets.includes(this.#options.name)) this.#accept(order);
-    const sent = [...this.#heard].flatMap(([url, report]) =>
+    const sent = [...this.#heard].flatMap(([url, { report }]) =>
       typeof report === "object" && targets.includes(report.name) ? this.#ask(url, order) : [],
     );
     await Promise.all(sent);
@@ -240,32 +255,46 @@ export class Recovery {
     this.#generation = raised;
   }
 
-  async #findObjection(isStarting: boolean): Promise<Objection | undefined> {
-    // The disk of the backups may hang, and must not hold up a member.
-    void this.#readBackup();
-    await this.#askAll(isStarting ? this.#options.surveyMillis : surveyIntervalMillis / 2);
-    const { reports } = this.#survey();
+  async #findObjection({ reports }: Survey, isStarting: boolean): Promise<Objection | undefined> {
     const sides = sidesOf(reports);
     const own = sides.find(({ members }) => members[0]?.name === reports[0]?.name);
     // A member may have missed the order by which its cluster prevails.
     if (own?.isUnstarted === false && own.generation > this.#generation.generation)
       await this.#raise(own.generation);
     // The holder of a last copy stops nobody. It gives way once the rest of its cluster prevails.
-    const rivals = sides.filter(({ clusterId, hasLeader }) => {
-      return clusterId !== own?.clusterId || (hasLeader && this.standby?.reason === "last-copy");
+    const rivals = sides.filter((side) => {
+      if (side.clusterId !== own?.clusterId) return true;
+      return side !== own && (own.isLastCopy ? side.hasLeader : !side.isLastCopy);
     });
     return findObjection(this.#generation, rivals, isStarting);
   }
 
-  #survey(): Survey {
-    const heard = this.#urls().map((url) => [url, this.#heard.get(url) ?? "no response"] as const);
+  /**
+   * Asks all URLs, and the silent ones again: a request may hang on a network that works again. A response that comes
+   * after the time is up counts for the next survey.
+   */
+  async #survey(millis: number): Promise<Survey> {
+    const { clock, timers } = this.#dependencies;
+    const askedAtMillis = clock.monotonicMillis();
+    // The disk of the backups may hang, and must not hold up a member.
+    void this.#readBackup();
+    const silent = new Set(this.#urls());
+    for (let left = millis; left > 0 && silent.size > 0; left -= repeatMillis) {
+      const asked = [...silent].map((url) => this.#hear(url).then(() => silent.delete(url)));
+      await within(timers, Math.min(left, repeatMillis), Promise.all(asked));
+    }
+    const heard = this.#urls().map((url) => {
+      const last = this.#heard.get(url);
+      const isRecent = last !== undefined && last.atMillis >= askedAtMillis - surveyIntervalMillis;
+      return [url, isRecent ? last.report : "no response"] as const;
+    });
     const own = this.report;
     const others = heard.flatMap(([, each]) => (typeof each === "object" ? each : []));
     return {
       // A process may be listed under several URLs.
       reports: [...new Map([own, ...others, own].map((each) => [each.name, each])).values()],
       silent: heard.flatMap(([url, cause]) => (typeof cause === "string" ? { url, cause } : [])),
-      nowMillis: this.#dependencies.clock.wallMillis(),
+      nowMillis: clock.wallMillis(),
     };
   }
 
@@ -273,14 +302,12 @@ export class Recovery {
     return this.#options.joinUrls.filter((url) => !this.#options.peerUrls.includes(url));
   }
 
-  /** A response that comes after the time is up counts for the next survey. */
-  async #askAll(millis: number): Promise<void> {
-    const asked = this.#urls().map((url) =>
-      this.#once(url, async () => {
-        this.#heard.set(url, await this.#ask(url, undefined).catch(messageOf));
-      }),
-    );
-    await within(this.#dependencies.timers, millis, Promise.all(asked));
+  async #hear(url: string): Promise<void> {
+    const { clock } = this.#dependencies;
+    const askedAtMillis = clock.monotonicMillis();
+    const report = await this.#ask(url, undefined).catch(messageOf);
+    if (askedAtMillis < (this.#heard.get(url)?.askedAtMillis ?? 0)) return;
+    this.#heard.set(url, { report, askedAtMillis, atMillis: clock.monotonicMillis() });
   }
 
   async #ask(url: string, order: Order | undefined): Promise<Report> {
@@ -291,16 +318,11 @@ export class Recovery {
   }
 
   #readBackup(): Promise<void> {
-    return this.#once("backup", async () => {
+    const read = async (): Promise<void> => {
       this.#backup = await this.#dependencies.findBackup().catch(() => undefined);
-    });
-  }
-
-  /** Runs a task, unless one with the same key is running. */
-  #once(key: string, task: () => Promise<void>): Promise<void> {
-    const running = this.#running.get(key) ?? task().finally(() => this.#running.delete(key));
-    this.#running.set(key, running);
-    return running;
+      this.#readingBackup = undefined;
+    };
+    return (this.#readingBackup ??= read());
   }
 }
 
@@ -312,6 +334,8 @@ function reportOfOldRelease(url: string, response: JoinResponse): Report {
     generation: 0,
     isUnstarted: false,
     clusterId: response.clusterId.toString(16),
+    memberId: "",
+    knownIds: [],
     voters: 0,
     isVoter: false,
     hasLeader: true,
@@ -327,11 +351,23 @@ function reportOfOldRelease(url: string, response: JoinResponse): Report {
 /** Describes the data of a member, which need not be running. */
 function describeData(member: Member, generation: Generation): DataReport {
   const { configuration, log } = member.status();
+  const { voters, votersOutgoing, learners } = configuration;
+  const ids = [
+    member.memberId,
+    ...voters,
+    ...votersOutgoing,
+    ...learners,
+    ...member.state.members.removedIds,
+  ];
   return {
     ...generation,
     clusterId: member.clusterId.toString(16),
-    voters: configuration.voters.length,
-    isVoter: configuration.voters.includes(member.memberId),
+    memberId: member.memberId.toString(16),
+    knownIds: [...new Set(ids)]
+      .filter((id) => !member.divergedPeers.has(id))
+      .map((id) => id.toString(16)),
+    voters: voters.length,
+    isVoter: voters.includes(member.memberId),
     hasLeader: member.leader !== undefined,
     isQuarantined: member.isQuarantined,
     lastTerm: log.lastTerm,

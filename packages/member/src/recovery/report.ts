@@ -26,6 +26,10 @@ export interface Generation {
 /** The data of a member. */
 export interface DataReport extends Generation {
   readonly clusterId: string;
+  /** The id of the member; empty if it runs 0.2.0. */
+  readonly memberId: string;
+  /** The members that it knows of, also removed ones, except those whose log has diverged from its own. */
+  readonly knownIds: readonly string[];
   readonly voters: number;
   readonly isVoter: boolean;
   readonly hasLeader: boolean;

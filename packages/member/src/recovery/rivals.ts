@@ -21,6 +21,7 @@ export interface Side {
   readonly clusterId: string;
   readonly generation: number;
   readonly isUnstarted: boolean;
+  readonly isLastCopy: boolean;
   readonly hasLeader: boolean;
   /** Whether it serves, or would do so if there were no other cluster. */
   readonly hasMajority: boolean;
@@ -35,7 +36,7 @@ export function sidesOf(reports: readonly Report[]): readonly Side[] {
     const key = `${data.clusterId} ${report.standby?.reason === "last-copy"}`;
     groups.set(key, [...(groups.get(key) ?? []), { ...report, data }]);
   }
-  return [...groups.values()].map((members) => {
+  return [...groups.values()].flatMap(splitByMajority).map((members) => {
     const all = members.map(({ data }) => data);
     const sound = members.filter(({ standby, data }) => {
       return !data.isQuarantined && (standby?.reason ?? "other-cluster") === "other-cluster";
@@ -47,11 +48,35 @@ export function sidesOf(reports: readonly Report[]): readonly Side[] {
       clusterId: all[0]?.clusterId ?? "",
       generation: Math.max(...all.map((each) => each.generation)),
       isUnstarted: all.every((each) => each.isUnstarted),
+      isLastCopy: members[0]?.standby?.reason === "last-copy",
       hasLeader,
       hasMajority: hasLeader || sound.filter(({ data }) => data.isVoter).length > voters / 2,
       revision: Math.max(...all.map((each) => each.revision)),
     };
   });
+}
+
+/**
+ * Old disk images, and a second restore with the same flags, bring back a cluster id with another list of members.
+ * So each majority whose members know each other is a side, with all whom it knows. The rest are one more.
+ */
+function splitByMajority(members: readonly Holder[]): readonly (readonly Holder[])[] {
+  const knows = ({ data: one }: Holder, { data: other }: Holder): boolean =>
+    one.memberId === "" || other.memberId === "" || one.knownIds.includes(other.memberId);
+  const majorities: (readonly Holder[])[] = [];
+  for (const member of members.toSorted((one, other) => (one.name < other.name ? -1 : 1))) {
+    const circle = members.filter((each) => knows(member, each) && knows(each, member));
+    const isMajority = circle.filter(({ data }) => data.isVoter).length > member.data.voters / 2;
+    if (isMajority && !majorities.flat().some((each) => circle.includes(each)))
+      majorities.push(circle);
+  }
+  const majorityOf = (member: Holder): readonly Holder[] | undefined =>
+    majorities.find((circle) => circle.includes(member)) ??
+    majorities.find((circle) => circle.some((each) => knows(each, member)));
+  const sides = [...majorities, undefined].map((circle) =>
+    members.filter((each) => majorityOf(each) === circle),
+  );
+  return sides.filter((side) => side.length > 0);
 }
 
 /** The names of a side's members, as in `"one", "two"`. */

@@ -36,6 +36,8 @@ export function toReport(value: unknown): Report | undefined {
         ? undefined
         : {
             ...positionOf(data),
+            memberId: data.text("memberId"),
+            knownIds: [data.fields["knownIds"] ?? []].flat().map(String),
             generation: data.number("generation"),
             voters: data.number("voters"),
             lastTerm: data.number("lastTerm"),
