@@ -29,6 +29,7 @@ jobs:
           - npm run mutants
           - npm run sim -- --seconds 7200
           - npm run sim -- --focus routers --seconds 3600
+          - npm run sim -- --focus disasters --seconds 3600
           # This seed has 32 shard sets.
           - npm run sim -- --focus routers --first 4 --seeds 1
           - env QUORATE_FUZZ_SECONDS=60 npm test -- fuzz

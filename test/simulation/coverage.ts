@@ -1,3 +1,4 @@
+import { troubleKinds } from "./disasters/draw-disasters.ts";
 import { faultKinds } from "./plan/fault.ts";
 import { rarePaths } from "./rare-paths.ts";
 
@@ -29,6 +30,7 @@ const promises: readonly string[] = [
     "B17",
   ],
   ...["R6 equal", "R6 bounded", "R7", "R8 equal", "R8 bounded", "R9", "R10", "R11"],
+  ...["X1", "X2", "X3", "X4", "X5", "X6", "X7"],
   ...["N1", "N2", "N3", "Q1", "Q2"],
   ...["C1", "C11", "C12", "C33", "C35"],
   ...["D8 acknowledgements", "D8 bounds", "D8 campaigns", "D8 votes"],
@@ -52,7 +54,7 @@ export class Coverage {
   /** Counts of 0 for every fault, promise and rare path that there is (D12). */
   static ofEverything(): Coverage {
     const coverage = new Coverage();
-    for (const kind of faultKinds) coverage.#add("faults", kind, 0);
+    for (const kind of [...faultKinds, ...troubleKinds]) coverage.#add("faults", kind, 0);
     for (const name of promises) coverage.#add("promises", name, 0);
     for (const name of rarePaths) coverage.#add("sometimes", name, 0);
     return coverage;

@@ -4,6 +4,9 @@ import { CheckFailure } from "./checkers/check-failure.ts";
 import { createCheckers } from "./checkers/create-checkers.ts";
 import { Coverage, type CoverageJson } from "./coverage.ts";
 import { DamagedCluster } from "./damaged-cluster.ts";
+import type { Disasters } from "./disasters/draw-disasters.ts";
+import { runDisasters } from "./disasters/run-disasters.ts";
+import { Site } from "./disasters/site.ts";
 import { Injector } from "./faults/injector.ts";
 import { isWhole } from "./faults/join-faults.ts";
 import { heal, serveAtDistance, whyNotConverged } from "./healing.ts";
@@ -59,6 +62,7 @@ const sequelMillis = 1_200_000;
 
 /** Plays a plan to its end or its first broken promise. Never throws for what it finds. */
 export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<RunResult> {
+  if (plan.disasters !== undefined) return runAtSite(plan, plan.disasters, options);
   const coverage = new Coverage();
   const first = new World(plan, coverage, createCheckers(plan, coverage), options);
   const worlds = [first];
@@ -91,6 +95,27 @@ export async function runPlan(plan: Plan, options: RunOptions = {}): Promise<Run
     virtualMillis: worlds.reduce((sum, { scheduler }) => sum + scheduler.nowMillis, 0),
     coverage: coverage.toJson(),
     traceHash: worlds.map(({ traceHash, scheduler }) => traceHash.digest(scheduler)).join(""),
+  };
+}
+
+/** Disasters make several clusters, so they have a world of their own. */
+async function runAtSite(
+  plan: Plan,
+  disasters: Disasters,
+  options: RunOptions,
+): Promise<RunResult> {
+  const site = new Site(plan, disasters, new Coverage(), options);
+  const onRejection = (error: unknown): void => {
+    if (!isOfTheDead(error)) site.fail(new Error("unhandled rejection", { cause: error }));
+  };
+  process.on("unhandledRejection", onRejection);
+  await withGuardedGlobals(() => runDisasters(site)).catch((error: unknown) => site.fail(error));
+  process.off("unhandledRejection", onRejection);
+  return {
+    failure: site.failure === undefined ? undefined : toFailure(site),
+    virtualMillis: site.nowMillis,
+    coverage: site.coverage.toJson(),
+    traceHash: site.traceHash.digest(site.scheduler),
   };
 }
 
@@ -172,7 +197,7 @@ function isOfTheDead(error: unknown): boolean {
   return error instanceof Error && error.cause !== undefined && isOfTheDead(error.cause);
 }
 
-function toFailure({ failure, story }: World): RunFailure {
+function toFailure({ failure, story }: Pick<World, "failure" | "story">): RunFailure {
   const message = describeError(failure);
   // A message without its numbers, so that two failures of one cause compare equal.
   const plain = message.replaceAll(/[0-9a-f]*[0-9][0-9a-f]*/g, "N").slice(0, 100);

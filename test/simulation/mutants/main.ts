@@ -7,6 +7,7 @@ import { sourceArguments } from "../../support/typescript/arguments.mjs";
 import { focuses } from "../plan/focus.ts";
 import { schedules } from "../schedules/schedules.ts";
 import { consensusMutants } from "./consensus-mutants.ts";
+import { disasterMutants } from "./disaster-mutants.ts";
 import { discoveryMutants } from "./discovery-mutants.ts";
 import type { Mutant, Order, Play, Played } from "./mutant.ts";
 import { joinMutants } from "./join-mutants.ts";
@@ -39,6 +40,7 @@ const mutants: readonly Mutant[] = [
   ...serviceMutants,
   ...discoveryMutants,
   ...joinMutants,
+  ...disasterMutants,
   ...rollbackMutants,
 ];
 
@@ -139,7 +141,10 @@ function playsFor({ row, focus, needsSeeds }: Mutant): readonly Play[] {
     ...(needsSeeds === true ? [] : seeds(seedsPerSchedule)).flatMap((seed) =>
       ofRow.map(({ name }) => ({ seed, schedule: name })),
     ),
-    ...seeds(seedsMax).map((seed, i) => ({ seed, focus: i % 2 === 0 ? focus : undefined })),
+    // No other plan has disasters.
+    ...seeds(seedsMax).map((seed, i) => {
+      return { seed, focus: i % 2 === 0 || focus === "disasters" ? focus : undefined };
+    }),
   ];
 }
 

@@ -3,6 +3,7 @@ import { SeededRandom } from "@quorate/platform/sim";
 import { defaultMemberLimits, type MemberLimits } from "@quorate/server/member";
 import { calmFaults, drawLinkFaults, type LinkFaults } from "../world/link-faults.ts";
 import { atDistance } from "./distance.ts";
+import { drawDisasters } from "../disasters/draw-disasters.ts";
 import { drawFaultKinds, drawFaults, type FaultKind } from "./fault.ts";
 import { focuses, focusPlan, type Focus } from "./focus.ts";
 import { workloadKinds, type MachinePlan, type Plan, type WorkloadKind } from "./plan.ts";
@@ -13,6 +14,7 @@ import { workloadKinds, type MachinePlan, type Plan, type WorkloadKind } from ".
  * @param focus - Its theme; without it one seed in five has one.
  */
 export function drawPlan(seed: bigint, focus?: Focus): Plan {
+  if (focus === "disasters") return drawDisasters(seed);
   const random = new SeededRandom(seed).split("focus");
   const theme = focus ?? (random.chance(0.2) ? random.pick(drawnFocuses) : undefined);
   const broad = drawBroadPlan(seed);
@@ -23,7 +25,7 @@ export function drawPlan(seed: bigint, focus?: Focus): Plan {
 }
 
 /** Plans with routers cost several times as much as others, and are played only when asked for. */
-const drawnFocuses = focuses.filter((focus) => focus !== "routers");
+const drawnFocuses = focuses.filter((focus) => focus !== "routers" && focus !== "disasters");
 
 /** The faults after which only the others can tell a member what it has forgotten. */
 const forgetful: readonly FaultKind[] = ["stale-copy", "lying-sync", "lost-write"];

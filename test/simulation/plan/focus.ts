@@ -23,6 +23,7 @@ export const focuses = [
   "damage",
   "joining",
   "routers",
+  "disasters",
 ] as const;
 
 /** One of {@link focuses}. */
@@ -54,7 +55,7 @@ const aggregation: Theme = {
   change: ({ machine }) => ({ machine: { ...machine, quotaBytes: 0 } }),
 };
 
-const themes: Readonly<Record<Focus, Theme>> = {
+const themes: Readonly<Record<Exclude<Focus, "disasters">, Theme>> = {
   membership: {
     faults: [...disturbances, "pause", "wipe", "add-member", "add-member", "remove-member"],
     workloads: ["kv"],
@@ -203,7 +204,7 @@ const themes: Readonly<Record<Focus, Theme>> = {
 };
 
 /** Narrows a drawn plan to a theme. */
-export function focusPlan(plan: Plan, focus: Focus): Plan {
+export function focusPlan(plan: Plan, focus: keyof typeof themes): Plan {
   const theme = themes[focus];
   const random = new SeededRandom(BigInt(plan.seed)).split(`focus ${focus}`);
   const members = random.pick(theme.members);

@@ -9,6 +9,7 @@ import {
   type MemberTiming,
 } from "@quorate/server/member";
 import { calmFaults, type LinkFaults } from "../world/link-faults.ts";
+import type { Disasters } from "../disasters/draw-disasters.ts";
 import type { Fault } from "./fault.ts";
 
 /** Kinds of workloads that a plan can have. */
@@ -57,6 +58,8 @@ export interface Plan {
   readonly faultyMillis: number;
   /** Whether only a majority is healed, and everybody else stays as the faults left them (D9). */
   readonly isCoreHealedAlone: boolean;
+  /** Troubles that take the place of faults and workloads. @default none */
+  readonly disasters?: Disasters;
 }
 
 /** Settings of all machines of the cluster. */

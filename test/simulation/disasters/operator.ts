@@ -1,0 +1,113 @@
+/** What an operator does: `quoratectl recover`, `snapshot restore`, and clearing away old data. */
+import type { Plan as RecoveryPlan, Wish } from "@quorate/member/internal";
+import { writeGeneration } from "@quorate/member/internal";
+import type { FileSystem } from "@quorate/platform";
+import { restoreDirectory } from "@quorate/snapshot";
+import { parseInitialCluster } from "@quorate/state-machine";
+import { archiveDirectory, dataDirectory, oldNamesIn, openDirectory } from "./copies.ts";
+import type { Host } from "./host.ts";
+import { uploadPath } from "./host-process.ts";
+import type { Site } from "./site.ts";
+
+/** How long `quoratectl` waits for a member. */
+const silenceMillis = 20_000;
+
+export class Operator {
+  /** Backups that were copied off the hosts, oldest first. */
+  readonly files: Uint8Array[] = [];
+  readonly #site: Site;
+
+  constructor(site: Site) {
+    this.#site = site;
+  }
+
+  /** Copies the newest backup of a host, if it has one. */
+  fetchBackup(host: Host): void {
+    const path = host.backupPaths.at(-1);
+    if (path !== undefined) this.files.push(host.backups.contents(path));
+  }
+
+  /** `recover --dry-run`. @returns Undefined if the host does not respond */
+  show(host: Host, wish: Wish): Promise<RecoveryPlan | undefined> {
+    const plan = host.process?.recovery.plan(wish);
+    return Promise.race([plan, this.#site.wait(silenceMillis)]);
+  }
+
+  /** Confirms a plan, as the route `POST /recovery` does. @param file - For `--backup` */
+  async confirm(host: Host, wish: Wish, shown: RecoveryPlan, file?: Uint8Array): Promise<void> {
+    const { process } = host;
+    const { judge, story, hosts, nowMillis: atMillis } = this.#site;
+    if (process === undefined || process.recovery.isOrdered || shown.order === undefined) return;
+    const copies = new Map(hosts.map((each) => [each.name, each.copy()]));
+    const plan = await this.show(host, wish);
+    if (plan?.id !== shown.id) return;
+    if (file !== undefined) await save(process.files, uploadPath, file).catch(() => undefined);
+    if (!process.isAlive) return;
+    story.tell(
+      `${host.name} RECOVER ${[plan.action, ...plan.losses, ...plan.members].join(" | ")}`,
+    );
+    judge.ordered({ plan, copies, atMillis, file });
+    this.#site.coverage.sometimes(`disasters: recover planned to ${plan.kind}`, true);
+    // The command fails if a target does not confirm the order, which it may have received all the same.
+    const executed = process.recovery.execute(plan).catch(() => undefined);
+    await Promise.race([executed, this.#site.wait(silenceMillis)]);
+  }
+
+  /**
+   * `snapshot restore` into the empty data directory of a stopped host.
+   *
+   * @param founders - The hosts of `--initial-cluster`.
+   */
+  async restore(host: Host, founders: readonly Host[], file: Uint8Array): Promise<void> {
+    const site = this.#site;
+    const setting = founders.map(({ name, peerUrl }) => `${name}=${peerUrl}`).join(",");
+    const initialCluster = parseInitialCluster(setting, "etcd-cluster");
+    const { clusterId, members } = initialCluster;
+    const memberId = members.find(({ name }) => name === host.name)?.id ?? 0n;
+    const bootstrap = { memberId, clusterId, initialCluster };
+    const { stops } = host;
+    const fileSystem = host.filesOf(() => host.stops === stops);
+    const snapshotPath = "/backup.db";
+    await save(fileSystem, snapshotPath, file);
+    await restoreDirectory(
+      { snapshotPath, revisionBump: 1_000_000_000 },
+      { dataDirectory, walDirectory: undefined },
+      {
+        ...{ fileSystem, timers: site.timers },
+        openStorage: (staged) => openDirectory(site, { ...staged, bootstrap }, { fileSystem }),
+        onBuilt: (staged) => {
+          const generation = { generation: site.clock.wallMillis(), isUnstarted: true };
+          return writeGeneration(fileSystem, staged.dataDirectory, generation);
+        },
+      },
+    );
+    site.story.tell(`${host.name} is restored as cluster ${clusterId.toString(16)}`);
+  }
+
+  /**
+   * Does what a member asks for that cannot rebuild itself: moves old data out of a data directory that has no room
+   * for another copy, and starts a member empty that ends again and again as removed.
+   */
+  async clearAway(host: Host): Promise<void> {
+    const names = [...oldNamesIn(host.data, dataDirectory)];
+    const isRemoved = host.removals > 1 && host.process?.server === undefined;
+    host.removals = 0;
+    if (names.length < 3 && !isRemoved) return;
+    const start = host.stop("kill");
+    if (names.length < 3) names.splice(0, Infinity, "member");
+    const files = host.filesOf(() => true);
+    await files.makeDirectory(archiveDirectory);
+    for (const name of names) {
+      const to = `${archiveDirectory}/old-${name}-${this.#site.nowMillis}`;
+      await files.rename(`${dataDirectory}/${name}`, to);
+    }
+    this.#site.story.tell(`${host.name} the operator has moved away ${names.join(", ")}`);
+    start();
+  }
+}
+
+async function save(files: FileSystem, path: string, bytes: Uint8Array): Promise<void> {
+  const file = await files.open(path, "create-or-truncate");
+  file.writeSync([bytes], 0);
+  await file.close();
+}
