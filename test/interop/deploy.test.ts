@@ -68,6 +68,8 @@ test("the systemd unit starts the server, restarts it, and passes systemd's own 
   assert.equal(flags, "--config-file /etc/quorate/quorate.yaml");
   await assertFlags(["--config-file", join(root, "deploy/quorate.yaml")]);
   assert.match(read("deploy/quorate.service"), /^RestartPreventExitStatus=0$/m);
+  // A member that stands by must not hold up the boot.
+  assert.match(read("deploy/quorate.service"), /^DefaultDependencies=no$/m);
 });
 
 /** @returns The variables that the unit of a program gives it, in place of flags. */

@@ -14,14 +14,14 @@ function toListenAddress(url: string): ListenAddress {
 }
 
 /** An address to listen on, and what is served there. */
-export interface ServedAddress {
+interface ServedAddress {
   readonly address: ListenAddress;
   readonly isSecure: boolean;
   readonly isPlain: boolean;
 }
 
 /** The addresses of the URLs of a setting. One may be given with `http` and with `https`. */
-export function listenAddresses(urls: readonly string[]): readonly ServedAddress[] {
+function listenAddresses(urls: readonly string[]): readonly ServedAddress[] {
   const places = new Map<string, ServedAddress>();
   for (const url of urls) {
     const address = toListenAddress(url);
