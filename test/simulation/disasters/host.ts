@@ -103,6 +103,14 @@ export class Host {
     return new Copy(data, backups, this.#site);
   }
 
+  /** Puts what the data disk holds now on the shelf, and the backups if they are on that volume too. */
+  shelve(hasBackups: boolean): Copy {
+    const backups = hasBackups ? this.backups.clone(this.#random) : new SimFileSystem();
+    const copy = new Copy(this.data.clone(this.#random), backups, this.#site);
+    this.shelf.add(copy);
+    return copy;
+  }
+
   /** Both disks as one program sees them, for as long as it lives. */
   filesOf(isAlive: () => boolean): FileSystem {
     const call = async (name: string | symbol, path: string, ...rest: unknown[]) => {

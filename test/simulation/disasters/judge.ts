@@ -28,6 +28,7 @@ export class Judge {
   readonly #clusters = new Set<string>();
   readonly #recoveries: Confirmed[] = [];
   readonly #destructions: Destruction[] = [];
+  readonly #waiting: (() => void)[] = [];
   #disksChangedAtMillis = 0;
   #restoresByHand = 0;
   /** Whether members may have forgotten what they had acknowledged, and kept their ids. */
@@ -69,6 +70,12 @@ export class Judge {
     site.coverage.checked("X1");
     this.#servers.set(server, { firstMillis, last: write });
     this.writes.push(write);
+    for (const resolve of this.#waiting.splice(0)) resolve();
+  }
+
+  /** Resolves at the moment at which the next write is acknowledged. */
+  nextAcknowledgement(): Promise<void> {
+    return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
   /** X7: empty members have founded a cluster. */

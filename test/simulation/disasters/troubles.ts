@@ -55,15 +55,15 @@ const strikes: Record<Exclude<Trouble["kind"], "old-images">, (strike: Strike) =
     const mounts = mounted.map((host) => {
       const start = host.stop("kill");
       const disks = hasBackups ? [host.data, host.backups] : [host.data];
-      const [volume, images] = [host.copy(), disks.map((each) => [each, each.image()] as const)];
-      host.shelf.add(volume);
+      const images = disks.map((each) => [each, each.image()] as const);
+      const volume = host.shelve(hasBackups);
       host.isUnmounted = true;
       for (const each of disks) each.wipe();
       start();
       return () => {
         const startAgain = host.stop("kill");
         host.shelf.delete(volume);
-        host.shelf.add(host.copy());
+        host.shelve(hasBackups);
         host.isUnmounted = false;
         for (const [each, image] of images) each.restore(image);
         startAgain();
@@ -123,15 +123,19 @@ const strikes: Record<Exclude<Trouble["kind"], "old-images">, (strike: Strike) =
   "crash-in-recovery": async (strike) => {
     const { site, hosts, random } = strike;
     const steps = ["rename", "sync-directory", "make-directory", "remove-directory"];
+    // The last steps are few among many, so they are also aimed at.
+    const subject = random.pick(["", "", "/new/member/generation", "/ready"]);
     for (const host of site.hosts) {
       const disarm = host.disk.arm({
         matches: ({ kind, path }) => {
           const isOrdered = host.process?.recovery.standby?.reason === "recovering";
           return (
-            steps.includes(kind) && (isOrdered || (kind === "rename" && path === "/data/member"))
+            steps.includes(kind) &&
+            path.includes(subject) &&
+            (isOrdered || (kind === "rename" && path === "/data/member"))
           );
         },
-        countdown: random.nextInt(random.pick([2, 40, 80])),
+        countdown: subject === "" ? random.nextInt(random.pick([2, 40, 80])) : 0,
         strike: () => {
           site.coverage.sometimes("disasters: a host crashed inside a recovery", true);
           host.restart(random.pick(["kill", "power"]));
@@ -143,6 +147,11 @@ const strikes: Record<Exclude<Trouble["kind"], "old-images">, (strike: Strike) =
     // The majority is down, so that there is something to recover.
     const [survivor = random.pick(site.hosts)] = hosts;
     const others = site.hosts.filter((host) => host !== survivor);
+    if (random.chance(0.5)) {
+      // The survivor has a write in its log, and never learns that it is committed.
+      await Promise.race([site.judge.nextAcknowledgement(), site.wait(1_000)]);
+      survivor.restart("kill");
+    }
     const outage = strikes.outage({ ...strike, hosts: others });
     await site.wait(3_000);
     await Promise.all([outage, strikes.recover({ ...strike, hosts: [survivor] })]);
