@@ -32,7 +32,7 @@ export interface RecoverTarget extends Directories {
 const revisionBump = 1_000_000_000;
 /**
  * A lost cluster may have reached a revision that nobody reports. So the new one is also at least the number of
- * microseconds since this time, which no cluster that was recovered earlier can have caught up with.
+ * microseconds since this time, which outruns the writes of a cluster that was recovered earlier.
  */
 const epochMillis = Date.UTC(2026, 0);
 
